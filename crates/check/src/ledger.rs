@@ -25,11 +25,13 @@ mod unserved;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use indexmap::IndexMap;
 use rcsim_observe::reason::{BindCause, EpochCause};
 use rcsim_observe::{
     Event, EventKind, Finding, FindingKind, Loss, LossCause, Operation, OperationKind, Place, Process,
     Record, Unreachable, WorldView,
 };
+use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{Epoch, Slot, key_slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -69,7 +71,7 @@ pub type Evictions = BTreeMap<Arc<[u8]>, u64>;
 /// The acknowledged writes, and which of them were lost.
 #[derive(Clone, Debug, Default)]
 pub struct WriteLedger {
-    keys: BTreeMap<Arc<str>, KeyWrites>,
+    keys: IndexMap<Arc<str>, KeyWrites, KeyHash>,
     /// The keys of each slot.
     by_slot: BTreeMap<Slot, Vec<Arc<str>>>,
     evicted: Evictions,
@@ -217,6 +219,7 @@ impl WriteLedger {
             return Vec::new();
         }
         let mut losses: Vec<Loss> = self.keys.iter().flat_map(|(key, held)| held.losses(key)).collect();
+        losses.sort_by(|one, other| one.key.cmp(&other.key));
         losses.extend(self.unserved.losses.iter().cloned());
         losses.sort_by_key(|loss| loss.acknowledged_ns);
         losses

@@ -54,7 +54,7 @@ enum ReadResult<'a> {
 
 /// The stale reads among these operations, which are ordered by their ends. `losses` are the lost writes.
 pub fn stale_reads(operations: &[Operation], losses: &[Loss], evictions: &Evictions) -> Vec<StaleRead> {
-    let lost: BTreeSet<(&str, u64)> = losses.iter().map(|loss| (&*loss.key, loss.value)).collect();
+    let lost: BTreeSet<(u64, &str)> = losses.iter().map(|loss| (loss.value, &*loss.key)).collect();
     let mut told: IndexMap<&str, AcknowledgedWrites, KeyHash> = IndexMap::default();
     let mut reads = Vec::new();
     for (index, operation) in operations.iter().enumerate() {
@@ -69,7 +69,7 @@ pub fn stale_reads(operations: &[Operation], losses: &[Loss], evictions: &Evicti
                 (OperationKind::Get, OperationOutcome::Read(number)) => ReadResult::Number(*number),
                 (OperationKind::List, OperationOutcome::Listed(elements)) => ReadResult::Elements(elements),
                 _ => {
-                    let is_lost = |number| lost.contains(&(&**name, number));
+                    let is_lost = |number| lost.contains(&(number, &**name));
                     return about.note((operation.ended_ns, index), kind, outcome, is_lost);
                 }
             };

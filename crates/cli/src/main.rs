@@ -62,6 +62,10 @@ mod source;
 mod stopwatch;
 mod terminal;
 
+/// Faster than that of the system for small objects, and it asks for huge pages, which large clusters need.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     let arguments = Arguments::try_parse().unwrap_or_else(|error| exit::refused(&error));
     let terminal = Terminal::new(&arguments);

@@ -417,7 +417,7 @@ impl Client {
         }
         let operation = Operation {
             client: self.setup.index,
-            key: Arc::clone(&attempt.plan.key),
+            key: attempt.plan.key,
             kind: attempt.plan.kind,
             invoked_ns: attempt.invoked_ns.unwrap_or(turn.now_ns),
             ended_ns: turn.now_ns,
@@ -459,8 +459,8 @@ impl Client {
             MapSource::Slots | MapSource::Shards => self.refresh.due_ns(),
         };
         let times = [start, self.attempts.resume_ns(), self.pool.deadline_ns(), refresh];
-        let Some(next_ns) = times.into_iter().flatten().min() else { return };
-        if self.wake_ns.is_none_or(|pending| next_ns < pending) {
+        let next_ns = times.iter().fold(u64::MAX, |next, at| next.min(at.unwrap_or(u64::MAX)));
+        if next_ns < self.wake_ns.unwrap_or(u64::MAX) {
             self.wake_ns = Some(next_ns);
             turn.effects.push(ClientEffect::Wake { at_ns: next_ns });
         }

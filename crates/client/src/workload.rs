@@ -159,7 +159,7 @@ impl Workload {
                 )
             }
             _ => {
-                let command = Command::new([b"SET", name.as_bytes(), value_text]);
+                let command = Command::from_slices(&[b"SET", name.as_bytes(), value_text]);
                 PlannedOperation::single(number, &name, slot, OperationKind::Set(value), command)
             }
         };

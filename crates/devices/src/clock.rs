@@ -28,11 +28,16 @@ impl WallClock {
     }
 
     /// Unix time in nanoseconds.
+    #[inline]
     pub fn wall_ns(&self, now: Nanos) -> i64 {
         if self.drift_ppm == 0 && now >= self.since {
             // Fast path without the wide division: almost all clocks have no drift, and every event reads one.
             return self.anchor_ns.saturating_add_unsigned((now - self.since).0);
         }
+        self.drifted_ns(now)
+    }
+
+    fn drifted_ns(&self, now: Nanos) -> i64 {
         let passed = i128::from(now.0) - i128::from(self.since.0);
         let shown = i128::from(self.anchor_ns) + passed * (MILLION + i128::from(self.drift_ppm)) / MILLION;
         shown.clamp(i128::from(i64::MIN), i128::from(i64::MAX)) as i64
@@ -44,6 +49,7 @@ impl WallClock {
     }
 
     /// Unix time in milliseconds, rounded down.
+    #[inline]
     pub fn wall_ms(&self, now: Nanos) -> i64 {
         self.wall_ns(now).div_euclid(1_000_000)
     }

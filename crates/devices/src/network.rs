@@ -39,7 +39,7 @@ pub use self::capture::{TcpAction, TcpEvent};
 pub use self::connection::{ConnId, End, Label};
 use self::connection::{ConnectionState, Connections, Phase};
 pub use self::network_event::{Delivery, Ended, MessageClass, NetworkEvent, Sent, What};
-use self::network_event::{Parcel, StreamPacket};
+use self::network_event::{Parcel, Signal, StreamPacket};
 use self::rules::Rules;
 pub use self::rules::{Degradation, Path, RuleEffects, RuleId};
 use crate::hosts::HostIx;
@@ -193,14 +193,27 @@ impl<P: Clone> Network<P> {
         payload: P,
         schedule: &mut Schedule<E>,
     ) -> Sent {
-        let Some(connection) = self.connections.get(conn) else { return Sent::NotOpen };
+        let Some(connection) = self.connections.get_mut(conn) else { return Sent::NotOpen };
         if connection.phase(from) != Phase::Open {
             return Sent::NotOpen;
         }
-        if self.rules.drops(connection.host(from), connection.host(from.other()), class) {
+        let (source, target) = (connection.host(from), connection.host(from.other()));
+        let packet = StreamPacket::Data(payload);
+        // Nearly every message meets nothing but latency.
+        if !connection.backlogged(from)
+            && self.capture.is_none()
+            && let Some(latency) = self.rules.only_latency(source, target)
+        {
+            let now = schedule.now();
+            let bits = self.latency.draw(transit::lane(source, target, from), now.0);
+            let at = connection.arrives_in_order(from, now + latency.sample(bits));
+            schedule.at(at, NetworkEvent(Signal::Packet { conn, from, class, bytes, packet }).into());
+            return Sent::InTransit(at);
+        }
+        if self.rules.drops(source, target, class) {
             return Sent::Dropped;
         }
-        self.dispatch(conn, from, Parcel { class, bytes, packet: StreamPacket::Data(payload) }, schedule)
+        self.dispatch(conn, from, Parcel { class, bytes, packet }, schedule)
     }
 
     /// The bytes in the sender's buffer: blocked or waiting for bandwidth.
@@ -238,6 +251,23 @@ impl<P: Clone> Network<P> {
     /// The host of an end; `None` if the connection is closed.
     pub fn host_of(&self, conn: ConnId, end: End) -> Option<HostIx> {
         self.connections.get(conn).map(|connection| connection.host(end))
+    }
+
+    /// The host and the label of an end; `None` if the connection is closed.
+    #[inline]
+    pub fn receiver(&self, conn: ConnId, end: End) -> Option<(HostIx, Label)> {
+        self.connections.get(conn).map(|connection| (connection.host(end), connection.label(end)))
+    }
+
+    /// A hint that a connection is about to be used. It changes nothing but the caches of the processor.
+    #[inline]
+    pub fn prefetch(&self, conn: ConnId) {
+        self.connections.prefetch(conn);
+    }
+
+    /// Makes room for this number of further connections.
+    pub fn reserve(&mut self, connections: usize) {
+        self.connections.reserve(connections);
     }
 
     /// The listening port of the connection; `None` if it is closed.

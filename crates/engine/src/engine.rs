@@ -54,6 +54,17 @@ impl<E> Schedule<E> {
         self.queue.push(self.now + span, event);
     }
 
+    /// Lets [`Schedule::ahead`] see this far.
+    pub fn set_lookahead(&mut self, distance: usize) {
+        self.queue.set_lookahead(distance);
+    }
+
+    /// The event that probably comes after `distance` others: a guess, only good for prefetching.
+    #[inline]
+    pub fn ahead(&self, distance: usize) -> Option<&E> {
+        self.queue.ahead(distance)
+    }
+
     /// Ends the run after the present handler. Scheduled events are kept.
     pub fn stop(&mut self) {
         self.stopped = true;

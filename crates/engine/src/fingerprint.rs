@@ -18,7 +18,7 @@ use thiserror::Error;
 use xxhash_rust::xxh3::Xxh3Default;
 
 /// Words are collected before they are hashed, because the hash function costs more per call than per word.
-const PENDING: usize = 64;
+const PENDING: usize = 256;
 
 /// The running hash.
 #[derive(Clone)]
@@ -50,12 +50,14 @@ impl Fingerprinter {
     /// Adds words.
     #[inline]
     pub fn mix(&mut self, words: &[u64]) {
-        for word in words {
-            if self.pending == PENDING {
+        for words in words.chunks(PENDING) {
+            if self.pending > PENDING - words.len() {
                 self.hash_pending();
             }
-            self.words[self.pending] = word.to_le_bytes();
-            self.pending += 1;
+            for (place, word) in self.words[self.pending..][..words.len()].iter_mut().zip(words) {
+                *place = word.to_le_bytes();
+            }
+            self.pending += words.len();
         }
     }
 

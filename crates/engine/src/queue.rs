@@ -4,18 +4,17 @@
 //! does not depend on capacity or addresses; tests compare it with a sorted list.
 //!
 //! Implementation (measurements are in `docs/decisions/001-event-queue.md`): time is divided into buckets of 2^16 ns
-//! (66 us). Events are stored in three places, depending on their bucket:
+//! (66 us). Events are stored in three places:
 //!
 //! ```text
-//! front   a binary heap      every event before `open`, the first bucket not yet opened
-//! wheel   4096 lists         the next 4096 buckets from `open` on (268 ms), unsorted
-//! far     a binary heap      what was beyond the wheel when it was pushed
+//! front      a sorted vector    events before `open`, the first bucket not yet opened
+//! wheel      4096 lists         the next 4096 buckets from `open` on (268 ms), unsorted
+//! overflow   a binary heap      what was beyond the wheel, or would have moved much of the front
 //! ```
 //!
-//! Only the front is popped. When it is empty, the events of the next bucket that has any are moved to it, from its
-//! list and from the far heap. So the front is only empty if the queue is, and a push or a pop costs about as much as
-//! a push to a list and a pop from a very small heap. Payloads are stored in a slab whose free slots are reused last
-//! in, first out, so nothing is allocated after the queue has reached its maximum size.
+//! The first event is the first of the front or of the overflow: when the front runs out, the next bucket that has any
+//! events is sorted into it. Payloads are stored in a slab whose free slots are reused last in, first out, so nothing is
+//! allocated after the queue has reached its maximum size.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -28,8 +27,12 @@ const BUCKET_BITS: u32 = 16;
 const BUCKETS: u64 = 64 * 64;
 /// The end of a list in the slab.
 const NONE: u32 = u32::MAX;
+/// A push moves at most this many keys of the front.
+const MAX_MOVED: usize = 24;
+/// Popped keys are removed from the front when there are this many, and fewer others.
+const MAX_POPPED: usize = 256;
 
-/// The sort key of the heaps: time, then sequence. The slot in the slab never matters, because sequences are unique.
+/// The sort key: time, then sequence. The slot in the slab never matters, because sequences are unique.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct SortKey {
     at: Nanos,
@@ -50,8 +53,12 @@ struct SlabEntry<E> {
 /// A priority queue of events in the exact order of (time, sequence).
 #[derive(Clone, Debug)]
 pub struct EventQueue<E> {
-    front: BinaryHeap<Reverse<SortKey>>,
-    far: BinaryHeap<Reverse<SortKey>>,
+    /// The first `popped` keys are gone. It has no others only if the wheel is empty, too.
+    front: Vec<SortKey>,
+    popped: usize,
+    /// How many events the front has besides the first, as far as the wheel has them.
+    lookahead: usize,
+    overflow: BinaryHeap<Reverse<SortKey>>,
     wheel: Wheel,
     /// The first bucket that is not in the front yet. The wheel covers the next `BUCKETS` buckets.
     open: u64,
@@ -71,8 +78,10 @@ impl<E> EventQueue<E> {
     /// Creates an empty queue. The first event gets sequence 0.
     pub fn new() -> Self {
         Self {
-            front: BinaryHeap::new(),
-            far: BinaryHeap::new(),
+            front: Vec::new(),
+            popped: 0,
+            lookahead: 0,
+            overflow: BinaryHeap::new(),
             wheel: Wheel::new(),
             open: 0,
             slab: Vec::new(),
@@ -86,42 +95,53 @@ impl<E> EventQueue<E> {
     ///
     /// # Panics
     /// If 2^32 - 1 events are pending.
+    #[inline]
     pub fn push(&mut self, at: Nanos, event: E) -> u64 {
-        let sequence = self.pushed;
-        self.pushed += 1;
-        self.len += 1;
-        let place = self.rest(at, sequence, event);
-        let bucket = bucket_of(at);
-        if self.front.is_empty() {
-            // The queue was empty, so the wheel can start at any bucket.
-            self.open = bucket + 1;
-        }
-        if bucket < self.open {
-            self.front.push(Reverse(SortKey { at, sequence, place }));
-        } else if bucket - self.open < BUCKETS {
-            self.slab[place as usize].next = self.wheel.replace_head(bucket, place);
-        } else {
-            self.far.push(Reverse(SortKey { at, sequence, place }));
-        }
+        let (sequence, place) = (self.pushed, self.enqueue(at));
+        // The slot is free: there is nothing to drop.
+        std::mem::forget(self.slab[place].event.replace(event));
         sequence
     }
 
     /// Removes the first event; returns its time, sequence number and payload.
+    #[inline]
     pub fn pop(&mut self) -> Option<(Nanos, u64, E)> {
-        let Reverse(key) = self.front.pop()?;
+        let key = match (self.front.get(self.popped), self.overflow.peek()) {
+            (Some(&first), other) if other.is_none_or(|Reverse(other)| first < *other) => {
+                self.popped += 1;
+                if self.front.len() <= self.popped + self.lookahead {
+                    self.refill_front();
+                }
+                first
+            }
+            _ => self.pop_overflow()?,
+        };
         self.len -= 1;
-        if self.front.is_empty() && self.len > 0 {
-            self.open_next_bucket();
-        }
-        let rest = &mut self.slab[key.place as usize];
-        rest.next = std::mem::replace(&mut self.free, key.place);
-        let event = rest.event.take().expect("a place named by a key holds an event");
+        let entry = &mut self.slab[key.place as usize];
+        entry.next = std::mem::replace(&mut self.free, key.place);
+        let event = entry.event.take().expect("a place named by a key holds an event");
         Some((key.at, key.sequence, event))
     }
 
     /// The time of the first event.
+    #[inline]
     pub fn peek_time(&self) -> Option<Nanos> {
-        self.front.peek().map(|Reverse(key)| key.at)
+        match (self.front.get(self.popped), self.overflow.peek()) {
+            (Some(first), Some(Reverse(other))) => Some(first.at.min(other.at)),
+            (Some(only), None) | (None, Some(Reverse(only))) => Some(only.at),
+            (None, None) => None,
+        }
+    }
+
+    /// Lets [`EventQueue::ahead`] see this far. The order of pops does not depend on it.
+    pub fn set_lookahead(&mut self, distance: usize) {
+        self.lookahead = distance;
+    }
+
+    /// The event that will probably be popped after `distance` others: a guess, only good for prefetching.
+    #[inline]
+    pub fn ahead(&self, distance: usize) -> Option<&E> {
+        self.slab[self.front.get(self.popped + distance)?.place as usize].event.as_ref()
     }
 
     /// The number of events.
@@ -141,45 +161,103 @@ impl<E> EventQueue<E> {
 
     /// All events with their times, in no particular order.
     pub fn pending(&self) -> impl Iterator<Item = (Nanos, u64, &E)> {
-        self.slab.iter().filter_map(|rest| Some((rest.at, rest.sequence, rest.event.as_ref()?)))
+        self.slab.iter().filter_map(|entry| Some((entry.at, entry.sequence, entry.event.as_ref()?)))
     }
 
-    fn rest(&mut self, at: Nanos, sequence: u64, event: E) -> u32 {
-        let rest = SlabEntry { at, sequence, next: NONE, event: Some(event) };
+    /// Enters a free slot for this time, and returns it. The caller puts the event there, which saves copies of it.
+    fn enqueue(&mut self, at: Nanos) -> usize {
         if self.free == NONE {
-            assert!(self.slab.len() < NONE as usize, "the event queue holds 2^32 - 1 events");
-            self.slab.push(rest);
-            return (self.slab.len() - 1) as u32;
+            self.grow();
         }
-        let place = self.free;
-        self.free = std::mem::replace(&mut self.slab[place as usize], rest).next;
-        place
+        let (key, bucket) = (SortKey { at, sequence: self.pushed, place: self.free }, bucket_of(at));
+        self.pushed += 1;
+        self.len += 1;
+        let entry = &mut self.slab[key.place as usize];
+        (entry.at, entry.sequence, self.free) = (at, key.sequence, entry.next);
+        if bucket >= self.open + BUCKETS {
+            self.push_overflow(key);
+        } else if self.popped == self.front.len() {
+            // The wheel is empty, so it can start at any bucket.
+            self.open = bucket + 1;
+            self.front.push(key);
+        } else if bucket >= self.open {
+            entry.next = self.wheel.replace_head(bucket, key.place);
+        } else {
+            self.insert_into_front(key);
+        }
+        key.place as usize
     }
 
-    /// Moves the next bucket with events to the front. There must be at least one event on the wheel or in the far
-    /// heap.
-    fn open_next_bucket(&mut self) {
-        let near = self.wheel.first_from(self.open);
-        let far = self.far.peek().map(|Reverse(key)| bucket_of(key.at));
-        let bucket = match (near, far) {
-            (Some(near), Some(far)) => near.min(far),
-            (near, far) => near.or(far).expect("an event that is pending rests somewhere"),
-        };
-        if near == Some(bucket) {
-            let mut place = self.wheel.take(bucket);
+    #[cold]
+    fn grow(&mut self) {
+        assert!(self.slab.len() < NONE as usize, "the event queue holds 2^32 - 1 events");
+        self.free = self.slab.len() as u32;
+        self.slab.push(SlabEntry { at: Nanos::ZERO, sequence: 0, next: NONE, event: None });
+    }
+
+    /// The key is the youngest, so it belongs behind all others of its time.
+    fn insert_into_front(&mut self, key: SortKey) {
+        let waiting = &self.front[self.popped..];
+        if self.popped > 0 && key.at < waiting[0].at {
+            self.popped -= 1;
+            self.front[self.popped] = key;
+            return;
+        }
+        if waiting.iter().nth_back(MAX_MOVED).is_some_and(|other| other.at > key.at) {
+            return self.push_overflow(key);
+        }
+        self.drop_popped();
+        let mut index = self.front.len();
+        self.front.push(key);
+        while index > self.popped && self.front[index - 1].at > key.at {
+            self.front[index] = self.front[index - 1];
+            index -= 1;
+        }
+        self.front[index] = key;
+    }
+
+    #[inline]
+    fn drop_popped(&mut self) {
+        if self.popped >= MAX_POPPED && self.popped > self.front.len() / 2 {
+            self.front.drain(..std::mem::take(&mut self.popped));
+        }
+    }
+
+    #[inline(never)]
+    fn push_overflow(&mut self, key: SortKey) {
+        self.overflow.push(Reverse(key));
+    }
+
+    #[inline(never)]
+    fn pop_overflow(&mut self) -> Option<SortKey> {
+        let Reverse(key) = self.overflow.pop()?;
+        if self.popped == self.front.len() {
+            // An empty wheel follows the time, or all later events would be beyond it.
+            self.open = bucket_of(key.at);
+        }
+        Some(key)
+    }
+
+    /// Sorts the next buckets with events into the front.
+    fn refill_front(&mut self) {
+        self.drop_popped();
+        while self.front.len() <= self.popped + self.lookahead
+            && let Some(bucket) = self.wheel.first_from(self.open)
+        {
+            let (first, mut place) = (self.front.len(), self.wheel.take(bucket));
             while place != NONE {
                 let SlabEntry { at, sequence, next, .. } = self.slab[place as usize];
-                self.front.push(Reverse(SortKey { at, sequence, place }));
+                self.front.push(SortKey { at, sequence, place });
                 place = next;
             }
+            let order = |key: &SortKey| u128::from(key.at.0) << 64 | u128::from(key.sequence);
+            self.front[first..].sort_unstable_by_key(order);
+            self.open = bucket + 1;
         }
-        while self.far.peek().is_some_and(|Reverse(key)| bucket_of(key.at) == bucket) {
-            self.front.extend(self.far.pop());
-        }
-        self.open = bucket + 1;
     }
 }
 
+#[inline]
 fn bucket_of(at: Nanos) -> u64 {
     at.0 >> BUCKET_BITS
 }
@@ -198,6 +276,7 @@ impl Wheel {
     }
 
     /// Makes `place` the head of the bucket's list and returns the previous head.
+    #[inline]
     fn replace_head(&mut self, bucket: u64, place: u32) -> u32 {
         let slot = (bucket % BUCKETS) as usize;
         self.words[slot / 64] |= 1 << (slot % 64);
@@ -206,6 +285,7 @@ impl Wheel {
     }
 
     /// Empties the bucket and returns the head of its list.
+    #[inline]
     fn take(&mut self, bucket: u64) -> u32 {
         let slot = (bucket % BUCKETS) as usize;
         self.words[slot / 64] &= !(1 << (slot % 64));
@@ -216,6 +296,7 @@ impl Wheel {
     }
 
     /// The first bucket at or after `open` that is not empty, with wrap-around.
+    #[inline]
     fn first_from(&self, open: u64) -> Option<u64> {
         let start = (open % BUCKETS) as usize;
         let (word, bit) = (start / 64, start % 64);

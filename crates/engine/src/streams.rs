@@ -122,6 +122,7 @@ impl Stream {
     ///
     /// # Panics
     /// If `bound` is 0.
+    #[inline]
     pub fn below_u64(&mut self, bound: u64) -> u64 {
         assert!(bound > 0, "a draw below 0 has no answer");
         loop {
@@ -145,6 +146,7 @@ impl Stream {
     ///
     /// # Panics
     /// If `low` is above `high`.
+    #[inline]
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         assert!(low <= high, "no number lies between {low} and {high}");
         match (high - low).checked_add(1) {

@@ -31,7 +31,7 @@ impl Node {
             if !self.keeps(Rule::LogBeforeReply) {
                 out.effects.flush();
             }
-            if std::mem::replace(&mut flush, true) {
+            if std::mem::replace(&mut flush, true) && self.data.has_unsynced_log() {
                 self.data.flush_log(false, out);
             }
             if self.data.cut_turn() {
@@ -51,10 +51,16 @@ impl Node {
     }
 
     fn before_sleep(&mut self, out: &mut Context<'_>) {
-        self.end_late_waits(out);
-        self.end_late_key_waits(out);
+        // Nearly every turn ends without a client that waits.
+        if self.server.has_waiting_clients() {
+            self.end_late_waits(out);
+            self.end_late_key_waits(out);
+        }
         self.cluster_before_sleep(out);
         self.end_lapsed_subscriptions(out);
+        if !self.server.has_waiting_clients() {
+            return self.data.ask_for_acks();
+        }
         self.serve_waits(out);
         self.serve_key_waits(out);
         self.resume_freed(out);

@@ -52,8 +52,9 @@ impl Timer {
     /// Whether work with this period is due in this tick: counted in ticks, never by the clock (LP-8). With a
     /// tick that is longer, it comes in every tick.
     fn is_due_every(&self, period_ms: u32) -> bool {
-        let tick_ms = 1000 / self.hz;
-        period_ms <= tick_ms || self.ticks.is_multiple_of(period_ms / tick_ms)
+        let is_due = |tick_ms| period_ms <= tick_ms || self.ticks.is_multiple_of(period_ms / tick_ms);
+        // With the default the compiler needs no division.
+        if self.hz == 10 { is_due(100) } else { is_due(1000 / self.hz) }
     }
 
     /// Ticks a second now.
@@ -64,6 +65,7 @@ impl Timer {
 
 impl Node {
     /// In how many ms the timer is to run again, after it has run (LP-7).
+    #[inline]
     pub fn timer_period_ms(&self) -> u64 {
         u64::from(1000 / self.timer.hz())
     }
@@ -89,7 +91,9 @@ impl Node {
         self.persistence_cron(out);
         self.server.sample(out.now_ms, self.data.keyspace().memory());
         self.close_idle_clients(out);
-        self.redirect_key_waits(out);
+        if self.server.has_waiting_clients() {
+            self.redirect_key_waits(out);
+        }
         self.expire_pause();
         // The role counts: a replica that has just started has no link to its master yet (RP-32).
         if self.cluster.am_master() || !self.keeps(Rule::ReplicasDoNotExpire) {

@@ -144,6 +144,19 @@ impl Effects {
         self.done.drain(..)
     }
 
+    /// Takes the effects out, for a caller that calls nodes while it applies them.
+    #[inline]
+    pub fn lend(&mut self) -> Vec<Effect> {
+        debug_assert!(self.outbox.is_empty(), "what waits for the end of a turn stays with its node");
+        std::mem::take(&mut self.done)
+    }
+
+    /// Takes back the emptied list of [`Effects::lend`], for its memory.
+    #[inline]
+    pub fn give_back(&mut self, emptied: Vec<Effect>) {
+        self.done = emptied;
+    }
+
     /// The effects, in order, to look at.
     pub fn as_slice(&self) -> &[Effect] {
         &self.done
@@ -162,7 +175,7 @@ impl Effects {
     /// Writes the outbox to the sockets; says whether there was anything.
     pub(crate) fn flush(&mut self) -> bool {
         let any = !self.outbox.is_empty();
-        self.done.append(&mut self.outbox);
+        move_all(&mut self.outbox, &mut self.done);
         any
     }
 
@@ -186,20 +199,15 @@ impl Effects {
     }
 
     /// A message was read to its end; if this was the last copy, its memory is used again.
-    pub(crate) fn recycle(&mut self, mut message: Arc<Message>) {
-        if self.spare.len() < SPARE && section_of(&mut message).is_some() {
+    pub(crate) fn recycle(&mut self, message: Arc<Message>) {
+        if self.spare.len() < SPARE && Arc::strong_count(&message) == 1 && message.heartbeat().is_some() {
             self.spare.push(message);
         }
     }
 
     /// Moves what waits for the end of the turn to the end of `kept`.
     pub(crate) fn move_outbox(&mut self, kept: &mut Vec<Effect>) {
-        // In a turn with many commands this happens with each of them, and nothing is copied.
-        if kept.is_empty() && !self.outbox.is_empty() {
-            std::mem::swap(kept, &mut self.outbox);
-        } else {
-            kept.append(&mut self.outbox);
-        }
+        move_all(&mut self.outbox, kept);
     }
 
     /// Writes what waits for some of the links.
@@ -223,6 +231,16 @@ impl Effects {
     /// A link is closed: what waits in the outbox for it is lost with it (rule LK-7).
     pub(crate) fn discard(&mut self, link: LinkId) {
         self.outbox.retain(|effect| !matches!(effect, Effect::Send(to, _) if *to == link));
+    }
+}
+
+/// Appends effects to a list. Mostly one of the two is empty, and nothing is copied.
+#[inline(always)]
+fn move_all(from: &mut Vec<Effect>, to: &mut Vec<Effect>) {
+    match (from.is_empty(), to.is_empty()) {
+        (true, _) => {}
+        (false, true) => std::mem::swap(from, to),
+        (false, false) => to.append(from),
     }
 }
 

@@ -40,6 +40,7 @@ pub mod effect;
 pub mod input;
 pub mod node;
 mod observed;
+mod prefetch;
 mod server;
 mod text;
 

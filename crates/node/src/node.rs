@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use rcsim_observe::reason::ExitCause;
+use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Behaviour, Change, NodeFlags, NodeIx, ReplicationId, Rule, Settings, Version};
 
 use crate::clock::Clock;
@@ -112,6 +113,11 @@ impl Node {
         }
     }
 
+    /// A hint that this message is about to arrive. It changes nothing but the caches of the processor.
+    pub fn prefetch(&self, link: LinkId, message: &Message) {
+        self.cluster.prefetch(link, message);
+    }
+
     #[inline]
     fn dispatch(&mut self, input: Input, out: &mut Context<'_>) {
         match input {
@@ -146,6 +152,7 @@ impl Node {
     }
 
     /// Reads the clock, and takes back the output that waits for the end of the turn.
+    #[inline(always)]
     fn bring_output(&mut self, out: &mut Context<'_>) {
         // Many messages come in the same millisecond, and the clocks of the parts lie far from each other in memory.
         if self.clock.now_ms != out.now_ms {
@@ -157,6 +164,7 @@ impl Node {
     }
 
     /// Keeps the output for sockets until the turn goes on.
+    #[inline(always)]
     fn keep_output(&mut self, out: &mut Context<'_>) {
         out.effects.move_outbox(&mut self.output);
     }
@@ -166,7 +174,6 @@ impl Node {
             BusInput::Connected { local } => self.cluster.link_connected(link, local, &self.data, out),
             BusInput::Closed => self.cluster.link_lost(link, out),
             BusInput::Received(message) => {
-                self.cluster.fetch(link, message.header.sender);
                 self.process_packet(link, &message, out);
                 out.effects.recycle(message);
             }
@@ -213,11 +220,13 @@ impl Node {
     }
 
     /// My own interned id.
+    #[inline]
     pub fn me(&self) -> NodeIx {
         self.cluster.me()
     }
 
     /// The settings in force.
+    #[inline]
     pub fn settings(&self) -> &Settings {
         &self.settings
     }

@@ -123,6 +123,7 @@ impl Node {
 
     /// Whether the cluster bus accepts no connection, because the data of the start are not loaded yet (BT-3). New
     /// links, and what is sent on them, wait for that.
+    #[inline]
     pub fn lets_nobody_in(&self) -> bool {
         self.data.is_starting()
     }

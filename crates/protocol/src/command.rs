@@ -1,23 +1,29 @@
 //! A client command: its name and arguments, as bytes.
 //!
-//! A simulated client sends millions of them, so a command is one allocation: a table of where each word begins,
-//! and behind it the words. Commands are equal exactly when these bytes are.
+//! A simulated client sends millions of them, so a command is one allocation. Commands are equal exactly when its bytes
+//! are.
 
 use std::fmt;
-use std::io::Write as _;
 use std::sync::Arc;
 
 use smallvec::SmallVec;
 
+use crate::resp::write::{bulk, headline};
+
+/// Where the table begins in the buffer, behind the length in RESP.
+const TABLE: usize = size_of::<u64>();
 /// Bytes of one entry of the table.
 const ENTRY: usize = size_of::<u32>();
-/// A last word of this length or more is copied only once.
-const LONG: usize = 4096;
+/// A buffer up to this length is put together on the stack.
+const SHORT: usize = 128;
+
+/// The words of a command, wherever they are; of a short one, on the stack.
+pub(crate) type BorrowedWords<'a> = SmallVec<[&'a [u8]; 8]>;
 
 /// A command as a client or a replication stream sends it. Cheap to clone: the bytes are shared.
 ///
-/// The table holds the beginning of each word in the buffer, as four bytes, least significant first. The first
-/// word begins where the table ends, which tells how many words there are.
+/// The buffer holds the length in RESP, a table of where each word begins and the last one ends, and the words. The
+/// first word begins where the table ends, which tells how many words there are.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Command(Arc<[u8]>);
 
@@ -30,14 +36,43 @@ impl Command {
         draft.finish().expect("a command has at least a name")
     }
 
+    /// The same as [`Command::new`], but faster, and long words are copied only once.
+    pub fn from_slices(words: &[&[u8]]) -> Command {
+        assert!(!words.is_empty(), "a command has at least a name");
+        let first = TABLE + (words.len() + 1) * ENTRY;
+        let size = words.iter().fold(first, |size, word| size + word.len());
+        assert!(u32::try_from(size).is_ok(), "a command is shorter than 4 GiB");
+        let fill = |buffer: &mut [u8]| {
+            let (mut begin, mut resp_len) = (first, 3 + decimal_len(words.len()));
+            for (index, word) in words.iter().enumerate() {
+                buffer[TABLE + index * ENTRY..][..ENTRY].copy_from_slice(&(begin as u32).to_le_bytes());
+                buffer[begin..][..word.len()].copy_from_slice(word);
+                begin += word.len();
+                resp_len += 5 + decimal_len(word.len()) + word.len() as u64;
+            }
+            buffer[first - ENTRY..first].copy_from_slice(&(size as u32).to_le_bytes());
+            buffer[..TABLE].copy_from_slice(&resp_len.to_le_bytes());
+        };
+        if size <= SHORT {
+            let mut buffer = [0; SHORT];
+            fill(&mut buffer);
+            return Command(Arc::from(&buffer[..size]));
+        }
+        let mut buffer: Arc<[u8]> = std::iter::repeat_n(0, size).collect();
+        fill(Arc::get_mut(&mut buffer).expect("nothing else has it yet"));
+        Command(buffer)
+    }
+
     /// Its name, as sent.
+    #[inline]
     pub fn name(&self) -> &[u8] {
         self.slice(0)
     }
 
     /// How many words it has, the name included.
+    #[inline]
     pub fn len(&self) -> usize {
-        self.begin(0) / ENTRY
+        (self.begin(0) - TABLE) / ENTRY - 1
     }
 
     /// Never: a command has at least a name.
@@ -46,6 +81,7 @@ impl Command {
     }
 
     /// The word at this index; 0 is the name.
+    #[inline]
     pub fn word(&self, index: usize) -> Option<&[u8]> {
         (index < self.len()).then(|| self.slice(index))
     }
@@ -56,42 +92,33 @@ impl Command {
     }
 
     /// Whether the word at this index is `text`, letters compared without case.
+    #[inline]
     pub fn is(&self, index: usize, text: &str) -> bool {
         self.word(index).is_some_and(|word| word.eq_ignore_ascii_case(text.as_bytes()))
     }
 
     /// Writes it as a RESP array of bulk strings, as replication streams and append-only files hold it.
     pub fn write_resp(&self, bytes: &mut Vec<u8>) {
-        write!(bytes, "*{}\r\n", self.len()).expect("memory takes everything");
-        for word in self.words() {
-            write!(bytes, "${}\r\n", word.len()).expect("memory takes everything");
-            bytes.extend_from_slice(word);
-            bytes.extend_from_slice(b"\r\n");
-        }
+        headline('*', self.len() as i64, bytes);
+        self.words().for_each(|word| bulk('$', &[word], bytes));
     }
 
     /// Its length as a RESP array of bulk strings, in bytes: what it adds to a replication offset (rule RP-3).
+    #[inline]
     pub fn resp_len(&self) -> u64 {
-        let words = self.len();
-        let mut length = 3 + decimal_len(words) + 5 * words as u64 + (self.0.len() - words * ENTRY) as u64;
-        let mut begin = words * ENTRY;
-        for entry in self.0[ENTRY..words * ENTRY].as_chunks::<ENTRY>().0 {
-            let end = u32::from_le_bytes(*entry) as usize;
-            length += decimal_len(end - begin);
-            begin = end;
-        }
-        length + decimal_len(self.0.len() - begin)
+        u64::from_le_bytes(*self.0.first_chunk().expect("the buffer begins with the length"))
     }
 
     /// Where in the buffer the word begins.
+    #[inline]
     fn begin(&self, index: usize) -> usize {
-        let entry = self.0[index * ENTRY..].first_chunk().expect("the table has an entry for each word");
-        u32::from_le_bytes(*entry) as usize
+        let entry = self.0[TABLE + index * ENTRY..].first_chunk();
+        u32::from_le_bytes(*entry.expect("the table has an entry for each word")) as usize
     }
 
+    #[inline]
     fn slice(&self, index: usize) -> &[u8] {
-        let end = if index + 1 < self.len() { self.begin(index + 1) } else { self.0.len() };
-        &self.0[self.begin(index)..end]
+        &self.0[self.begin(index)..self.begin(index + 1)]
     }
 }
 
@@ -127,32 +154,19 @@ impl CommandBuilder {
 
     /// The command; none without a word. Panics if all words together have 4 GiB.
     pub(crate) fn finish(&self) -> Option<Command> {
-        let table_len = self.begins.len() * ENTRY;
-        let entry = |begin: usize| u32::try_from(table_len + begin).expect("a command is shorter than 4 GiB");
-        let mut buffer = SmallVec::<[u8; 128]>::with_capacity(table_len + self.bytes.len());
-        self.begins.iter().for_each(|begin| buffer.extend_from_slice(&entry(*begin).to_le_bytes()));
-        buffer.extend_from_slice(&self.bytes);
-        (!self.begins.is_empty()).then(|| Command(Arc::from(buffer.as_slice())))
+        (!self.begins.is_empty()).then(|| Command::from_slices(&self.words()))
     }
 
-    /// The command with a last word, which is copied only once if it is long.
-    pub(crate) fn finish_with(mut self, last: &[u8]) -> Command {
-        if last.len() < LONG {
-            self.push_word(last);
-            return self.finish().expect("it has a word");
-        }
-        let bytes = self.bytes.len();
-        self.begins.push(bytes);
-        let table_len = self.begins.len() * ENTRY;
-        let mut buffer: Arc<[u8]> = std::iter::repeat_n(0, table_len + bytes + last.len()).collect();
-        let target = Arc::get_mut(&mut buffer).expect("nothing else has it yet");
-        for (entry, begin) in target.as_chunks_mut::<ENTRY>().0.iter_mut().zip(&self.begins) {
-            let begin = u32::try_from(table_len + begin).expect("a command is shorter than 4 GiB");
-            *entry = begin.to_le_bytes();
-        }
-        target[table_len..table_len + bytes].copy_from_slice(&self.bytes);
-        target[table_len + bytes..].copy_from_slice(last);
-        Command(buffer)
+    /// The command with a last word, which is copied only once.
+    pub(crate) fn finish_with(&self, last: &[u8]) -> Command {
+        let mut words = self.words();
+        words.push(last);
+        Command::from_slices(&words)
+    }
+
+    fn words(&self) -> BorrowedWords<'_> {
+        let ends = self.begins.iter().skip(1).copied().chain([self.bytes.len()]);
+        self.begins.iter().zip(ends).map(|(begin, end)| &self.bytes[*begin..end]).collect()
     }
 }
 

@@ -18,11 +18,19 @@ pub const fn mix(number: u64) -> u64 {
 #[inline]
 pub fn digest(bytes: &[u8]) -> u64 {
     let (chunks, rest) = bytes.as_chunks::<8>();
-    let mut last = [0; 8];
-    last[..rest.len()].copy_from_slice(rest);
-    let all = chunks.iter().chain(std::iter::once(&last));
-    let fold = |sum: u64, chunk: &[u8; 8]| mix(sum ^ u64::from_le_bytes(*chunk)).wrapping_mul(BASE);
-    mix(all.fold(bytes.len() as u64 + 1, fold))
+    let fold = |sum: u64, chunk: u64| mix(sum ^ chunk).wrapping_mul(BASE);
+    let whole = chunks.iter().map(|chunk| u64::from_le_bytes(*chunk)).fold(bytes.len() as u64 + 1, fold);
+    mix(fold(whole, padded(rest)))
+}
+
+/// Fewer than eight bytes as a little-endian number. Loads that overlap are faster than a copy of unknown length.
+#[inline]
+fn padded(bytes: &[u8]) -> u64 {
+    if let (Some(first), Some(last)) = (bytes.first_chunk(), bytes.last_chunk()) {
+        let [first, last] = [first, last].map(|four| u64::from(u32::from_le_bytes(*four)));
+        return first | last << (8 * (bytes.len() - 4));
+    }
+    bytes.iter().rfold(0, |number, byte| number << 8 | u64::from(*byte))
 }
 
 /// Builds the hashers for tables whose keys are strings or byte strings. Results must not depend on the order of such
@@ -34,10 +42,12 @@ pub type KeyHash = BuildHasherDefault<KeyHasher>;
 pub struct KeyHasher(u64);
 
 impl Hasher for KeyHasher {
+    #[inline]
     fn finish(&self) -> u64 {
         self.0
     }
 
+    #[inline]
     fn write(&mut self, bytes: &[u8]) {
         self.0 = self.0.rotate_left(32) ^ digest(bytes);
     }

@@ -45,16 +45,19 @@ impl SlotSet {
     }
 
     /// How many slots are in it.
+    #[inline]
     pub fn len(&self) -> u16 {
         self.0.count
     }
 
     /// Whether no slot is in it.
+    #[inline]
     pub fn is_empty(&self) -> bool {
         self.0.count == 0
     }
 
     /// Whether the slot is in it.
+    #[inline]
     pub fn contains(&self, slot: Slot) -> bool {
         self.0.words[slot.index() / 64] >> (slot.index() % 64) & 1 == 1
     }
@@ -114,11 +117,17 @@ impl SlotSet {
 
     /// The slots in this set that are not in the other.
     pub fn without(&self, other: &SlotSet) -> SlotSet {
+        if self.is_empty() || other.is_empty() {
+            return self.clone();
+        }
         self.joined(other, |mine, theirs| mine & !theirs)
     }
 
     /// The slots in both sets.
     pub fn intersection(&self, other: &SlotSet) -> SlotSet {
+        if self.is_empty() || other.is_empty() {
+            return SlotSet::empty();
+        }
         self.joined(other, |mine, theirs| mine & theirs)
     }
 
@@ -151,8 +160,14 @@ impl SlotSet {
 
     /// The maximal runs of neighbouring slots, ascending, as `(first, last)`.
     pub fn runs(&self) -> Vec<(Slot, Slot)> {
+        if self.is_empty() {
+            return Vec::new();
+        }
         let (mut runs, mut begun, mut last_bit) = (Vec::new(), None, 0);
         for (index, word) in self.0.words.iter().enumerate() {
+            if *word == 0u64.wrapping_sub(last_bit) {
+                continue;
+            }
             // A bit is set where a run begins and behind its end. This is faster than looking at each slot: nodes.conf is
             // written often, and has long runs.
             let edges = word ^ (word << 1 | last_bit);

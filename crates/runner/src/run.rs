@@ -168,14 +168,16 @@ impl<'a> JudgedRun<'a> {
 
     /// Runs up to a time and handles all deadlines on the way. Returns `false` if the run was aborted.
     fn go_to(&mut self, until_ns: u64) -> bool {
+        let mut stop = self.next_stop(until_ns);
         loop {
-            let stop = self.next_stop(until_ns);
             if self.engine.next_at().is_some_and(|at| at.0 <= stop) {
                 if self.is_broken_off() {
                     return false;
                 }
                 self.engine.step();
-                self.notify_checkers();
+                if self.notify_checkers() || self.now_ns() >= stop {
+                    stop = self.next_stop(until_ns);
+                }
                 continue;
             }
             self.engine.run_until(Nanos(stop));
@@ -183,23 +185,25 @@ impl<'a> JudgedRun<'a> {
             if stop >= until_ns {
                 return true;
             }
+            stop = self.next_stop(until_ns);
         }
     }
 
-    /// The next deadline, but not later than `until_ns`. Needed after every event, because any event can change it.
+    /// The next deadline, but not later than `until_ns`. Whatever the checkers see can change it.
     fn next_stop(&self, until_ns: u64) -> u64 {
         let due = [self.judge.next_deadline_ns(), self.expectations.next_deadline_ns()];
         due.into_iter().flatten().filter(|due| *due > self.now_ns()).fold(until_ns, u64::min)
     }
 
-    /// Passes the results of the last event to the checkers.
-    fn notify_checkers(&mut self) {
+    /// Passes the results of the last event to the checkers. Returns whether they saw any.
+    #[inline(always)]
+    fn notify_checkers(&mut self) -> bool {
         let now_ns = self.now_ns();
         let (world, _) = self.engine.parts();
-        let mut operations = world.take_operations();
-        if !operations.is_empty() {
-            self.observer.operations(&operations);
-            self.operations.append(&mut operations);
+        let known = self.operations.len();
+        world.move_operations(&mut self.operations);
+        if self.operations.len() > known {
+            self.observer.operations(&self.operations[known..]);
         }
         if self.has_details {
             let details = world.take_details();
@@ -211,9 +215,16 @@ impl<'a> JudgedRun<'a> {
             self.next_sample_ns = now_ns.saturating_add(self.every_ns);
             self.observer.sample(&world.at(now_ns));
         }
-        if !world.has_entry_results() {
-            return;
+        let has_results = world.has_entry_results();
+        if has_results {
+            self.check_results();
         }
+        has_results
+    }
+
+    fn check_results(&mut self) {
+        let now_ns = self.now_ns();
+        let (world, _) = self.engine.parts();
         let (records, firings) = (world.take_records(), world.take_entry_edges());
         let (commands, due_checks) = (world.take_command_results(), world.take_due_checks());
         let view = world.at(now_ns);

@@ -11,6 +11,7 @@
 //! | `host`, `process` | a host with its devices; how its process handles input, and the effects of that |
 //! | `host_role` | what runs on a host of the network: a node, a client or a terminal |
 //! | `turn`, `holds` | the turns of a process's event loop; what stops a process in the middle of one |
+//! | `prefetch` | asks the processor for the memory of the next messages |
 //! | `addresses` | maps IP addresses to hosts |
 //! | `sockets` | maps connections to links, clients and masters |
 //! | `disk_work`, `work` | disk requests of processes; work that takes time without the disk |
@@ -48,6 +49,7 @@ mod mesh;
 pub mod nemesis;
 mod packets;
 mod payload;
+mod prefetch;
 mod process;
 pub mod real_servers;
 mod recorded_state;

@@ -43,6 +43,8 @@ pub(crate) fn connect_all(world: &mut World, table: &[FormationMember], know: &d
         MemberHost { place, node: member.id, ip, cport, is_reached }
     };
     let members: Vec<MemberHost> = table.iter().map(seat).collect();
+    // With room for replicas and clients: a table that grows is held twice for a moment.
+    world.network.reserve(members.len() * (members.len() + 16));
     // Indexed by the member that opened the link, then by its peer.
     let mut links: Vec<Vec<Option<ConnId>>> = Vec::with_capacity(members.len());
     let mut replications = Vec::new();

@@ -117,11 +117,11 @@ impl World {
 
     /// While a node loads its data it accepts no bus connections: they wait in the kernel's backlog with everything
     /// that arrives on them (BT-3).
-    fn stays_in_backlog(&mut self, place: usize, conn: ConnId, what: &What<Payload>) -> bool {
-        let cport = self.hosts[place].address().cport;
-        let process = self.process_of(place);
+    fn stays_in_backlog(&self, place: usize, conn: ConnId, what: &What<Payload>) -> bool {
+        let host = &self.hosts[place];
+        let Some(process) = &host.process else { return false };
         process.node.lets_nobody_in()
-            && (matches!(what, What::Accepted { port, .. } if *port == cport)
+            && (matches!(what, What::Accepted { port, .. } if *port == host.address().cport)
                 || process.unaccepted.iter().any(|other| other.conn == conn))
     }
 
@@ -191,6 +191,7 @@ impl World {
 
     /// Passes an input to a process and applies the effects. Between two turns of the event loop the input is a turn
     /// of its own.
+    #[inline(always)]
     pub(crate) fn handle_input(&mut self, place: usize, input: Input, schedule: &mut Schedule<WorldEvent>) {
         let Some(process) = &self.hosts[place].process else { return };
         if process.turns.are_over() {
@@ -223,13 +224,17 @@ impl World {
     }
 
     /// Applies the effects of the last call.
+    #[inline]
     pub(crate) fn apply_effects(&mut self, place: usize, schedule: &mut Schedule<WorldEvent>) {
         if self.effects.as_slice().is_empty() {
             return;
         }
-        let mut effects = std::mem::take(&mut self.effects);
-        self.apply(place, effects.drain(), schedule);
-        self.effects = effects;
+        let mut effects = self.effects.lend();
+        if effects.len() > 1 && self.prefetches() {
+            self.prefetch_sends(place, &effects);
+        }
+        self.apply(place, effects.drain(..), schedule);
+        self.effects.give_back(effects);
     }
 
     /// Applies effects in order, until one ends or holds the process.
@@ -312,7 +317,6 @@ impl World {
         let message = self.checked(message);
         self.journal.messages += 1;
         let process = self.process_of(place);
-        let process_is_connecting = process.connecting.contains(&link);
         let leaves_early = process.turns.write_to_links_early();
         let socket = match process.turns.are_over() {
             true => process.sockets.write_in(link, process.turns.number()),
@@ -328,7 +332,7 @@ impl World {
         }
         if self.network.is_open(conn, end) {
             self.transmit(conn, end, Payload::Bus(message), schedule);
-        } else if process_is_connecting {
+        } else if self.process_of(place).connecting.contains(&link) {
             self.process_of(place).unsent.push((link, Payload::Bus(message)));
         }
     }

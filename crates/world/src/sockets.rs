@@ -103,6 +103,12 @@ impl Sockets {
         (socket.generation == link.generation).then_some((socket.conn, socket.end))
     }
 
+    /// Asks the processor for the socket of a link.
+    #[inline]
+    pub(crate) fn prefetch(&self, link: LinkId) {
+        prefetch_index::prefetch_index(&self.links, link.slot as usize);
+    }
+
     /// What the process uses this end of a connection for now. `label` is the use at the time when the input arrived;
     /// it was not set if the connection had not been accepted yet.
     pub(crate) fn current_use(&self, conn: ConnId, end: End, label: Label) -> Option<SocketUse> {

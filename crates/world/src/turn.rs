@@ -105,6 +105,7 @@ impl EventLoop {
 impl World {
     /// Whether a process waits in `poll`, so that input starts a turn at once. If its last turn still keeps it busy,
     /// the process is held until that is over.
+    #[inline]
     pub(crate) fn is_polling(&mut self, place: usize, schedule: &mut Schedule<WorldEvent>) -> bool {
         let host = &self.hosts[place];
         if !host.is_free() {
@@ -267,7 +268,11 @@ impl World {
 /// their first input.
 fn group_by_socket(inbox: &mut VecDeque<InboxItem>) {
     let socket = |unread: &InboxItem| (unread.conn, unread.end);
-    let mut sockets: Vec<(ConnId, End)> = inbox.iter().map(socket).collect();
+    if inbox.len() <= 2 {
+        return;
+    }
+    let runs = inbox.make_contiguous().chunk_by(|one, next| socket(one) == socket(next));
+    let mut sockets: Vec<(ConnId, End)> = runs.map(|run| socket(&run[0])).collect();
     sockets.sort_unstable();
     if sockets.windows(2).all(|pair| pair[0] != pair[1]) {
         return;
@@ -276,5 +281,5 @@ fn group_by_socket(inbox: &mut VecDeque<InboxItem>) {
     for (index, unread) in inbox.iter().enumerate() {
         first.entry(socket(unread)).or_insert(index);
     }
-    inbox.make_contiguous().sort_by_key(|unread| first[&socket(unread)]);
+    inbox.make_contiguous().sort_by_cached_key(|unread| first[&socket(unread)]);
 }

@@ -116,11 +116,13 @@ impl World {
     }
 
     /// Whether there are records to take.
+    #[inline]
     pub fn has_records(&self) -> bool {
         !self.journal.fresh.is_empty()
     }
 
     /// Whether there are records, operations or replies to commands of the timeline to take.
+    #[inline]
     pub fn has_news(&self) -> bool {
         self.has_records() || !self.journal.operations.is_empty() || !self.faults.commands.is_empty()
     }
@@ -128,6 +130,14 @@ impl World {
     /// The client operations that ended since the last call, in order.
     pub fn take_operations(&mut self) -> Vec<Operation> {
         std::mem::take(&mut self.journal.operations)
+    }
+
+    /// The same, appended to `history`.
+    #[inline]
+    pub fn move_operations(&mut self, history: &mut Vec<Operation>) {
+        if !self.journal.operations.is_empty() {
+            history.append(&mut self.journal.operations);
+        }
     }
 
     /// Client writes that are still in progress, as operations without a reply.
@@ -213,6 +223,9 @@ impl rcsim_engine::EventHandler for World {
     type Event = WorldEvent;
 
     fn handle(&mut self, _now: rcsim_engine::Nanos, event: WorldEvent, schedule: &mut Schedule<WorldEvent>) {
+        if self.prefetches() {
+            self.prefetch_arrivals(schedule);
+        }
         match event {
             WorldEvent::Network(network_event) => {
                 if let Some(delivery) = self.network.pass(network_event, schedule) {

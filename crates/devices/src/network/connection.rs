@@ -3,6 +3,7 @@
 //! A connection exists as long as one of its ends does. Each end has its own state ([`Phase`]), so connections can be
 //! half-open.
 
+use prefetch_index::prefetch_index;
 use rcsim_engine::Nanos;
 
 use crate::hosts::HostIx;
@@ -188,6 +189,17 @@ impl Connections {
     pub(super) fn get_mut(&mut self, conn: ConnId) -> Option<&mut ConnectionState> {
         let connection = self.places.get_mut(conn.place as usize)?;
         (connection.generation == conn.generation).then_some(connection)
+    }
+
+    #[inline]
+    pub(super) fn prefetch(&self, conn: ConnId) {
+        // A connection may end in the cache line in which the next one begins.
+        prefetch_index(&self.places, conn.place as usize);
+        prefetch_index(&self.places, conn.place as usize + 1);
+    }
+
+    pub(super) fn reserve(&mut self, connections: usize) {
+        self.places.reserve_exact(connections);
     }
 
     pub(super) fn free(&mut self, conn: ConnId) {

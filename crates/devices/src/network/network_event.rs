@@ -19,6 +19,19 @@ impl MessageClass {
 #[derive(Clone, Debug)]
 pub struct NetworkEvent<P>(pub(super) Signal<P>);
 
+impl<P> NetworkEvent<P> {
+    /// The message that arrives with this event, with its connection and the receiving end.
+    #[inline]
+    pub fn message(&self) -> Option<(ConnId, End, &P)> {
+        match &self.0 {
+            Signal::Packet { conn, from, packet: StreamPacket::Data(payload), .. } => {
+                Some((*conn, from.other(), payload))
+            }
+            _ => None,
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(super) enum Signal<P> {
     /// A connection request arrives.

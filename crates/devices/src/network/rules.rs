@@ -242,6 +242,13 @@ impl Rules {
         !self.blocked.is_empty() && from != to && self.blocked[from.index()].contains(to)
     }
 
+    /// The latency of a path that no rule affects, and that has neither loss nor a limit of bandwidth.
+    #[inline]
+    pub(super) fn only_latency(&self, from: HostIx, to: HostIx) -> Option<&DurationSampler> {
+        let is_plain = self.base.loss_per_million == 0 && self.base.bandwidth.is_none();
+        (is_plain && !self.blocks(from, to) && !self.degrades(from, to)).then_some(&self.base.latency)
+    }
+
     pub(super) fn block_nothing(&self) -> bool {
         self.blocked.is_empty()
     }

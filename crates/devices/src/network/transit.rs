@@ -38,7 +38,7 @@ impl<P: Clone> Network<P> {
     }
 
     /// Sends a packet, or keeps it if the path is blocked.
-    #[inline]
+    #[inline(never)]
     pub(super) fn dispatch<E: From<NetworkEvent<P>>>(
         &mut self,
         conn: ConnId,
@@ -388,6 +388,7 @@ impl<P: Clone> Network<P> {
 }
 
 /// The position of the random numbers for a direction: sender, receiver and end.
-fn lane(source: HostIx, target: HostIx, from: End) -> u64 {
+#[inline]
+pub(super) fn lane(source: HostIx, target: HostIx, from: End) -> u64 {
     (u64::from(source.0) << 32 | u64::from(target.0)) ^ (from as u64) << 63
 }

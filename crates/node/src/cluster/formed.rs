@@ -10,6 +10,7 @@ use rcsim_protocol::{Change, Epoch, NodeAddress, NodeFlags, NodeId, NodeIx, Offs
 use super::link::LinkId;
 use super::shards::Shards;
 use super::slots::SlotTable;
+use super::view::PeerDetails;
 use crate::cluster::Cluster;
 use crate::cluster::before_sleep::Deferred;
 use crate::context::Context;
@@ -49,6 +50,8 @@ pub struct FormedTable {
     members: Arc<[FormedMember]>,
     slots: SlotTable,
     shards: Shards,
+    /// The masters that have replicas.
+    followed: Arc<[(NodeIx, Arc<PeerDetails>)]>,
     /// What the members of Redis 8 have agreed on; any value will do (DV-2).
     secret: Option<NodeId>,
 }
@@ -58,11 +61,17 @@ impl From<Vec<FormedMember>> for FormedTable {
         let (mut slots, mut shards) = (SlotTable::new(), Shards::default());
         for member in &members {
             shards.set(member.id, member.shard);
-            slots.set_owner(member.slots.iter(), Some(member.id));
+            slots.set_owner(&member.slots, Some(member.id));
         }
         let sharing = members.iter().filter(|member| member.version.has(Change::ClustersShareSecret));
         let secret = sharing.map(|member| member.shard).min();
-        FormedTable { members: members.into(), slots, shards, secret }
+        let details = |master: &FormedMember| {
+            let replicas = members.iter().filter(|member| member.master == Some(master.id));
+            let replicas: Vec<NodeIx> = replicas.map(|member| member.id).collect();
+            (!replicas.is_empty()).then(|| (master.id, Arc::new(PeerDetails::with_replicas(replicas))))
+        };
+        let followed = members.iter().filter_map(details).collect();
+        FormedTable { members: members.into(), slots, shards, followed, secret }
     }
 }
 
@@ -107,6 +116,8 @@ impl Cluster {
             "{:?} is to be one of the members",
             self.me()
         );
+        self.view.reserve(members.len());
+        self.links.reserve(2 * members.len());
         for member in members.iter() {
             self.add_member(member, members.len(), out);
         }
@@ -116,6 +127,9 @@ impl Cluster {
         }
         if self.has(Change::ClustersShareSecret) {
             self.secret = table.secret;
+        }
+        for (master, details) in table.followed.iter() {
+            self.view.peer_mut(*master).share_details(details);
         }
         for member in members.iter().filter(|member| member.version.has(Change::ClustersShareSecret)) {
             self.learn_secret(member.id, table.secret);
@@ -168,11 +182,7 @@ impl Cluster {
     /// others' replicas (RM-3).
     fn relate(&mut self, members: &[FormedMember], offset: Offset) {
         for member in members {
-            if let Some(master) = member.master {
-                self.attach(member.id, master);
-            }
-        }
-        for member in members {
+            self.view.peer_mut(member.id).master = member.master;
             self.view.set_slots(member.id, member.slots.clone());
             let followed = !self.view.peer(member.id).rest().replicas.is_empty();
             self.view.set_flags(member.id, NodeFlags::MIGRATE_TO, followed);

@@ -80,6 +80,17 @@ impl Links {
         }
     }
 
+    /// Asks the processor for the record of a link.
+    #[inline]
+    pub(crate) fn prefetch(&self, id: LinkId) {
+        prefetch_index::prefetch_index(&self.places, id.slot as usize);
+    }
+
+    /// Makes room for this number of further links.
+    pub(crate) fn reserve(&mut self, links: usize) {
+        self.places.reserve_exact(links);
+    }
+
     pub(crate) fn insert(&mut self, link: Link) -> LinkId {
         let slot = self.free.pop().unwrap_or_else(|| {
             self.places.push((NonZeroU32::MIN, None));

@@ -14,6 +14,7 @@ use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::Data;
 use crate::effect::Effect;
+use crate::prefetch::prefetch_all;
 
 /// How many messages of each kind were sent and received (CS-14, CM-31).
 #[derive(Clone, Copy, Debug, Default)]
@@ -26,12 +27,17 @@ pub(crate) struct MessageCounts {
 }
 
 impl Cluster {
-    /// Reads the records of a message's link and sender together: in a large cluster neither is in a cache, and one after
-    /// the other they are waited for twice as long.
-    #[inline]
-    pub(crate) fn fetch(&self, link: LinkId, sender: NodeIx) {
-        let created = self.links.get(link).map_or(0, |link| link.ctime);
-        std::hint::black_box(created ^ self.view.glance(sender));
+    /// Asks the processor for the memory that a message will need: in a large cluster none of it is in a cache.
+    pub(crate) fn prefetch(&self, link: LinkId, message: &Message) {
+        let Header { sender, master, .. } = message.header;
+        self.links.prefetch(link);
+        for node in [sender, master.unwrap_or(sender), self.me()] {
+            self.view.prefetch_record(node);
+        }
+        if let Some(heartbeat) = message.heartbeat() {
+            prefetch_all(&heartbeat.gossip);
+            self.view.prefetch_pulses();
+        }
     }
 
     fn count_sent(&mut self, message: &Message) {
@@ -144,7 +150,8 @@ impl Cluster {
         let hostname = self.settings.cluster_announce_hostname.clone().filter(|_| is_understood);
         let extensions = if is_understood { self.extensions() } else { None };
         let has_any = hostname.as_ref().is_some_and(|name| !name.is_empty());
-        let to = self.links.get(link).and_then(|link| link.node);
+        let spares_receiver = self.has(Change::NoGossipAboutReceiver);
+        let to = spares_receiver.then(|| self.links.get(link)?.node).flatten();
         let body = kind(Heartbeat { gossip: self.gossip_section(to, out), hostname, extensions });
         let header = Header { extensions: says_so || has_any, ..self.header(data, out) };
         out.effects.message(Message { header, body })

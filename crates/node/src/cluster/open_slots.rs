@@ -106,14 +106,14 @@ impl Cluster {
         claimant: NodeIx,
         epoch: Epoch,
         claimed: &SlotSet,
-        won: &[Slot],
+        won: &SlotSet,
         out: &mut Context<'_>,
     ) -> Vec<Slot> {
         let is_any_open = !self.slots.migrating.is_empty() || !self.slots.importing.is_empty();
         if !is_any_open || !self.has(Change::OpenSlotsFollowShards) {
             return Vec::new();
         }
-        for &slot in won {
+        for slot in won.iter() {
             if !self.shards.are_same(claimant, self.me()) {
                 self.close_slot(slot, SlotMark::Migrating, CloseCause::Elsewhere, out);
             }

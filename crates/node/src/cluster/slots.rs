@@ -4,122 +4,19 @@
 //! agree, for both change only in `rebind`. A slot whose owner stopped claiming it stays bound but is free for
 //! the taking (SO-3). Never: bumps an epoch.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+mod table;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{BindCause, ExitCause, Ignored, PromotionCause, ReconfigureCause};
 use rcsim_observe::{Event, MovedSlots};
 use rcsim_protocol::bus::{Header, Update};
-use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx, Rule, SLOT_COUNT, Slot, SlotSet};
+use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx, Rule, Slot, SlotSet};
 
 use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::Data;
 use crate::node::Node;
-
-const NOBODY: u32 = u32::MAX;
-
-/// Slot → owner, and what else is known of slots. Cheap to clone while nothing changes.
-#[derive(Clone, Debug)]
-pub(crate) struct SlotTable {
-    owners: Arc<[u32; SLOT_COUNT as usize]>,
-    assigned: u16,
-    /// Slots that I move to another node (CS-6).
-    pub(crate) migrating: BTreeMap<Slot, NodeIx>,
-    /// Slots that I take over from another node (CS-6).
-    pub(crate) importing: BTreeMap<Slot, NodeIx>,
-    /// `owner_not_claiming`: bound slots whose owner stopped claiming them (CS-7).
-    abandoned: SlotSet,
-}
-
-impl SlotTable {
-    pub(crate) fn new() -> SlotTable {
-        SlotTable {
-            owners: Arc::new([NOBODY; SLOT_COUNT as usize]),
-            assigned: 0,
-            migrating: BTreeMap::new(),
-            importing: BTreeMap::new(),
-            abandoned: SlotSet::empty(),
-        }
-    }
-
-    /// The owner of a slot.
-    pub(crate) fn owner(&self, slot: Slot) -> Option<NodeIx> {
-        match self.owners[slot.index()] {
-            NOBODY => None,
-            owner => Some(NodeIx(owner)),
-        }
-    }
-
-    /// The first of these slots that another node owns, or none.
-    pub(crate) fn stray(&self, slots: &SlotSet, owner: NodeIx) -> Option<Slot> {
-        let is_stray = |slot: &Slot| self.owners[slot.index()] != owner.0;
-        slots.runs().into_iter().find_map(|(first, last)| {
-            let run = &self.owners[first.index()..=last.index()];
-            // Without a branch for each slot, the comparison takes many at once.
-            let differ = run.iter().fold(0, |differ, other| differ | (other ^ owner.0));
-            if differ == 0 { None } else { Slot::all().skip(first.index()).find(is_stray) }
-        })
-    }
-
-    /// How many slots have an owner.
-    pub(crate) fn assigned(&self) -> u16 {
-        self.assigned
-    }
-
-    /// The first slot without an owner.
-    pub(crate) fn first_unassigned(&self) -> Option<Slot> {
-        if self.assigned == SLOT_COUNT { None } else { Slot::all().find(|slot| self.owner(*slot).is_none()) }
-    }
-
-    /// Whether any node may take the slot at any epoch: it has no owner, or one that stopped claiming it (CS-17).
-    pub(crate) fn is_unclaimed(&self, slot: Slot) -> bool {
-        self.owner(slot).is_none() || self.abandoned.contains(slot)
-    }
-
-    /// These slots of one owner without those that it stopped claiming (WR-15).
-    pub(crate) fn still_claimed(&self, slots: &SlotSet) -> SlotSet {
-        if self.abandoned.is_empty() {
-            return slots.clone();
-        }
-        slots.iter().filter(|slot| !self.abandoned.contains(*slot)).collect()
-    }
-
-    /// What belonged to a temporary id belongs to the real one (HS-6): an operator may have used the temporary one.
-    pub(crate) fn rename(&mut self, from: NodeIx, to: NodeIx) {
-        for node in
-            self.migrating.values_mut().chain(self.importing.values_mut()).filter(|node| **node == from)
-        {
-            *node = to;
-        }
-        if self.owners.contains(&from.0) {
-            for owner in Arc::make_mut(&mut self.owners).iter_mut().filter(|owner| **owner == from.0) {
-                *owner = to.0;
-            }
-        }
-    }
-
-    /// Enters an owner and returns the owners before; the caller changes the records of the nodes.
-    pub(crate) fn set_owner(
-        &mut self,
-        slots: impl Iterator<Item = Slot>,
-        owner: Option<NodeIx>,
-    ) -> BTreeSet<NodeIx> {
-        let owners = Arc::make_mut(&mut self.owners);
-        let (mut before, mut last) = (BTreeSet::new(), NOBODY);
-        for slot in slots {
-            let replaced = std::mem::replace(&mut owners[slot.index()], owner.map_or(NOBODY, |node| node.0));
-            self.assigned = self.assigned + u16::from(owner.is_some()) - u16::from(replaced != NOBODY);
-            // Neighbours mostly had the same owner.
-            if replaced != last && replaced != NOBODY {
-                before.insert(NodeIx(replaced));
-            }
-            last = replaced;
-        }
-        before
-    }
-}
+pub(crate) use table::SlotTable;
 
 /// The slots whose owner changes, by owner before and whether that had abandoned them.
 type Moves = LiteMap<(Option<NodeIx>, bool), SlotSet>;
@@ -209,13 +106,15 @@ impl Node {
         }
         let won = self.cluster.winnable(claimant, epoch, claimed);
         let released = self.cluster.follow_open_slots(claimant, epoch, claimed, &won, out);
-        if mine.is_none() && won.iter().any(|slot| self.cluster.slots.owner(*slot).is_none()) {
+        let runs = self.cluster.slots.runs(&won);
+        let of = |owner: Option<NodeIx>| runs.iter().filter(move |run| run.owner == owner);
+        if mine.is_none() && of(None).next().is_some() {
             return self.exit(ExitCause::ReplicaWithoutMaster, out);
         }
-        let dirty: Vec<Slot> =
-            won.iter().copied().filter(|slot| self.cluster.loses_keys(*slot, &self.data)).collect();
-        let from_mine =
-            won.iter().filter(|slot| mine.is_some() && self.cluster.slots.owner(**slot) == mine).count();
+        // SO-2.4
+        let has_keys = |slot: &Slot| self.data.keyspace().count_in_slot(*slot) > 0;
+        let dirty: Vec<Slot> = of(Some(self.me())).flat_map(|run| run.slots()).filter(has_keys).collect();
+        let from_mine: u16 = of(mine).map(|run| run.len()).sum();
         if !won.is_empty() {
             self.cluster.bind_claimed(&won, claimed, claimant, epoch, cause, out);
         }
@@ -226,8 +125,7 @@ impl Node {
         }
         let lost_last = from_mine > 0 && mine.is_some_and(|mine| self.cluster.slot_count(mine) == 0);
         let stays_together = self.has(Change::ShardsStayTogether);
-        let is_successor =
-            if stays_together { is_of_my_shard } else { usize::from(claimed.len()) == from_mine };
+        let is_successor = if stays_together { is_of_my_shard } else { claimed.len() == from_mine };
         let follows = self.settings.cluster_allow_replica_migration || is_successor;
         let unites = stays_together
             && from_mine == 0
@@ -253,28 +151,23 @@ impl Node {
 impl Cluster {
     /// Gives slots to a node, or makes them unassigned, in the table and in the records. A node that gets its first
     /// slot may become a target for replicas (SO-15, RM-3).
-    pub(super) fn rebind(&mut self, slots: &[Slot], to: Option<NodeIx>) {
+    pub(super) fn rebind(&mut self, slots: &SlotSet, to: Option<NodeIx>) {
         if slots.is_empty() {
             return;
         }
         let first_slots = to.is_some_and(|to| self.slot_count(to) == 0);
-        if let Some(shard) = self.shard_master() {
-            let is_lost = |slot: &Slot| self.slots.owner(*slot) == Some(shard);
-            if slots.iter().any(is_lost) {
-                let lost = slots.iter().copied().filter(is_lost).collect();
-                self.lost_slots = self.lost_slots.union(&lost);
+        if self.has(Change::MovedSlotsAreClaimed) {
+            self.slots.abandoned = self.slots.abandoned.without(slots);
+        }
+        for owner in self.slots.set_owner(slots, to) {
+            if self.shard_master() == Some(owner) {
+                self.lost_slots = self.lost_slots.union(&self.view.peer(owner).slots.intersection(slots));
             }
-        }
-        let moved: SlotSet = slots.iter().copied().collect();
-        if self.has(Change::MovedSlotsAreClaimed) && !self.slots.abandoned.is_empty() {
-            slots.iter().for_each(|slot| _ = self.slots.abandoned.remove(*slot));
-        }
-        for owner in self.slots.set_owner(slots.iter().copied(), to) {
-            let rest = self.view.peer(owner).slots.without(&moved);
+            let rest = self.view.peer(owner).slots.without(slots);
             self.view.set_slots(owner, rest);
         }
         if let Some(owner) = to {
-            let all = self.view.peer(owner).slots.union(&moved);
+            let all = self.view.peer(owner).slots.union(slots);
             self.view.set_slots(owner, all);
         }
         if let Some(to) = to.filter(|_| first_slots && self.any_master_has_replicas()) {
@@ -304,8 +197,9 @@ impl Cluster {
         out: &mut Context<'_>,
     ) {
         let to_epoch = to.map_or(Epoch::ZERO, |to| self.view.peer(to).config_epoch);
-        let moves = self.moves(slots);
-        self.rebind(slots, to);
+        let slots = slots.iter().copied().collect();
+        let moves = self.moves(&slots);
+        self.rebind(&slots, to);
         self.tell_moves(moves, to, to_epoch, cause, out);
     }
 
@@ -318,18 +212,19 @@ impl Cluster {
     }
 
     /// These slots by the owner that they are about to lose.
-    fn moves(&self, slots: &[Slot]) -> Moves {
-        let from = |slot: &Slot| (self.slots.owner(*slot), self.slots.abandoned.contains(*slot));
-        let mut moves: LiteMap<_, Vec<Slot>> = LiteMap::new();
-        // Neighbours mostly had the same owner.
-        for same in slots.chunk_by(|one, next| from(one) == from(next)) {
-            moves.entry(from(&same[0])).or_default().extend(same);
+    fn moves(&self, slots: &SlotSet) -> Moves {
+        let mut moves = Moves::new();
+        let abandoned = slots.intersection(&self.slots.abandoned);
+        for (slots, is_abandoned) in [(slots.without(&abandoned), false), (abandoned, true)] {
+            for run in self.slots.runs(&slots) {
+                match moves.get_mut(&(run.owner, is_abandoned)) {
+                    Some(moved) => moved.insert_range(run.first, run.last),
+                    None if run.len() == 1 => _ = moves.insert((run.owner, is_abandoned), run.first.into()),
+                    None => _ = moves.insert((run.owner, is_abandoned), SlotSet::range(run.first, run.last)),
+                }
+            }
         }
-        let set = |slots: Vec<Slot>| match slots[..] {
-            [slot] => SlotSet::from(slot),
-            _ => slots.into_iter().collect(),
-        };
-        moves.into_iter().map(|(from, slots)| (from, set(slots))).collect()
+        moves
     }
 
     fn tell_moves(
@@ -374,8 +269,8 @@ impl Cluster {
 
     /// Tells a sender that claims a slot of a newer owner: about the first such owner only (PK-16.2).
     fn correct_stale_claim(&mut self, sender: NodeIx, header: &Header, data: &Data, out: &mut Context<'_>) {
-        let stale = header.slots.iter().filter(|slot| !self.slots.is_unclaimed(*slot)).find_map(|slot| {
-            let owner = self.slots.owner(slot).filter(|owner| *owner != sender)?;
+        let stale = self.slots.runs(&self.slots.still_claimed(&header.slots)).iter().find_map(|run| {
+            let owner = run.owner.filter(|owner| *owner != sender)?;
             (self.view.peer(owner).config_epoch > header.config_epoch).then_some(owner)
         });
         if let Some(owner) = stale {
@@ -397,22 +292,20 @@ impl Cluster {
     }
 
     /// The claimed slots that the claimant gets (SO-2.3, SO-2.4, SO-4, EP-5).
-    fn winnable(&self, claimant: NodeIx, epoch: Epoch, claimed: &SlotSet) -> Vec<Slot> {
+    fn winnable(&self, claimant: NodeIx, epoch: Epoch, claimed: &SlotSet) -> SlotSet {
         let imported_stay = self.keeps(Rule::ImportedSlotsStay) && !self.has(Change::OpenSlotsFollowShards);
-        // Neighbours mostly had the same owner.
-        let mut neighbour = (None, true);
-        let mut wins = |slot: &Slot| {
-            let owner = self.slots.owner(*slot);
-            if owner != neighbour.0 {
-                neighbour = (owner, owner.is_none_or(|owner| self.yields(owner, epoch)));
+        let mut won = SlotSet::empty();
+        for run in self.slots.runs(&claimed.without(&self.view.peer(claimant).slots)) {
+            if run.owner.is_none_or(|owner| self.yields(owner, epoch)) {
+                won.insert_range(run.first, run.last);
+            } else if !self.slots.abandoned.is_empty() || self.migrations.are_running() {
+                let is_free =
+                    |slot: &Slot| self.slots.is_unclaimed(*slot) || self.is_granted(*slot, claimant);
+                run.slots().filter(is_free).for_each(|slot| _ = won.insert(slot));
             }
-            owner != Some(claimant)
-                && !(imported_stay && self.slots.importing.contains_key(slot))
-                && (neighbour.1 || self.slots.is_unclaimed(*slot) || self.is_granted(*slot, claimant))
-        };
-        let mut won = Vec::new();
-        for (first, last) in claimed.without(&self.view.peer(claimant).slots).runs() {
-            won.extend((first.number()..=last.number()).filter_map(Slot::new).filter(&mut wins));
+        }
+        if imported_stay {
+            self.slots.importing.keys().for_each(|slot| _ = won.remove(*slot));
         }
         won
     }
@@ -425,7 +318,7 @@ impl Cluster {
 
     fn bind_claimed(
         &mut self,
-        won: &[Slot],
+        won: &SlotSet,
         claimed: &SlotSet,
         claimant: NodeIx,
         epoch: Epoch,
@@ -438,11 +331,7 @@ impl Cluster {
             *slots = claimed.clone();
         }
         self.rebind(won, Some(claimant));
-        if !self.slots.abandoned.is_empty() {
-            for &slot in won {
-                self.slots.abandoned.remove(slot);
-            }
-        }
+        self.slots.abandoned = self.slots.abandoned.without(won);
         self.tell_moves(moves, Some(claimant), epoch, cause, out);
         self.defer_after_claim();
     }
@@ -450,11 +339,6 @@ impl Cluster {
     fn defer_after_claim(&mut self) {
         self.deferred.save_durably();
         self.deferred.update_state = true;
-    }
-
-    /// Whether I hold keys of a slot of mine that another node takes (SO-2.4).
-    fn loses_keys(&self, slot: Slot, data: &Data) -> bool {
-        self.slots.owner(slot) == Some(self.me()) && data.keyspace().count_in_slot(slot) > 0
     }
 
     /// Whether my shard has no slots in my view, not even I as a replica, and an older epoch than this master of it

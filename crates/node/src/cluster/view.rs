@@ -14,11 +14,13 @@ mod pulses;
 
 use std::sync::Arc;
 
+use prefetch_index::prefetch_index;
 use rcsim_protocol::{AddressIx, CardIx, NodeFlags, NodeIx, SlotSet};
 
 use super::link::LinkId;
+use crate::prefetch::prefetch_all;
 pub(crate) use peer::Report;
-pub use peer::{Peer, Rest};
+pub use peer::{Peer, PeerDetails};
 pub(crate) use pulses::Pulse;
 use pulses::Pulses;
 
@@ -94,6 +96,13 @@ impl View {
         };
         view.insert(me, flags, address, now_ms);
         view
+    }
+
+    /// Makes room for this number of nodes, so that a large table has no spare capacity.
+    pub(crate) fn reserve(&mut self, nodes: usize) {
+        self.rows.reserve_exact(nodes.saturating_sub(self.rows.len()));
+        self.peers.reserve_exact(nodes.saturating_sub(self.peers.len()));
+        self.inbound.reserve_exact(nodes.saturating_sub(self.inbound.len()));
     }
 
     /// My own interned id.
@@ -192,17 +201,23 @@ impl View {
         self.rows[node.index()].is(SLOTS)
     }
 
-    /// Reads something of all that a message of this node needs; the result means nothing.
+    /// Asks the processor for the record of a node.
     #[inline]
-    pub(crate) fn glance(&self, node: NodeIx) -> i64 {
-        let flags = self.rows.get(node.index()).map_or(0, |row| row.flags.0);
-        self.get(node).map_or(0, |peer| peer.data_received) ^ i64::from(flags)
+    pub(crate) fn prefetch_record(&self, node: NodeIx) {
+        prefetch_index(&self.rows, node.index());
+        prefetch_index(&self.peers, node.index());
     }
 
-    /// Reads the records of these nodes all at once, so that the memory they wait for is fetched at the same time.
+    /// Asks the processor for what a gossip section is read into, and written from.
+    #[inline]
+    pub(crate) fn prefetch_pulses(&self) {
+        self.pulses.prefetch();
+        prefetch_all(&self.mentioned);
+    }
+
+    /// Asks the processor for the records of these nodes.
     pub(crate) fn warm_records(&self, nodes: &[NodeIx]) {
-        let records = nodes.iter().filter_map(|node| self.get(*node));
-        std::hint::black_box(records.fold(0, |sum, peer| sum ^ peer.data_received));
+        nodes.iter().for_each(|node| self.prefetch_record(*node));
     }
 
     /// The flags of a node in the table.

@@ -1,9 +1,9 @@
 //! How a command is found by its name.
 //!
-//! The table is in the order of the names, so a name is found by halving; the first eight letters of a name are
-//! compared as one number, and that nearly always decides. Names are known in any case. Rules: CM-1.
+//! The first eight letters of a name are hashed and compared as one number, and that nearly always decides. Names are
+//! known in any case. Rules: CM-1.
 
-use rcsim_protocol::{Change, Command, Reply, Version};
+use rcsim_protocol::{Change, Command, Reply, Version, key_hash};
 
 use crate::cluster;
 use crate::command_table::flags::Flags;
@@ -13,30 +13,40 @@ use crate::server::scripts;
 use crate::text::arguments::{shown, wrong_arity};
 use crate::text::wording::NO_ARGUMENTS;
 
-/// Longer names are unknown.
-const LONGEST: usize = 32;
 /// The number of bytes that an error names of a command, and of its arguments.
 const LONGEST_SHOWN: usize = 128;
 
-/// The first eight letters as a number that is greater if they come later in the alphabet.
+/// The hash table has 2^10 buckets, four for each command.
+const BUCKET_BITS: u32 = 10;
+const BUCKETS: usize = 1 << BUCKET_BITS;
+
+/// The first eight letters in lower case, as a number.
 const fn prefix(name: &[u8]) -> u64 {
     let (mut number, mut index) = (0, 0);
-    while index < 8 {
-        let letter = if index < name.len() { name[index] } else { 0 };
-        number = number << 8 | letter as u64;
+    while index < 8 && index < name.len() {
+        number = number << 8 | name[index].to_ascii_lowercase() as u64;
         index += 1;
     }
     number
 }
 
-/// The prefixes of the names of the table.
-static PREFIXES: [u64; COMMANDS.len()] = {
-    let (mut prefixes, mut index) = ([0; COMMANDS.len()], 0);
-    while index < COMMANDS.len() {
-        prefixes[index] = prefix(COMMANDS[index].name.as_bytes());
-        index += 1;
+const fn bucket_of(prefix: u64) -> usize {
+    (prefix.wrapping_mul(key_hash::BASE) >> (u64::BITS - BUCKET_BITS)) as usize
+}
+
+/// The prefix and the row of each command, in the first free bucket from its own on.
+static ROWS: [Option<(u64, u16)>; BUCKETS] = {
+    let (mut rows, mut row) = ([None; BUCKETS], 0);
+    while row < COMMANDS.len() {
+        let prefix = prefix(COMMANDS[row].name.as_bytes());
+        let mut bucket = bucket_of(prefix);
+        while rows[bucket].is_some() {
+            bucket = (bucket + 1) % BUCKETS;
+        }
+        rows[bucket] = Some((prefix, row as u16));
+        row += 1;
     }
-    prefixes
+    rows
 };
 
 const _: () = {
@@ -58,14 +68,20 @@ const fn precedes(before: &[u8], next: &[u8]) -> bool {
 
 /// The command with this name.
 pub(crate) fn find(name: &[u8]) -> Option<&'static Declaration> {
-    let mut folded = [0; LONGEST];
-    let folded = folded.get_mut(..name.len())?;
-    folded.copy_from_slice(name);
-    folded.make_ascii_lowercase();
-    let wanted = prefix(folded);
-    let first = PREFIXES.partition_point(|prefix| *prefix < wanted);
-    let alike = PREFIXES[first..].iter().take_while(|prefix| **prefix == wanted).count();
-    COMMANDS[first..first + alike].iter().find(|known| known.name.as_bytes() == folded)
+    let wanted = prefix(name);
+    let mut bucket = bucket_of(wanted);
+    loop {
+        let (prefix, row) = ROWS[bucket]?;
+        let declaration = &COMMANDS[usize::from(row)];
+        let known = declaration.name.as_bytes();
+        if prefix == wanted
+            && known.len() == name.len()
+            && (name.len() <= 8 || known.eq_ignore_ascii_case(name))
+        {
+            return Some(declaration);
+        }
+        bucket = (bucket + 1) % BUCKETS;
+    }
 }
 
 /// The subcommand with this name.

@@ -185,7 +185,7 @@ impl KeyPlaces {
     }
 
     /// The keys of a command, in order.
-    pub(crate) fn of(self, command: &Command) -> impl Iterator<Item = &[u8]> + Clone {
+    pub(crate) fn of<'a>(&self, command: &'a Command) -> impl Iterator<Item = &'a [u8]> + Clone + use<'a> {
         let (first, end) = match self.last {
             _ if self.is_movable || !self.any() => (0, 0),
             last @ ..0 => {
@@ -196,6 +196,12 @@ impl KeyPlaces {
         let fixed = (first..end.max(first)).step_by((self.step as usize).max(1));
         let moved = if self.is_movable { self.found(command) } else { Vec::new() };
         fixed.chain(moved).filter_map(|index| command.word(index))
+    }
+
+    /// The key of a command that always has exactly one, as most do.
+    pub(crate) fn only<'a>(&self, command: &'a Command) -> Option<&'a [u8]> {
+        let has_one = self.first > 0 && self.first == self.last && !self.is_movable;
+        has_one.then(|| command.word(self.first as usize)).flatten()
     }
 
     /// The indexes of keys that are not at fixed places; none if the command is wrong.

@@ -9,23 +9,28 @@ use crate::data::keyspace::Bytes;
 use crate::node::{ConnectionId, Node};
 
 impl Node {
-    /// Tells those who want to know what has happened to keys since this was called last.
+    /// Tells subscribers and caching clients what has happened to keys since the last call. `author`: the client whose
+    /// command did it.
     #[inline]
-    /// `author`: the client whose command did it.
     pub(crate) fn tell_key_changes(&mut self, author: Option<ConnectionId>, out: &mut Context<'_>) {
         if self.data.has_journal() {
-            for notice in self.data.take_notices() {
-                match notice {
-                    KeyNotice::Key { key, event, is_changed } => {
-                        if is_changed {
-                            self.invalidate_key(&key, author, out);
-                        }
-                        if let Some(event) = event {
-                            self.publish_event(event, &key, out);
-                        }
+            self.tell_notices(author, out);
+        }
+    }
+
+    #[inline(never)]
+    fn tell_notices(&mut self, author: Option<ConnectionId>, out: &mut Context<'_>) {
+        for notice in self.data.take_notices() {
+            match notice {
+                KeyNotice::Key { key, event, is_changed } => {
+                    if is_changed {
+                        self.invalidate_key(&key, author, out);
                     }
-                    KeyNotice::Flushed => self.invalidate_all(author, out),
+                    if let Some(event) = event {
+                        self.publish_event(event, &key, out);
+                    }
                 }
+                KeyNotice::Flushed => self.invalidate_all(author, out),
             }
         }
     }

@@ -101,9 +101,9 @@ impl Node {
 
     /// The timer: whether the wait for replicas is over. Says whether the process is about to end.
     pub(crate) fn shutdown_cron(&mut self, out: &mut Context<'_>) -> bool {
-        let ready = self.data.replicas_have_everything();
         let now_ms = self.clock().cached_ms;
         let Some(shutdown) = &mut self.server.shutdown else { return false };
+        let ready = self.data.replicas_have_everything();
         if shutdown.waits_until_ms.take_if(|until| now_ms >= *until || ready).is_none() {
             return false;
         }

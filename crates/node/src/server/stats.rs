@@ -24,14 +24,12 @@ pub(crate) struct Stats {
     calls: Vec<(&'static str, Calls)>,
     /// Of those commands that took any time.
     durations: LiteMap<&'static str, Durations>,
-    rate: GrowthRate,
     /// Commands that came in, and replies, with their bytes.
     pub(crate) inputs: u64,
     pub(crate) input_bytes: u64,
-    input_rate: GrowthRate,
     pub(crate) outputs: u64,
     pub(crate) output_bytes: u64,
-    output_rate: GrowthRate,
+    samples: Samples,
     /// Errors that were replied, and by their code.
     pub(crate) error_replies: u64,
     errors: LiteMap<Box<str>, u64>,
@@ -48,13 +46,21 @@ pub(crate) struct Calls {
     pub(crate) failed: u64,
 }
 
-/// How much a count grows in a second.
+/// The counts that have a rate, at one timer.
+#[derive(Clone, Copy, Debug, Default)]
+struct Sample {
+    /// 0: it was not taken yet.
+    at_ms: i64,
+    commands: u64,
+    input_bytes: u64,
+    output_bytes: u64,
+}
+
+/// The last samples, as a ring. Rates are computed only when INFO asks.
 #[derive(Clone, Debug, Default)]
-struct GrowthRate {
-    samples: [u64; SAMPLES],
-    next: usize,
-    last_ms: i64,
-    last_count: u64,
+struct Samples {
+    ring: [Sample; SAMPLES + 1],
+    oldest: usize,
 }
 
 impl Stats {
@@ -127,41 +133,37 @@ impl Stats {
 
     /// Notes how much there was since the last sample.
     pub(crate) fn sample(&mut self, now_ms: i64) {
-        self.rate.sample(now_ms, self.commands);
-        self.input_rate.sample(now_ms, self.input_bytes);
-        self.output_rate.sample(now_ms, self.output_bytes);
+        let Stats { commands, input_bytes, output_bytes, .. } = *self;
+        let Samples { ring, oldest } = &mut self.samples;
+        ring[*oldest] = Sample { at_ms: now_ms, commands, input_bytes, output_bytes };
+        *oldest = if *oldest == SAMPLES { 0 } else { *oldest + 1 };
     }
 
     /// Commands in a second, of late.
     pub(crate) fn commands_per_second(&self) -> u64 {
-        self.rate.per_second()
+        self.samples.per_second(|sample| sample.commands)
     }
 
     /// Bytes of commands in a second, of late.
     pub(crate) fn input_per_second(&self) -> u64 {
-        self.input_rate.per_second()
+        self.samples.per_second(|sample| sample.input_bytes)
     }
 
     /// Bytes of replies in a second, of late.
     pub(crate) fn output_per_second(&self) -> u64 {
-        self.output_rate.per_second()
+        self.samples.per_second(|sample| sample.output_bytes)
     }
 }
 
-impl GrowthRate {
-    fn sample(&mut self, now_ms: i64, count: u64) {
-        let (span_ms, more) = (now_ms - self.last_ms, count - self.last_count);
-        // The first sample has nothing before it.
-        if self.last_ms != 0 && span_ms > 0 {
-            // A division takes longer than the rest, and idle servers sample, too.
-            self.samples[self.next] = if more == 0 { 0 } else { more * 1000 / span_ms as u64 };
-            self.next = (self.next + 1) % SAMPLES;
-        }
-        (self.last_ms, self.last_count) = (now_ms, count);
-    }
-
-    fn per_second(&self) -> u64 {
-        self.samples.iter().sum::<u64>() / SAMPLES as u64
+impl Samples {
+    /// The average of how much a count grew in a second from each sample to the next.
+    fn per_second(&self, count: fn(&Sample) -> u64) -> u64 {
+        let sample = |age: usize| &self.ring[(self.oldest + age) % self.ring.len()];
+        let pairs = (0..SAMPLES).map(|age| (sample(age), sample(age + 1)));
+        let rates = pairs
+            .filter(|(first, next)| first.at_ms != 0 && next.at_ms > first.at_ms)
+            .map(|(first, next)| (count(next) - count(first)) * 1000 / (next.at_ms - first.at_ms) as u64);
+        rates.sum::<u64>() / SAMPLES as u64
     }
 }
 

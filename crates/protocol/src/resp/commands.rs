@@ -9,7 +9,7 @@ use thiserror::Error;
 use super::incoming::ReceiveBuffer;
 use super::line::{UnbalancedQuotes, command_of_line};
 use super::{LONGEST_LINE, number};
-use crate::command::{Command, CommandBuilder};
+use crate::command::{BorrowedWords, Command, CommandBuilder};
 use crate::reply::Reply;
 
 /// Words longer than this get their room before they arrive.
@@ -105,6 +105,12 @@ impl CommandDecoder {
     pub fn decode(&mut self, limits: &CommandLimits) -> Result<Option<Command>, ProtocolError> {
         if let Some(error) = self.broken {
             return Err(error);
+        }
+        if self.missing == 0
+            && let Some((command, length)) = complete_command(self.incoming.rest(), limits)
+        {
+            self.incoming.advance(length);
+            return Ok(Some(command));
         }
         let decoded = self.next(limits);
         if let Err(error) = decoded {
@@ -218,6 +224,33 @@ impl CommandDecoder {
         within_limit(self.incoming.rest().len() + self.draft.size(), limits)?;
         Ok(None)
     }
+}
+
+/// The usual case: the bytes begin with a whole, well-formed command far from all limits. Returns it and its length.
+fn complete_command(bytes: &[u8], limits: &CommandLimits) -> Option<(Command, usize)> {
+    let (count, mut rest) = short_headline(b'*', bytes).filter(|_| limits.authenticated)?;
+    let mut words = BorrowedWords::new();
+    for _ in 0..count {
+        let (length, word) = short_headline(b'$', rest)?;
+        rest = word.get(length + 2..)?;
+        words.push(&word[..length]);
+    }
+    let length = bytes.len() - rest.len();
+    // A word counts less than twice its bytes towards the limit of the buffer.
+    (2 * length as u64 <= limits.bulk.min(limits.buffer)).then(|| (Command::from_slices(&words), length))
+}
+
+/// The number of a line such as `$12`, from 1 to 9,999, and what is behind the line.
+fn short_headline(kind: u8, bytes: &[u8]) -> Option<(usize, &[u8])> {
+    let mut rest = bytes.strip_prefix(&[kind])?;
+    let mut number = 0;
+    while let [digit @ b'0'..=b'9', behind @ ..] = rest {
+        (number, rest) = (number * 10 + usize::from(digit - b'0'), behind);
+        if !(1..10_000).contains(&number) {
+            return None;
+        }
+    }
+    Some((number, rest.strip_prefix(b"\r\n").filter(|_| number > 0)?))
 }
 
 /// Checks the number of buffered bytes, which is limited to half the maximum size of a command.

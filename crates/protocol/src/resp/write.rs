@@ -1,7 +1,5 @@
 //! Encodes replies in both versions.
 
-use std::io::Write as _;
-
 use super::RespVersion;
 use crate::reply::Reply;
 
@@ -95,11 +93,13 @@ fn headline_len(number: i64) -> u64 {
     u64::from(digits + u32::from(number < 0)) + 3
 }
 
-fn headline(kind: char, number: i64, bytes: &mut Vec<u8>) {
-    write!(bytes, "{kind}{number}\r\n").expect("memory takes everything");
+pub(crate) fn headline(kind: char, number: i64, bytes: &mut Vec<u8>) {
+    bytes.push(kind as u8);
+    bytes.extend(itoa::Buffer::new().format(number).bytes());
+    bytes.extend_from_slice(b"\r\n");
 }
 
-fn bulk(kind: char, parts: &[&[u8]], bytes: &mut Vec<u8>) {
+pub(crate) fn bulk(kind: char, parts: &[&[u8]], bytes: &mut Vec<u8>) {
     let length: usize = parts.iter().map(|part| part.len()).sum();
     headline(kind, length as i64, bytes);
     parts.iter().for_each(|part| bytes.extend_from_slice(part));

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use rcsim_protocol::{
-    AddressIx, Change, Epoch, NodeAddress, NodeFlags, NodeHost, NodeId, NodeIx, Rule, Slot,
+    AddressIx, Change, Epoch, NodeAddress, NodeFlags, NodeHost, NodeId, NodeIx, Rule, SlotSet,
 };
 
 use super::{SavedConfig, SavedNode};
@@ -74,7 +74,9 @@ impl Cluster {
         let follows = self.view.flags(node).any(NodeFlags::SLAVE) && self.view.peer(node).master.is_some();
         let is_masters = follows && self.keeps(Rule::ReplicasLoadNoEpoch);
         self.view.peer_mut(node).config_epoch = if is_masters { Epoch::ZERO } else { line.config_epoch };
-        let free: Vec<Slot> = line.slots.iter().filter(|slot| self.slots.owner(*slot).is_none()).collect();
+        let mut free = SlotSet::empty();
+        let runs = self.slots.runs(&line.slots).into_iter().filter(|run| run.owner.is_none());
+        runs.for_each(|run| free.insert_range(run.first, run.last));
         self.rebind(&free, Some(node));
         for (slot, target) in &line.migrating {
             let target = self.placeholder(*target, out);

@@ -42,7 +42,7 @@ pub(crate) struct SlotMigrations {
 
 impl SlotMigrations {
     /// Whether any job is under way.
-    fn are_running(&self) -> bool {
+    pub(super) fn are_running(&self) -> bool {
         self.jobs.iter().any(|job| !job.stage.is_over())
     }
 
@@ -143,10 +143,16 @@ impl Job {
 
 impl Node {
     /// Compares the running jobs with who owns the slots now, with my role, and with the data (DV-59).
+    #[inline]
     pub(in crate::cluster) fn review_slot_migrations(&mut self, out: &mut Context<'_>) {
         if !self.cluster.migrations.are_running() {
             return;
         }
+        self.review_running_jobs(out);
+    }
+
+    #[inline(never)]
+    fn review_running_jobs(&mut self, out: &mut Context<'_>) {
         if self.data.was_flushed() {
             self.fail_jobs(|_| true, SlotMigrationFailure::Flushed, out);
         }

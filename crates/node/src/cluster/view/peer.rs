@@ -28,12 +28,13 @@ pub struct Peer {
     /// Its master (ND-7).
     pub(crate) master: Option<NodeIx>,
     /// What is seldom touched; nothing while it is as on the first day, as it is for most nodes of a large cluster.
-    pub(super) rest: Option<Box<Rest>>,
+    /// The members of a formed cluster share it until one of them changes it.
+    pub(super) rest: Option<Arc<PeerDetails>>,
 }
 
 /// The rest of a record.
 #[derive(Clone, Debug)]
-pub struct Rest {
+pub struct PeerDetails {
     /// When the record was made; kept for handshakes only (ND-1).
     pub(crate) ctime: i64,
     /// When FAIL was set (ND-11).
@@ -52,7 +53,7 @@ pub struct Rest {
 }
 
 /// The rest of a record on its first day.
-static NEW: Rest = Rest {
+static NEW: PeerDetails = PeerDetails {
     ctime: 0,
     fail_time: 0,
     voted_time: 0,
@@ -62,6 +63,13 @@ static NEW: Rest = Rest {
     client_ip: None,
     reports: Vec::new(),
 };
+
+impl PeerDetails {
+    /// The details of a master of which only the replicas are known.
+    pub(crate) fn with_replicas(replicas: Vec<NodeIx>) -> PeerDetails {
+        PeerDetails { replicas, ..NEW.clone() }
+    }
+}
 
 /// A master's word that a node does not answer (ND-19).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,13 +90,18 @@ impl Peer {
     }
 
     /// What is seldom touched.
-    pub(crate) fn rest(&self) -> &Rest {
+    pub(crate) fn rest(&self) -> &PeerDetails {
         self.rest.as_deref().unwrap_or(&NEW)
     }
 
     /// What is seldom touched, to change it.
-    pub(crate) fn rest_mut(&mut self) -> &mut Rest {
-        self.rest.get_or_insert_with(|| Box::new(NEW.clone()))
+    pub(crate) fn rest_mut(&mut self) -> &mut PeerDetails {
+        Arc::make_mut(self.rest.get_or_insert_with(|| Arc::new(NEW.clone())))
+    }
+
+    /// Replaces what is seldom touched by details that other nodes hold, too.
+    pub(crate) fn share_details(&mut self, details: &Arc<PeerDetails>) {
+        self.rest = Some(Arc::clone(details));
     }
 
     /// The masters that say that the node does not answer.

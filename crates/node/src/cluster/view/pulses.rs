@@ -9,6 +9,8 @@
 use litemap::LiteMap;
 use rcsim_protocol::NodeIx;
 
+use crate::prefetch::prefetch_all;
+
 /// Time in ms since the origin in the upper 29 bits (six days; 0: it is kept beside), three marks in the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Pulse(u32);
@@ -88,6 +90,12 @@ impl Pulses {
     /// Nodes have indices below this.
     pub(crate) fn len(&self) -> usize {
         self.pulses.len()
+    }
+
+    /// Asks the processor for all of them: a gossip section touches most of their cache lines.
+    #[inline]
+    pub(crate) fn prefetch(&self) {
+        prefetch_all(&self.pulses);
     }
 
     /// The pulse of any node.

@@ -86,8 +86,10 @@ impl Data {
         // Expired keys that it came upon are among the changes, and are propagated already.
         let expired = self.execution.pending.len() - pending;
         if self.execution.dirty - dirty != expired as u64 {
-            let written = instead.unwrap_or_else(|| vec![command.clone()]);
-            written.into_iter().for_each(|command| self.leave_to_replicas(command));
+            match instead {
+                Some(written) => written.into_iter().for_each(|command| self.leave_to_replicas(command)),
+                None => self.leave_to_replicas(command.clone()),
+            }
         }
         reply
     }
@@ -97,12 +99,13 @@ impl Data {
         if self.execution.pending.is_empty() {
             return;
         }
-        let pending = std::mem::take(&mut self.execution.pending);
+        let mut pending = std::mem::take(&mut self.execution.pending);
         let bracketed = pending.len() > 1;
         if bracketed {
             self.propagate(Command::new(["MULTI"]), out);
         }
-        pending.into_iter().for_each(|(command, reach)| self.propagate_to(command, reach, out));
+        pending.drain(..).for_each(|(command, reach)| self.propagate_to(command, reach, out));
+        self.execution.pending = pending;
         if bracketed {
             self.propagate(Command::new(["EXEC"]), out);
         }
@@ -270,7 +273,7 @@ impl Data {
     /// Deletes what has expired, in the order of time. Redis finds such keys by sampling, so there they live on a
     /// little, hidden; here all that are due go with the next timer.
     pub(crate) fn delete_expired_keys(&mut self, out: &mut Context<'_>) {
-        if !self.deletes_expired() || self.only_expires_on_access {
+        if self.keyspace.expiring_len() == 0 || !self.deletes_expired() || self.only_expires_on_access {
             return;
         }
         while let Some(key) = self.next_expired_key() {

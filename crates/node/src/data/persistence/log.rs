@@ -135,6 +135,12 @@ impl Data {
         self.await_disk(DiskJob::AofWrite { synced: steps.len() > 1 }, steps, out);
     }
 
+    /// Whether [`Data::flush_log`] has anything to write or to sync.
+    pub(crate) fn has_unsynced_log(&self) -> bool {
+        let log = &self.persistence.log;
+        !log.buffer.is_empty() || log.written > log.synced
+    }
+
     /// Nothing is to be written: syncs what earlier turns have written and not synced (AO-8). With `always` that is
     /// what was written under another policy, or while a child suspended the fsync (AO-9).
     fn sync_idle_log(&mut self, out: &mut Context<'_>) {

@@ -46,10 +46,16 @@ impl AttachedReplica {
 
 impl Node {
     /// Hands to every replica what it is due (LP-6); those whose buffer is too full are dropped.
+    #[inline]
     pub(crate) fn send_to_replicas(&mut self, out: &mut Context<'_>) {
         if !std::mem::take(&mut self.data.replication.has_output) {
             return;
         }
+        self.write_to_replicas(out);
+    }
+
+    #[inline(never)]
+    fn write_to_replicas(&mut self, out: &mut Context<'_>) {
         if !self.data.follows() {
             self.data.mark_stream(out);
         }

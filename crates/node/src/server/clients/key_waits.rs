@@ -67,6 +67,11 @@ impl KeyWaits {
         std::mem::take(&mut self.freed)
     }
 
+    /// Whether [`KeyWaits::take_freed`] has any.
+    pub(crate) fn has_freed(&self) -> bool {
+        !self.freed.is_empty()
+    }
+
     /// The wait of this client is over.
     pub(crate) fn take(&mut self, connection: ConnectionId) -> Option<KeyWait> {
         let index = self.waits.iter().position(|wait| wait.connection == connection)?;

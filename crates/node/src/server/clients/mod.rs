@@ -380,6 +380,12 @@ impl Node {
 }
 
 impl Server {
+    /// Whether any client waits for replicas, for a key, for the end of a pause, or for its turn after that.
+    pub(crate) fn has_waiting_clients(&self) -> bool {
+        let Clients { waits_for_acks, key_waits, postponed, .. } = &self.clients;
+        !waits_for_acks.is_empty() || !key_waits.is_empty() || key_waits.has_freed() || !postponed.is_empty()
+    }
+
     /// A client that sends something now.
     fn heard_of(&mut self, connection: ConnectionId, command: &Command) -> Option<&mut Session> {
         self.stats.received(command);

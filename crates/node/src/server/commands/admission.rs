@@ -217,7 +217,10 @@ impl Node {
                 let keys = queued.flat_map(|(declaration, command)| declaration.keys.of(command));
                 self.redirection(keys, command, out)
             }
-            _ => self.redirection(request.declaration.keys.of(request.command), command, out),
+            _ => match request.declaration.keys.only(request.command) {
+                Some(key) => self.redirection(std::iter::once(key), command, out),
+                None => self.redirection(request.declaration.keys.of(request.command), command, out),
+            },
         }
     }
 
