@@ -30,7 +30,7 @@ pub(super) fn by_hand(project: &Project<'_>) -> Option<Creation> {
         project.nodes.iter().map(|node| address(project, node, is_one_machine)).collect();
     let port = first.configured.settings.port;
     let cli =
-        if project.containers[first.container].start.version.is_some() { "valkey-cli" } else { "redis-cli" };
+        format!("{}-cli", project.containers[first.container].start.version.unwrap_or_default().server());
     let all_slots = format!("{cli}{auth} -p {port} CLUSTER ADDSLOTSRANGE 0 16383");
     let commands = match addresses.as_slice() {
         [_] => vec![all_slots],

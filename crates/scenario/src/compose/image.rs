@@ -25,7 +25,7 @@ pub(super) struct ContainerStart {
     pub(super) mounts: Vec<Mount>,
     pub(super) folder: String,
     pub(super) environment: Vec<(String, String)>,
-    /// The server that the image contains, if it is not the one that is simulated without being asked.
+    /// The server that the image contains, if its name and tag say so.
     pub(super) version: Option<Version>,
     /// Whether its server is older than 7.0, where any `bind` ends the protected mode.
     pub(super) is_old: bool,
@@ -69,15 +69,29 @@ pub(super) fn kind(image: &str) -> (ImageKind, &str) {
     (kind, tag)
 }
 
-/// The version that a tag of Valkey stands for; for Redis always the one that is simulated without being asked.
-pub(super) fn version(image: &str, tag: &str) -> Option<Version> {
-    let number = |text: &str| text.split(['.', '-']).next().and_then(|major| major.parse::<u32>().ok());
-    match (image.contains("valkey"), number(tag)) {
-        (false, _) => None,
-        (true, Some(..=8)) => Some(Version::Valkey81),
-        (true, Some(9)) if tag.starts_with("9.0") => Some(Version::Valkey90),
-        (true, _) => Some(Version::Valkey91),
+/// The simulated version that is nearest to the tag of an image. A tag without a number, such as `latest` or `alpine`,
+/// means the newest one. `None` for an unknown image, whose tag is not the version of a server.
+fn version(image: &str) -> Option<Version> {
+    let (kind, tag) = kind(image);
+    // client-libs-test marks its builds of Redis Stack with this prefix.
+    let mut numbers =
+        tag.trim_start_matches("rs-").split(['.', '-', '@']).map(|part| part.parse::<u32>().ok());
+    let release = (numbers.next().flatten(), numbers.next().flatten());
+    if image.contains("valkey") {
+        return Some(match release {
+            (Some(..=8), _) => Version::Valkey81,
+            (Some(9), Some(0)) => Version::Valkey90,
+            _ => Version::Valkey91,
+        });
     }
+    let name = image.rsplit('/').next()?.split([':', '@']).next()?;
+    (kind != ImageKind::Unknown || name == "redis").then_some(match release {
+        (Some(..=6), _) | (Some(7), Some(0)) => Version::Redis70,
+        (Some(7), _) => Version::Redis74,
+        // Redis Stack ended with 7.4.
+        _ if kind == ImageKind::RedisStack => Version::Redis74,
+        _ => Version::Redis8,
+    })
 }
 
 /// What a service starts; `None` if it is no part of a cluster, or was refused.
@@ -132,15 +146,13 @@ pub(super) fn start(service: &Service, import: &mut Import<'_>) -> Option<Contai
         mounts: service.mounts.iter().cloned().chain(built.files).collect(),
         folder: service.folder.clone().or(built.folder).unwrap_or_else(|| DATA.to_owned()),
         environment: built.environment,
-        version: version(&image, tag),
+        version: version(&image),
         is_old: ["3", "4", "5", "6"].iter().any(|old| tag.starts_with(old)) && !image.contains("valkey"),
         ..ContainerStart::default()
     };
     start.environment.retain(|(name, _)| service.environment.iter().all(|(other, _)| other != name));
     start.environment.extend(service.environment.iter().cloned());
-    if let Some((_, place)) =
-        service.image.as_ref().filter(|_| start.version.is_none() && !tag.starts_with("7.0"))
-    {
+    if let Some((_, place)) = service.image.as_ref().filter(|_| start.version.is_none() || start.is_old) {
         let last = image.rsplit('/').next().unwrap_or(&image);
         import.ignore(&format!("the tag of the image {last}: Redis 7.0.15 is simulated"), *place);
     }

@@ -80,15 +80,7 @@ fn the_tutorials_file_is_six_bare_nodes_with_their_addresses() {
         assert!(cluster.settings.contains(&(name.to_owned(), value.to_owned())), "{name}");
     }
     let ignored: Vec<&str> = imported.ignored.iter().map(|ignored| ignored.what.as_str()).collect();
-    let expected = [
-        "version",
-        "the tag of the image redis:7-alpine: Redis 7.0.15 is simulated",
-        "driver",
-        "bind",
-        "protected-mode",
-        "daemonize",
-        "loglevel",
-    ];
+    let expected = ["version", "driver", "bind", "protected-mode", "daemonize", "loglevel"];
     for what in expected {
         assert!(ignored.contains(&what), "{what} in {ignored:?}");
     }

@@ -333,3 +333,33 @@ fn a_file_that_cannot_work_with_docker_is_told_why() {
         }
     }
 }
+
+#[test]
+fn the_tag_of_an_image_chooses_the_version() {
+    for (image, version, is_noted) in [
+        ("redis:6.2", "redis-7.0", true),
+        ("redis:7.0.15-alpine", "redis-7.0", false),
+        ("redis:7-alpine", "redis-7.4", false),
+        ("redis:7.2@sha256:80ab", "redis-7.4", false),
+        ("localhost:5000/redis:7.4.1", "redis-7.4", false),
+        ("bitnami/redis:7.2", "redis-7.4", false),
+        ("redis/redis-stack-server", "redis-7.4", false),
+        ("redis:8.0", "redis-8", false),
+        ("redis:latest", "redis-8", false),
+        ("redis:alpine3.20", "redis-8", false),
+        ("redis", "redis-8", false),
+        ("valkey/valkey:8", "valkey-8.1", false),
+        ("valkey/valkey:9.0.3", "valkey-9.0", false),
+        ("valkey/valkey", "valkey-9.1", false),
+        ("example/cache:8", "redis-7.0", true),
+    ] {
+        let text = three("    command: redis-server --cluster-enabled yes --protected-mode no", "");
+        let options = ComposeOptions { create: true, ..ComposeOptions::default() };
+        let (imported, diagnostics) = import(&text.replace("redis:7.0", image), &[], &options);
+        let imported = imported.unwrap_or_else(|| panic!("{image}: {diagnostics}"));
+        assert_eq!(imported.scenario.cluster.version.name(), version, "{image}");
+        assert_eq!(imported.ignored.iter().any(|it| it.what.starts_with("the tag")), is_noted, "{image}");
+        let script = &scripts(&imported.scenario)[0].1;
+        assert_eq!(script.contains("valkey-cli"), image.contains("valkey"), "{script}");
+    }
+}
