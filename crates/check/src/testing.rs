@@ -8,7 +8,7 @@ use rcsim_observe::{
     StoredValue, WorldView,
 };
 use rcsim_protocol::{
-    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, SLOT_COUNT, Settings, Slot, SlotSet,
+    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, SLOT_COUNT, Settings, Slot, SlotSet, Version,
 };
 
 use crate::checks::{Checks, Setup};
@@ -24,6 +24,7 @@ pub(crate) fn node(place: u32) -> NodeIx {
 pub(crate) struct FakeNode {
     pub(crate) me: NodeIx,
     pub(crate) settings: Settings,
+    pub(crate) version: Version,
     pub(crate) current_epoch: Epoch,
     pub(crate) last_vote_epoch: Epoch,
     pub(crate) state_ok: bool,
@@ -109,6 +110,9 @@ impl NodeView for FakeNode {
     }
     fn settings(&self) -> &Settings {
         &self.settings
+    }
+    fn version(&self) -> Version {
+        self.version
     }
     fn current_epoch(&self) -> Epoch {
         self.current_epoch
@@ -262,6 +266,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         settings: Settings { cluster_node_timeout: 5000, ..Settings::default() },
         current_epoch: Epoch(u64::from(masters)),
         last_vote_epoch: Epoch::ZERO,
+        version: Version::default(),
         state_ok: true,
         cluster_size: masters,
         replication_up: place >= masters,

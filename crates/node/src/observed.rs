@@ -1,7 +1,9 @@
 //! The node as others may look at it: read-only, through the traits of `observe`.
 
 use rcsim_observe::{CandidacyView, DataPoint, NodeView, PeerView, StoredValue};
-use rcsim_protocol::{AddressIx, Epoch, NodeFlags, NodeIx, Offset, Registry, Settings, Slot, SlotSet};
+use rcsim_protocol::{
+    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, Registry, Settings, Slot, SlotSet, Version,
+};
 
 use crate::data::keyspace::Value;
 use crate::node::Node;
@@ -13,6 +15,14 @@ impl NodeView for Node {
 
     fn settings(&self) -> &Settings {
         &self.settings
+    }
+
+    fn version(&self) -> Version {
+        Node::version(self)
+    }
+
+    fn ban_end_s(&self, id: NodeId) -> Option<i64> {
+        self.cluster.ban_end_s(id)
     }
 
     fn current_epoch(&self) -> Epoch {

@@ -5,7 +5,7 @@
 
 use std::net::IpAddr;
 
-use rcsim_protocol::{AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, Settings, Slot, SlotSet};
+use rcsim_protocol::{AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, Settings, Slot, SlotSet, Version};
 
 use crate::data::{DataPoint, StoredData, StoredValue};
 use crate::history::Operation;
@@ -102,6 +102,14 @@ pub trait NodeView {
     fn me(&self) -> NodeIx;
     /// Its settings.
     fn settings(&self) -> &Settings;
+    /// The version of its server.
+    fn version(&self) -> Version {
+        Version::default()
+    }
+    /// When its ban of a forgotten id ends, in Unix seconds by its own clock (GS-14, DV-3).
+    fn ban_end_s(&self, _id: NodeId) -> Option<i64> {
+        None
+    }
     /// `currentEpoch`.
     fn current_epoch(&self) -> Epoch;
     /// Its own config epoch.

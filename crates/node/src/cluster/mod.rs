@@ -204,6 +204,11 @@ impl Cluster {
         self.view.me()
     }
 
+    /// When the ban of a forgotten id ends, in Unix seconds (GS-14, DV-3).
+    pub(crate) fn ban_end_s(&self, id: NodeId) -> Option<i64> {
+        self.banned.get(&id).copied()
+    }
+
     /// Whether the cluster is up in my view (CS-3).
     pub(crate) fn is_up(&self) -> bool {
         self.state_ok
