@@ -3,7 +3,7 @@
 //! Rules: BS-1 … BS-5, LP-5, DV-44. Keeps: a turn works on a snapshot of the flags, so an election that is started here asks
 //! for votes before its epoch is saved (LP-5).
 
-use rcsim_protocol::Change;
+use rcsim_protocol::{Change, NodeIx};
 
 use crate::cluster::Cluster;
 use crate::context::Context;
@@ -19,6 +19,8 @@ pub(crate) struct Deferred {
     pub(crate) fsync: bool,
     /// All nodes are to hear of my role and my config epoch (DV-44).
     announce: bool,
+    /// My master, if gossip changed its address (DV-13).
+    pub(super) moved_master: Option<NodeIx>,
 }
 
 impl Deferred {
@@ -46,6 +48,9 @@ impl Node {
     pub(crate) fn cluster_before_sleep(&mut self, out: &mut Context<'_>) {
         self.review_slot_migrations(out);
         let mut due = std::mem::take(&mut self.cluster.deferred);
+        if let Some(master) = due.moved_master {
+            self.redial_if_my_master(master, out);
+        }
         if due.update_state && self.has(Change::StateComesFirst) {
             due.update_state = false;
             self.cluster.update_state(out);

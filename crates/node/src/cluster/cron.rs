@@ -5,7 +5,7 @@
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::{Departure, LinkDown};
-use rcsim_protocol::{NodeFlags, NodeIx, Rule};
+use rcsim_protocol::{Change, NodeFlags, NodeIx, Rule};
 
 use crate::cluster::Cluster;
 use crate::context::Context;
@@ -17,6 +17,8 @@ use crate::node::Node;
 const PASSES_PER_RANDOM_PING: u64 = 10;
 /// Candidates for the random ping (CR-5).
 const PING_CANDIDATES: u32 = 5;
+/// Connection attempts to an unreachable node per node timeout, in versions that limit them (DV-52).
+const DIALS_PER_TIMEOUT: i64 = 20;
 /// Nodes that the cron leaves alone.
 const UNTOUCHED: NodeFlags = NodeFlags(NodeFlags::MYSELF.0 | NodeFlags::NOADDR.0 | NodeFlags::HANDSHAKE.0);
 const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
@@ -55,6 +57,8 @@ impl Cluster {
     fn maintain_links(&mut self, out: &mut Context<'_>) {
         self.pfail_count = 0;
         self.drop_overfull_links(out);
+        let pause = self.node_timeout() / DIALS_PER_TIMEOUT;
+        self.dialled.retain(|_, at| out.now_ms - *at < pause);
         for node in self.view.unsettled() {
             let flags = self.view.flags(node);
             if flags.any(NodeFlags::MYSELF | NodeFlags::NOADDR) {
@@ -66,9 +70,20 @@ impl Cluster {
             if flags.any(NodeFlags::HANDSHAKE) && too_old {
                 self.delete_node(node, Departure::HandshakeTimeout, out);
             } else if self.view.peer(node).link().is_none() {
-                self.open_link(node, out);
+                self.dial(node, out);
             }
         }
+    }
+
+    /// Opens a link. Some versions pause between two attempts, unless the node has a link to me (DV-52).
+    fn dial(&mut self, node: NodeIx, out: &mut Context<'_>) {
+        if self.has(Change::ReconnectsArePaced) {
+            if self.dialled.contains_key(&node) && self.view.inbound_link(node).is_none() {
+                return;
+            }
+            self.dialled.insert(node, out.now_ms);
+        }
+        self.open_link(node, out);
     }
 
     /// Drops links that have more to send than allowed (LK-9).

@@ -182,7 +182,8 @@ impl Cluster {
         }
     }
 
-    /// A node that does not answer me answers others elsewhere (GS-10). Replication is not pointed there (DV-13).
+    /// A node that does not answer me answers others elsewhere (GS-10). Only some versions replicate from there
+    /// if it is my master (DV-13).
     fn adopt_address(&mut self, card: Card, out: &mut Context<'_>) {
         let mine = out.registry.address_of(self.view.address(card.node));
         let theirs = out.registry.address_of(card.address);
@@ -194,6 +195,9 @@ impl Cluster {
         self.view.set_flags(card.node, NodeFlags::NOADDR, false);
         let source = AddressSource::Gossip;
         out.tell(Event::AddressChanged { node: card.node, address: card.address, source });
+        if self.has(Change::GossipMovesReplication) && self.my_master() == Some(card.node) {
+            self.deferred.moved_master = Some(card.node);
+        }
     }
 
     /// A node that I did not know: taken in under its real id with all its flags, unless it is banned (GS-11 … GS-14).

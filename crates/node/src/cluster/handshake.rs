@@ -67,14 +67,18 @@ impl Node {
         self.cluster.free_outbound(node, LinkDown::AddressChanged, out);
         self.cluster.view.set_flags(node, NodeFlags::NOADDR, false);
         out.tell(Event::AddressChanged { node, address: index, source: AddressSource::Packet });
-        if !self.cluster.am_master() && self.cluster.my_master() == Some(node) {
-            // HS-9, RP-31
-            let address = self.cluster.client_address(node, out);
-            self.replicate_from(address, false, out);
-        }
+        self.redial_if_my_master(node, out);
         self.cluster.deferred.save();
         self.cluster.deferred.update_state = true;
         true
+    }
+
+    /// A node has a new address: if it is my master, I replicate from there (HS-9, RP-31).
+    pub(super) fn redial_if_my_master(&mut self, node: NodeIx, out: &mut Context<'_>) {
+        if !self.cluster.am_master() && self.cluster.my_master() == Some(node) {
+            let address = self.cluster.client_address(node, out);
+            self.replicate_from(address, false, out);
+        }
     }
 }
 

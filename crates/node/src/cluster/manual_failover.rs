@@ -45,6 +45,7 @@ impl Node {
         self.cluster.manual_failover.end = out.now_ms + self.settings.cluster_manual_failover_timeout;
         self.cluster.manual_failover.ready = force || !self.keeps(Rule::OffsetIsReached);
         if self.cluster.manual_failover.ready {
+            // DV-48
             self.cluster.end_candidacy();
         }
     }
@@ -111,6 +112,7 @@ impl Cluster {
         };
         if offset == data.replica_offset() {
             self.manual_failover.ready = true;
+            // DV-48
             self.end_candidacy();
             self.deferred.handle_failover = true;
             out.tell(Event::ManualFailoverCaughtUp { offset });

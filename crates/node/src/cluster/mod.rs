@@ -123,6 +123,8 @@ pub(crate) struct Cluster {
     secret: Option<NodeId>,
     /// Nodes that have no link to me: since when, or when they got the last MEET, in ms (DV-9).
     unmet_since: LiteMap<NodeIx, i64>,
+    /// Nodes that were dialled too recently for another attempt, and when, in ms (DV-52).
+    dialled: LiteMap<NodeIx, i64>,
     /// Slots that move whole, and those that did (DV-58).
     migrations: SlotMigrations,
     /// The debug filter: bus messages of this kind are dropped on arrival (PK-5).
@@ -167,6 +169,7 @@ impl Cluster {
             shards: Shards::default(),
             secret: None,
             unmet_since: LiteMap::new(),
+            dialled: LiteMap::new(),
             migrations: SlotMigrations::default(),
             dropped_kind: None,
         }

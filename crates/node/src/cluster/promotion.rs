@@ -81,6 +81,8 @@ impl Node {
         if (was_master || are_shared) && !stays {
             self.cluster.close_slots(|_| true, CloseCause::Demoted, out);
         }
+        // DV-21: CLUSTER REPLICATE counts as a change of the shard, whatever the ids say.
+        let leaves_shard = cause == ReconfigureCause::Command || !self.cluster.shards.are_same(me, master);
         self.cluster.attach(me, master);
         self.cluster.join_shard_of(master);
         if cause != ReconfigureCause::SubReplica || self.has(Change::SubReplicasAnnounce) {
@@ -88,7 +90,11 @@ impl Node {
         }
         out.tell(Event::Reconfigured { master, was_master, cause });
         let address = self.cluster.client_address(master, out);
-        self.replicate_from(address, was_master, out);
+        if leaves_shard && self.has(Change::NewShardSyncsFully) {
+            self.replicate_afresh_from(address, out);
+        } else {
+            self.replicate_from(address, was_master, out);
+        }
         self.reset_manual_failover(out);
         self.cluster.end_candidacy();
     }

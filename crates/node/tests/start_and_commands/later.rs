@@ -1,9 +1,9 @@
-//! What a master of a later version tells its replicas through the stream, seen on one node.
+//! What a master of a later version tells its replicas, writes to its disk and dials, seen on one node.
 
 use std::net::SocketAddr;
 
 use rcsim_node::replication::Feed;
-use rcsim_node::{ClientInput, ClientOutput, ConnectionId, Effect, Input};
+use rcsim_node::{BusInput, ClientInput, ClientOutput, ConnectionId, DiskStep, Effect, Input};
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{Command, Version};
 
@@ -172,4 +172,55 @@ fn dv_75_a_client_may_read_keys_without_using_them() {
         assert_eq!(node.ask("OBJECT IDLETIME b").to_string(), idle_s, "{line}");
     }
     assert!(node.ask("CLIENT LIST").to_string().contains("flags=T"));
+}
+
+#[test]
+fn dv_4_nodes_conf_is_replaced_by_a_synced_new_file_but_in_7_0() {
+    for (version, ..) in Version::ALL {
+        let mut bench = Bench::formed_as(0, *version);
+        bench.ask("CLUSTER SAVECONFIG");
+        let steps = bench.effects.iter().find_map(|effect| match effect {
+            Effect::Disk(request) => Some(request.steps.as_slice()),
+            _ => None,
+        });
+        match steps.expect("it is saved") {
+            [DiskStep::WriteOver { file, .. }, ..] if *version == Version::Redis70 => {
+                assert_eq!(file, "nodes.conf")
+            }
+            [
+                DiskStep::Create { .. },
+                DiskStep::Append { .. },
+                DiskStep::Fsync { file },
+                DiskStep::Rename { from, to },
+                DiskStep::FsyncDirectory,
+            ] if *version != Version::Redis70 => {
+                assert!(file == from && from != to && to == "nodes.conf", "{version}");
+            }
+            other => panic!("{version}: {other:?}"),
+        }
+    }
+}
+
+#[test]
+fn dv_52_valkey_9_pauses_between_attempts_to_connect() {
+    for (version, ..) in Version::ALL {
+        let mut bench = Bench::formed_as(0, *version);
+        bench.ask("CONFIG SET cluster-node-timeout 15000");
+        bench.ask("CLUSTER MEET 127.0.0.1 7999");
+        let mut attempts = 0;
+        for _ in 0..40 {
+            bench.tick_after(100);
+            let dialled = bench.effects.iter().find_map(|effect| match effect {
+                Effect::Connect(link, address) if address.port() == 17999 => Some(*link),
+                _ => None,
+            });
+            if let Some(link) = dialled {
+                attempts += 1;
+                bench.input(Input::Bus(link, BusInput::Closed));
+            }
+        }
+        // Real servers 9.0.3 and 9.1.0 dial every 800 ms at this node timeout.
+        let is_paced = matches!(version, Version::Valkey90 | Version::Valkey91);
+        assert_eq!(attempts, if is_paced { 5 } else { 40 }, "{version}");
+    }
 }

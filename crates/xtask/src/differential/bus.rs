@@ -43,8 +43,8 @@ const SOME_TICKS_MS: u64 = 230;
 const ATTEMPTS: u32 = 3;
 /// How many times both sides are given some ticks to reach the same view.
 const PATIENCE: u32 = 4;
-/// The same if only a link is missing: Valkey 9.1 tries to open one twenty times in each node timeout (DV-52), which is
-/// long here.
+/// The same if only a link is missing: both sides may pause for a twentieth of the node timeout between two attempts
+/// (DV-52), which is long here.
 const PATIENCE_FOR_LINKS: u32 = 25;
 
 /// A link between the tested node and a member, by the side that opened it.

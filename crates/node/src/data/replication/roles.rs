@@ -55,6 +55,16 @@ impl Node {
             None => self.data.replication.link = MasterLink::Off,
         }
     }
+
+    /// The same without an offer for a partial resync, so my offset is 0 until the full sync ends. A stream that had
+    /// broken off before stays cached, with its offset (DV-21).
+    pub(crate) fn replicate_afresh_from(&mut self, master: Option<SocketAddr>, out: &mut Context<'_>) {
+        let was_up = self.data.replication.link.is_up();
+        self.replicate_from(master, false, out);
+        if was_up {
+            self.data.replication.cached = None;
+        }
+    }
 }
 
 impl Data {
