@@ -67,7 +67,7 @@ fn compare(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) 
     // The sets can only differ in a slot, unless a view contradicts itself, which S7 reports.
     let Some(slot) = Slot::all().find(differs) else { return false };
     let (mine, theirs) = (first.owner(slot), other.owner(slot));
-    let name = |owner: Option<NodeIx>| owner.map_or("nobody".to_owned(), |owner| scene.name(owner));
+    let name = |owner: Option<NodeIx>| owner.map_or("no node".to_owned(), |owner| scene.name(owner));
     let text = format!(
         "Slot {slot} belongs to {} in the view of {first_place} and to {} in the view of {place}.",
         name(mine),

@@ -103,7 +103,7 @@ impl Roles {
         if myself.flags.any(NodeFlags::SLAVE) {
             return match myself.master {
                 Some(master) => self.replica_problem(place, node, master, scene),
-                None => Some(("is a replica of nobody".to_owned(), None)),
+                None => Some(("is a replica without a master".to_owned(), None)),
             };
         }
         let heir = *self.dispossessed.get(&node.me()).filter(|_| myself.slots.is_empty())?;

@@ -19,7 +19,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "FAIL is taken back",
     kind: FindingKind::Liveness,
     sentence: "A replica or master without slots that answers loses its FAIL mark within H + RTT; a master with slots \
-               that nobody took, within 2 NT + H.",
+               that no replica took, within 2 NT + H.",
     rules: &["FD-14"],
     weaknesses: &[known::CLOCK_JUMP],
     cost: Cost::PerQuietTime,

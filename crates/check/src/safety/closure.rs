@@ -1,7 +1,7 @@
 //! S16: only members can add a node to the cluster.
 //!
 //! Nodes that are connected by a chain of MEETs form one group. Gossip may only add nodes of the same group, and no
-//! node that was forgotten here less than a minute ago. Node ids are tracked, not processes: after a reset a node is
+//! node that was forgotten here and is still banned. Node ids are tracked, not processes: after a reset a node is
 //! alone. Not observed: which node sent the gossip.
 
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use litemap::LiteMap;
 use rcsim_observe::reason::{Arrival, Departure};
 use rcsim_observe::{Event, EventKind, FindingKind, Place, Record};
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{Change, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::findings::{Findings, Violation};
@@ -19,9 +19,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S16",
     name: "membership closure",
     kind: FindingKind::Safety,
-    sentence: "A node enters a view by MEET or by gossip about a member of the same cluster; who was forgotten is not added \
-               again within 60 s; each id has one live process.",
-    rules: &["GS-11", "GS-14", "CM-19", "HS-4"],
+    sentence: "A node enters a view by MEET or by gossip about a member of the same cluster; gossip does not add a \
+               forgotten node during its ban (60 s by default); each id has one live process.",
+    rules: &["GS-11", "GS-14", "CM-19", "HS-4", "DV-3"],
     weaknesses: &[],
     cost: Cost::PerEvent,
     events: &[
@@ -41,8 +41,40 @@ const BAN_MS: i64 = 60_000;
 pub(crate) struct Closure {
     /// For each node, the next one towards the root of its group (union-find).
     company: LiteMap<NodeIx, NodeIx>,
-    /// For a place and a forgotten node, the end of the ban in ms, by the clock of the place (CK-1).
-    bans: BTreeMap<(Place, NodeIx), i64>,
+    /// For a place and a forgotten node, the end of the ban.
+    bans: BTreeMap<(Place, NodeIx), BanEnd>,
+}
+
+/// When a ban ends, by the clock of the node that keeps it (CK-1).
+#[derive(Clone, Copy)]
+enum BanEnd {
+    /// A minute after FORGET, in ms since the start of the run.
+    Fixed(i64),
+    /// As the node noted it, in Unix seconds. Later versions take the length from a setting, or from the ping that
+    /// brought the rest of another node's ban (DV-3), which no event shows.
+    Noted(i64),
+}
+
+impl BanEnd {
+    fn of_new_ban(place: Place, node: NodeIx, scene: Scene<'_>) -> BanEnd {
+        noted_end_s(place, node, scene).map_or(BanEnd::Fixed(local_ms(place, scene) + BAN_MS), BanEnd::Noted)
+    }
+
+    fn is_ahead(self, place: Place, node: NodeIx, scene: Scene<'_>) -> bool {
+        match self {
+            BanEnd::Fixed(end_ms) => local_ms(place, scene) < end_ms,
+            // CLUSTER RESET lifts it earlier (DV-46).
+            BanEnd::Noted(end_s) => {
+                noted_end_s(place, node, scene) == Some(end_s)
+                    && scene.now_ns.cast_signed() < scene.world.virtual_ns(place, end_s.saturating_mul(1000))
+            }
+        }
+    }
+}
+
+fn noted_end_s(place: Place, node: NodeIx, scene: Scene<'_>) -> Option<i64> {
+    let view = scene.world.node(place).filter(|view| view.version().has(Change::ForgetSpreads))?;
+    view.ban_end_s(scene.world.id(node))
 }
 
 impl Invariant for Closure {
@@ -61,7 +93,7 @@ impl Invariant for Closure {
         let Some(place) = record.place else { return };
         match record.event {
             Event::NodeRemoved { node, why: Departure::Forget } => {
-                self.bans.insert((place, node), local_ms(place, scene) + BAN_MS);
+                self.bans.insert((place, node), BanEnd::of_new_ban(place, node, scene));
             }
             Event::NodeAdded { node, how: Arrival::Gossip } => {
                 self.judge_gossip(place, node, scene, findings);
@@ -98,16 +130,16 @@ impl Closure {
 
     fn judge_gossip(&self, place: Place, node: NodeIx, scene: Scene<'_>, findings: &mut Findings) {
         let name = scene.name(node);
-        let banned = self.bans.get(&(place, node)).is_some_and(|until| local_ms(place, scene) < *until);
+        let banned = self.bans.get(&(place, node)).is_some_and(|end| end.is_ahead(place, node, scene));
         let stranger = scene.facts.identity(place).is_some_and(|me| self.root(me) != self.root(node));
         let text = if banned {
             format!(
-                "{place} added {name}, which it was told to forget less than a minute ago.",
+                "{place} added {name}, although its ban after FORGET is not over.",
                 place = scene.place_name(place)
             )
         } else if stranger {
             format!(
-                "{place} heard of {name} and added it, which nobody of its cluster ever met.",
+                "{place} heard of {name} and added it, although no member of its cluster ever met it.",
                 place = scene.place_name(place)
             )
         } else {

@@ -9,7 +9,7 @@
 use litemap::LiteMap;
 use rcsim_observe::reason::EpochCause;
 use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
-use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
+use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::findings::{Findings, Violation};
@@ -22,8 +22,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Safety,
     sentence: "Within one life of a process currentEpoch, lastVoteEpoch and the own configEpoch never decrease, and \
                currentEpoch is never below the own configEpoch; over restarts lastVoteEpoch and a master's own \
-               configEpoch do not decrease. Who takes an epoch without asking has not voted in it. RESET HARD begins \
-               anew.",
+               configEpoch do not decrease. A node that takes an epoch without an election has not voted in it. \
+               RESET HARD begins anew.",
     rules: &["EP-1", "EP-6", "IV-5", "BS-6"],
     weaknesses: &[known::LOWERED_EPOCH, known::TORN_FILE, known::UNSAVED_VOTE],
     cost: Cost::PerEvent,
@@ -111,8 +111,13 @@ impl Invariant for Epochs {
             let promised = self.floors.get(&place).map(Floor::vote);
             let unsaved =
                 is_start && promised.is_some() && scene.facts.unsaved_votes.forgotten_by(place) == promised;
-            let is_lowered =
-                before.is_some_and(|before| look.config < before.config) && look.is_named_by(&record.event);
+            // Redis since 7.4: 7.0 takes no epoch from such a message, and Valkey ignores an old one (DV-8).
+            let takes_old_epochs = scene.world.node(place).map(NodeView::version).is_some_and(|version| {
+                version.has(Change::SuccessorIsKnown) && !version.has(Change::StaleRolesAreIgnored)
+            });
+            let is_lowered = takes_old_epochs
+                && before.is_some_and(|before| look.config < before.config)
+                && look.is_named_by(&record.event);
             let known_as = unsaved
                 .then_some(known::UNSAVED_VOTE)
                 .or(torn.then_some(known::TORN_FILE))
@@ -212,6 +217,8 @@ impl Floor {
 
 #[cfg(test)]
 mod tests {
+    use rcsim_protocol::Version;
+
     use super::*;
     use crate::testing::{CheckBench, node};
 
@@ -231,8 +238,15 @@ mod tests {
 
     #[test]
     fn ep_9_an_epoch_may_fall_when_the_predecessor_names_its_successor() {
-        for (successor, known_as) in [(0, Some(known::LOWERED_EPOCH)), (2, None)] {
+        for (version, successor, known_as) in [
+            (Version::Redis74, 0, Some(known::LOWERED_EPOCH)),
+            (Version::Redis8, 0, Some(known::LOWERED_EPOCH)),
+            (Version::Redis8, 2, None),
+            (Version::Redis70, 0, None),
+            (Version::Valkey91, 0, None),
+        ] {
             let mut bench = CheckBench::new(3, 0);
+            bench.world.places[0].node.version = version;
             bench.world.places[0].node.current_epoch = Epoch(9);
             bench.world.places[0].node.set_config_epoch(Epoch(9));
             bench.event(0, SAVED);

@@ -138,7 +138,7 @@ impl Invariant for FoundedFail {
                 if !self.found.contains(&subject) {
                     let (name, sender) = (scene.name(subject), scene.name(from));
                     let text = format!(
-                        "{place} took from {sender} that {name} is FAIL, which nobody had found.",
+                        "{place} marked {name} as FAIL on a message of {sender}, but no node had a quorum for it.",
                         place = scene.place_name(place)
                     );
                     report(scene, findings, [Some(place), scene.world.place_of(subject)], text, None);

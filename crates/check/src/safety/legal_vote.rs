@@ -17,7 +17,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S6",
     name: "legal vote",
     kind: FindingKind::Safety,
-    sentence: "Who votes is a master with at least one slot; the request's epoch is its currentEpoch; it knows the \
+    sentence: "A voter is a master with at least one slot; the request's epoch is its currentEpoch; it knows the \
                requester as a replica; it sees the requester's master as FAIL, or the request is forced; and no claimed \
                slot belongs, in its table, to an owner that still claims it at a higher epoch.",
     rules: &["EL-14"],

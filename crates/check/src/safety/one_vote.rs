@@ -49,8 +49,9 @@ impl Invariant for OneVote {
                 let candidate =
                     self.promised.get(&place).filter(|promise| promise.1 == epoch).map(|promise| promise.0);
                 if let Some((before, at_ns)) = self.sent.insert((voter, epoch), (candidate, record.at_ns)) {
-                    let name =
-                        |node: Option<NodeIx>| node.map_or("somebody".to_owned(), |node| scene.name(node));
+                    let name = |node: Option<NodeIx>| {
+                        node.map_or("an unknown node".to_owned(), |node| scene.name(node))
+                    };
                     let text = format!(
                         "{place} voted twice in epoch {epoch}: for {} and for {}.",
                         name(before),

@@ -22,7 +22,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S11",
     name: "sane successor",
     kind: FindingKind::Safety,
-    sentence: "Who is elected has once had the data of the master whose slots it takes, and has not been without its \
+    sentence: "An elected replica once had the data of the master whose slots it takes, and has not been without its \
                stream for longer than the validity factor allows.",
     rules: &["EL-3", "EL-4", "EL-5"],
     weaknesses: &[known::FOREIGN_CANDIDATE, known::EMPTY_CANDIDATE, known::CLOCK_JUMP],
