@@ -127,6 +127,7 @@ embedded! {
     "library/two-masters-count-at-once"
     "library/two-operators-at-once"
     "library/two-replicas-race"
+    "library/upgrade-a-master-and-lose-it"
     "library/upgrade-masters-first"
     "library/upgrade-redis-7.4-to-8"
     "library/upgrade-replicas-first"

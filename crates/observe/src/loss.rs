@@ -71,6 +71,9 @@ causes! {
     /// No node serves its slot: the process of the owner ended, and no other node or disk has a copy.
     NoCopyLeft = "no-copy-left",
         "the process that had it ended, and neither another node nor a disk has a copy";
+    /// No node serves its slot: the owner ended at its start, because it cannot load its snapshot (DV-68, RB-6).
+    UnreadableSnapshot = "unreadable-snapshot",
+        "the node has a snapshot on its disk but cannot load it: another version wrote it, or it is damaged";
     /// It was not in the append-only file when the process ended (LW-3).
     AofPolicy = "aof-policy",
         "the process ended before the write was in its append-only file";

@@ -242,7 +242,7 @@ pub fn damage(why: DamageCause) -> &'static str {
         DamageCause::EndsEarlyBeforeOthers => "a file ends early that is not the last one",
         DamageCause::UnknownCommand => "a file has a command that does not exist",
         DamageCause::Crash => "a file has a command on which Redis crashes",
-        DamageCause::Snapshot => "a snapshot is damaged",
+        DamageCause::Snapshot => "a snapshot has the format of another version, or is damaged",
     }
 }
 

@@ -125,6 +125,9 @@ impl PlaceHistories {
         };
         match emptied_ns {
             Some(emptied_ns) if is_wiped(emptied_ns) => LossCause::FullResync,
+            _ if self.story(owner).is_some_and(|story| story.refused_snapshot) => {
+                LossCause::UnreadableSnapshot
+            }
             _ if (0..world.place_count()).map(Place).any(follows) => LossCause::ReplicationWindow,
             None if self.story(owner).is_some_and(|story| story.has_log) => LossCause::AofPolicy,
             _ => LossCause::NoCopyLeft,
@@ -298,6 +301,9 @@ fn remedies(cause: LossCause, settings: &Settings) -> Vec<&'static str> {
         LossCause::NoCopyLeft => {
             remedies.extend((!settings.appendonly).then_some("appendonly"));
             remedies.push("a replica on another host");
+        }
+        LossCause::UnreadableSnapshot => {
+            remedies.extend(["a restart with the version that wrote the snapshot", "a backup"]);
         }
         LossCause::AbandonedMove => remedies.push("redis-cli --cluster fix instead of SETSLOT STABLE"),
         LossCause::AofPolicy => {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{
-    BindCause, DataSource, EpochCause, ManualFailoverKind, PromotionCause, ReconfigureCause,
+    BindCause, DamageCause, DataSource, EpochCause, ManualFailoverKind, PromotionCause, ReconfigureCause,
 };
 use rcsim_observe::{Event, Place, Process, Record, WorldView};
 use rcsim_protocol::{Epoch, NodeFlags, Slot, SlotSet};
@@ -62,6 +62,8 @@ pub(super) struct PlaceHistory {
     snapshots: Vec<u64>,
     /// Whether its last process had an append-only file.
     pub(super) has_log: bool,
+    /// Whether its last process could not load its snapshot.
+    pub(super) refused_snapshot: bool,
     /// Its config epoch, if it took that without a vote (EP-3, EP-6).
     epoch_without_consent: Option<Epoch>,
 }
@@ -177,7 +179,9 @@ impl PlaceHistories {
             Event::Started { fresh, .. } => {
                 story.started.push(at_ns);
                 story.started_anew.extend(fresh.then_some(at_ns));
+                story.refused_snapshot = false;
             }
+            Event::DataDamaged { why: DamageCause::Snapshot } => story.refused_snapshot = true,
             Event::Paused => story.paused.push(at_ns),
             Event::DataLoaded { from: DataSource::Snapshot, keys: 1.., .. } => story.snapshots.push(at_ns),
             Event::ManualFailoverRequested { kind } => story.asked_for = Some(kind),
