@@ -314,3 +314,101 @@ fn dv_64_a_failed_master_stays_in_its_shard_but_in_7_0() {
         assert_eq!(shards.len(), if OLD.contains(&version) { 4 } else { 3 }, "{version}");
     }
 }
+
+// ---- cures of known weaknesses --------------------------------------------------------------------------------------
+
+/// Runs a committed regression with nodes of this version.
+fn regression(name: &str, version: Version, until: &str) -> Summary {
+    let text = crate::repository::read(&format!("scenarios/regressions/{name}.json"));
+    let set = [("cluster.version", version.name()), ("until", until)];
+    let (scenario, errors) = rcsim_scenario::check(&text, name, &rcsim_runner::vocabulary(), &set);
+    let scenario = scenario.unwrap_or_else(|| panic!("{errors}"));
+    rcsim_runner::run(&scenario, &Options::seeded(scenario.seed.unwrap_or(1)))
+}
+
+fn finds(summary: &Summary, name: &str) -> bool {
+    summary.findings.iter().any(|finding| finding.id == name || finding.known_as == Some(name))
+}
+
+#[test]
+fn dv_13_only_valkey_replicates_from_an_address_that_came_by_gossip() {
+    for version in all() {
+        let summary = regression("HS-06-a-new-address-that-came-by-gossip", version, "45s");
+        // The third expectation is that the replication never comes up again.
+        assert_eq!(finds(&summary, "expect-3"), VALKEY.contains(&version), "{version}");
+    }
+}
+
+#[test]
+fn dv_21_a_replica_of_valkey_does_not_stand_with_the_offset_of_its_former_shard() {
+    for version in [Version::Redis8, Version::Valkey81, Version::Valkey91] {
+        let summary = regression("EL-03-a-replica-from-another-shard-takes-over", version, "41s");
+        assert_eq!(finds(&summary, "EL-03"), REDIS.contains(&version), "{version}");
+    }
+}
+
+#[test]
+fn dv_16_a_split_vote_in_valkey_is_not_put_down_to_equal_ranks() {
+    let summary = regression("EL-07-siblings-split-the-vote", Version::Valkey91, "90s");
+    assert!(finds(&summary, "X-21") && !finds(&summary, "EL-07"), "{:?}", summary.findings);
+}
+
+#[test]
+fn dv_3_a_ban_that_came_by_ping_ends_with_the_original_one() {
+    let summary = regression("HS-04-a-forgotten-node-comes-back", Version::Valkey91, "130s");
+    assert!(!finds(&summary, "S16"), "{:?}", summary.findings);
+}
+
+#[test]
+fn dv_3_s16_holds_a_node_to_the_ban_of_its_settings() {
+    // Redis 7.0 does not hear of the FORGET, and goes on gossiping about n6.
+    let nodes = r#""nodes": [ { "name": "n1", "version": "valkey-9.1", "settings": { "cluster-blacklist-ttl": "4s" } } ],"#;
+    let forget = ask("2s", "n1", "CLUSTER FORGET id-of:n6", OK);
+    let rest = format!(
+        r#""timeline": [ {forget} ], "expect": [ {{ "event": "node-added", "node": "n1" }} ], "until": "12s""#
+    );
+    for (without, is_broken) in [("", false), (r#""without": ["forgotten-stay-away"],"#, true)] {
+        let summary = run(Version::Redis70, &format!("{nodes} {without}"), &rest);
+        assert_eq!((finds(&summary, "S16"), finds(&summary, "expect-1")), (is_broken, false), "{without}");
+    }
+}
+
+#[test]
+fn dv_50_after_a_plain_sigterm_the_replica_waits_for_the_fail() {
+    // Real servers took 2974 to 4053 ms at this node timeout, and about 100 with a handover.
+    for (version, hands_over) in
+        all().map(|it| (it, false)).chain([(Version::Valkey90, true), (Version::Valkey91, true)])
+    {
+        let (setting, none_before, until) = match hands_over {
+            true => (r#", "shutdown-on-sigterm": "failover""#, "4999ms", "5300ms"),
+            false => ("", "7s", "9500ms"),
+        };
+        let text = format!(
+            r#"{{ "name": "SIGTERM", "until": "{until}",
+                "cluster": {{ "version": "{version}", "settings": {{ "cluster-node-timeout": "2s" {setting} }} }},
+                "timeline": [ {{ "at": "5s", "stop": "n1" }},
+                              {{ "at": "5200ms", "check": [ {{ "event": "exited", "node": "n1" }} ] }},
+                              {{ "at": "{none_before}", "check": [ {{ "never": "promoted" }} ] }} ],
+                "expect": [ {{ "event": "promoted", "node": "n4", "count": 1 }} ] }}"#
+        );
+        let summary = rcsim_runner::run(&rcsim::parse(&text).expect("it is right"), &Options::seeded(1));
+        assert!(
+            summary.expectations.iter().all(|it| it.held == Some(true)),
+            "{version}: {:?}",
+            summary.findings
+        );
+    }
+}
+
+#[test]
+fn dv_48_a_manual_failover_of_valkey_does_not_wait_for_the_retry_of_an_election() {
+    let force = ask("11s", "n4", "CLUSTER FAILOVER FORCE", OK);
+    let rest = format!(
+        r#""timeline": [ {{ "at": "2s", "crash": "n1" }},
+                         {{ "at": "2s", "network": {{ "between": ["n4", "*"], "drop": "auth-req" }}, "for": "6s" }}, {force} ],
+           "expect": [ {{ "event": "promoted", "node": "n4" }} ], "until": "12s""#
+    );
+    for version in all() {
+        assert_eq!(holds(version, "", &rest), VALKEY.contains(&version), "{version}");
+    }
+}

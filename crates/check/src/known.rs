@@ -111,6 +111,8 @@ pub const DEAD_CANDIDATE: &str = "X-17";
 pub const TORN_BEHIND: &str = "X-18";
 /// A vote is sent before nodes.conf is saved. If the voter then dies, it can vote twice in the same epoch (LP-10).
 pub const UNSAVED_VOTE: &str = "X-20";
+/// A rank only delays a candidate, so a slow network lets replicas with different ranks split the vote.
+pub const RANK_ONLY_DELAYS: &str = "X-21";
 
 /// All names, in the order of [`CONDITIONS`].
 pub const NAMES: &[&str] = &names();

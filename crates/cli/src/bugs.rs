@@ -47,7 +47,7 @@ fn overview(bug: &Bug) -> String {
         Demonstration::Not(why) => format!("not shown: {why}"),
     };
     let (id, presence) = (bug.id, bug.presence.word());
-    format!("{id:<6} {presence:<9} {}\n{:17}{shown}; cured by {}\n", bug.title, "", bug.cured)
+    format!("{id:<6} {presence:<9} {}\n{:17}{shown}; cure: {}\n", bug.title, "", bug.cured)
 }
 
 fn among(finds: &[&str]) -> String {
@@ -62,7 +62,7 @@ fn explain(bug: &Bug) -> String {
     }
     let mut line = |name: &str, value: &str| writeln!(text, "{name:<11} {value}").expect("text");
     line("In 7.0.15:", bug.presence.word());
-    line("Cured by:", bug.cured);
+    line("Cure:", bug.cured);
     line("Upstream:", if bug.upstream.is_empty() { "none is known" } else { bug.upstream });
     line("Can break:", &list(bug.breaks));
     if let Some(conditions) = rcsim_runner::conditions(bug.id) {
@@ -118,7 +118,7 @@ mod tests {
         for bug in rcsim_runner::bugs() {
             assert_eq!(overview(bug).lines().count(), 2, "{}", bug.id);
             let text = explain(bug);
-            assert!(text.starts_with(bug.id) && text.contains("Cured by:"), "{text}");
+            assert!(text.starts_with(bug.id) && text.contains("Cure:"), "{text}");
             assert_eq!(object(bug)["id"], bug.id);
         }
     }

@@ -71,7 +71,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: MISSED_EPOCH,
-        happened: "so many masters know a greater config epoch of the dead master than its replicas do that the \
+        happened: "some masters know a greater config epoch of the dead master than its replicas do, and the \
                    others are no majority",
         lasts: Lasts::Until("the dead master returns, or a command promotes a replica"),
     },
@@ -84,7 +84,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: SIBLINGS_COLLIDE,
         happened: "each time that replicas of the dead master asked for votes, a voter had \
-                   given its vote to another one of them",
+                   given its vote to another one of them, and their version lets replicas share a rank",
         lasts: Lasts::Until("one of them asks alone"),
     },
     WeaknessConditions {
@@ -112,7 +112,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: LOWERED_EPOCH,
-        happened: "a master hears its predecessor name it as the successor, with an older epoch than it has by then",
+        happened: "a master of Redis 7.4 or later hears its predecessor name it as the successor, with an older epoch \
+                   than it has by then",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
@@ -143,9 +144,9 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: FORGOTTEN,
-        happened: "the node was told to forget the other one less than a minute ago, or nobody in its table lists \
+        happened: "the node was told to forget the other one less than a minute ago, or no node in its table lists \
                    that one",
-        lasts: Lasts::Until("the minute is over and somebody tells of it"),
+        lasts: Lasts::Until("the minute is over and gossip names it"),
     },
     WeaknessConditions {
         name: ALL_MOVED,
@@ -165,7 +166,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: HANDED_TO_THE_DEAD,
         happened: "a command gave the slot to a node that died, and whose successor does not claim it",
-        lasts: Lasts::Until("a command gives the slot to somebody"),
+        lasts: Lasts::Until("a command gives the slot to a node"),
     },
     WeaknessConditions {
         name: STRANDED_KEYS,
@@ -182,12 +183,12 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: EMPTY_FILE,
         happened: "a process found no nodes.conf, or an empty one, and runs under a new id in the place of the old \
                    node",
-        lasts: Lasts::Until("a command gives the slots of the old id to somebody"),
+        lasts: Lasts::Until("a command gives the slots of the old id to a node"),
     },
     WeaknessConditions {
         name: UNREADABLE_FILE,
         happened: "the host lost its power while nodes.conf had changes that were not synced",
-        lasts: Lasts::Until("somebody mends the file"),
+        lasts: Lasts::Until("an operator repairs the file"),
     },
     WeaknessConditions {
         name: RUNAWAY_REPLICA,
@@ -197,7 +198,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: CIRCLE,
-        happened: "the replicas follow each other by their own account, not only in somebody's view, and one of them \
+        happened: "the replicas follow each other by their own account, not only in another view, and one of them \
                    was told so by CLUSTER REPLICATE",
         lasts: Lasts::Until("a command promotes or moves one of them"),
     },
@@ -208,7 +209,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: EMPTIED_MASTER,
-        happened: "the master has `cluster-allow-replica-migration no`, and who took its last slots has others, too",
+        happened: "the master has `cluster-allow-replica-migration no`, and the new owner of its last slots has \
+                   others, too",
         lasts: Lasts::Until("a command names a master"),
     },
     WeaknessConditions {
@@ -231,7 +233,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: DELETION_UNDONE,
-        happened: "a command deleted the slot, nobody has claimed it since, and a view still has an owner for it",
+        happened: "a command deleted the slot, no node has claimed it since, and a view still has an owner for it",
         lasts: Lasts::Until("a command assigns the slot"),
     },
     WeaknessConditions {
@@ -287,6 +289,12 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         happened: "the vote left on a link that was writable already, and the voter had not saved it yet, or died before \
                    it did",
         lasts: Lasts::Moment,
+    },
+    WeaknessConditions {
+        name: RANK_ONLY_DELAYS,
+        happened: "each time that replicas of the dead master asked for votes, a voter had given its vote to another \
+                   one of them, although their version gives each a rank of its own",
+        lasts: Lasts::Until("one of them asks alone"),
     },
     WeaknessConditions {
         name: SUB_REPLICA,

@@ -35,6 +35,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::MISSED_EPOCH,
         known::SHARDS_COLLIDE,
         known::SIBLINGS_COLLIDE,
+        known::RANK_ONLY_DELAYS,
         known::DATA_TOO_OLD,
         known::EMPTY_FILE,
         known::CLOCK_JUMP,
@@ -98,7 +99,8 @@ impl Invariant for FailoverInTime {
             }
             Event::ElectionStarted { epoch, .. } if !self.cases.is_empty() => {
                 let me = scene.facts.identity(place);
-                me.into_iter().for_each(|me| self.requests.note(me, epoch, record.at_ns));
+                let version = scene.world.node(place).map(|node| node.version()).unwrap_or_default();
+                me.into_iter().for_each(|me| self.requests.note(me, epoch, record.at_ns, version));
             }
             Event::VoteDenied {
                 candidate,
@@ -209,8 +211,10 @@ impl FailoverInTime {
             }
             None => return,
         };
-        let text =
-            format!("{} failed and nobody has taken its slots in time; {why}.", scene.place_name(case.place));
+        let text = format!(
+            "{} failed and no replica has taken its slots in time; {why}.",
+            scene.place_name(case.place)
+        );
         let places = able.iter().map(|(place, _)| *place).chain([case.place]).collect();
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
     }

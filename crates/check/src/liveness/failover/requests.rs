@@ -1,9 +1,9 @@
-//! Tracks vote requests and those that were refused because the voter had already voted: the evidence for W-EL-06 and
-//! W-EL-07.
+//! Tracks vote requests and those that were refused because the voter had already voted: the evidence for W-EL-06,
+//! W-EL-07 and W-X-21.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::{Epoch, NodeIx};
+use rcsim_protocol::{Change, Epoch, NodeIx, Version};
 
 use crate::known;
 
@@ -11,6 +11,7 @@ use crate::known;
 struct VoteRequest {
     at_ns: u64,
     outvoted: bool,
+    version: Version,
 }
 
 /// The vote requests, by candidate and epoch.
@@ -18,8 +19,8 @@ struct VoteRequest {
 pub(super) struct VoteRequests(BTreeMap<(NodeIx, Epoch), VoteRequest>);
 
 impl VoteRequests {
-    pub(super) fn note(&mut self, candidate: NodeIx, epoch: Epoch, at_ns: u64) {
-        self.0.insert((candidate, epoch), VoteRequest { at_ns, outvoted: false });
+    pub(super) fn note(&mut self, candidate: NodeIx, epoch: Epoch, at_ns: u64, version: Version) {
+        self.0.insert((candidate, epoch), VoteRequest { at_ns, outvoted: false, version });
     }
 
     /// Notes that a voter refused the candidate's last request because it had already voted.
@@ -49,6 +50,11 @@ impl VoteRequests {
             return Some(known::SHARDS_COLLIDE);
         }
         let candidates: BTreeSet<NodeIx> = mine.iter().map(|((candidate, _), _)| *candidate).collect();
-        (candidates.len() > 1).then_some(known::SIBLINGS_COLLIDE)
+        let ranks_differ = mine.iter().all(|(_, request)| request.version.has(Change::SmallerIdBreaksTies));
+        (candidates.len() > 1).then_some(if ranks_differ {
+            known::RANK_ONLY_DELAYS
+        } else {
+            known::SIBLINGS_COLLIDE
+        })
     }
 }
