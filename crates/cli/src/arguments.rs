@@ -128,7 +128,7 @@ pub(crate) enum CliCommand {
     /// Compare settings or versions: the same seeds with each of them, side by side
     #[command(before_long_help = sweeps::COMPARE_EXAMPLES, after_help = sweeps::COMPARE_EXIT_CODES)]
     Compare(CompareArguments),
-    /// Merge the folders of several parts of a sweep
+    /// Merge the parts of a sweep or of a comparison
     #[command(after_help = sweeps::EXPLORE_EXIT_CODES)]
     Merge(MergeArguments),
     /// Validate scenario files without running them

@@ -1,9 +1,10 @@
 //! `rcsim compare`: the same seeds with other settings or versions, side by side.
 
-use rcsim_explore::Seeds;
 use rcsim_explore::compare::{Compared, Comparison, PageCommands, ResultsFile, Variant};
+use rcsim_explore::{RunConclusion, Seeds};
+use rcsim_observe::Verdict;
 
-use crate::arguments::{CompareArguments, ScenarioArguments, TableFormat};
+use crate::arguments::{CompareArguments, ExploreFormat, MergeArguments, ScenarioArguments, TableFormat};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
 use crate::progress::Spinner;
@@ -15,13 +16,15 @@ const MOST_VARIANTS: usize = 200;
 
 /// Runs every combination with the same seeds, and prints a table.
 pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let comparison = comparison(arguments, terminal)?;
+    let whole = comparison(arguments, terminal)?;
+    let seeds = arguments.shard.map_or(Ok(whole.seeds), |shard| whole.seeds.of_shard(shard));
+    let comparison = Comparison { seeds: seeds.map_err(|error| because(&error))?, ..whole.clone() };
     let page = arguments.html.as_deref().map(Destination::open).transpose()?;
-    let because = |error: &dyn std::error::Error| CommandError::Message(error.to_string());
     let (mut file, mut done) = match &arguments.out {
         None => (None, Compared::new()),
         Some(path) => {
-            let (file, done) = ResultsFile::open(path, &comparison).map_err(|error| because(&error))?;
+            let (file, mut done) = ResultsFile::open(path, &whole).map_err(|error| because(&error))?;
+            done.retain(|(_, seed), _| comparison.seeds.contains(*seed));
             if !done.is_empty() {
                 terminal.note(&format!("{} runs are in {} already", done.len(), path.display()));
             }
@@ -43,15 +46,12 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
     drop(spinner);
     if let Some(page) = page {
         let commands = PageCommands {
-            again: reproduction::of_comparison(arguments, comparison.seeds.first()),
+            again: reproduction::of_comparison(arguments, whole.seeds.first()),
             of_run: &|variant, seed| reproduction::of_compared(arguments, variant, seed),
         };
         page.write(&comparison.page(&done, &commands))?;
     }
-    match arguments.format {
-        TableFormat::Json => terminal.exact(&format!("{}\n", comparison.to_json(&done)))?,
-        TableFormat::Human => terminal.result(&comparison.human(&done))?,
-    }
+    print(&comparison, &done, arguments.format, terminal)?;
     if let Some(error) = failure {
         return Err(because(&error));
     }
@@ -64,6 +64,47 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
         return Ok(Exit::Interrupted);
     }
     Ok(Exit::Done)
+}
+
+/// Merges the files of the parts of a comparison, and prints the table.
+pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    let format = match arguments.format {
+        ExploreFormat::Human => TableFormat::Human,
+        ExploreFormat::Json => TableFormat::Json,
+        ExploreFormat::Junit | ExploreFormat::Github => {
+            let message = "a comparison has no verdict to report: allowed is --format human or json";
+            return Err(CommandError::Message(message.to_owned()));
+        }
+    };
+    let (comparison, done) =
+        rcsim_explore::compare::merge(&arguments.parts, &arguments.out).map_err(|error| because(&error))?;
+    print(&comparison, &done, format, terminal)?;
+    let all = comparison.seeds.count().saturating_mul(comparison.variants.len() as u64);
+    if (done.len() as u64) < all {
+        let (count, out) = (done.len(), arguments.out.display());
+        terminal.note(&format!(
+            "{count} of {all} runs are in the table; rcsim compare without --shard and with --out {out} makes the rest"
+        ));
+        return Ok(Exit::of(RunConclusion::Judged(Verdict::Unknown)));
+    }
+    Ok(Exit::Done)
+}
+
+fn print(
+    comparison: &Comparison,
+    done: &Compared,
+    format: TableFormat,
+    terminal: &Terminal,
+) -> Result<(), CommandError> {
+    match format {
+        TableFormat::Json => terminal.exact(&format!("{}\n", comparison.to_json(done)))?,
+        TableFormat::Human => terminal.result(&comparison.human(done))?,
+    }
+    Ok(())
+}
+
+fn because(error: &dyn std::error::Error) -> CommandError {
+    CommandError::Message(error.to_string())
 }
 
 /// Every combination of the values that are varied.

@@ -29,6 +29,7 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
         scenario: rcsim_runner::plan(&Scenario { seed: Some(seed), ..scenario }, seed),
         known_weaknesses: arguments.known_weaknesses.into(),
         runs: arguments.runs,
+        depth: arguments.depth,
     };
     let control = Control {
         jobs: arguments.parallel.jobs(),

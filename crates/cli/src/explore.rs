@@ -38,6 +38,9 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
 
 /// Merges the parts of a sweep, and prints the results.
 pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    if arguments.parts.first().is_some_and(|part| part.is_file()) {
+        return crate::compare::merge(arguments, terminal);
+    }
     let (folder, description, swept) =
         rcsim_explore::merge(&arguments.parts, &arguments.out).map_err(because)?;
     finish((&description, &swept), Some(folder), (arguments.format, None), terminal)

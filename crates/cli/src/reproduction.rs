@@ -58,6 +58,7 @@ pub(crate) fn of_comparison(arguments: &CompareArguments, first_seed: u64) -> St
     }
     words.extend(["--seed".to_owned(), first_seed.to_string()]);
     words.extend(["--seeds".to_owned(), arguments.seeds.to_string()]);
+    words.extend(arguments.shard.iter().flat_map(|shard| ["--shard".to_owned(), shard.to_string()]));
     words.extend(changes(&arguments.common));
     words.extend(known_weaknesses(arguments.known_weaknesses));
     shell::command(&words)

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `figures` | what one run says: how long each failover took, what was lost, how much was answered |
 //! | `results` | finished runs as lines of a file, to go on later and on other machines |
+//! | `merge` | the files of several machines as one |
 //! | `column` | what all runs of one combination say together |
 //! | `table` | the columns as text and as JSON |
 //! | `page` | the columns as a page with plots |
@@ -13,6 +14,7 @@
 
 mod column;
 mod figures;
+mod merge;
 mod page;
 mod plot;
 mod results;
@@ -29,6 +31,7 @@ use rcsim_scenario::Scenario;
 use crate::seeds::Seeds;
 use crate::threads;
 pub use figures::{FailoverTimes, RunFigures};
+pub use merge::merge;
 pub use page::PageCommands;
 pub use results::{ResultsError, ResultsFile};
 

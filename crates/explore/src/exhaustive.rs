@@ -2,15 +2,15 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `change` | one change of a run: a message is late, a process does not run, or a host loses its power |
+//! | `change` | one change of a run: a message or a disk is late, a process does not run, or a host loses its power |
 //! | `election_log` | what the nodes decided in a run, and what can be changed in it |
 //! | `report` | the result as text and as JSON |
 //!
 //! The search begins with the run of the scenario. Each message of its election (FAIL, a request for votes, a vote) is
-//! delayed behind the next step of its receiver, behind the date of the next candidate, or for good; and each host loses its
-//! power at each of its steps, once in a run. The runs with a change are changed in turn, behind the last change. Where the
-//! nodes have decided the same before, and the same messages are on their way, a change is tried once: the rest of the run
-//! would be the same.
+//! delayed behind the next step of its receiver, behind the date of the next candidate, or for good; each fsync of a step
+//! is answered late; and each host loses its power at each of its steps, once in a run. The runs with a change are changed in
+//! turn, behind the last change. Where the nodes have decided the same before, and the same messages are on their way, a change
+//! is tried once: the rest of the run would be the same.
 //!
 //! Runs with few changes come first, so what breaks a promise is as short as possible. Changes are timeline entries: each
 //! run is a scenario that can be repeated, explained and shrunk.
@@ -48,6 +48,8 @@ pub struct Exhaustive {
     pub known_weaknesses: KnownWeaknesses,
     /// Maximum number of runs.
     pub runs: u64,
+    /// Maximum number of changes in one run.
+    pub depth: Option<usize>,
 }
 
 /// The results of a search.
@@ -59,6 +61,8 @@ pub struct Searched {
     pub left: u64,
     /// The number of elections in which the nodes decided differently, or in another order.
     pub elections: u64,
+    /// The maximum number of changes in one run, if that left out any order.
+    pub depth: Option<usize>,
     /// Why the search ended.
     pub stop: SweepStop,
     /// How the gravest run ended.
@@ -166,6 +170,8 @@ impl Exhaustive {
 struct OrderSearch {
     runs: u64,
     gravest: Option<RunConclusion>,
+    /// The depth at which changes were left out.
+    cut_at: Option<usize>,
     /// Runs to be made, by their changes; those with few changes first.
     waiting: VecDeque<Vec<RunChange>>,
     /// The changes that were tried, with the state in which they begin.
@@ -196,7 +202,11 @@ impl OrderSearch {
             shortest.runs += 1;
         }
         for (fork, change) in run.next {
-            if self.forks.insert(fork) {
+            if search.depth == Some(changes.len()) {
+                if !self.forks.contains(&fork) {
+                    self.cut_at = search.depth;
+                }
+            } else if self.forks.insert(fork) {
                 self.waiting.push_back(changes.iter().copied().chain([change]).collect());
             }
         }
@@ -208,6 +218,7 @@ impl OrderSearch {
             runs: self.runs,
             left: self.waiting.len() as u64,
             elections: self.elections.len() as u64,
+            depth: self.cut_at,
             stop,
             gravest: self.gravest.max(Some(RunConclusion::Judged(least))).expect("at least this one"),
             findings: self.findings.into_values().collect(),

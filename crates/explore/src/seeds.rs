@@ -62,6 +62,11 @@ impl Seeds {
         self.first + (self.count - 1)
     }
 
+    /// Whether a seed is one of them.
+    pub const fn contains(self, seed: u64) -> bool {
+        self.first <= seed && seed <= self.last()
+    }
+
     /// All seeds, in order.
     pub fn iter(self) -> impl Iterator<Item = u64> {
         self.first..=self.last()

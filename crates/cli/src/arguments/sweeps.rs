@@ -14,7 +14,7 @@ Examples:
   rcsim explore library/nemesis-3+3 --seeds 1000
   rcsim explore my.json --budget 10m --seeds 1000000 --out found
   rcsim explore library/nemesis-3+3 --swarm        whole families of faults on and off
-  rcsim explore library/two-candidates-three-voters --exhaustive
+  rcsim explore library/two-candidates-three-voters --exhaustive --depth 2
   rcsim explore --resume found                     go on where it stopped
   rcsim explore my.json --seeds 1000000 --shard 3/8 --out part-3
   rcsim merge part-* --out found                   the parts of eight machines
@@ -79,7 +79,10 @@ pub(crate) struct CompareArguments {
     pub(crate) seeds: u64,
     #[command(flatten)]
     pub(crate) parallel: Parallelism,
-    /// Keep finished runs in this file: the same command goes on there, and files of several machines can be joined
+    /// Run only this part of the seeds, such as 2/4; `rcsim merge` merges the files of --out
+    #[arg(long, value_name = "I/N")]
+    pub(crate) shard: Option<Shard>,
+    /// Keep finished runs in this file: the same command goes on there
     #[arg(long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
     /// Also write the comparison to this file as a web page with plots
@@ -120,6 +123,9 @@ pub(crate) struct ExploreArguments {
     /// The maximum number of runs of --exhaustive
     #[arg(long, value_name = "N", default_value = "100000", requires = "exhaustive")]
     pub(crate) runs: u64,
+    /// The maximum number of changes in one run of --exhaustive: late messages, timers and disks, and a power loss
+    #[arg(long, value_name = "N", requires = "exhaustive")]
+    pub(crate) depth: Option<usize>,
     /// Run only this part of the seeds, such as 2/4; `rcsim merge` merges the parts
     #[arg(long, value_name = "I/N", conflicts_with = "resume")]
     pub(crate) shard: Option<Shard>,
@@ -139,11 +145,11 @@ pub(crate) struct ExploreArguments {
 
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct MergeArguments {
-    /// The folders of the parts
-    #[arg(required = true, value_name = "FOLDER")]
+    /// The parts: folders of `rcsim explore`, or files of `rcsim compare`
+    #[arg(required = true, value_name = "PATH")]
     pub(crate) parts: Vec<PathBuf>,
-    /// The folder for the merged sweep
-    #[arg(long, required = true, value_name = "FOLDER")]
+    /// The folder for the merged sweep, or the file for the merged comparison
+    #[arg(long, required = true, value_name = "PATH")]
     pub(crate) out: PathBuf,
     /// The output format: a report, one JSON object, a file of JUnit, or annotations of GitHub
     #[arg(long, value_enum, default_value_t)]

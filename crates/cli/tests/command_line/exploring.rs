@@ -372,6 +372,37 @@ fn versions_are_compared_with_the_same_seeds_and_the_same_command_goes_on() {
 }
 
 #[test]
+fn the_shards_of_a_comparison_are_merged_into_the_table_of_the_whole() {
+    let [one, two, other, out] = ["one", "two", "other", "out"].map(|name| {
+        let file = scratch(&format!("compared-shard-{name}.jsonl"));
+        drop(fs::remove_file(&file));
+        file
+    });
+    let compare = |more: &[&str]| {
+        let common = ["compare", "-", "--vary", "cluster.version=redis-7.0,valkey-9.1", "--seeds", "3"];
+        rcsim_reading(SOMETIMES, &[&common[..], more].concat())
+    };
+    let merge = |parts: &[&str]| rcsim(&[&["merge", "--out", path(&out)], parts].concat());
+    assert_eq!(compare(&["--shard", "1/2", "--out", path(&one)]).code, 0);
+    assert_eq!(compare(&["--shard", "2/2", "--out", path(&two)]).code, 0);
+    let half = merge(&[path(&two)]);
+    assert!(half.code == 6 && half.stderr.contains("2 of 6 runs"), "{}", half.stderr);
+    let merged = merge(&[path(&two), path(&one), path(&two)]);
+    assert_eq!((merged.code, merged.stdout), (0, compare(&[]).stdout), "{}", merged.stderr);
+    assert!(compare(&["--out", path(&out)]).stderr.contains("6 runs are in"));
+    let text = fs::read_to_string(&two).expect("a part");
+    for (from, to, error) in [
+        ("valkey-9.1", "valkey-9.0", "is of another comparison"),
+        ("\"lost\":0", "\"lost\":1", "has another result for seed 3"),
+        ("\"plan\"", "\"other\"", "does not say what was varied"),
+    ] {
+        fs::write(&other, text.replace(from, to)).expect("it can be written");
+        let refused = merge(&[path(&two), path(&other)]);
+        assert!(refused.code == 2 && refused.stderr.contains(error), "{error}: {}", refused.stderr);
+    }
+}
+
+#[test]
 fn a_comparison_is_a_page_whose_commands_repeat_it() {
     let page = scratch("compared.html");
     let timeouts = "cluster.settings.cluster-node-timeout=1s,2s";

@@ -29,11 +29,11 @@ pub(super) struct Percentiles {
 }
 
 impl Percentiles {
-    /// `None` without values.
+    /// By nearest rank; `None` without values.
     pub(super) fn of(values: impl IntoIterator<Item = u64>) -> Option<Percentiles> {
         let mut values: Vec<u64> = values.into_iter().collect();
         values.sort_unstable();
-        let at = |percent: usize| values.get((values.len().saturating_sub(1)) * percent / 100).copied();
+        let at = |percent: usize| values.get((values.len() * percent).div_ceil(100).checked_sub(1)?).copied();
         Some(Percentiles {
             low: at(5)?,
             quarter: at(25)?,

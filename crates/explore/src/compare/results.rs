@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use thiserror::Error;
 
+use super::merge::plan;
 use super::{Compared, Comparison, RunFigures};
 
 /// A file with results.
@@ -44,6 +45,22 @@ pub enum ResultsError {
         /// The line, counted from 1.
         line: usize,
     },
+    /// Two files have different results for one run.
+    #[error("{path} has another result for seed {seed} than an earlier part: run this part again")]
+    Contradiction {
+        /// The later file.
+        path: String,
+        /// The seed.
+        seed: u64,
+    },
+    /// It was written before files said what was varied.
+    #[error(
+        "{path} does not say what was varied: join the parts with cat, and give that file to rcsim compare --out"
+    )]
+    NoPlan {
+        /// The file.
+        path: String,
+    },
     /// A line is no result.
     #[error("{path}, line {line}, is no result of a comparison")]
     Damaged {
@@ -55,7 +72,7 @@ pub enum ResultsError {
 }
 
 /// What decides the results, apart from the seeds.
-fn definition(comparison: &Comparison) -> Value {
+pub(super) fn definition(comparison: &Comparison) -> Value {
     let scenario =
         |text: String| serde_json::from_str::<Value>(&text).expect("a scenario is written as JSON");
     let variants = comparison.variants.iter().map(|variant| scenario(variant.scenario.to_json()));
@@ -77,13 +94,15 @@ impl ResultsFile {
         }
         let text = fs::read_to_string(path).map_err(failed)?;
         let definition = definition(comparison);
-        let first_line = format!("{definition}\n");
-        // A process that was killed may have left half a line behind.
-        let whole = text.rfind('\n').map_or("", |end| &text[..=end]);
+        let mut head = definition.clone();
+        head["plan"] = plan(comparison);
+        let first_line = format!("{head}\n");
+        let whole = whole_lines(&text);
         if whole.is_empty() && !first_line.starts_with(&text) {
             return Err(ResultsError::Damaged { path: name, line: 1 });
         }
-        let done = read(whole, &definition, comparison, &name)?;
+        let mut done = read(whole, &definition, &name)?;
+        done.retain(|(_, seed), _| comparison.seeds.contains(*seed));
         file.set_len(whole.len() as u64).map_err(failed)?;
         if whole.is_empty() {
             file.write_all(first_line.as_bytes()).map_err(failed)?;
@@ -103,17 +122,19 @@ impl ResultsFile {
     }
 }
 
-fn read(
-    text: &str,
-    definition: &Value,
-    comparison: &Comparison,
-    path: &str,
-) -> Result<Compared, ResultsError> {
+/// A process that was killed may have left half a line behind.
+pub(super) fn whole_lines(text: &str) -> &str {
+    text.rfind('\n').map_or("", |end| &text[..=end])
+}
+
+pub(super) fn read(text: &str, definition: &Value, path: &str) -> Result<Compared, ResultsError> {
     let mut done = Compared::new();
     for (index, line) in text.lines().enumerate() {
         let (path, line_number) = (path.to_owned(), index + 1);
         let value: Value = serde_json::from_str(line).unwrap_or_default();
-        if value.get("comparison").is_some() && value != *definition {
+        if value.get("comparison").is_some()
+            && ["comparison", "version", "variants"].iter().any(|key| value[key] != definition[key])
+        {
             return Err(ResultsError::Other { path, line: line_number });
         }
         if value.get("comparison").is_some() {
@@ -128,9 +149,7 @@ fn read(
         let Some(((variant, seed), figures)) = run.filter(|_| index > 0) else {
             return Err(ResultsError::Damaged { path, line: line_number });
         };
-        if comparison.seeds.iter().any(|wanted| wanted == seed) {
-            done.insert((variant as usize, seed), figures);
-        }
+        done.insert((variant as usize, seed), figures);
     }
     Ok(done)
 }

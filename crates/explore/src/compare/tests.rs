@@ -6,6 +6,7 @@ use rcsim_observe::summary::Availability;
 use rcsim_runner::KnownWeaknesses;
 use rcsim_scenario::Scenario;
 
+use super::column::Percentiles;
 use super::{Compared, Comparison, FailoverTimes, PageCommands, RunFigures, Variant};
 use crate::seeds::Seeds;
 
@@ -63,7 +64,7 @@ fn the_page_has_the_figures_of_each_combination() {
         "median 2.51 s, 5th to 95th percentile 2.51 to 2.51 s; 1 of 3 never",
         "median 10.01 s, 5th to 95th percentile 10.01 to 10.01 s\"",
         "aria-label=\"12\"",
-        "median 98.20 %, 5th to 95th percentile 98.20 to 98.20 %",
+        "median 98.20 %, 5th to 95th percentile 98.20 to 98.30 %",
         "<li>Acknowledged writes that cannot be read at the end: none</li>",
         "<code>rcsim run &#39;x&#39; 1s 8</code>",
         "L4 as EL-05 (known weakness)",
@@ -104,4 +105,10 @@ fn the_table_has_the_clients_and_the_json_has_all() {
     assert_eq!(first["findings"].get("L4 as EL-05"), None);
     comparison.known_weaknesses = KnownWeaknesses::Fail;
     assert_eq!(comparison.to_json(&runs)["variants"][0]["findings"]["L4 as EL-05"], 1);
+}
+
+#[test]
+fn percentiles_are_taken_by_nearest_rank() {
+    let of = |count| Percentiles::of(1..=count).map(|it| [it.low, it.median, it.high]);
+    assert_eq!([0, 1, 10, 100].map(of), [None, Some([1, 1, 1]), Some([1, 5, 10]), Some([5, 50, 95])]);
 }

@@ -3,7 +3,7 @@
 use rcsim_observe::{Packet, Place};
 use rcsim_protocol::bus::MessageKind;
 use rcsim_scenario::{
-    Action, Address, DiskContents, Distribution, Entry, Scenario, Span, Target, Traffic, When,
+    Action, Address, DiskContents, Distribution, Entry, FsyncFault, Scenario, Span, Target, Traffic, When,
 };
 
 /// A host that lost its power starts again after this time.
@@ -34,6 +34,15 @@ pub(super) enum RunChange {
         /// The process.
         place: Place,
     },
+    /// A disk answers an fsync late, so that the process and all that it wants to send wait.
+    LateDisk {
+        /// From when, in virtual ns.
+        from_ns: u64,
+        /// When it answers, in virtual ns.
+        until_ns: u64,
+        /// The host.
+        place: Place,
+    },
     /// A host loses its power, and starts again at once.
     PowerLoss {
         /// When, in virtual ns.
@@ -59,6 +68,8 @@ pub(super) enum ChangeSubject {
     Message(Place, Place, MessageKind),
     /// A process.
     Process(Place),
+    /// A disk.
+    Disk(Place),
     /// A host.
     Host(Place),
 }
@@ -79,6 +90,7 @@ impl RunChange {
         match *self {
             RunChange::Delay { arrives_ns: last_ns, .. }
             | RunChange::Pause { until_ns: last_ns, .. }
+            | RunChange::LateDisk { until_ns: last_ns, .. }
             | RunChange::PowerLoss { at_ns: last_ns, .. } => last_ns,
         }
     }
@@ -91,6 +103,9 @@ impl RunChange {
             }
             RunChange::Pause { from_ns, place, .. } => {
                 ChangePosition { at_ns: from_ns, what: ChangeSubject::Process(place) }
+            }
+            RunChange::LateDisk { from_ns, place, .. } => {
+                ChangePosition { at_ns: from_ns, what: ChangeSubject::Disk(place) }
             }
             RunChange::PowerLoss { at_ns, place } => {
                 ChangePosition { at_ns, what: ChangeSubject::Host(place) }
@@ -114,6 +129,14 @@ impl RunChange {
             ),
             RunChange::Pause { from_ns, until_ns, place } => {
                 format!("{} is paused at {} for {}", name(place), time(from_ns), length(until_ns - from_ns))
+            }
+            RunChange::LateDisk { from_ns, until_ns, place } => {
+                format!(
+                    "the fsync of {} at {} takes {}",
+                    name(place),
+                    time(from_ns),
+                    length(until_ns - from_ns)
+                )
             }
             RunChange::PowerLoss { at_ns, place } => {
                 format!("{} loses power at {} and starts again", name(place), time(at_ns))
@@ -140,6 +163,16 @@ impl RunChange {
             RunChange::Pause { from_ns, until_ns, place } => {
                 let length = Some(Span::from_nanos(until_ns - from_ns));
                 vec![(from_ns, Action::Pause { who: target(place), length })]
+            }
+            RunChange::LateDisk { from_ns, until_ns, place } => {
+                let action = Action::Disk {
+                    node: target(place),
+                    fsync: Some(FsyncFault::Stall),
+                    writes_stall: false,
+                    full: false,
+                    length: Some(Span::from_nanos(until_ns - from_ns)),
+                };
+                vec![(from_ns, action)]
             }
             RunChange::PowerLoss { at_ns, place } => {
                 let start =

@@ -48,6 +48,8 @@ pub(super) struct Fork {
     decisions: Vec<Decision>,
     /// Messages on their way, in the order of their arrival: the time if the search delayed them, sender, receiver, kind.
     in_flight: Vec<(u64, Place, Place, MessageKind)>,
+    /// Processes and disks that the search holds up, and until when, in virtual ns.
+    held: Vec<(ChangeSubject, u64)>,
     /// How many dates of candidates have passed.
     dates: usize,
     /// What is changed, and which of the ways to change it this is.
@@ -150,6 +152,17 @@ impl ElectionLog {
                 let pause = |until_ns| RunChange::Pause { from_ns: at_ns - 1, until_ns, place: *place };
                 next.extend(times.into_iter().flatten().map(pause));
             }
+            if let ElectionChoice::Asked(_) | ElectionChoice::Granted(..) | ElectionChoice::Promoted(_) =
+                choice
+            {
+                // These steps are synced. The disk answers behind the next request, or behind the next candidate's date.
+                let times = [
+                    self.behind_next_step(*place, *at_ns, None),
+                    self.next_date(*at_ns).map(|date| date + LATE_NS),
+                ];
+                let late = |until_ns| RunChange::LateDisk { from_ns: at_ns - 1, until_ns, place: *place };
+                next.extend(times.into_iter().flatten().map(late));
+            }
             if !changes.iter().any(RunChange::is_power_loss) {
                 next.push(RunChange::PowerLoss { at_ns: at_ns + 1, place: *place });
             }
@@ -162,7 +175,10 @@ impl ElectionLog {
             let same = |other: &&RunChange| other.position() == next[index].position();
             next[..index].iter().rev().take_while(same).count()
         };
-        next.iter().enumerate().map(|(index, change)| (self.fork(change, ways(index)), *change)).collect()
+        next.iter()
+            .enumerate()
+            .map(|(index, change)| (self.fork(changes, change, ways(index)), *change))
+            .collect()
     }
 
     /// When the next candidate asked for votes.
@@ -218,7 +234,7 @@ impl ElectionLog {
         Some(next + later.next().map_or(BEHIND_NS, |after| ((after - next) / 2).clamp(1, BEHIND_NS)))
     }
 
-    fn fork(&self, change: &RunChange, way: usize) -> Fork {
+    fn fork(&self, earlier: &[RunChange], change: &RunChange, way: usize) -> Fork {
         let position = change.position();
         let now_ns = position.at_ns;
         let in_flight = self.messages().filter(|(arrives_ns, packet)| {
@@ -232,7 +248,15 @@ impl ElectionLog {
         {
             *arrives_ns = 0;
         }
+        let holds = |other: &&RunChange| {
+            matches!(other, RunChange::Pause { .. } | RunChange::LateDisk { .. }) && other.last_ns() > now_ns
+        };
         Fork {
+            held: earlier
+                .iter()
+                .filter(holds)
+                .map(|other| (other.position().what, other.last_ns()))
+                .collect(),
             decisions: self.decisions_before(now_ns),
             in_flight,
             dates: self.dates.iter().filter(|date| **date < now_ns).count(),

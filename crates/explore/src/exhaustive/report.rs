@@ -42,7 +42,10 @@ impl Searched {
 
     fn head(&self, scenario: &str) -> Vec<String> {
         let how_far = match self.stop {
-            SweepStop::Complete => "all orders are done".to_owned(),
+            SweepStop::Complete => match self.depth {
+                Some(depth) => format!("all orders up to --depth {depth} are done"),
+                None => "all orders are done".to_owned(),
+            },
             SweepStop::Interrupted => format!("interrupted, {} runs are left at least", self.left),
             _ => format!("the budget is used up, {} runs are left at least", self.left),
         };
@@ -75,6 +78,9 @@ impl Searched {
 
     fn verdict(&self, paint: &dyn Paint) -> String {
         let (style, meaning) = match self.gravest {
+            RunConclusion::Judged(Verdict::Passed) if self.depth.is_some() => {
+                (Style::Good, "every order up to this depth passed")
+            }
             RunConclusion::Judged(Verdict::Passed) => (Style::Good, "every order passed"),
             RunConclusion::Judged(Verdict::Unknown) => (Style::Doubt, "every order that was run passed"),
             RunConclusion::Bug => {
@@ -105,6 +111,7 @@ impl Searched {
             "verdict": self.gravest.name(),
             "complete": self.stop == SweepStop::Complete,
             "runs": self.runs,
+            "depth": self.depth,
             "left": self.left,
             "elections": self.elections,
             "findings": self.findings.iter().map(finding).collect::<Vec<_>>(),

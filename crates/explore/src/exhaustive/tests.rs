@@ -20,7 +20,12 @@ const SCENARIO: &str = r#"{
 
 fn search(set: &[(&str, &str)], runs: u64) -> Exhaustive {
     let (scenario, _) = rcsim_scenario::check(SCENARIO, "two", &rcsim_runner::vocabulary(), set);
-    Exhaustive { scenario: scenario.expect("it is valid"), known_weaknesses: KnownWeaknesses::Allow, runs }
+    Exhaustive {
+        scenario: scenario.expect("it is valid"),
+        known_weaknesses: KnownWeaknesses::Allow,
+        runs,
+        depth: None,
+    }
 }
 
 fn searched(search: &Exhaustive, jobs: usize) -> Searched {
@@ -46,6 +51,25 @@ fn all_orders_of_an_election_keep_its_promises_with_any_number_of_threads() {
 }
 
 #[test]
+fn a_search_with_a_depth_ends_and_names_its_bound() {
+    let bounded = Exhaustive { depth: Some(1), ..search(&[], 200) };
+    let first = bounded.run_once(&[], &|| true).expect("it ends");
+    let found = searched(&bounded, 2);
+    assert_eq!((found.runs, found.stop), (1 + first.next.len() as u64, SweepStop::Complete));
+    assert!(found.human("two", &|_| None, &Plain).contains("all orders up to --depth 1 are done"));
+    assert_eq!(found.to_json("two")["depth"], 1);
+}
+
+#[test]
+fn a_late_disk_leads_to_another_election() {
+    let search = search(&[], 1);
+    let run = |changes: &[RunChange]| search.run_once(changes, &|| true).expect("it ends");
+    let first = run(&[]);
+    let mut late = first.next.iter().filter(|(_, change)| matches!(change, RunChange::LateDisk { .. }));
+    assert!(late.any(|(_, change)| run(&[*change]).decisions != first.decisions));
+}
+
+#[test]
 fn a_voter_without_memory_is_found_with_its_shortest_run() {
     let found =
         searched(&search(&[("cluster.without", "[\"one-vote-per-epoch\", \"one-vote-per-shard\"]")], 900), 2);
@@ -66,7 +90,7 @@ fn elections_with_random_delays_are_among_those_of_the_search() {
     let mut known = OrderSearch { waiting: VecDeque::from([Vec::new()]), ..OrderSearch::default() };
     while !known.waiting.is_empty() {
         for changes in known.next_round(search.runs) {
-            if !changes.iter().any(RunChange::is_power_loss) {
+            if changes.iter().all(|it| matches!(it, RunChange::Delay { .. } | RunChange::Pause { .. })) {
                 known.add(&search, &changes, search.run_once(&changes, &|| true).expect("it ends"));
             }
         }
