@@ -412,3 +412,15 @@ fn dv_48_a_manual_failover_of_valkey_does_not_wait_for_the_retry_of_an_election(
         assert_eq!(holds(version, "", &rest), VALKEY.contains(&version), "{version}");
     }
 }
+
+#[test]
+fn dv_8_dv_10_a_late_ping_sends_a_replica_back_only_in_valkey_before_9_1() {
+    for version in all() {
+        let summary = regression("X-22-a-replica-returns-to-its-dead-master", version, "12s");
+        assert_eq!(
+            finds(&summary, "L6"),
+            matches!(version, Version::Valkey81 | Version::Valkey90),
+            "{version}"
+        );
+    }
+}

@@ -113,6 +113,8 @@ pub const TORN_BEHIND: &str = "X-18";
 pub const UNSAVED_VOTE: &str = "X-20";
 /// A rank only delays a candidate, so a slow network lets replicas with different ranks split the vote.
 pub const RANK_ONLY_DELAYS: &str = "X-21";
+/// An old heartbeat of its new master sends a replica back to the dead one.
+pub const BACK_TO_THE_DEAD: &str = "X-22";
 
 /// All names, in the order of [`CONDITIONS`].
 pub const NAMES: &[&str] = &names();

@@ -214,6 +214,7 @@ embedded! {
     "regressions/X-18-power-is-lost-when-a-rewrite-begins"
     "regressions/X-20-a-voter-votes-twice"
     "regressions/X-21-the-better-replica-is-not-chosen"
+    "regressions/X-22-a-replica-returns-to-its-dead-master"
     "regressions/X-4-votes-are-asked-for-before-the-epoch-is-saved"
     "regressions/X-5-a-replica-of-a-replica-stays-one"
     "regressions/X-6-a-torn-nodes-conf-forgets-the-vote"

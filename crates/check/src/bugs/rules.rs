@@ -206,6 +206,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/X-21-the-better-replica-is-not-chosen"),
     },
     Bug {
+        id: "X-22",
+        title: "A replica returns to its dead master",
+        presence: Presence::Later,
+        cured: "Valkey 9.1",
+        upstream: "",
+        breaks: &["L6"],
+        finds: &["X-22", "L6"],
+        shown: Demonstration::By("regressions/X-22-a-replica-returns-to-its-dead-master"),
+    },
+    Bug {
         id: "H-3",
         title: "An epoch is learned without its slots",
         presence: Presence::Suspected,

@@ -297,6 +297,12 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         lasts: Lasts::Until("one of them asks alone"),
     },
     WeaknessConditions {
+        name: BACK_TO_THE_DEAD,
+        happened: "a replica of Valkey took its master for a replica, and moved to the master above although that \
+                   had been replaced already",
+        lasts: Lasts::Until("the dead master returns, or a command names another one"),
+    },
+    WeaknessConditions {
         name: SUB_REPLICA,
         happened: "the replica's master became a replica, and no change of the slot map has reached the replica \
                    since",

@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
-use rcsim_observe::reason::BindCause;
+use rcsim_observe::reason::{BindCause, ReconfigureCause};
 use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
-use rcsim_protocol::{NodeFlags, NodeIx};
+use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
@@ -29,7 +29,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "Every replica follows a live master with slots directly, and a replaced master has become a replica, \
                within the bound of L1 + c.",
     rules: &["SO-9", "SO-10", "PK-14"],
-    weaknesses: &[known::SUB_REPLICA, known::CIRCLE, known::VANISHED_MASTER, known::EMPTIED_MASTER],
+    weaknesses: &[
+        known::SUB_REPLICA,
+        known::CIRCLE,
+        known::VANISHED_MASTER,
+        known::EMPTIED_MASTER,
+        known::BACK_TO_THE_DEAD,
+    ],
     cost: Cost::PerQuietTime,
     events: &[EventKind::SlotsMoved, EventKind::Reconfigured],
 };
@@ -42,6 +48,8 @@ pub(crate) struct Roles {
     /// Replicas of a replica that were not redirected by a change of the slot map, although they should have been
     /// (SO-10).
     left_behind: BTreeSet<Place>,
+    /// Replicas whose last move was up to a master that had been replaced already (DV-10).
+    sent_back: BTreeSet<Place>,
 }
 
 /// The node that took the last slots of a master.
@@ -63,6 +71,12 @@ impl SettledState for Roles {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
         let Some(place) = record.place else { return };
+        if let Event::Reconfigured { master, cause, .. } = record.event {
+            self.sent_back.remove(&place);
+            if cause == ReconfigureCause::SubReplica && is_sent_back(place, master, scene) {
+                self.sent_back.insert(place);
+            }
+        }
         let Event::SlotsMoved { from, to, cause, count, .. } = record.event else {
             _ = self.left_behind.remove(&place);
             return;
@@ -134,7 +148,8 @@ impl Roles {
         match last {
             Some((home, claim)) if claim.node == master && claim.owns_slots() => {
                 let replaced = !claims.true_owners().contains(&home) && home != place;
-                replaced.then(|| (format!("follows {name}, which is dead and was replaced"), None))
+                let known_as = self.sent_back.contains(&place).then_some(known::BACK_TO_THE_DEAD);
+                replaced.then(|| (format!("follows {name}, which is dead and was replaced"), known_as))
             }
             _ => {
                 // If the master had slots in this view, this is a dead shard, which L4 covers.
@@ -144,6 +159,12 @@ impl Roles {
             }
         }
     }
+}
+
+/// Whether a replica that moves up on a mere heartbeat has moved to a master that owns no slot any more.
+fn is_sent_back(place: Place, master: NodeIx, scene: Scene<'_>) -> bool {
+    scene.world.node(place).is_some_and(|node| node.version().has(Change::SubReplicaMovesAtOnce))
+        && scene.world.place_of(master).is_some_and(|home| !scene.facts.claims.true_owners().contains(&home))
 }
 
 impl NewOwner {
