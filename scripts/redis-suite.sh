@@ -72,6 +72,11 @@ run_unit_test() {
     --baseport $((first_simulated + half - 2))
 }
 
+# Whether Redis has switched off the whole test file $1. It would pass without running a test.
+is_disabled() {
+  [ "$(grep -v -m 1 -E '^[[:space:]]*(#|$)' "$1")" = 'if {false} {' ]
+}
+
 # Runs the test file $2 with servers of kind $1: real or simulated.
 run_file() {
   local name log result=0
@@ -156,7 +161,11 @@ for path in "$source"/tests/{cluster/tests,unit/cluster}/*.tcl; do
   [ "$wanted" -eq 0 ] || continue
   for kind in "${kinds[@]}"; do
     result=fails
-    ! { run_file "$kind" "$path" || run_file "$kind" "$path"; } || result=passes
+    if is_disabled "$path"; then
+      result=disabled
+    elif run_file "$kind" "$path" || run_file "$kind" "$path"; then
+      result=passes
+    fi
     printf '%s %s %s (after %d s)\n' "$name" "$kind" "$result" "$SECONDS"
     echo "$name $kind $result" >>"$results"
   done

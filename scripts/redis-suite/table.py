@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Compares what the cluster tests of Redis found on real servers and with simulated nodes among them.
 
-Reads lines FILE KIND RESULT, where the kind is `real` or `simulated` and the result `passes` or `fails`. A file that
-fails with simulated nodes needs a line in the file of reasons; one without makes the exit code 1.
+Reads lines FILE KIND RESULT, where the kind is `real` or `simulated` and the result `passes`, `fails` or `disabled`.
+A file that fails with simulated nodes needs a line in the file of reasons; one without makes the exit code 1.
 """
 
 from __future__ import annotations
@@ -61,6 +61,8 @@ def main() -> int:
     for name, found in results.items():
         fails = found["simulated"] == "fails"
         reason = reasons.get(name, "") if fails else ""
+        if found["simulated"] == "disabled":
+            reason = "Redis skips it"
         rows.append(f"| `{name}.tcl` | {found.get('real', '')} | {found['simulated']} | {reason} |")
         if fails:
             unexplained += not reason
