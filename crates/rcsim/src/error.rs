@@ -51,6 +51,21 @@ impl fmt::Debug for Error {
     }
 }
 
+/// A simulation cannot be forked.
+#[derive(Clone, Error)]
+#[error("a cluster with real servers cannot be forked, because their processes cannot be copied: {}", .real_servers.join(", "))]
+#[non_exhaustive]
+pub struct ForkError {
+    /// The names of the real servers.
+    pub real_servers: Vec<String>,
+}
+
+impl fmt::Debug for ForkError {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, formatter)
+    }
+}
+
 /// The errors of a scenario with this cluster size, each after a semicolon.
 fn size_errors(masters: u16, replicas: u16) -> String {
     let wrong = check_size(masters, replicas).err();

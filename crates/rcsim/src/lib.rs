@@ -60,7 +60,7 @@ mod states;
 pub mod strategies;
 
 pub use builder::Builder;
-pub use error::Error;
+pub use error::{Error, ForkError};
 pub use external_clients::Received;
 pub use failure::Failure;
 pub use outcome::Outcome;

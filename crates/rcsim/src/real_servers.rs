@@ -2,8 +2,9 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use rcsim_observe::summary::NodeSummary;
 use rcsim_protocol::resp::CommandDecoder;
-use rcsim_scenario::Span;
+use rcsim_scenario::{Action, Span};
 use rcsim_world::ExternalClient;
 use rcsim_world::real_servers::{RealServer, SocketTask};
 
@@ -19,6 +20,31 @@ impl Simulation {
     /// The real servers that nodes have met so far, in that order.
     pub fn real_servers(&self) -> &[RealServer] {
         self.engine.world().real_servers()
+    }
+
+    /// The state of each of [`Simulation::real_servers`], from its latest packet. The role is `master`, `replica` or
+    /// `unreachable`; offsets are unknown.
+    pub fn real_server_summaries(&self) -> Vec<NodeSummary> {
+        self.engine.world().real_server_summaries()
+    }
+
+    /// How often a real replica has replaced its master. [`Simulation::event_counts`] does not include that.
+    pub fn real_promotions(&self) -> u64 {
+        self.engine.world().real_promotions()
+    }
+
+    /// Checks that the real servers named by a network fault have joined.
+    ///
+    /// # Errors
+    /// The first one that has not, in one line.
+    pub fn check_real_servers_of(&self, action: &Action) -> Result<(), String> {
+        self.engine.world().check_real_servers_of(action)
+    }
+
+    /// Removes and returns the warnings since the last call: actions that left a real server out, and commands of real
+    /// masters that simulated replicas skip.
+    pub fn take_real_server_warnings(&mut self) -> Vec<String> {
+        self.engine.parts().0.take_real_server_warnings()
     }
 
     /// What is to be done with the sockets of real servers since the last call, in order.
@@ -67,9 +93,9 @@ impl Simulation {
     }
 
     /// Moves the clocks of all nodes forward, without any virtual time passing.
-    pub fn advance_clocks(&mut self, by: Span) {
+    pub fn advance_clocks(&mut self, by: impl Into<Span>) {
         let (world, schedule) = self.engine.parts();
-        world.advance_clocks(schedule.now(), by.as_nanos());
+        world.advance_clocks(schedule.now(), by.into().as_nanos());
     }
 
     /// Notes how many bytes wait for a real server because its socket takes no more. Nodes have limits for them.

@@ -11,13 +11,13 @@ use rcsim_runner::{Failovers, Judge};
 use rcsim_scenario::{Action, Argument, Scenario, Span, State, Target};
 use rcsim_world::{CommandResult, World};
 
-use crate::{Builder, Error, failure};
+use crate::{Builder, Error, ForkError, failure};
 
 /// Reply timeout of [`Simulation::command`].
 const REPLY_LIMIT: Span = Span::from_secs(1);
 
 /// A simulated cluster that test code controls step by step. A clone is a fork: both continue independently from the
-/// same state.
+/// same state. Real servers fall silent in a clone; [`Simulation::fork`] refuses to make such a copy.
 ///
 /// The invariants are checked all the time; violations are in [`Simulation::findings`].
 ///
@@ -78,6 +78,17 @@ impl Simulation {
         simulation
     }
 
+    /// A copy that continues independently from the same state.
+    ///
+    /// # Errors
+    /// [`ForkError`]: real servers are members of the cluster.
+    pub fn fork(&self) -> Result<Simulation, ForkError> {
+        match self.real_servers() {
+            [] => Ok(self.clone()),
+            servers => Err(ForkError { real_servers: servers.iter().map(|it| it.name.clone()).collect() }),
+        }
+    }
+
     /// The virtual time since the start.
     pub fn now(&self) -> Span {
         Span::from_nanos(self.engine.now().0)
@@ -134,7 +145,7 @@ impl Simulation {
     /// # Errors
     /// What is in the way, in one line.
     pub fn holds(&self, state: State) -> Result<(), String> {
-        rcsim_runner::holds(state, None, &self.look())
+        self.engine.world().holds(state, None, self.engine.now().0)
     }
 
     /// The index of the node with this name, for [`Simulation::look`].

@@ -25,6 +25,19 @@ fn a_fork_goes_the_same_way_as_its_original() {
 }
 
 #[test]
+fn a_fork_is_refused_once_a_real_server_takes_part() {
+    let mut cluster = quick();
+    cluster.admit_real_servers();
+    cluster.advance_clocks(Duration::from_millis(1));
+    assert_eq!(cluster.fork().expect("all members are simulated").fingerprint(), cluster.fingerprint());
+    cluster.command("n1", ["CLUSTER", "MEET", "127.0.0.1", "8000"]).expect("there is an n1");
+    cluster.run_for(Span::from_millis(500));
+    let refused = cluster.fork().expect_err("n1 has dialled a real server").to_string();
+    assert!(refused.ends_with("their processes cannot be copied: real-8000"), "{refused}");
+    assert_eq!(cluster.clone().fingerprint(), cluster.fingerprint());
+}
+
+#[test]
 fn a_fork_in_the_middle_of_a_program_forks_the_program() {
     let mut one = quick();
     let line = "--cluster reshard n1 --cluster-from {id-of:n1} --cluster-to {id-of:n2} --cluster-slots 20 --cluster-yes";

@@ -7,12 +7,45 @@ use rcsim_observe::{NodeView, Place, Process, WorldView};
 use rcsim_protocol::{NodeFlags, NodeIx, SLOT_COUNT, SlotSet};
 use rcsim_scenario::State;
 
+use crate::world::World;
+
+impl World {
+    /// As [`holds`], with the slots and the cluster state that real servers announce.
+    ///
+    /// # Errors
+    /// What is in the way, in one line.
+    pub fn holds(&self, state: State, eyes: Option<&[Place]>, now_ns: u64) -> Result<(), String> {
+        let serving = self.reachable_real_servers().filter(|(_, role)| role.state_ok);
+        let real_slots = serving.fold(SlotSet::empty(), |slots, (_, role)| slots.union(&role.slots));
+        holds_with(state, eyes, &self.at(now_ns), real_slots)?;
+        let (wanted, otherwise) = match (state, eyes) {
+            (State::ClusterOk, None) => (true, "fail"),
+            (State::ClusterFail, None) => (false, "ok"),
+            _ => return Ok(()),
+        };
+        match self.reachable_real_servers().find(|(_, role)| role.state_ok != wanted) {
+            Some((host, _)) => Err(format!("{} has cluster_state:{otherwise}", self.host_name(host))),
+            None => Ok(()),
+        }
+    }
+}
+
 /// Whether a state holds in the views of these places; `None`: of every running node in a cluster. The error says why
 /// not.
 ///
 /// # Errors
 /// What is in the way, in one line.
 pub fn holds(state: State, eyes: Option<&[Place]>, view: &dyn WorldView) -> Result<(), String> {
+    holds_with(state, eyes, view, SlotSet::empty())
+}
+
+/// `real_slots` are served by real servers.
+fn holds_with(
+    state: State,
+    eyes: Option<&[Place]>,
+    view: &dyn WorldView,
+    real_slots: SlotSet,
+) -> Result<(), String> {
     let all: Vec<Place> = (0..view.place_count()).map(Place).collect();
     let looks = |place: &&Place| eyes.is_some() || in_cluster(view, **place);
     let running = |place: &&Place| view.process(**place) == Process::Running;
@@ -29,7 +62,7 @@ pub fn holds(state: State, eyes: Option<&[Place]>, view: &dyn WorldView) -> Resu
             every(view, &nodes, |node| is_master(node) || node.replication_up(), "has no link to its master")
         }
         State::Converged => converged(view, &nodes),
-        State::SlotsCovered => slots_covered(view),
+        State::SlotsCovered => slots_covered(view, real_slots),
         State::EpochsDistinct => epochs_distinct(view, &nodes),
     }
 }
@@ -83,8 +116,8 @@ fn converged(view: &dyn WorldView, nodes: &[(Place, &dyn NodeView)]) -> Result<(
 }
 
 /// Every slot has a running master that serves it in its own view.
-fn slots_covered(view: &dyn WorldView) -> Result<(), String> {
-    let mut covered = SlotSet::empty();
+fn slots_covered(view: &dyn WorldView, real_slots: SlotSet) -> Result<(), String> {
+    let mut covered = real_slots;
     for place in (0..view.place_count()).map(Place) {
         let running = view.process(place) == Process::Running;
         let Some(node) = view.node(place).filter(|node| running && node.state_ok()) else { continue };

@@ -1,7 +1,7 @@
 //! Resolves the targets of a timeline entry to hosts when the entry acts.
 //!
 //! Roles are those that the nodes themselves believe. Random targets are drawn from the entry's own stream, so that
-//! adding or removing another entry changes nothing.
+//! adding or removing another entry changes nothing. Real servers have roles too; `all` and `one` mean simulated nodes.
 
 use rcsim_devices::HostIx;
 use rcsim_engine::Stream;
@@ -9,6 +9,7 @@ use rcsim_observe::{NodeView, Place, Process};
 use rcsim_protocol::{NodeFlags, NodeIx, Slot, key_slot};
 use rcsim_scenario::{SlotRef, Target};
 
+use crate::real_servers::AnnouncedRole;
 use crate::world::World;
 
 impl World {
@@ -22,7 +23,10 @@ impl World {
     ) -> Vec<HostIx> {
         let one = |host: Option<HostIx>| host.into_iter().collect();
         match target {
-            Target::Node(name) => one(self.hosts.iter().find(|host| host.name == *name).map(|it| it.ix)),
+            Target::Node(name) => {
+                let simulated = self.hosts.iter().find(|host| host.name == *name).map(|it| it.ix);
+                one(simulated.or_else(|| self.real_server_named(name)))
+            }
             Target::Client(name) => one(self.clients.iter().find(|it| it.name == *name).map(|it| it.ix)),
             Target::Terminal(name) => one(self.terminals.iter().find(|it| it.name == *name).map(|it| it.ix)),
             Target::List(targets) => {
@@ -56,8 +60,10 @@ impl World {
             }
             Target::Minority => self.draw_masters(entry, round, |masters| masters.saturating_sub(1) / 2),
             Target::Majority => self.draw_masters(entry, round, |masters| masters / 2 + 1),
-            Target::Masters => self.live_places(serves_slots),
-            Target::Replicas => self.live_places(|node| !flagged(node, NodeFlags::MASTER)),
+            Target::Masters => self.live_masters(),
+            Target::Replicas => {
+                self.live_members(|node| !flagged(node, NodeFlags::MASTER), |real| !real.is_master)
+            }
             Target::All => self.hosts.iter().map(|host| host.ix).collect(),
             Target::Rest => Vec::new(),
             Target::It => it.map(|place| HostIx(place.0)).into_iter().collect(),
@@ -109,12 +115,27 @@ impl World {
     }
 
     fn draw_masters(&self, entry: usize, round: u32, count: impl FnOnce(usize) -> usize) -> Vec<HostIx> {
-        let mut masters = self.live_places(serves_slots);
+        let mut masters = self.live_masters();
         self.draw(entry, round).shuffle(&mut masters);
         let count = count(masters.len());
         masters.truncate(count);
         masters.sort_unstable();
         masters
+    }
+
+    fn live_masters(&self) -> Vec<HostIx> {
+        self.live_members(serves_slots, |real| !real.slots.is_empty())
+    }
+
+    /// The wanted running nodes, followed by the wanted real servers; ascending.
+    fn live_members(
+        &self,
+        simulated: impl Fn(&dyn NodeView) -> bool,
+        real: impl Fn(&AnnouncedRole) -> bool,
+    ) -> Vec<HostIx> {
+        let mut hosts = self.live_places(simulated);
+        hosts.extend(self.reachable_real_servers().filter(|(_, role)| real(role)).map(|(host, _)| host));
+        hosts
     }
 
     fn live_places(&self, wanted: impl Fn(&dyn NodeView) -> bool) -> Vec<HostIx> {
@@ -128,16 +149,21 @@ impl World {
     /// epoch.
     fn master_of_slot(&self, slot: &SlotRef) -> Option<HostIx> {
         let slot = number_of(slot)?;
-        let owners = self.live_places(|node| node.owner(slot) == Some(node.me()));
-        let epoch =
-            |host: &HostIx| self.hosts[host.0 as usize].process.as_ref().map(|it| it.node.config_epoch());
-        owners.into_iter().max_by_key(epoch)
+        let owners =
+            self.live_members(|node| node.owner(slot) == Some(node.me()), |real| real.slots.contains(slot));
+        owners.into_iter().max_by_key(|host| match self.announced_role(*host) {
+            Some(real) => Some(real.config_epoch),
+            None => self.node_on(*host).map(NodeView::config_epoch),
+        })
+    }
+
+    fn node_on(&self, host: HostIx) -> Option<&dyn NodeView> {
+        Some(&self.hosts.get(host.0 as usize)?.process.as_ref()?.node)
     }
 
     fn master_of_place(&self, host: HostIx) -> HostIx {
-        let node = self.hosts.get(host.0 as usize).and_then(|host| host.process.as_ref());
-        let master = node.and_then(|process| process.node.peer(process.node.me())?.master);
-        master.and_then(|master| self.place_of.get(&master)).map_or(host, |place| HostIx(place.0))
+        let master = self.node_on(host).and_then(master_of).or_else(|| self.announced_role(host)?.master);
+        master.and_then(|master| self.host_of_member(master)).unwrap_or(host)
     }
 
     fn replica_of_place(&self, master: HostIx) -> Option<HostIx> {
@@ -146,7 +172,8 @@ impl World {
 
     fn replicas_of_place(&self, master: HostIx) -> Vec<HostIx> {
         let id = self.hosts.get(master.0 as usize).and_then(|host| host.identity);
-        id.map(|id| self.live_places(|node| master_of(node) == Some(id))).unwrap_or_default()
+        let Some(id) = id.or_else(|| Some(self.announced_role(master)?.node)) else { return Vec::new() };
+        self.live_members(|node| master_of(node) == Some(id), |real| real.master == Some(id))
     }
 
     /// The live replicas that see their master as the owner of the slot, whether it runs or not. If it has been
@@ -154,8 +181,13 @@ impl World {
     fn replicas_of_slot(&self, slot: &SlotRef) -> Vec<HostIx> {
         match (self.master_of_slot(slot), number_of(slot)) {
             (Some(master), _) => self.replicas_of_place(master),
-            (None, Some(slot)) => self
-                .live_places(|node| master_of(node).is_some_and(|master| node.owner(slot) == Some(master))),
+            (None, Some(slot)) => {
+                let is_owner = |master| !self.live_places(|node| node.owner(slot) == Some(master)).is_empty();
+                self.live_members(
+                    |node| master_of(node).is_some_and(|master| node.owner(slot) == Some(master)),
+                    |real| real.master.is_some_and(is_owner),
+                )
+            }
             (None, None) => Vec::new(),
         }
     }
@@ -163,16 +195,20 @@ impl World {
     fn runs(&self, host: HostIx) -> bool {
         let node = self.hosts.get(host.0 as usize);
         node.is_some_and(|node| node.process_state() == Process::Running)
+            || self.reachable_real_servers().any(|(real, _)| real == host)
     }
 
     /// Those of the nodes whose death the cluster survives, one after the other: another member of the shard still runs,
     /// and more than half of the masters do.
     fn expendable(&self, nodes: &[HostIx]) -> Vec<HostIx> {
-        let mut live = self.live_places(|_| true);
-        let view = |host: HostIx| self.hosts[host.0 as usize].process.as_ref().map(|process| &process.node);
-        let shard = |host: HostIx| view(host).map(|node| master_of(node).unwrap_or_else(|| node.me()));
-        let is_master = |host: HostIx| view(host).is_some_and(|node| serves_slots(node));
-        let masters = live.iter().filter_map(|host| view(*host)).map(|node| node.cluster_size()).max();
+        let mut live = self.live_members(|_| true, |_| true);
+        let shard = |host: HostIx| match self.announced_role(host) {
+            Some(real) => Some(real.master.unwrap_or(real.node)),
+            None => self.node_on(host).map(|node| master_of(node).unwrap_or_else(|| node.me())),
+        };
+        let live_masters = self.live_masters();
+        let is_master = |host: HostIx| live_masters.binary_search(&host).is_ok();
+        let masters = live.iter().filter_map(|host| self.node_on(*host)).map(NodeView::cluster_size).max();
         let majority = masters.unwrap_or(0) as usize / 2 + 1;
         let mut expendable = Vec::new();
         for node in nodes.iter().copied().filter(|node| self.runs(*node)) {

@@ -1,11 +1,12 @@
 //! Decides when timeline entries act: at a time, periodically, after an event, or when a state is reached.
 
 use litemap::LiteMap;
+use rcsim_devices::HostIx;
 use rcsim_engine::{Nanos, Schedule, Span};
-use rcsim_observe::{Event, Place};
+use rcsim_observe::{Event, EventKind, Place};
+use rcsim_protocol::NodeIx;
 use rcsim_scenario::{Awaited, Entry, EventFilter, Target, When};
 
-use crate::states::holds;
 use crate::world::World;
 use crate::world_event::WorldEvent;
 
@@ -38,6 +39,15 @@ struct WaitingEntry {
     /// It acts after the `nth` matching event; `seen` counts them.
     nth: u32,
     seen: u32,
+}
+
+/// The parts of an event that a trigger can ask for.
+#[derive(Clone, Copy, Debug)]
+struct TriggerEvent<'a> {
+    name: &'a str,
+    host: Option<HostIx>,
+    about: Option<NodeIx>,
+    reason: Option<&'a str>,
 }
 
 impl EntryTriggers {
@@ -108,7 +118,7 @@ impl World {
             Awaited::Event { .. } => false,
             Awaited::States { states, node } => {
                 let eyes = node.as_ref().map(|node| self.nodes_of_target(node));
-                states.iter().all(|state| holds(*state, eyes.as_deref(), &self.at(now.0)).is_ok())
+                states.iter().all(|state| self.holds(*state, eyes.as_deref(), now.0).is_ok())
             }
         };
         if is_reached || end.is_some_and(|end| end <= now) {
@@ -136,16 +146,37 @@ impl World {
         event: &Event,
         schedule: &mut Schedule<WorldEvent>,
     ) {
-        let Some(mut waiting) = self.timeline.waiting.remove(event.name()) else { return };
+        let (name, host) = (event.name(), place.map(|place| HostIx(place.0)));
+        if self.timeline.waiting.contains_key(name) {
+            self.count_event(
+                TriggerEvent { name, host, about: event.about(), reason: event.reason() },
+                schedule,
+            );
+        }
+    }
+
+    /// The same for the promotion of a real server, whose reason is unknown.
+    pub(crate) fn trigger_real_promotion(
+        &mut self,
+        host: HostIx,
+        old_master: Option<NodeIx>,
+        schedule: &mut Schedule<WorldEvent>,
+    ) {
+        let name = EventKind::Promoted.name();
+        self.count_event(TriggerEvent { name, host: Some(host), about: old_master, reason: None }, schedule);
+    }
+
+    fn count_event(&mut self, event: TriggerEvent<'_>, schedule: &mut Schedule<WorldEvent>) {
+        let Some(mut waiting) = self.timeline.waiting.remove(event.name) else { return };
         for WaitingEntry { entry, event: wanted, nth, seen } in &mut waiting {
-            if *seen < *nth && self.counts(*entry) && self.is_meant(*entry, wanted, place, event) {
+            if *seen < *nth && self.counts(*entry) && self.is_meant(*entry, wanted, event) {
                 *seen += 1;
                 if *seen == *nth {
-                    self.stop_waiting(*entry, place.map(|place| place.0), schedule);
+                    self.stop_waiting(*entry, event.host.map(|host| host.0), schedule);
                 }
             }
         }
-        self.timeline.waiting.insert(event.name().to_owned(), waiting);
+        self.timeline.waiting.insert(event.name.to_owned(), waiting);
     }
 
     /// Whether events count for this entry yet, and still do.
@@ -158,15 +189,14 @@ impl World {
         }
     }
 
-    fn is_meant(&self, entry: u32, wanted: &EventFilter, place: Option<Place>, event: &Event) -> bool {
-        let is_one_of = |target: &Option<Target>, place: Option<Place>| {
+    fn is_meant(&self, entry: u32, wanted: &EventFilter, event: TriggerEvent<'_>) -> bool {
+        let is_one_of = |target: &Option<Target>, host: Option<HostIx>| {
             let Some(target) = target else { return true };
-            let Some(place) = place else { return false };
-            self.resolve(target, entry as usize, 0, None).iter().any(|host| host.0 == place.0)
+            host.is_some_and(|host| self.resolve(target, entry as usize, 0, None).contains(&host))
         };
-        let about = event.about().and_then(|node| self.place_of.get(&node).copied());
-        let has_reason = wanted.reason.is_none() || wanted.reason.as_deref() == event.reason();
-        has_reason && is_one_of(&wanted.node, place) && is_one_of(&wanted.about, about)
+        let about = event.about.and_then(|node| self.host_of_member(node));
+        let has_reason = wanted.reason.is_none() || wanted.reason.as_deref() == event.reason;
+        has_reason && is_one_of(&wanted.node, event.host) && is_one_of(&wanted.about, about)
     }
 
     /// Schedules the next execution of an `every` entry.

@@ -150,6 +150,11 @@ pub(crate) fn known(command: &Command) -> ReplayCheck {
     }
 }
 
+/// Whether a replica knows this command of a replication stream. It skips all others.
+pub fn is_known_in_stream(command: &Command) -> bool {
+    look_up_name(command).is_ok() || later(command).next().is_some()
+}
+
 /// Whether a command with this arity may have `words` words.
 pub(crate) fn fits(arity: i32, words: usize) -> bool {
     let least = arity.unsigned_abs() as usize;

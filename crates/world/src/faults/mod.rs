@@ -118,6 +118,7 @@ impl World {
         if let Some(program) = spec.action.program() {
             return self.type_line(entry, program.terminal, schedule);
         }
+        self.warn_of_absent_server(entry);
         let undo = self.perform(&spec.action, firing, schedule);
         if undo.is_empty() {
             return self.fault_over(entry, told, schedule);
@@ -268,7 +269,8 @@ impl World {
     }
 
     fn hosts_of(&mut self, who: &rcsim_scenario::Target, firing: Firing) -> Vec<HostIx> {
-        let hosts = self.resolve(who, firing.entry, firing.round, firing.it);
+        let mut hosts = self.resolve(who, firing.entry, firing.round, firing.it);
+        self.skip_real_servers(&mut hosts);
         self.note_targets(firing.entry, &hosts);
         hosts
     }
@@ -289,7 +291,7 @@ impl World {
         }
     }
 
-    fn host_name(&self, host: HostIx) -> String {
+    pub(crate) fn host_name(&self, host: HostIx) -> String {
         match self.role_of(host) {
             HostRole::Node(place) => self.hosts[place].name.clone(),
             HostRole::Client(client) => self.clients[client].name.clone(),

@@ -7,6 +7,8 @@
 
 mod decoder;
 mod master_stream;
+mod roles;
+mod warnings;
 
 use litemap::LiteMap;
 use std::net::{IpAddr, SocketAddr};
@@ -29,6 +31,8 @@ use crate::world::World;
 use crate::world_event::WorldEvent;
 use decoder::{Decoded, Decoder};
 use master_stream::MasterStream;
+pub(crate) use roles::AnnouncedRole;
+use warnings::RealServerWarnings;
 
 /// What is to be done with the sockets of real servers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,8 +69,8 @@ pub struct RealServer {
     pub bus_port: u16,
     /// Its host, as an index into the terminals.
     terminal: usize,
-    /// The node that it is, once it has said so.
-    node: Option<NodeIx>,
+    /// `None` until its first packet.
+    role: Option<AnnouncedRole>,
 }
 
 /// All real servers and their connections.
@@ -81,6 +85,8 @@ pub(crate) struct RealServers {
     unread: LiteMap<ConnId, u64>,
     tasks: Vec<SocketTask>,
     encoder: WireEncoder,
+    promotions: u64,
+    warnings: RealServerWarnings,
 }
 
 /// A connection between a real server and a node.
@@ -104,7 +110,7 @@ impl RealServers {
 
     /// The server that is this node, as an index.
     pub(crate) fn index_of(&self, node: NodeIx) -> Option<usize> {
-        self.servers.iter().position(|server| server.node == Some(node))
+        self.servers.iter().position(|server| server.role.as_ref().is_some_and(|role| role.node == node))
     }
 
     /// How many bytes wait because a real server does not read this connection.
@@ -295,27 +301,36 @@ impl World {
         {
             let (conn, end, server) = (it.conn, it.end, it.server);
             let payload = match decoded {
-                Decoded::Message(payload) => {
-                    if let Payload::Bus(message) = &payload {
-                        self.real_servers.servers[server].node = Some(message.header.sender);
-                    }
-                    payload
-                }
-                Decoded::Snapshot { file, streamed } => self.snapshot(conn, end, &file, streamed)?,
+                Decoded::Message(payload) => payload,
+                Decoded::Snapshot { file, streamed } => self.snapshot(server, conn, end, &file, streamed)?,
             };
+            match &payload {
+                Payload::Bus(message) => self.read_role(server, &message.header, schedule),
+                Payload::Feed(Feed::Stream(chunk)) => self.warn_of_unknown_commands(server, &chunk.commands),
+                _ => {}
+            }
             self.transmit(conn, end, payload, schedule);
         }
         Ok(())
     }
 
     /// The data set of a real master, as its replica reads it.
-    fn snapshot(&self, conn: ConnId, end: End, file: &[u8], streamed: bool) -> Result<Payload, String> {
+    fn snapshot(
+        &self,
+        server: usize,
+        conn: ConnId,
+        end: End,
+        file: &[u8],
+        streamed: bool,
+    ) -> Result<Payload, String> {
         let replica = self.network.host_of(conn, end.other()).and_then(|host| self.role_of(host).node());
         let process = replica.and_then(|place| self.hosts[place].process.as_ref());
         let process = process.ok_or("the replica is gone")?;
         let piece = process.node.read_snapshot(file, streamed);
-        let piece =
-            piece.map_err(|error| format!("the replica cannot read the snapshot of its master: {error}"))?;
+        let master = &self.real_servers.servers[server].name;
+        let piece = piece.map_err(|error| {
+            format!("a simulated replica cannot read the snapshot of {master}, and keeps trying: {error}")
+        })?;
         Ok(Payload::Feed(Feed::Bulk(piece.into())))
     }
 
@@ -364,14 +379,26 @@ impl World {
         }
         let has_port = self.real_servers.servers.iter().any(|server| server.address.port() == port);
         let name = if has_port { format!("real-{ip}-{port}") } else { format!("real-{port}") };
+        // A name in an order has no dots or colons.
+        let name = name.replace(['.', ':'], "-");
         let terminal = self.add_terminal(&name, Some(ip));
         let host = self.terminals[terminal].ix;
         for port in [port, bus_port] {
             self.network.set_listening(host, port, true);
             self.addresses.publish(host, &PublishedPort { address: ip, port, to: port });
         }
-        self.real_servers.servers.push(RealServer { name, address, bus_port, terminal, node: None });
+        self.real_servers.servers.push(RealServer { name, address, bus_port, terminal, role: None });
         self.real_servers.servers.len() - 1
+    }
+
+    /// The host of the real server with this name.
+    pub(crate) fn real_server_named(&self, name: &str) -> Option<HostIx> {
+        let server = self.real_servers.servers.iter().position(|server| server.name == name)?;
+        Some(self.host_of_server(server))
+    }
+
+    fn real_server_on(&self, host: HostIx) -> Option<&RealServer> {
+        self.real_servers.servers.iter().find(|server| self.terminals[server.terminal].ix == host)
     }
 
     fn host_of_server(&self, server: usize) -> HostIx {
