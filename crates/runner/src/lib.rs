@@ -58,5 +58,6 @@ pub fn vocabulary() -> rcsim_scenario::Vocabulary<'static> {
         events: rcsim_observe::event_names(),
         findings: &FINDINGS,
         weaknesses: rcsim_check::known::NAMES,
+        real_servers: false,
     }
 }

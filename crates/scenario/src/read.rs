@@ -31,6 +31,8 @@ pub struct Vocabulary<'a> {
     pub findings: &'a [&'a str],
     /// Names of the known weaknesses of Redis 7.0.15: `EL-05`..
     pub weaknesses: &'a [&'a str],
+    /// Whether real servers can join, so that targets may name them: `real-8000`.
+    pub real_servers: bool,
 }
 
 /// The state while a tree is read.

@@ -41,12 +41,21 @@ impl<'a> Reading<'a> {
         match target {
             Target::Node(name) if self.clients.contains(&name) => Target::Client(name),
             Target::Node(name) if self.terminals.contains(&name) => Target::Terminal(name),
+            // The host of a real server is that of a terminal.
+            Target::Node(name) if self.is_real_server(&name) => Target::Terminal(name),
             other => other,
         }
     }
 
+    /// Whether the name is left to a real server. It is resolved when its entry acts.
+    fn is_real_server(&self, name: &str) -> bool {
+        let mut taken = self.nodes.iter().flatten().chain(&self.clients).chain(&self.terminals);
+        self.vocabulary.real_servers && is_real_server_name(name) && !taken.any(|taken| taken == name)
+    }
+
     fn check_known(&mut self, place: &TreeNode, target: &Target) {
         match target {
+            Target::Node(name) if self.is_real_server(name) => (),
             Target::Node(name) => self.check_node(place, name, true),
             Target::MasterOfNode(inner) => self.check_known(place, inner),
             Target::ReplicaOf(inner) | Target::ReplicasOf(inner) => {
@@ -75,7 +84,10 @@ impl<'a> Reading<'a> {
         let named = self.clients.iter().chain(&self.terminals).map(String::as_str);
         let words = TARGET_WORDS.iter().map(|(word, _)| *word).chain(named);
         let others: Vec<&str> = words.filter(|_| in_target).collect();
-        let help = names_help(name, nodes, &others);
+        let help = match in_target && is_real_server_name(name) {
+            true => "real servers take part only in `rcsim serve --bus`".to_owned(),
+            false => names_help(name, nodes, &others),
+        };
         let nobody = if in_target { "node or client" } else { "node" };
         let message = format!("there is no {nobody} \"{name}\"");
         self.diagnostics.error(code::UNKNOWN_NAME, place.place, message).at(&place.pointer).help(help);
@@ -93,6 +105,14 @@ impl<'a> Reading<'a> {
 
     fn check_allowed(&mut self, place: &TreeNode, target: &Target, allowed: Allowed) {
         let (message, help) = match innermost(target) {
+            Target::Terminal(name) if self.is_real_server(name) => {
+                // Network faults and triggers may name it.
+                if allowed.rest || self.entry.is_none() {
+                    return;
+                }
+                let help = "kill or signal its process yourself";
+                (format!("\"{name}\" is a real server, on which only network faults act"), help)
+            }
             Target::Client(name) if !allowed.clients || !matches!(target, Target::Client(_)) => {
                 let help = "a client can be paused, partitioned and cut off";
                 (format!("the client \"{name}\" means nothing here: a node is wanted"), help)
@@ -130,6 +150,11 @@ pub(super) fn names_help(name: &str, nodes: &[String], others: &[&str]) -> Strin
     let is_number = name.strip_prefix(['n', 'e', 'c']).is_some_and(|rest| rest.parse::<u32>().is_ok());
     let known = nodes.iter().map(String::as_str).chain(others.iter().copied());
     if is_number { all } else { did_you_mean(name, known, &all) }
+}
+
+/// `real-8000`, or `real-10-0-0-2-8000` for a second server with that port.
+fn is_real_server_name(name: &str) -> bool {
+    name.starts_with("real-") && name.rsplit('-').next().is_some_and(|port| port.parse::<u16>().is_ok())
 }
 
 /// The target inside `master-of:`, `replica-of:` and the like.

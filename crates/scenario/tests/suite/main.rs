@@ -24,5 +24,10 @@ fn vocabulary() -> Vocabulary<'static> {
         "RM-04", "RM-06", "RM-07", "SL-01", "SL-04", "SL-08", "SL-10", "X-1", "X-5", "X-6", "X-7", "X-8",
         "X-9", "X-12", "X-13", "X-14", "X-15", "X-16", "X-17", "X-18", "X-20",
     ];
-    Vocabulary { events: rcsim_observe::event_names(), findings: FINDINGS, weaknesses: WEAKNESSES }
+    Vocabulary {
+        events: rcsim_observe::event_names(),
+        findings: FINDINGS,
+        weaknesses: WEAKNESSES,
+        real_servers: false,
+    }
 }
