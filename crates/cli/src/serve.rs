@@ -5,6 +5,7 @@ mod ports_file;
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead, IsTerminal};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
 
@@ -16,6 +17,7 @@ use rcsim_report::escape::in_line;
 use rcsim_report::json::finding;
 use rcsim_report::ndjson::event_to_json;
 use rcsim_report::{Interest, narrate, narration, sentence};
+use rcsim_scenario::Vocabulary;
 use serde_json::{Value, json};
 
 use crate::arguments::{ServeArguments, ServeFormat, StartDate};
@@ -41,17 +43,20 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
             "with --until-eof the scenario cannot come from standard input, which ends with it; name a file";
         return Err(CommandError::Message(why.to_owned()));
     }
-    let (scenario, seed) = match &arguments.scenario {
-        Some(name) => source::scenario(&source::find(Some(name))?, &arguments.common, terminal)?,
-        None => source::scenario(&default(), &arguments.common, terminal)?,
+    let source = match &arguments.scenario {
+        Some(name) => source::find(Some(name))?,
+        None => default(),
     };
+    let vocabulary = Vocabulary { real_servers: arguments.bus, ..rcsim_runner::vocabulary() };
+    let (scenario, seed) = source::scenario_with(&source, &arguments.common, &vocabulary, terminal)?;
     let mut ports_file = PortsFile::new(arguments.ports_file.as_deref())?;
     let mut pace = Pace::times(arguments.speed);
     if let Some(date) = arguments.date {
         pace = pace.with_real_date(date == StartDate::Real);
     }
     let message = |error: rcsim_gateway::GatewayError| CommandError::Message(error.to_string());
-    let mut gateway = Gateway::open(&scenario, seed, arguments.port, pace).map_err(message)?;
+    let first = SocketAddr::new(arguments.bind, arguments.port);
+    let mut gateway = Gateway::open_at(&scenario, seed, first, pace).map_err(message)?;
     if arguments.bus {
         gateway = gateway.with_bus().map_err(message)?;
     }
@@ -105,10 +110,12 @@ fn welcome(options: &[(String, String)], gateway: &Gateway) -> String {
     let options = options.iter().filter(|(name, _)| name != "until");
     let options: String = options.map(|(name, value)| format!("{name:<9} {}\n", in_line(value))).collect();
     let ports: Vec<(&str, u16)> = gateway.ports().collect();
-    let nodes = ports.iter().map(|(node, port)| format!("  {node:<6} 127.0.0.1:{port}\n"));
+    let ip = gateway.ip();
+    let host = if ip == Ipv4Addr::LOCALHOST { String::new() } else { format!(" -h {ip}") };
+    let nodes = ports.iter().map(|(node, port)| format!("  {node:<6} {}\n", SocketAddr::new(ip, *port)));
     let first = ports.first().map_or(0, |(_, port)| *port);
     format!(
-        "{options}\n{}\nredis-cli -c -p {first}\nredis-cli -p {} RCSIM crash n1\n\n? shows what you can break\n\n",
+        "{options}\n{}\nredis-cli -c{host} -p {first}\nredis-cli{host} -p {} RCSIM crash n1\n\n? shows what you can break\n\n",
         nodes.collect::<String>(),
         gateway.order_port()
     )

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::Read;
 use std::path::Path;
 
-use rcsim_scenario::{Diagnostics, Scenario};
+use rcsim_scenario::{Diagnostics, Scenario, Vocabulary};
 
 use crate::arguments::{ComposeFileArguments, ScenarioArguments};
 use crate::exit::CommandError;
@@ -114,11 +114,20 @@ pub(crate) fn scenario(
     arguments: &ScenarioArguments,
     terminal: &Terminal,
 ) -> Result<(Scenario, u64), CommandError> {
+    scenario_with(source, arguments, &rcsim_runner::vocabulary(), terminal)
+}
+
+/// The same with another vocabulary.
+pub(crate) fn scenario_with(
+    source: &ScenarioSource,
+    arguments: &ScenarioArguments,
+    vocabulary: &Vocabulary<'_>,
+    terminal: &Terminal,
+) -> Result<(Scenario, u64), CommandError> {
     let overrides: Vec<(&str, &str)> =
         arguments.set.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
-    let vocabulary = rcsim_runner::vocabulary();
     let source = &readable(source.clone(), &arguments.compose, terminal)?;
-    let (scenario, diagnostics) = rcsim_scenario::check(&source.text, &source.name, &vocabulary, &overrides);
+    let (scenario, diagnostics) = rcsim_scenario::check(&source.text, &source.name, vocabulary, &overrides);
     show(&diagnostics, terminal);
     let mut scenario = scenario.ok_or(CommandError::AlreadyPrinted)?;
     scenario.cluster.without = scenario.cluster.without.union(arguments.without.iter().copied().collect());

@@ -12,7 +12,6 @@ use rcsim_protocol::resp::ReplyDecoder;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Distribution, Scenario, Span};
 
-use crate::node_listener::HOST;
 use crate::{Gateway, GatewayError, OrderError, Pace};
 
 /// The one-way latency between the nodes of the default cluster. Its clients are on this machine, and find a write on a
@@ -76,7 +75,7 @@ impl Gateway {
         while !self.is_ready() {
             self.turn()?;
         }
-        let address = |port| SocketAddr::new(HOST, port);
+        let address = |port| SocketAddr::new(self.ip(), port);
         let nodes = self.ports().map(|(name, port)| (name.to_owned(), address(port))).collect();
         let order_port = address(self.order_port());
         let is_stopped = Arc::new(AtomicBool::new(false));

@@ -1,12 +1,14 @@
 //! What a user of the gateway can do to the cluster, and see of it: actions, and a description as JSON.
 
+use std::net::SocketAddr;
+
+use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{Place, Process, WorldView};
-use rcsim_scenario::{Action, Span, typed_entry};
+use rcsim_scenario::{Action, Span, Vocabulary, typed_entry};
 use serde_json::{Value, json};
 
 use crate::Gateway;
 use crate::gateway::CLIENTS_NAME;
-use crate::node_listener::HOST;
 
 /// With time on demand, each `RCSIM` order that changes the cluster advances time by this much, so that connections
 /// to a dead node are closed before the next command.
@@ -20,17 +22,25 @@ impl Gateway {
     /// A one-line description of what is wrong with the action.
     pub fn act(&mut self, line: &str) -> Result<Option<String>, String> {
         let entry = typed_entry(line)?.ok_or_else(|| format!("there is nothing like \"{}\"", line.trim()))?;
-        let entry = self.scenario.entry_at(self.simulation.now(), entry, &rcsim_runner::vocabulary())?;
+        let vocabulary =
+            Vocabulary { real_servers: self.real_servers.is_some(), ..rcsim_runner::vocabulary() };
+        let entry = self.scenario.entry_at(self.simulation.now(), entry, &vocabulary)?;
+        self.simulation.check_real_servers_of(&entry.action)?;
         if matches!(entry.action, Action::Check(_)) {
             return Err("a check reports to the verdict of a scenario, which does not exist here; send the command to a node instead".to_owned());
         }
         if entry.action.program().is_some_and(|program| program.terminal == CLIENTS_NAME) {
             return Err(format!("\"{CLIENTS_NAME}\" are the real clients; no program can run there"));
         }
+        // Earlier warnings are not about this action.
+        if let Some(servers) = &mut self.real_servers {
+            servers.collect_warnings(&mut self.simulation);
+        }
         let before = self.processes();
         self.timed_orders.note_fault(&self.simulation);
         self.simulation.act(entry.action);
-        let remark = self.remark(&before);
+        let warnings = self.simulation.take_real_server_warnings();
+        let remark = if warnings.is_empty() { self.remark(&before) } else { Some(warnings.join("; ")) };
         if self.pace.is_on_demand() {
             self.simulation.run_for(TIME_PER_ORDER);
         }
@@ -70,22 +80,33 @@ impl Gateway {
     }
 
     /// The cluster as one JSON object in a line: its nodes, and the port for orders. A node that is not alive has no slots,
-    /// and its role says why.
+    /// and its role says why. With an open bus, `real_servers` lists these in the same form.
     pub fn description(&self) -> String {
         let nodes = self.simulation.nodes();
-        let nodes = nodes.iter().zip(self.ports()).map(|(node, (name, port))| {
-            let is_alive = matches!(node.role, "master" | "replica");
-            json!({
-                "name": name,
-                "host": HOST.to_string(),
-                "port": port,
-                "alive": is_alive,
-                "role": node.role,
-                "master": node.master,
-                "slots": node.slots.to_string(),
-                "state": node.state,
-            })
-        });
-        json!({ "nodes": nodes.collect::<Vec<Value>>(), "order_port": self.order_port() }).to_string()
+        let nodes = nodes
+            .iter()
+            .zip(self.ports())
+            .map(|(node, (_, port))| describe(node, SocketAddr::new(self.ip(), port)));
+        let mut description = json!({ "nodes": nodes.collect::<Value>(), "order_port": self.order_port() });
+        if self.real_servers.is_some() {
+            let servers =
+                self.simulation.real_server_summaries().into_iter().zip(self.simulation.real_servers());
+            description["real_servers"] =
+                servers.map(|(node, server)| describe(&node, server.address)).collect();
+        }
+        description.to_string()
     }
+}
+
+fn describe(node: &NodeSummary, address: SocketAddr) -> Value {
+    json!({
+        "name": node.name,
+        "host": address.ip().to_string(),
+        "port": address.port(),
+        "alive": matches!(node.role, "master" | "replica"),
+        "role": node.role,
+        "master": node.master,
+        "slots": node.slots.to_string(),
+        "state": node.state,
+    })
 }

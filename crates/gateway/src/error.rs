@@ -1,6 +1,7 @@
 //! The errors of the gateway.
 
 use std::io;
+use std::net::IpAddr;
 
 use thiserror::Error;
 
@@ -8,7 +9,7 @@ use thiserror::Error;
 #[derive(Debug, Error)]
 pub enum GatewayError {
     /// A port is taken, or this user may not open it.
-    #[error("{node} cannot listen on 127.0.0.1:{port}: {why}; choose another first port")]
+    #[error("{node} cannot listen on port {port}: {why}; choose another first port or address")]
     Port {
         /// The node that needs the port.
         node: String,
@@ -17,6 +18,12 @@ pub enum GatewayError {
         /// The error of the operating system.
         #[source]
         why: io::Error,
+    },
+    /// Nodes cannot announce this address.
+    #[error("clients cannot be redirected to {ip}; name one address of this machine")]
+    NotOneHost {
+        /// The address.
+        ip: IpAddr,
     },
     /// Too few ports between the first one and 65535 for all nodes and their cluster buses.
     #[error(

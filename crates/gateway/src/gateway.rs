@@ -1,6 +1,6 @@
 //! The main loop: passes what real sockets receive to the simulation, advances virtual time and sends the replies.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use mio::{Events, Poll, Token};
@@ -12,7 +12,7 @@ use rcsim_scenario::{Action, CommandLine, Entry, Scenario, Span, State, When};
 use crate::GatewayError;
 use crate::client_connection::{ClientConnection, ClientRequest, ReplicaClient};
 use crate::clients::GatewayClients;
-use crate::node_listener::{HOST, NodeListener, with_listener_addresses};
+use crate::node_listener::{DEFAULT_IP, NodeListener, with_listener_addresses};
 use crate::order::Order;
 use crate::order_port;
 use crate::pace::Pace;
@@ -32,7 +32,7 @@ const READY_INTERVAL: Span = Span::from_millis(100);
 /// Simulated events between two looks at the real clock.
 const STEPS_PER_CLOCK: u32 = 32;
 
-/// A simulated cluster whose nodes accept real clients on 127.0.0.1.
+/// A simulated cluster whose nodes accept real clients, by default on 127.0.0.1.
 pub struct Gateway {
     /// Needed to resolve the names in `RCSIM` orders.
     pub(crate) scenario: Scenario,
@@ -50,8 +50,6 @@ pub struct Gateway {
     pub(crate) listeners: Vec<NodeListener>,
     clients: GatewayClients,
     pub(crate) timed_orders: TimedOrders,
-    /// How many real servers can be named in orders.
-    named_servers: usize,
     /// The sockets of real servers, if these may take part.
     pub(crate) real_servers: Option<RealServerSockets>,
     /// Lent to the clients for reading.
@@ -73,14 +71,27 @@ impl Gateway {
     /// A port cannot be opened, or the scenario sets addresses of nodes, or it uses the name reserved for real
     /// clients.
     pub fn open(scenario: &Scenario, seed: u64, first: u16, pace: Pace) -> Result<Gateway, GatewayError> {
-        let mut listeners = NodeListener::all(scenario, first)?;
+        Gateway::open_at(scenario, seed, SocketAddr::new(DEFAULT_IP, first), pace)
+    }
+
+    /// As [`Gateway::open`], at another address of this machine. Orders need no password there either.
+    ///
+    /// # Errors
+    /// As [`Gateway::open`]; or the address is not that of a single host, as 0.0.0.0.
+    pub fn open_at(
+        scenario: &Scenario,
+        seed: u64,
+        first: SocketAddr,
+        pace: Pace,
+    ) -> Result<Gateway, GatewayError> {
+        let mut listeners = NodeListener::all(scenario, first.ip(), first.port())?;
         let scenario = with_listener_addresses(&listeners[..listeners.len() - 1], scenario)?;
         let poll = Poll::new().map_err(GatewayError::Poll)?;
         for (token, listener) in listeners.iter_mut().enumerate() {
             listener.register(Token(token), poll.registry()).map_err(GatewayError::Poll)?;
         }
         let origin = (scenario.clone(), seed);
-        let (simulation, external_client) = start(&origin, &pace);
+        let (simulation, external_client) = start(&origin, first.ip(), &pace);
         Ok(Gateway {
             scenario: with_client_terminal(scenario)?,
             origin,
@@ -94,7 +105,6 @@ impl Gateway {
             clients: GatewayClients::new(listeners.len()),
             listeners,
             timed_orders: TimedOrders::default(),
-            named_servers: 0,
             real_servers: None,
             buffer: Vec::new(),
         })
@@ -118,6 +128,7 @@ impl Gateway {
     pub fn take_troubles(&mut self) -> Vec<String> {
         let Some(servers) = &mut self.real_servers else { return Vec::new() };
         servers.note_lag(self.pace.skipped());
+        servers.collect_warnings(&mut self.simulation);
         servers.take_troubles()
     }
 
@@ -144,6 +155,11 @@ impl Gateway {
     /// The cluster that the last reset has replaced, once.
     pub fn take_ended(&mut self) -> Option<Simulation> {
         self.ended.take()
+    }
+
+    /// The address of all ports.
+    pub fn ip(&self) -> IpAddr {
+        self.listeners[0].ip
     }
 
     /// The nodes with their ports, in the order of the scenario.
@@ -188,7 +204,6 @@ impl Gateway {
         if let Some(servers) = &mut self.real_servers {
             servers.send(&mut self.simulation, self.poll.registry())?;
         }
-        self.name_real_servers();
         self.update_listeners()?;
         for connection in self.clients.flush() {
             self.simulation.close_connection(self.external_client, connection);
@@ -212,7 +227,10 @@ impl Gateway {
         }
         self.clients.disconnect_from_nodes();
         self.pace.restart();
-        let (mut simulation, external_client) = start(&self.origin, &self.pace);
+        let (mut simulation, external_client) = start(&self.origin, self.ip(), &self.pace);
+        if self.real_servers.is_some() {
+            simulation.admit_real_servers();
+        }
         run_until_ready(&self.origin.0, &mut simulation);
         self.pace.set(simulation.now().as_nanos());
         self.story = Story::default();
@@ -346,15 +364,6 @@ impl Gateway {
         }
     }
 
-    /// Lets orders refer to real servers by name.
-    fn name_real_servers(&mut self) {
-        let known = self.named_servers;
-        for server in &self.simulation.real_servers()[known..] {
-            self.scenario.timeline.push(terminal_entry(&server.name));
-            self.named_servers += 1;
-        }
-    }
-
     fn answer(&mut self, token: usize, reply: Reply) {
         self.clients.change(token, |client| client.answer(reply));
     }
@@ -473,13 +482,13 @@ fn is_ready(scenario: &Scenario, simulation: &Simulation) -> bool {
 }
 
 /// Starts the cluster, with a host for all real clients beside the nodes.
-fn start((scenario, seed): &(Scenario, u64), pace: &Pace) -> (Simulation, ExternalClient) {
+fn start((scenario, seed): &(Scenario, u64), ip: IpAddr, pace: &Pace) -> (Simulation, ExternalClient) {
     let simulation = match pace.start_date_ms() {
         Some(unix_ms) => Simulation::from_scenario_at(scenario, *seed, unix_ms),
         None => Simulation::from_scenario(scenario, *seed),
     };
     let mut simulation = simulation.reporting_panics(false);
-    let external_client = simulation.add_external_client_at(CLIENTS_NAME, HOST);
+    let external_client = simulation.add_external_client_at(CLIENTS_NAME, ip);
     simulation.set_client_latency(external_client, CLIENT_LATENCY);
     // Time on demand would not pass for a program that creates the cluster.
     if pace.is_on_demand() {

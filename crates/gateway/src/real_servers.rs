@@ -41,6 +41,8 @@ pub(crate) struct RealServerSockets {
     sendable: BTreeSet<usize>,
     /// What went wrong, for the user.
     troubles: Vec<String>,
+    /// Why the last connection was dropped. A retry that fails in the same way is not reported.
+    last_refusal: String,
     /// The user is told when the simulation is further behind than this.
     tolerated_lag: Duration,
 }
@@ -74,6 +76,7 @@ impl RealServerSockets {
             readable: VecDeque::new(),
             sendable: BTreeSet::new(),
             troubles: Vec::new(),
+            last_refusal: String::new(),
             tolerated_lag: FIRST_LAG,
         })
     }
@@ -101,6 +104,11 @@ impl RealServerSockets {
                 lag.as_secs()
             ));
         }
+    }
+
+    /// Keeps the new warnings of the simulation for the user.
+    pub(crate) fn collect_warnings(&mut self, simulation: &mut Simulation) {
+        self.troubles.append(&mut simulation.take_real_server_warnings());
     }
 
     /// What went wrong since the last call.
@@ -131,7 +139,10 @@ impl RealServerSockets {
                 match socket.socket.read(buffer) {
                     Ok(length) if length > 0 => {
                         if let Err(trouble) = self.take(token, &buffer[..length], simulation) {
-                            self.troubles.push(trouble);
+                            if trouble != self.last_refusal {
+                                self.last_refusal.clone_from(&trouble);
+                                self.troubles.push(trouble);
+                            }
                             self.remove(token);
                         }
                     }

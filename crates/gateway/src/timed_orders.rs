@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rcsim::Simulation;
+use rcsim_observe::EventKind;
 use rcsim_protocol::Reply;
 use rcsim_scenario::Span;
 
@@ -51,6 +52,8 @@ impl TimedOrders {
     /// Events that happen from now on count.
     pub(crate) fn note_fault(&mut self, simulation: &Simulation) {
         self.seen.clone_from(simulation.event_counts());
+        let promoted = EventKind::Promoted.name();
+        self.seen.insert(promoted, event_count(promoted, simulation));
     }
 
     /// The clients whose time or goal is reached, with their replies.
@@ -89,7 +92,7 @@ impl TimedOrders {
             Goal::State(state) => return simulation.holds(state),
             Goal::Event(name) => name,
         };
-        let count = simulation.event_counts().get(name).copied().unwrap_or(0);
+        let count = event_count(name, simulation);
         let seen = self.seen.insert(name, count).unwrap_or(0);
         if count > seen { Ok(()) } else { Err("it did not happen".to_owned()) }
     }
@@ -100,4 +103,10 @@ impl TimedOrders {
         let reply = || Reply::err("the cluster was reset meanwhile");
         waiting.into_iter().map(|order| (order.token, reply())).collect()
     }
+}
+
+/// How often an event has happened. Of the events inside real servers only promotions are known.
+fn event_count(name: &str, simulation: &Simulation) -> u64 {
+    let real = if name == EventKind::Promoted.name() { simulation.real_promotions() } else { 0 };
+    simulation.event_counts().get(name).copied().unwrap_or(0) + real
 }

@@ -1,5 +1,6 @@
 //! Arguments of the commands `learn`, `serve`, `explain` and `diff`.
 
+use std::net::IpAddr;
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
@@ -79,6 +80,9 @@ pub(crate) struct ServeArguments {
     /// The port of the first node; the others follow. 0: any free ports
     #[arg(long, default_value_t = 7000, value_name = "PORT")]
     pub(crate) port: u16,
+    /// The address of this machine at which the nodes listen. Any host that reaches it can read data and give orders
+    #[arg(long, default_value = "127.0.0.1", value_name = "IP")]
+    pub(crate) bind: IpAddr,
     /// Virtual seconds per real second; 0: time passes only while a client waits for a reply
     #[arg(long, default_value_t = 1, value_name = "TIMES", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     pub(crate) speed: u32,

@@ -7,7 +7,7 @@
 //! | `exploring` | `rcsim explore`: threads, budgets, Ctrl-C, what is kept |
 //! | `asking` | `rcsim explain` and `rcsim diff` |
 //! | `learning`, `learning_at_terminal` | `rcsim learn` |
-//! | `serving` | `rcsim serve` |
+//! | `serving`, `real_servers` | `rcsim serve`; with `--bus` |
 //! | `shrinking` | `rcsim shrink` and `rcsim pin` |
 //! | `looking_up` | `check`, `plan`, `list`, `schema`, `bench`, `completions`, `man` |
 //! | `documented` | the commands in the README and in other pages |
@@ -30,6 +30,8 @@ mod learning;
 #[cfg(target_os = "linux")]
 mod learning_at_terminal;
 mod looking_up;
+#[cfg(unix)]
+mod real_servers;
 mod running;
 mod serving;
 mod shrinking;
