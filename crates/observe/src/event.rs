@@ -9,13 +9,13 @@ macro_rules! declare {
         #[doc = $topic_doc:literal]
         $topic:ident { $(
             $(#[doc = $doc:literal])+
-            $name:literal $variant:ident $({ $($(#[doc = $field_doc:literal])+ $field:ident: $kind:ty),+ $(,)? })?,
+            $name:literal $variant:ident $({ $($field:ident: $kind:ty = $field_doc:literal),+ $(,)? })?,
         )+ }
     )+) => {
         /// Something that a node decided, refused or suffered; or that was done to the world.
         #[derive(Clone, Debug, PartialEq, Eq, Hash)]
         pub enum Event {
-            $($($(#[doc = $doc])+ $variant $({ $($(#[doc = $field_doc])+ $field: $kind),+ })?,)+)+
+            $($($(#[doc = $doc])+ $variant $({ $(#[doc = $field_doc] $field: $kind),+ })?,)+)+
         }
 
         /// Which event it is, without its fields; in the order of declaration, so `kind as usize` is an index.
@@ -84,8 +84,6 @@ macro_rules! declare {
 }
 
 mod about;
-#[macro_use]
-mod later;
 mod moved_slots;
 mod table;
 

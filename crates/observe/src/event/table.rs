@@ -1,4 +1,6 @@
-//! All events but those of `later`, by topic: name, variant and fields, each with its meaning.
+//! All events, by topic: name, variant and fields, each with its meaning.
+//!
+//! The position of an event is part of every fingerprint, so a new event goes at the end.
 
 use std::sync::Arc;
 
@@ -13,321 +15,230 @@ use crate::reason::{
     SlotMigrationFailure, SlotMigrationStage, StateCause, StateHold, VoteDenied,
 };
 
-with_later_events! {
+declare! {
     /// The nodes in the table, and the links to them.
     Membership {
         /// A node was added to the table (HS-1, HS-4, GS-11).
         "node-added" NodeAdded {
-            /// The newcomer; under a temporary id while in handshake.
-            node: NodeIx,
-            /// How it was learned.
-            how: Arrival,
+            node: NodeIx = "The newcomer; under a temporary id while in handshake.",
+            how: Arrival = "How it was learned.",
         },
         /// A handshake succeeded: the temporary record got its real id (HS-6).
         "handshake-completed" HandshakeCompleted {
-            /// The temporary id.
-            temporary: NodeIx,
-            /// The real one.
-            node: NodeIx,
+            temporary: NodeIx = "The temporary id.",
+            node: NodeIx = "The real one.",
         },
         /// A node was removed from the table.
         "node-removed" NodeRemoved {
-            /// The node.
-            node: NodeIx,
-            /// Why.
-            why: Departure,
+            node: NodeIx = "The node.",
+            why: Departure = "Why.",
         },
         /// Gossip about a node was not followed: it is banned after a FORGET (GS-14).
         "gossip-banned" GossipBanned {
-            /// The node.
-            node: NodeIx,
+            node: NodeIx = "The node.",
         },
         /// A node answered under another id: its address is unknown now (HS-7).
         "id-mismatch" IdMismatch {
-            /// The node that was expected.
-            expected: NodeIx,
-            /// The node that answered.
-            got: NodeIx,
+            expected: NodeIx = "The node that was expected.",
+            got: NodeIx = "The node that answered.",
         },
         /// A node has a new address (HS-9, HS-10, GS-10).
         "address-changed" AddressChanged {
-            /// The node.
-            node: NodeIx,
-            /// Its new address.
-            address: AddressIx,
-            /// How that was learned.
-            source: AddressSource,
+            node: NodeIx = "The node.",
+            address: AddressIx = "Its new address.",
+            source: AddressSource = "How that was learned.",
         },
         /// The node took another id: CLUSTER RESET HARD (CM-22).
         "identity-changed" IdentityChanged {
-            /// The new id.
-            node: NodeIx,
+            node: NodeIx = "The new id.",
         },
 
         /// An outbound link is up.
         "link-up" LinkUp {
-            /// The peer.
-            peer: NodeIx,
+            peer: NodeIx = "The peer.",
         },
         /// A link of a peer is gone.
         "link-down" LinkDown {
-            /// The peer.
-            peer: NodeIx,
-            /// Why.
-            why: LinkDown,
+            peer: NodeIx = "The peer.",
+            why: LinkDown = "Why.",
         },
         /// A packet had no effect.
         "packet-ignored" PacketIgnored {
-            /// Its kind.
-            kind: MessageKind,
-            /// Its sender, by the header.
-            sender: NodeIx,
-            /// Why.
-            why: Ignored,
+            kind: MessageKind = "Its kind.",
+            sender: NodeIx = "Its sender, by the header.",
+            why: Ignored = "Why.",
         },
     }
     /// PFAIL, FAIL, failure reports, and the state of the cluster.
     Failure {
         /// A node does not answer: PFAIL (CR-6.6).
         "pfail" Pfail {
-            /// The silent node.
-            subject: NodeIx,
+            subject: NodeIx = "The silent node.",
         },
         /// A node flagged PFAIL answered again (PK-13).
         "pfail-cleared" PfailCleared {
-            /// The node.
-            subject: NodeIx,
+            subject: NodeIx = "The node.",
         },
         /// A master reports for the first time that a node does not answer (GS-8).
         "failure-report" FailureReport {
-            /// The node it is about.
-            subject: NodeIx,
-            /// The reporting master.
-            reporter: NodeIx,
+            subject: NodeIx = "The node it is about.",
+            reporter: NodeIx = "The reporting master.",
         },
         /// A master withdraws its report that a node does not answer (GS-8).
         "failure-report-withdrawn" FailureReportWithdrawn {
-            /// The node it is about.
-            subject: NodeIx,
-            /// The reporting master.
-            reporter: NodeIx,
+            subject: NodeIx = "The node it is about.",
+            reporter: NodeIx = "The reporting master.",
         },
         /// A node flagged PFAIL is not FAIL yet: too few masters say so (FD-6).
         "fail-quorum-missing" FailQuorumMissing {
-            /// The node.
-            subject: NodeIx,
-            /// Reports that count, with the own one.
-            have: u32,
-            /// Reports that are needed.
-            needed: u32,
+            subject: NodeIx = "The node.",
+            have: u32 = "Reports that count, with the own one.",
+            needed: u32 = "Reports that are needed.",
         },
         /// A node is marked FAIL: the quorum is reached (FD-6).
         "fail" Fail {
-            /// The node.
-            subject: NodeIx,
-            /// Live reports of masters.
-            reports: u32,
-            /// Whether the marking node is a master and counts itself.
-            own_vote: bool,
-            /// Reports that are needed.
-            needed: u32,
+            subject: NodeIx = "The node.",
+            reports: u32 = "Live reports of masters.",
+            own_vote: bool = "Whether the marking node is a master and counts itself.",
+            needed: u32 = "Reports that are needed.",
         },
         /// A node is marked FAIL because a FAIL message said so (PK-19).
         "fail-received" FailReceived {
-            /// The node.
-            subject: NodeIx,
-            /// The sender of the message.
-            from: NodeIx,
+            subject: NodeIx = "The node.",
+            from: NodeIx = "The sender of the message.",
         },
         /// FAIL is taken off a node (FD-14).
         "fail-cleared" FailCleared {
-            /// The node.
-            subject: NodeIx,
-            /// Why.
-            why: FailCleared,
+            subject: NodeIx = "The node.",
+            why: FailCleared = "Why.",
         },
 
         /// The cluster is up in this node's view (ST-9).
         "state-ok" StateOk,
         /// The cluster is down in this node's view (ST-9).
         "state-fail" StateFail {
-            /// Why.
-            cause: StateCause,
+            cause: StateCause = "Why.",
         },
         /// The state stays `fail` for some time although nothing is wrong any more (ST-2, ST-7).
         "state-held" StateHeld {
-            /// Which delay.
-            why: StateHold,
+            why: StateHold = "Which delay.",
         },
     }
     /// Config epochs, and the owners of slots.
     Slots {
         /// The node's own config epoch changed.
         "config-epoch-changed" ConfigEpochChanged {
-            /// The new one.
-            epoch: Epoch,
-            /// How it came to be.
-            cause: EpochCause,
+            epoch: Epoch = "The new one.",
+            cause: EpochCause = "How it came to be.",
         },
         /// Another master has the same config epoch and the smaller id gives way (EP-6).
         "epoch-collision" EpochCollision {
-            /// The other master.
-            other: NodeIx,
-            /// The epoch that both had.
-            epoch: Epoch,
+            other: NodeIx = "The other master.",
+            epoch: Epoch = "The epoch that both had.",
         },
         /// Slots got another owner in this node's view.
         "slots-moved" SlotsMoved {
-            /// The owner before; `None` for unassigned slots.
-            from: Option<NodeIx>,
-            /// The owner now; `None` if they are unassigned.
-            to: Option<NodeIx>,
-            /// Which slots.
-            slots: MovedSlots,
-            /// How many.
-            count: u32,
-            /// The first of them.
-            first: u16,
-            /// Config epoch of the owner before, in this node's view.
-            from_epoch: Epoch,
-            /// Config epoch under which the new owner claims them.
-            to_epoch: Epoch,
-            /// Whether the owner before had stopped claiming all of them (SO-3).
-            abandoned: bool,
-            /// Why.
-            cause: BindCause,
+            from: Option<NodeIx> = "The owner before; `None` for unassigned slots.",
+            to: Option<NodeIx> = "The owner now; `None` if they are unassigned.",
+            slots: MovedSlots = "Which slots.",
+            count: u32 = "How many.",
+            first: u16 = "The first of them.",
+            from_epoch: Epoch = "Config epoch of the owner before, in this node's view.",
+            to_epoch: Epoch = "Config epoch under which the new owner claims them.",
+            abandoned: bool = "Whether the owner before had stopped claiming all of them (SO-3).",
+            cause: BindCause = "Why.",
         },
         /// A packet claimed a slot whose owner has a newer epoch: UPDATE was sent back (PK-16).
         "stale-claim" StaleClaim {
-            /// The sender of the claim.
-            sender: NodeIx,
-            /// The real owner.
-            owner: NodeIx,
-            /// Whether there was a link to send the UPDATE on.
-            answered: bool,
+            sender: NodeIx = "The sender of the claim.",
+            owner: NodeIx = "The real owner.",
+            answered: bool = "Whether there was a link to send the UPDATE on.",
         },
     }
     /// Elections, votes and changes of role; manual failovers; replica migration.
     Election {
         /// A replica cannot start an election (EL-13). Recorded when the reason changes.
         "cannot-failover" CannotFailover {
-            /// Why.
-            why: CannotFailover,
+            why: CannotFailover = "Why.",
         },
         /// An election is scheduled (EL-6).
         "election-scheduled" ElectionScheduled {
-            /// Milliseconds until then.
-            delay_ms: i64,
-            /// How many siblings have more of the stream.
-            rank: u32,
-            /// The own offset.
-            offset: Offset,
+            delay_ms: i64 = "Milliseconds until then.",
+            rank: u32 = "How many siblings have more of the stream.",
+            offset: Offset = "The own offset.",
         },
         /// The replica's rank got worse, so its election is delayed (EL-7).
         "rank-worsened" RankWorsened {
-            /// The new rank.
-            rank: u32,
-            /// Milliseconds added.
-            added_ms: i64,
+            rank: u32 = "The new rank.",
+            added_ms: i64 = "Milliseconds added.",
         },
         /// Votes were asked for (EL-9).
         "election-started" ElectionStarted {
-            /// The epoch of the election.
-            epoch: Epoch,
-            /// Whether an operator started it.
-            manual: bool,
+            epoch: Epoch = "The epoch of the election.",
+            manual: bool = "Whether an operator started it.",
         },
         /// A vote was given (EL-14.7).
         "vote-granted" VoteGranted {
-            /// The candidate.
-            candidate: NodeIx,
-            /// The candidate's master, which failed.
-            master: NodeIx,
-            /// In which epoch.
-            epoch: Epoch,
-            /// Whether the request was forced (manual failover).
-            forced: bool,
-            /// Whether the master is FAIL in the voter's view.
-            master_failed: bool,
-            /// Whether there was a link to send the vote on.
-            answered: bool,
+            candidate: NodeIx = "The candidate.",
+            master: NodeIx = "The candidate's master, which failed.",
+            epoch: Epoch = "In which epoch.",
+            forced: bool = "Whether the request was forced (manual failover).",
+            master_failed: bool = "Whether the master is FAIL in the voter's view.",
+            answered: bool = "Whether there was a link to send the vote on.",
         },
         /// A vote was refused (EL-14).
         "vote-denied" VoteDenied {
-            /// The candidate.
-            candidate: NodeIx,
-            /// Why.
-            why: VoteDenied,
+            candidate: NodeIx = "The candidate.",
+            why: VoteDenied = "Why.",
         },
         /// A vote came in and counts (PK-22).
         "vote-received" VoteReceived {
-            /// The voter.
-            from: NodeIx,
-            /// Votes so far, this one included.
-            votes: u32,
-            /// The epoch of the election it counts for.
-            epoch: Epoch,
+            from: NodeIx = "The voter.",
+            votes: u32 = "Votes so far, this one included.",
+            epoch: Epoch = "The epoch of the election it counts for.",
         },
         /// An election is won (EL-18).
         "election-won" ElectionWon {
-            /// The epoch of the election.
-            epoch: Epoch,
-            /// Votes counted.
-            votes: u32,
-            /// Votes needed.
-            needed: u32,
+            epoch: Epoch = "The epoch of the election.",
+            votes: u32 = "Votes counted.",
+            needed: u32 = "Votes needed.",
         },
         /// The node is a master now.
         "promoted" Promoted {
-            /// How it came to be.
-            cause: PromotionCause,
-            /// The master it replaces, if it had one.
-            old_master: Option<NodeIx>,
-            /// Its config epoch.
-            epoch: Epoch,
-            /// Slots it took over.
-            slots: u32,
+            cause: PromotionCause = "How it came to be.",
+            old_master: Option<NodeIx> = "The master it replaces, if it had one.",
+            epoch: Epoch = "Its config epoch.",
+            slots: u32 = "Slots it took over.",
         },
         /// The node follows a master, or another one than before.
         "reconfigured" Reconfigured {
-            /// The new master.
-            master: NodeIx,
-            /// Whether the node was a master before.
-            was_master: bool,
-            /// Why.
-            cause: ReconfigureCause,
+            master: NodeIx = "The new master.",
+            was_master: bool = "Whether the node was a master before.",
+            cause: ReconfigureCause = "Why.",
         },
         /// Another node changed its role in this node's view (PK-14).
         "role-seen" RoleSeen {
-            /// The node.
-            node: NodeIx,
-            /// Its master; `None` if it is a master, or follows a node that is not in the table.
-            master: Option<NodeIx>,
-            /// Whether it is a master now.
-            is_master: bool,
-            /// Whether it was a master before.
-            was_master: bool,
+            node: NodeIx = "The node.",
+            master: Option<NodeIx> = "Its master; `None` if it is a master, or follows a node that is not in the table.",
+            is_master: bool = "Whether it is a master now.",
+            was_master: bool = "Whether it was a master before.",
         },
 
         /// An operator asked for a manual failover (MF-2).
         "manual-failover-requested" ManualFailoverRequested {
-            /// In which form.
-            kind: ManualFailoverKind,
+            kind: ManualFailoverKind = "In which form.",
         },
         /// The master pauses its clients for a manual failover (PK-23).
         "manual-failover-paused" ManualFailoverPaused {
-            /// The replica that asked.
-            replica: NodeIx,
+            replica: NodeIx = "The replica that asked.",
         },
         /// The replica learned the offset of its paused master (PK-9.4).
         "manual-failover-offset" ManualFailoverOffset {
-            /// The master's offset.
-            offset: Offset,
+            offset: Offset = "The master's offset.",
         },
         /// The replica has the whole stream of its paused master (MF-8).
         "manual-failover-caught-up" ManualFailoverCaughtUp {
-            /// The offset.
-            offset: Offset,
+            offset: Offset = "The offset.",
         },
         /// The manual failover ran out of time (CR-9).
         "manual-failover-timed-out" ManualFailoverTimedOut,
@@ -336,92 +247,70 @@ with_later_events! {
 
         /// A replica does not migrate to an orphaned master (RM-2 …). Recorded when the reason changes.
         "migration-declined" MigrationDeclined {
-            /// The orphaned master, if one was looked for.
-            orphan: Option<NodeIx>,
-            /// Why not.
-            why: NoMigration,
+            orphan: Option<NodeIx> = "The orphaned master, if one was looked for.",
+            why: NoMigration = "Why not.",
         },
     }
     /// Replication between a master and its replicas.
     Replication {
         /// The link to the master is up, the stream flows (RP-8).
         "replication-up" ReplicationUp {
-            /// The master.
-            master: NodeIx,
-            /// Whether the whole data set was sent.
-            full: bool,
-            /// The offset from which the stream goes on.
-            offset: Offset,
+            master: NodeIx = "The master.",
+            full: bool = "Whether the whole data set was sent.",
+            offset: Offset = "The offset from which the stream goes on.",
         },
         /// The link to the master is down (RP-13).
         "replication-down" ReplicationDown {
-            /// Why.
-            why: ReplicationDown,
+            why: ReplicationDown = "Why.",
         },
         /// A master sends its whole data set to a replica (RP-18).
         "full-resync" FullResync {
-            /// The master's offset at the snapshot.
-            offset: Offset,
+            offset: Offset = "The master's offset at the snapshot.",
         },
         /// A master lets a replica go on where it stopped (RP-17).
         "partial-resync" PartialResync {
-            /// The offset from which it goes on.
-            offset: Offset,
+            offset: Offset = "The offset from which it goes on.",
         },
         /// A master closed the connection of a replica (RP-22).
         "replica-dropped" ReplicaDropped {
-            /// Why.
-            why: ReplicaDropped,
-            /// How much of the stream the replica had been sent.
-            offset: Offset,
+            why: ReplicaDropped = "Why.",
+            offset: Offset = "How much of the stream the replica had been sent.",
         },
         /// A replica's full synchronisation failed (RP-12).
         "sync-aborted" SyncAborted {
-            /// Why.
-            why: ReplicationDown,
-            /// How many bytes of the snapshot had come.
-            received: u64,
+            why: ReplicationDown = "Why.",
+            received: u64 = "How many bytes of the snapshot had come.",
         },
         /// A digest of the node's data at a certain point of the stream. All nodes report it at the same points (RP-1, RP-4).
         "stream-mark" StreamMark {
-            /// The stream.
-            stream: ReplicationId,
-            /// The point.
-            offset: Offset,
-            /// The data.
-            data: DataDigest,
+            stream: ReplicationId = "The stream.",
+            offset: Offset = "The point.",
+            data: DataDigest = "The data.",
         },
         /// A master or a reset deleted keys of lost slots; replicas and append-only file keep them (SO-11, AO-19).
         "keys-dropped" KeysDropped {
-            /// How many keys.
-            keys: u64,
+            keys: u64 = "How many keys.",
         },
     }
     /// Loading and saving of data on the disk.
     Persistence {
         /// The node begins to load its data at the start; until that is done it is deaf on the bus (BT-3).
         "loading-started" LoadingStarted {
-            /// How many bytes there are.
-            bytes: u64,
+            bytes: u64 = "How many bytes there are.",
         },
         /// The data were loaded at the start (AO-15, RB-5).
         "data-loaded" DataLoaded {
-            /// Where they were.
-            from: DataSource,
-            /// How many keys there are.
-            keys: u64,
-            /// Bytes that were cut from the end of the last file.
-            cut: u64,
+            from: DataSource = "Where they were.",
+            keys: u64 = "How many keys there are.",
+            cut: u64 = "Bytes that were cut from the end of the last file.",
         },
         /// The data on the disk cannot be loaded: the process ends (AO-15, RB-6).
         "data-damaged" DataDamaged {
-            /// What is wrong with them.
-            why: DamageCause,
+            why: DamageCause = "What is wrong with them.",
         },
         /// A snapshot is on the disk (RB-2).
         "rdb-saved" RdbSaved {
-            /// Its bytes.
-            size: u64,
+            size: u64 = "Its bytes.",
         },
         /// A snapshot could not be saved (RB-3).
         "rdb-save-failed" RdbSaveFailed,
@@ -431,15 +320,13 @@ with_later_events! {
         "shutdown-cancelled" ShutdownCancelled,
         /// The append-only file was rewritten: it has a new base (AO-13).
         "aof-rewritten" AofRewritten {
-            /// Bytes of the base.
-            size: u64,
+            size: u64 = "Bytes of the base.",
         },
         /// A rewrite of the append-only file failed (AO-12).
         "aof-rewrite-failed" AofRewriteFailed,
         /// A write to the append-only file did not wait any longer for the fsync that is under way (AO-7).
         "aof-write-delayed" AofWriteDelayed {
-            /// For how many seconds it had waited.
-            for_s: i64,
+            for_s: i64 = "For how many seconds it had waited.",
         },
         /// The append-only file cannot be written: writes are refused (AO-11).
         "aof-error" AofError,
@@ -450,30 +337,24 @@ with_later_events! {
     Process {
         /// The cluster configuration was written to nodes.conf (BS-4).
         "config-saved" ConfigSaved {
-            /// Whether it was made durable.
-            fsync: bool,
+            fsync: bool = "Whether it was made durable.",
         },
         /// A vote left the process on a link (LP-4).
         "vote-sent" VoteSent {
-            /// The epoch of the vote.
-            epoch: Epoch,
+            epoch: Epoch = "The epoch of the vote.",
         },
         /// A vote is about to leave the process, and nodes.conf does not have it yet (LP-10).
         "vote-unsaved" VoteUnsaved {
-            /// The epoch of the vote.
-            epoch: Epoch,
+            epoch: Epoch = "The epoch of the vote.",
         },
         /// The process ended itself.
         "exited" Exited {
-            /// Why.
-            why: ExitCause,
+            why: ExitCause = "Why.",
         },
         /// The process started and read nodes.conf (NC-15).
         "started" Started {
-            /// Its id.
-            node: NodeIx,
-            /// Whether it made a new identity (NC-5).
-            fresh: bool,
+            node: NodeIx = "Its id.",
+            fresh: bool = "Whether it made a new identity (NC-5).",
         },
         /// The process died (`kill -9`): its connections were reset.
         "crashed" Crashed,
@@ -485,106 +366,108 @@ with_later_events! {
         "resumed" Resumed,
         /// The host's clock jumped.
         "clock-jumped" ClockJumped {
-            /// By how many milliseconds.
-            by_ms: i64,
+            by_ms: i64 = "By how many milliseconds.",
         },
         /// An entry of the timeline acts: a fault begins or is repaired, or a command is sent.
         "fault-started" FaultStarted {
-            /// Its number in the fault ledger.
-            fault: u32,
+            fault: u32 = "Its number in the fault ledger.",
         },
         /// An entry of the timeline is over.
         "fault-ended" FaultEnded {
-            /// Its number in the fault ledger.
-            fault: u32,
+            fault: u32 = "Its number in the fault ledger.",
         },
         /// A program of the timeline sends a command.
         "program-asked" ProgramAsked {
-            /// The number of its entry in the fault ledger.
-            fault: u32,
+            fault: u32 = "The number of its entry in the fault ledger.",
         },
         /// A program of the timeline is over.
         "program-ended" ProgramEnded {
-            /// The number of its entry in the fault ledger.
-            fault: u32,
-            /// Its exit status; 137 if it was killed.
-            status: i32,
+            fault: u32 = "The number of its entry in the fault ledger.",
+            status: i32 = "Its exit status; 137 if it was killed.",
         },
         /// All network faults were ended, as at the end of every scenario.
         "healed" Healed,
     }
     /// Slot migration: marks, and keys that leave or arrive; and keys that a command deletes.
     Migration {
-            /// A slot is open: it is marked as leaving the node, or as coming to it (MIG-2, MIG-3).
-            "slot-opened" SlotOpened {
-                /// The slot.
-                slot: Slot,
-                /// Which end of the move the node is.
-                mark: SlotMark,
-                /// The other end.
-                other: NodeIx,
-                /// Why.
-                cause: OpenCause,
-            },
-            /// A mark was taken off a slot.
-            "slot-closed" SlotClosed {
-                /// The slot.
-                slot: Slot,
-                /// Which mark.
-                mark: SlotMark,
-                /// The other end.
-                other: NodeIx,
-                /// Why.
-                cause: CloseCause,
-            },
-            /// A MIGRATE is over that the other node answered, at least for one key (MG-5).
-            "keys-migrated" KeysMigrated {
-                /// The slot of the keys.
-                slot: Slot,
-                /// How many left the node; with COPY they stay and none does.
-                left: u32,
-                /// How many stay although they were sent: refused, without an answer, or copied.
-                stay: u32,
-            },
-            /// A MIGRATE got no answer, or not all of them (MG-8); keys that were sent may be on both nodes now (MG-10).
-            "migrate-failed" MigrateFailed {
-                /// The slot of the keys.
-                slot: Slot,
-                /// How far it came.
-                stage: MigrateStage,
-                /// Whether the time was over; else the connection failed.
-                timed_out: bool,
-                /// How many keys were sent and not answered.
-                unsure: u32,
-            },
-            /// A key came from another node: RESTORE-ASKING (MG-4).
-            "key-arrived" KeyArrived {
-                /// Its slot.
-                slot: Slot,
-            },
-            /// A command of an operator or a program wrote keys. Simulated clients' writes are in their history.
-            "keys-changed" KeysChanged {
-                /// The slot; `None`: all slots.
-                slot: Option<Slot>,
-                /// The number of deleted keys; 0: only values have changed.
-                gone: u64,
-                /// Whether the key now has a time to live.
-                ends: bool,
-            },
+        /// A slot is open: it is marked as leaving the node, or as coming to it (MIG-2, MIG-3).
+        "slot-opened" SlotOpened {
+            slot: Slot = "The slot.",
+            mark: SlotMark = "Which end of the move the node is.",
+            other: NodeIx = "The other end.",
+            cause: OpenCause = "Why.",
+        },
+        /// A mark was taken off a slot.
+        "slot-closed" SlotClosed {
+            slot: Slot = "The slot.",
+            mark: SlotMark = "Which mark.",
+            other: NodeIx = "The other end.",
+            cause: CloseCause = "Why.",
+        },
+        /// A MIGRATE is over that the other node answered, at least for one key (MG-5).
+        "keys-migrated" KeysMigrated {
+            slot: Slot = "The slot of the keys.",
+            left: u32 = "How many left the node; with COPY they stay and none does.",
+            stay: u32 = "How many stay although they were sent: refused, without an answer, or copied.",
+        },
+        /// A MIGRATE got no answer, or not all of them (MG-8); keys that were sent may be on both nodes now (MG-10).
+        "migrate-failed" MigrateFailed {
+            slot: Slot = "The slot of the keys.",
+            stage: MigrateStage = "How far it came.",
+            timed_out: bool = "Whether the time was over; else the connection failed.",
+            unsure: u32 = "How many keys were sent and not answered.",
+        },
+        /// A key came from another node: RESTORE-ASKING (MG-4).
+        "key-arrived" KeyArrived {
+            slot: Slot = "Its slot.",
+        },
+        /// A command of an operator or a program wrote keys. Simulated clients' writes are in their history.
+        "keys-changed" KeysChanged {
+            slot: Option<Slot> = "The slot; `None`: all slots.",
+            gone: u64 = "The number of deleted keys; 0: only values have changed.",
+            ends: bool = "Whether the key now has a time to live.",
+        },
     }
     /// Data that take more than `maxmemory`.
     Memory {
         /// For the first time since its start the node has more data than `maxmemory` allows (EV-1).
         "maxmemory-reached" MaxmemoryReached {
-            /// The limit, in bytes.
-            limit: u64,
-            /// Whether keys are evicted from now on; else commands that may need memory are refused.
-            evicts: bool,
+            limit: u64 = "The limit, in bytes.",
+            evicts: bool = "Whether keys are evicted from now on; else commands that may need memory are refused.",
         },
         /// A key was evicted to make room for others (EV-2).
         "key-evicted" KeyEvicted {
-            /// The key.
-            key: Arc<[u8]>,
+            key: Arc<[u8]> = "The key.",
+        },
+    }
+    /// What only versions after Redis 7.0 do.
+    Later {
+        /// The election comes earlier: the rank got better, or the best replica need not wait (DV-16, DV-18).
+        "election-hastened" ElectionHastened {
+            rank: u32 = "The rank now.",
+            saved_ms: i64 = "Milliseconds saved.",
+        },
+        /// A master that is about to end told a replica to take over (DV-50).
+        "handed-over" HandedOver {
+            replica: NodeIx = "The replica.",
+        },
+        /// Slots that move whole to another master have come further (DV-58).
+        "slot-migration" SlotMigration {
+            mark: SlotMark = "Which end of the move the node is.",
+            other: NodeIx = "The other end.",
+            slots: MovedSlots = "Which slots.",
+            count: u32 = "How many.",
+            first: u16 = "The first of them.",
+            stage: SlotMigrationStage = "How far.",
+        },
+        /// Slots that were to move whole stay where they are, or did not come (DV-59).
+        "slot-migration-failed" SlotMigrationFailed {
+            mark: SlotMark = "Which end of the move the node is.",
+            other: NodeIx = "The other end.",
+            slots: MovedSlots = "Which slots.",
+            count: u32 = "How many.",
+            first: u16 = "The first of them.",
+            why: SlotMigrationFailure = "Why.",
         },
     }
 }
