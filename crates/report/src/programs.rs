@@ -1,7 +1,7 @@
 //! Reports the output of programs, as their terminals showed it.
 
-use rcsim_observe::Summary;
 use rcsim_observe::summary::ProgramRun;
+use rcsim_observe::{Summary, Verdict};
 
 use crate::paint::{Paint, Style};
 use crate::sentence::Interest;
@@ -11,25 +11,37 @@ use crate::time::{second_digits, stamp};
 pub(crate) const LINES_AT_EACH_END: usize = 20;
 /// The same for a program that did its work.
 const OF_A_SUCCESS: usize = 3;
+/// If the run passed and all programs succeeded, transcripts of more lines than this in total need `-v`.
+const OF_ALL_SUCCESSES: usize = 12;
 /// Fewer lines than this are not replaced by a placeholder.
 const LEAST_HIDDEN: usize = 5;
 /// Maximum length of a line, in characters.
 const LONGEST_LINE: usize = 400;
 const CUT_TO: usize = 80;
 
-/// A section of the report for each program that ran.
+/// A section of the report for each program that ran, or one that counts them.
 pub(crate) fn sections(summary: &Summary, level: Option<Interest>, paint: &dyn Paint) -> Vec<Vec<String>> {
     let digits = second_digits(summary.sim_ns);
     let whole = level > Some(Interest::Story);
-    let programs = summary.programs.iter();
-    programs.map(|program| told(program, digits, whole, paint)).collect()
+    let programs = &summary.programs;
+    let transcripts: Vec<_> =
+        programs.iter().map(|program| transcript(program, digits, whole, paint)).collect();
+    let is_long = transcripts.iter().map(Vec::len).sum::<usize>() > OF_ALL_SUCCESSES;
+    if !whole && is_long && summary.verdict == Verdict::Passed && programs.iter().all(succeeded) {
+        let count = format!("  {0} of {0} ended with exit status 0 (-v shows their output)", programs.len());
+        return vec![vec![paint.paint(Style::Heading, "programs"), count]];
+    }
+    transcripts
 }
 
-fn told(program: &ProgramRun, digits: usize, whole: bool, paint: &dyn Paint) -> Vec<String> {
+fn succeeded(program: &ProgramRun) -> bool {
+    program.ended.is_some_and(|end| end.status == 0)
+}
+
+fn transcript(program: &ProgramRun, digits: usize, whole: bool, paint: &dyn Paint) -> Vec<String> {
     let heading = format!("program {} on {}, {}", program.id, program.terminal, times(program, digits));
     let mut lines = vec![paint.paint(Style::Heading, &heading), format!("  $ {}", program.line)];
-    let succeeded = program.ended.is_some_and(|end| end.status == 0);
-    lines.extend(printed(program, whole, if succeeded { OF_A_SUCCESS } else { LINES_AT_EACH_END }));
+    lines.extend(printed(program, whole, if succeeded(program) { OF_A_SUCCESS } else { LINES_AT_EACH_END }));
     lines
 }
 
@@ -96,17 +108,33 @@ mod tests {
 
     #[test]
     fn the_middle_of_a_long_output_is_counted_unless_it_is_asked_for() {
-        let short = told(&program(2), 1, false, &Plain);
+        let short = transcript(&program(2), 1, false, &Plain);
         assert_eq!(short[1..], ["  $ redis-cli --cluster info n1:6379", "  line 1", "  line 2"]);
-        assert_eq!(told(&program(44), 1, false, &Plain)[22], "  line 21");
-        let long = told(&program(45), 1, false, &Plain);
+        assert_eq!(transcript(&program(44), 1, false, &Plain)[22], "  line 21");
+        let long = transcript(&program(45), 1, false, &Plain);
         assert_eq!(long.len(), 2 + 41);
         assert_eq!(long[22], "  … 5 more lines (-v shows them)");
-        assert_eq!(told(&program(45), 1, true, &Plain).len(), 2 + 45);
-        assert_eq!(told(&program(45), 1, true, &Plain)[22], "  line 21");
+        assert_eq!(transcript(&program(45), 1, true, &Plain).len(), 2 + 45);
+        assert_eq!(transcript(&program(45), 1, true, &Plain)[22], "  line 21");
         let mut successful = program(11);
         successful.ended = Some(ProgramEnd { at_ns: 2_500_000_000, status: 0 });
-        assert_eq!(told(&successful, 1, false, &Plain)[5], "  … 5 more lines (-v shows them)");
+        assert_eq!(transcript(&successful, 1, false, &Plain)[5], "  … 5 more lines (-v shows them)");
+    }
+
+    #[test]
+    fn long_transcripts_are_only_counted_if_nothing_went_wrong() {
+        let success =
+            ProgramRun { ended: Some(ProgramEnd { at_ns: 2_500_000_000, status: 0 }), ..program(4) };
+        let shown = |programs, verdict, level| {
+            sections(&Summary { programs, verdict, ..crate::example::summary() }, Some(level), &Plain)
+        };
+        let successes = |count| vec![success.clone(); count];
+        let counted = [["programs", "  3 of 3 ended with exit status 0 (-v shows their output)"]];
+        assert_eq!(shown(successes(3), Verdict::Passed, Interest::Story), counted);
+        assert_eq!(shown(successes(2), Verdict::Passed, Interest::Story).len(), 2);
+        assert_eq!(shown(successes(3), Verdict::Passed, Interest::Detail).len(), 3);
+        assert_eq!(shown(successes(3), Verdict::Nondeterministic, Interest::Story).len(), 3);
+        assert_eq!(shown(vec![success.clone(), program(9)], Verdict::Passed, Interest::Story).len(), 2);
     }
 
     #[test]
