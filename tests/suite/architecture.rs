@@ -32,13 +32,13 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "node",
         &["protocol", "observe"],
-        &["crc", "indexmap", "libm", "litemap", "mlua", "rustc_apfloat", "sha1_smol"],
+        &["crc", "indexmap", "libm", "litemap", "mlua", "rustc_apfloat", "sha1_smol", "thiserror"],
     ),
     arrows("client", &["protocol", "observe"], &["litemap", "thiserror"]),
     arrows(
         "scenario",
         &["shell", "protocol", "observe"],
-        &["serde_json", "jsonc-parser", "annotate-snippets", "granit-parser", "shell-words"],
+        &["serde_json", "jsonc-parser", "annotate-snippets", "granit-parser", "shell-words", "thiserror"],
     ),
     arrows(
         "world",

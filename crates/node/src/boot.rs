@@ -7,8 +7,6 @@
 mod formed;
 mod recorded;
 
-use std::fmt;
-
 use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
@@ -59,10 +57,11 @@ pub struct LongRunning {
 }
 
 /// Why a process does not start.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BootError {
     /// Its nodes.conf cannot be read: it exits (NC-7) or crashes (NC-8).
-    CorruptConfig(CorruptConfig),
+    #[error(transparent)]
+    CorruptConfig(#[from] CorruptConfig),
 }
 
 impl BootError {
@@ -71,22 +70,6 @@ impl BootError {
         match self {
             BootError::CorruptConfig(_) => ExitCause::ConfigCorrupt,
         }
-    }
-}
-
-impl fmt::Display for BootError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            BootError::CorruptConfig(error) => error.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for BootError {}
-
-impl From<CorruptConfig> for BootError {
-    fn from(error: CorruptConfig) -> BootError {
-        BootError::CorruptConfig(error)
     }
 }
 

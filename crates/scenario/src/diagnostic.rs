@@ -1,6 +1,5 @@
 //! Errors and warnings with their positions, and their output in the style of rustc.
 
-use std::fmt;
 use std::ops::Range;
 
 use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
@@ -76,7 +75,8 @@ impl Diagnostic {
 }
 
 /// All diagnostics for a scenario, in the order of the text.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.render(Colour::Plain))]
 pub struct Diagnostics {
     sources: Vec<SourceText>,
     list: Vec<Diagnostic>,
@@ -230,12 +230,3 @@ impl Diagnostics {
         Snippet::source(&*source.text).path(&*source.name).annotation(primary).annotations(context)
     }
 }
-
-impl fmt::Display for Diagnostics {
-    /// As [`Diagnostics::render`] without colours.
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.render(Colour::Plain))
-    }
-}
-
-impl std::error::Error for Diagnostics {}

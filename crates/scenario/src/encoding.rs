@@ -1,14 +1,16 @@
 //! Decodes files in UTF-8 and UTF-16, with or without a byte order mark.
 
-use std::fmt;
-
 /// The byte order mark, which is not part of the text.
 pub(crate) const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Why bytes cannot be decoded.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotText {
     /// An invalid UTF-8 byte, usually from an older encoding.
+    #[error(
+        "line {line} has the byte 0x{byte:02x}, which is no UTF-8; the file may be in an older encoding such as \
+         Windows-1252: save it as UTF-8"
+    )]
     ForeignByte {
         /// The line, from 1.
         line: usize,
@@ -16,28 +18,12 @@ pub enum NotText {
         byte: u8,
     },
     /// Incomplete UTF-16.
+    #[error("it begins as UTF-16 and does not go on so; save it as UTF-8")]
     BrokenUtf16,
     /// UTF-32 is not supported.
+    #[error("it is UTF-32; save it as UTF-8")]
     Utf32,
 }
-
-impl fmt::Display for NotText {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            NotText::ForeignByte { line, byte } => write!(
-                formatter,
-                "line {line} has the byte 0x{byte:02x}, which is no UTF-8; the file may be in an older encoding such as \
-                 Windows-1252: save it as UTF-8"
-            ),
-            NotText::BrokenUtf16 => {
-                formatter.write_str("it begins as UTF-16 and does not go on so; save it as UTF-8")
-            }
-            NotText::Utf32 => formatter.write_str("it is UTF-32; save it as UTF-8"),
-        }
-    }
-}
-
-impl std::error::Error for NotText {}
 
 /// The text of a file, without its byte order mark.
 ///

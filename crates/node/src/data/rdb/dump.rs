@@ -1,7 +1,5 @@
 //! DUMP and RESTORE: one value on its way from node to node; and all functions, for FUNCTION DUMP and RESTORE.
 
-use std::fmt;
-
 use rcsim_protocol::Version;
 
 use super::checksum::checksum;
@@ -13,26 +11,16 @@ use crate::data::keyspace::{Functions, Value};
 /// Behind the value: the version and the checksum.
 const FOOTER: usize = 2 + 8;
 
-/// Why a payload is refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// Why a payload is refused. The messages are those of Redis, without `ERR`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreError {
     /// It is too short, of a later version, or its checksum is wrong.
+    #[error("DUMP payload version or checksum are wrong")]
     VersionOrChecksum,
     /// It is intact, but no value that can be read.
+    #[error("Bad data format")]
     BadDataFormat,
 }
-
-/// Redis' own words, without `ERR`.
-impl fmt::Display for RestoreError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            RestoreError::VersionOrChecksum => "DUMP payload version or checksum are wrong",
-            RestoreError::BadDataFormat => "Bad data format",
-        })
-    }
-}
-
-impl std::error::Error for RestoreError {}
 
 /// What DUMP of a server answers for this value. `compression` is the directive `rdbcompression`.
 pub fn dump(value: &Value, compression: bool, server: Version) -> Vec<u8> {

@@ -34,19 +34,12 @@ pub(super) const SCRIPT: &str = "@user_script";
 pub(super) const LIBRARY: &str = "@user_function";
 
 /// An error that is a reply of a command.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
 pub(super) struct CommandErrorReply(pub(super) String);
 
-impl Display for CommandErrorReply {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for CommandErrorReply {}
-
 /// The code took too many steps; it may not catch this.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 struct TooLong(Limit);
 
 impl Display for TooLong {
@@ -61,8 +54,6 @@ impl Display for TooLong {
         }
     }
 }
-
-impl std::error::Error for TooLong {}
 
 pub(super) fn interpreter(limit: Limit) -> Result<Lua> {
     // Coroutines are among the functions that are always there.
