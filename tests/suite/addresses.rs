@@ -28,7 +28,7 @@ fn announcing(ip: impl Fn(usize) -> String) -> Summary {
 }
 
 #[test]
-fn cf_13_nodes_that_announce_where_nobody_listens_lose_each_other() {
+fn cf_13_nodes_that_announce_a_closed_port_lose_each_other() {
     let summary = announcing(|_| "203.0.113.9".to_owned());
     assert_eq!(count(&summary, "state-fail"), 3, "{:?}", summary.coverage);
 }

@@ -433,7 +433,7 @@ fn the_default_run_and_the_tests_are_the_first_two_commands_of_the_readme() {
     assert!(command("cargo run") < command("cargo test"));
 }
 
-/// Who is new reads it to the end.
+/// Short enough for a newcomer to read to the end.
 const LONGEST_README: usize = 600;
 
 #[test]

@@ -68,7 +68,7 @@ pub(crate) struct NodeBench {
     /// Links that are being opened, by the party they lead to.
     dialled: BTreeMap<(usize, LinkId), usize>,
     in_flight: VecDeque<(usize, LinkId, Arc<Message>)>,
-    /// Whom the nodes opened connections to, for keys that leave.
+    /// The targets of the nodes' MIGRATE connections.
     targets: BTreeMap<(usize, TargetId), usize>,
     /// Replies that clients have not been told of yet.
     heard: BTreeMap<(usize, ConnectionId), Vec<Reply>>,
@@ -165,7 +165,7 @@ impl NodeBench {
         self.input(party, Input::Client(ConnectionId(connection), ClientInput::Opened { remote }));
     }
 
-    /// A client says something; what it is answered at once.
+    /// Sends a client command and returns the immediate reply.
     pub(crate) fn say_as_client(&mut self, party: usize, connection: u32, command: &Command) -> Vec<Reply> {
         let connection = ConnectionId(connection);
         self.input(party, Input::Client(connection, ClientInput::Command(command.clone())));

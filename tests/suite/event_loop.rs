@@ -88,7 +88,7 @@ fn lp_10_a_vote_leaves_before_it_is_saved_where_the_link_is_writable_already() {
 }
 
 /// SIGCONT ends the poll in which a process was stopped, without a look at its sockets: its timer queues a PING for
-/// everybody, and the vote leaves with one of them.
+/// every node, and the vote leaves with one of them.
 #[test]
 fn lp_11_the_timer_of_a_stopped_process_comes_before_its_sockets() {
     assert_eq!(early_votes(r#""pause": "n1", "for": "700ms""#), 10);

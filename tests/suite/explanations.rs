@@ -116,7 +116,7 @@ fn findings_go_back_to_what_matters_and_not_to_what_was_last() {
 }
 
 #[test]
-fn el_14_nobody_is_left_who_has_a_vote() {
+fn el_14_no_voter_is_left() {
     let text = r#"{
         "name": "the only master with slots dies",
         "cluster": {

@@ -10,7 +10,7 @@ use rcsim_scenario::Span;
 
 use crate::repository::read;
 
-/// The ids of the transcript, and who they are here.
+/// The ids of the transcript, and their nodes here.
 const CAST: [(&str, &str); 6] = [
     ("f09e8aa70bb5782e1d2547b018ed1ddead711682", "n1"),
     ("818b47838bbcb9f3a87e0e7f9d7b07b63ffcaa7e", "n2"),

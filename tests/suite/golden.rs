@@ -14,7 +14,7 @@ const PARTIES: usize = 6;
 /// The connections that stay open, one at each node, have this number.
 const OPEN: u32 = 50;
 
-/// Six nodes, and who is asked now.
+/// Six nodes, and the one that gets the next command.
 struct SixNodes {
     bench: NodeBench,
     /// Ids and addresses of both worlds, and their names.
@@ -108,7 +108,7 @@ impl SixNodes {
         CAST.iter().map(|place| place.2).find(|place| *place == name)
     }
 
-    /// Who gave this reply, if it tells.
+    /// The node that gave this reply, if the reply shows it.
     fn who(&self, reply: &Reply) -> Option<&'static str> {
         let text = reply.to_string();
         let line = text.lines().find(|line| line.contains("myself,"))?;
@@ -186,7 +186,7 @@ fn mig_5_a_slot_on_its_way_answers_as_between_real_nodes() {
                     () => "n3",
                 };
             }
-            // Who was asked does not stand in the transcript, but the replies tell it.
+            // The transcript does not name the node, but the replies identify it.
             TranscriptPiece::Wire { command, reply } => {
                 stage.asked = match command.as_str() {
                     "CLUSTER COUNTKEYSINSLOT 11826" if *reply == Reply::Integer(1) => "n2",

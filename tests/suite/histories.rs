@@ -36,7 +36,7 @@ fn rp_3_a_transaction_is_seen_whole_or_not_at_all_also_across_a_failover() {
 }
 
 #[test]
-fn what_is_read_was_written_by_somebody() {
+fn what_is_read_was_written_by_a_client() {
     let history = history("library/transactions-across-a-failover");
     let mut written = BTreeSet::new();
     for operation in &history {

@@ -28,7 +28,7 @@ fn objects() -> impl Strategy<Value = Object> {
     prop::sample::select(vec![Object::Register, Object::Counter, Object::List])
 }
 
-/// A history of up to so many calls: one that a real object gave, with some answers falsified.
+/// A history of limited length: one that a real object gave, with some answers falsified.
 fn history(object: Object, most: usize) -> impl Strategy<Value = Vec<ObjectCall>> {
     drafts(most).prop_map(move |drafts| {
         let mut order: Vec<usize> = (0..drafts.len()).collect();

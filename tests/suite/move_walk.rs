@@ -39,7 +39,7 @@ static KEYS: LazyLock<Vec<String>> = LazyLock::new(|| {
     (1..=3).map(|number| format!("{tag}:{number}")).collect()
 });
 
-/// Who dies, and for how long.
+/// Which process dies, and for how long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Death {
     Operator,
@@ -83,14 +83,14 @@ struct MoveStage(String);
 struct Meanwhile {
     /// It is told that they are not there.
     hidden: usize,
-    /// It is led from node to node and gets no answer.
+    /// The client is redirected in a loop and gets no answer.
     stuck: usize,
 }
 
 /// What is left of a move, and what redis-cli makes of it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Aftermath {
-    /// What a client gets of the keys before anybody looks after them.
+    /// What a client gets of the keys before any repair.
     meanwhile: Meanwhile,
     /// What `check` complains of.
     check: Vec<String>,

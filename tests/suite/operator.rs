@@ -121,7 +121,7 @@ fn a_subscriber_stays_and_prints_what_comes_until_its_connection_breaks() {
 }
 
 #[test]
-fn who_subscribes_in_a_session_comes_back_from_an_error_only() {
+fn a_subscribed_session_comes_back_from_an_error_only() {
     let mut stage = Stage::formed(&CAST[..6], &[]);
     let typed = ["SUBSCRIBE", "PING", "SUBSCRIBE a", "PING"].map(str::to_owned);
     stage.cluster.start_program("session", "session", redis_cli_at_terminal(&split("-h n1"), &typed));
@@ -181,7 +181,7 @@ fn cl_23_a_move_that_stopped_half_way_is_mended() {
             match piece {
                 TranscriptPiece::Remark(text) if text.contains("case 2") => stage.asked = "n3",
                 TranscriptPiece::Remark(text) if text.contains("case 3") => stage.asked = "n1",
-                // Who was asked does not stand in the transcript, but what was said tells it.
+                // The transcript does not name the node, but the command identifies it.
                 TranscriptPiece::Wire { command, .. } if command.contains("SETSLOT 5 IMPORTING") => {
                     stage.asked = "n2"
                 }

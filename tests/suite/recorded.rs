@@ -1,4 +1,4 @@
-//! Transcripts of real servers: what was asked, what was answered, and who was there.
+//! Transcripts of real servers: commands, replies, and the nodes involved.
 
 use rcsim_protocol::resp::ReplyDecoder;
 use rcsim_protocol::resp::line::command_of_line;

@@ -32,7 +32,7 @@ pub(crate) fn hold_golden(path: &str, actual: &str) {
     }
 }
 
-/// So many lines of each side are shown.
+/// The number of lines shown of each side.
 const SHOWN: usize = 30;
 
 /// The lines between what both begin with and what both end with.

@@ -5,7 +5,7 @@
 //!
 //! | line | does |
 //! |---|---|
-//! | `> cluster 3+1 real n2 with cluster-node-timeout 2000` | a bench cleared for masters and replicas of each; who is real; settings |
+//! | `> cluster 3+1 real n2 with cluster-node-timeout 2000` | a bench cleared for masters and replicas of each; real nodes; settings |
 //! | `> new a` · `> stranger x` | a real node that knows no other; a puppet that no node knows |
 //! | `> wait 2500 ms` | time passes |
 //! | `> n3 is silent` · `is dead` · `answers` | what a puppet does with what it gets |

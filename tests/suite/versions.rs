@@ -209,7 +209,7 @@ fn dv_45_a_replica_leaves_its_master_since_valkey_9() {
 
 #[test]
 fn dv_50_a_master_of_valkey_9_hands_over_before_it_ends() {
-    // n4 is told to stand when it has the writes of all clients, long before anybody misses n1.
+    // n4 is told to stand when it has the writes of all clients, long before any node suspects n1.
     let rest = r#""clients": [ { "name": "c1", "rate": "500/s" } ],
         "timeline": [ { "at": "5s", "command": { "node": "n1", "argv": ["SHUTDOWN", "FAILOVER"] } } ],
         "expect": [ { "event": "promoted", "node": "n4", "count": 1 }, { "never": "fail", "about": "n1" },

@@ -1,4 +1,4 @@
-//! What all views say together: which nodes there are, which of them are down, and who does not reach whom.
+//! What all views say together: which nodes there are, which of them are down, and which links are broken.
 //!
 //! A node with a view of its own runs. Another node is down if every view marks it as PFAIL or FAIL. Nodes
 //! that run and suspect each other do not reach each other.

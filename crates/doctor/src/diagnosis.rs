@@ -89,7 +89,7 @@ fn partition(state: &ClusterState) -> Option<String> {
 
 fn dead_master(state: &ClusterState, master: &KnownNode) -> String {
     let since = master.down_for.map(about).unwrap_or_default();
-    // Another node may have taken them over, though not everybody has heard of it.
+    // Another node may have taken them over, though not every node has heard of it.
     let heirs = state.nodes.iter().filter(|node| node.down_for.is_none());
     let heirs: Vec<String> = heirs
         .filter(|node| node.slots.shares_bits_with(&master.slots))
@@ -105,7 +105,7 @@ fn dead_master(state: &ClusterState, master: &KnownNode) -> String {
         false => format!("{} could take over", listed(&replicas)),
     };
     format!(
-        "{} is down for about {since}, and nobody serves its slots {}; {replicas}",
+        "{} is down for about {since}, and no node serves its slots {}; {replicas}",
         master.name,
         ranges(&master.slots)
     )
@@ -165,7 +165,7 @@ fn open_slots(state: &ClusterState) -> Vec<String> {
             let Some((first, other)) = slots.first() else { return };
             let more = if slots.len() > 1 { format!(" and {} more", slots.len() - 1) } else { String::new() };
             sentences.push(format!(
-                "{} {verb} slot {}{more} {} {}, and nobody has finished it",
+                "{} {verb} slot {}{more} {} {}, and the migration is unfinished",
                 state.name_of(me.id),
                 first.number(),
                 if verb == "moves" { "to" } else { "from" },

@@ -40,7 +40,7 @@ impl Disagreement {
             format!("{} {verb} {owner}", listed(&views.iter().map(teller).collect::<Vec<_>>()))
         };
         let opinions: Vec<String> = self.opinions.iter().map(opinion).collect();
-        format!("who has {}? {}", slots_text(&self.slots), opinions.join("; "))
+        format!("which node owns {}? {}", slots_text(&self.slots), opinions.join("; "))
     }
 }
 

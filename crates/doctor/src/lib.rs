@@ -6,7 +6,7 @@
 //! | [`pasted_text`] | finds what nodes said in a text, with log prefixes and broken lines |
 //! | `cluster_check` | the output of `redis-cli --cluster check` |
 //! | [`view`] | what one node said |
-//! | [`cluster_state`] | what all of them say together: who is down, who does not reach whom |
+//! | [`cluster_state`] | what all of them say together: nodes that are down, broken links |
 //! | `recorded_scenario` | a scenario that goes on from this state |
 //! | `diagnosis`, `disagreement` | what is wrong, in sentences |
 //! | `prognosis` | what comes of it, in the simulation |

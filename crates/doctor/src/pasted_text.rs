@@ -197,7 +197,7 @@ fn instead(text: &str) -> String {
     } else if has("cluster support disabled") {
         "this server is no member of a cluster: it runs without `cluster-enabled yes`".to_owned()
     } else if has("cluster_state:") {
-        "this is CLUSTER INFO, which does not say who is in the cluster".to_owned()
+        "this is CLUSTER INFO, which does not list the nodes of the cluster".to_owned()
     } else if has("NOAUTH") || has("NOPERM") {
         "the server has refused the command: log in first, with `redis-cli --user … --pass …`".to_owned()
     } else if has("onnection refused") {

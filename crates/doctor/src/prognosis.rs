@@ -1,4 +1,4 @@
-//! What comes of a recorded state, in the simulation: which slots are served, by whom, and why no replica takes over.
+//! What comes of a recorded state, in the simulation: which slots are served, by which node, and why no replica takes over.
 
 use rcsim::Simulation;
 use rcsim_observe::{Event, Place, Process, WorldView};
@@ -14,7 +14,7 @@ const SEED: u64 = 1;
 const START: Span = Span::from_millis(100);
 /// How long a future is watched: enough for a failover with the default node timeout.
 const WATCHED: Span = Span::from_secs(120);
-/// How often it is looked who serves what.
+/// The interval between checks of which node serves each slot.
 const INTERVAL: Span = Span::from_millis(500);
 
 /// The state of the cluster after some time.

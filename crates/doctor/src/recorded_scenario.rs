@@ -68,7 +68,7 @@ impl ClusterState {
         let mut view = self.views[witness.unwrap_or(0)].clone();
         for line in &mut view.nodes {
             line.flags.set(NodeFlags::MYSELF, false);
-            // Whoever is on the other side of a partition suspects other nodes than I do.
+            // Nodes on the other side of a partition suspect different nodes.
             if !is_witnessed || line.id == node.id {
                 line.flags.set(NodeFlags::PFAIL | NodeFlags::FAIL, false);
                 line.ping_sent = 0;
@@ -86,7 +86,7 @@ impl ClusterState {
                 view.nodes.extend(me);
             }
         }
-        // Nobody has said for whom it voted.
+        // CLUSTER NODES does not show votes.
         view.last_vote_epoch = rcsim_protocol::Epoch::ZERO;
         view
     }

@@ -1,4 +1,4 @@
-//! What would help: each proposal is tried in the simulation before anybody types it.
+//! What would help: each proposal is tried in the simulation before the user runs it.
 
 use std::collections::BTreeMap;
 

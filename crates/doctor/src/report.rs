@@ -1,4 +1,4 @@
-//! The answer as text: who is there, what is wrong, what comes of it, and what helps.
+//! The answer as text: the nodes, what is wrong, what comes of it, and what helps.
 
 use rcsim_observe::Place;
 use rcsim_protocol::SLOT_COUNT;
@@ -24,7 +24,7 @@ pub fn report(state: &ClusterState) -> String {
         true => "nothing is wrong in what they say\n".to_owned(),
         false => section("what is wrong", wrong),
     });
-    sections.push(section("what happens if nobody does anything (simulated)", future(state, &idle)));
+    sections.push(section("what happens without intervention (simulated)", future(state, &idle)));
     if idle.recovered_after.is_none() || !idle.is_in_agreement {
         let helps = remedies(&scenario, state, &idle);
         let proposals: Vec<String> = helps.iter().map(|tried| proposal(state, tried)).collect();

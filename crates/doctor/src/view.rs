@@ -25,7 +25,7 @@ impl RecordedView {
         self.nodes.iter().find(|node| node.id == id)
     }
 
-    /// Who has a slot in this view.
+    /// The owner of a slot in this view.
     pub fn owner(&self, slot: Slot) -> Option<NodeId> {
         self.nodes.iter().find(|node| node.slots.contains(slot)).map(|node| node.id)
     }

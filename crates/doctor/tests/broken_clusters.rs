@@ -38,12 +38,12 @@ fn the_state_after_each_regression_gets_an_answer() {
         );
         let answer = report(&state);
         println!("#### {}\n{answer}", file.display());
-        assert!(answer.contains("what happens if nobody does anything"), "{}: {answer}", file.display());
+        assert!(answer.contains("what happens without intervention"), "{}: {answer}", file.display());
         assert!(!answer.contains("nothing that was tried"), "{}: {answer}", file.display());
     }
 }
 
-/// Three masters, and a replica of the first, which has been down for so long.
+/// Three masters, and a replica of the first, which has been down for the given time.
 fn without_first_master(down_for_s: i64) -> String {
     let now = 1_700_000_000_000_i64;
     let id = |number: usize| number.to_string().repeat(40);
@@ -71,7 +71,7 @@ fn a_replica_whose_data_are_too_old_is_put_in_charge_by_hand() {
     assert!(soon.contains("n4 takes over after"), "{soon}");
     let late = answer(&without_first_master(36_000));
     for expected in [
-        "n1 is down for about 10 hours, and nobody serves its slots 0-5460; n4 could take over",
+        "n1 is down for about 10 hours, and no node serves its slots 0-5460; n4 could take over",
         "n4 does not take over from n1: ",
         "start n1 (10.0.0.1:6379) again",
         "redis-cli -h 10.0.0.4 -p 6379 CLUSTER FAILOVER TAKEOVER",
@@ -110,7 +110,7 @@ fn pasted_at(name: &str, seconds: u64) -> String {
 #[test]
 fn a_replica_with_slots_is_put_right_at_the_node_that_believes_it_sl_9() {
     let answer = answer(&pasted_at("SL-09-a-replica-with-slots.json", 24));
-    assert!(answer.contains("who has the slots 0-5460? "), "{answer}");
+    assert!(answer.contains("which node owns the slots 0-5460? "), "{answer}");
     assert!(answer.contains("redis-cli -h 10.0.0.3 -p 6379 CLUSTER SETSLOT SLOT NODE "), "{answer}");
 }
 
@@ -118,7 +118,7 @@ fn a_replica_with_slots_is_put_right_at_the_node_that_believes_it_sl_9() {
 fn a_replica_that_should_have_taken_over_long_ago_may_never_do_so_nc_4() {
     let text = pasted_at("NC-04-a-promotion-is-told-before-it-is-durable.json", 60);
     let all = answer(&text);
-    assert!(all.contains("nobody serves its slots 0-5460"), "{all}");
+    assert!(all.contains("no node serves its slots 0-5460"), "{all}");
     assert!(all.contains("it never does, and this helps: redis-cli -h 10.0.0.4"), "{all}");
 }
 

@@ -204,7 +204,7 @@ impl Election {
     /// Explains in sentences why this replica won, or why no replica did.
     fn why(&self, names: &Names) -> String {
         let master = self.master.map_or("its master".to_owned(), |master| names.node(master));
-        let Some((winner, _, votes, needed)) = self.won else { return self.why_nobody(names, &master) };
+        let Some((winner, _, votes, needed)) = self.won else { return self.why_no_winner(names, &master) };
         let (name, won) = (names.place(winner), &self.candidates[&winner]);
         let majority = format!("{votes} masters voted for {name}, and {needed} were needed.");
         if won.asked.is_some_and(|(_, manual)| manual) {
@@ -248,12 +248,12 @@ impl Election {
         format!("{reason} {majority}")
     }
 
-    /// How long a candidate has to wait, in ms from the first moment at which anybody could stand.
+    /// How long a candidate has to wait, in ms from the first moment at which any replica could stand.
     fn wait_ms(&self, candidate: &CandidateHistory) -> i64 {
         (candidate.due_ns - self.since_ns as i64) / MS
     }
 
-    fn why_nobody(&self, names: &Names, master: &str) -> String {
+    fn why_no_winner(&self, names: &Names, master: &str) -> String {
         let asked: Vec<String> = self
             .candidates
             .iter()

@@ -136,9 +136,9 @@ impl RunSoFar<'_> {
     }
 
     fn belief(&self, viewer: Place, subject: Place) -> Value {
-        let (who, whom) = (self.name(viewer), self.name(subject));
+        let (viewer_name, subject_name) = (self.name(viewer), self.name(subject));
         if let Some(end) = self.gone(viewer) {
-            return titled(self.record(end), format!("why {who} thinks nothing"));
+            return titled(self.record(end), format!("why {viewer_name} thinks nothing"));
         }
         let last = self.last(viewer, |event| about(event).is_some_and(|node| self.lives_at(node, subject)));
         // Its configuration file keeps FAIL, but a suspicion ends with the process.
@@ -149,18 +149,20 @@ impl RunSoFar<'_> {
         let event = last.filter(|last| !is_over(last)).map(|last| (last, &self.run.records[last].event));
         match event {
             Some((last, Event::Fail { .. } | Event::FailReceived { .. })) => {
-                titled(self.record(last), format!("why {who} has marked {whom} as failed"))
+                titled(self.record(last), format!("why {viewer_name} has marked {subject_name} as failed"))
             }
             Some((last, Event::Pfail { .. })) => {
                 let mut answer = titled(
                     self.record(last),
-                    format!("why {who} thinks {whom} is down, but has not marked it as failed"),
+                    format!(
+                        "why {viewer_name} thinks {subject_name} is down, but has not marked it as failed"
+                    ),
                 );
                 answer["remarks"] = json!([self.missing(viewer, subject)]);
                 answer
             }
             Some((last, Event::PfailCleared { .. } | Event::FailCleared { .. })) => {
-                titled(self.record(last), format!("why {who} thinks again that {whom} is up"))
+                titled(self.record(last), format!("why {viewer_name} thinks again that {subject_name} is up"))
             }
             _ => self.trust(viewer, subject),
         }
@@ -180,7 +182,7 @@ impl RunSoFar<'_> {
 
     /// Why a node has nothing against another one.
     fn trust(&self, viewer: Place, subject: Place) -> Value {
-        let (who, whom) = (self.name(viewer), self.name(subject));
+        let (viewer_name, subject_name) = (self.name(viewer), self.name(subject));
         let places = (0..self.run.names.places.len() as u32).map(Place);
         let suspects = |place: &Place| self.suspicion(*place, subject).is_some();
         let others: Vec<String> = places
@@ -192,16 +194,18 @@ impl RunSoFar<'_> {
         if let Some(gone) = gone {
             let since_ns = self.until_ns.saturating_sub(self.run.records[gone].at_ns);
             remarks.push(format!(
-                "{whom} has been silent for {}.{} s. {who} suspects it only when a PING has had no answer for the node timeout.",
+                "{subject_name} has been silent for {}.{} s. {viewer_name} suspects it only when a PING has had no answer for the node timeout.",
                 since_ns / 1_000_000_000,
                 since_ns / 100_000_000 % 10
             ));
         } else {
-            remarks.push(format!("{whom} has answered each PING of {who} within the node timeout."));
+            remarks.push(format!(
+                "{subject_name} has answered each PING of {viewer_name} within the node timeout."
+            ));
         }
         if !others.is_empty() {
             remarks.push(format!(
-                "{} think{} that it is down. That alone does not convince {who}: it has to find {whom} silent itself, or hear that a \
+                "{} think{} that it is down. That alone does not convince {viewer_name}: it has to find {subject_name} silent itself, or hear that a \
                  majority of the masters agrees.",
                 others.join(", "),
                 if others.len() == 1 { "s" } else { "" }
@@ -209,12 +213,14 @@ impl RunSoFar<'_> {
         }
         match gone {
             Some(gone) => {
-                let mut answer =
-                    titled(self.record(gone), format!("why {who} does not think that {whom} is down"));
+                let mut answer = titled(
+                    self.record(gone),
+                    format!("why {viewer_name} does not think that {subject_name} is down"),
+                );
                 (answer["remarks"], answer["happened"]) = (json!(remarks), false.into());
                 answer
             }
-            None => plain(format!("why {who} does not think that {whom} is down"), remarks),
+            None => plain(format!("why {viewer_name} does not think that {subject_name} is down"), remarks),
         }
     }
 
@@ -231,7 +237,7 @@ impl RunSoFar<'_> {
             }
             (_, None) => plain(
                 format!("why {name} is a master"),
-                vec![format!("{name} has been a master from the beginning. Nobody had to elect it.")],
+                vec![format!("{name} has been a master from the beginning. It needed no election.")],
             ),
             (Some((last, Event::Reconfigured { was_master: true, .. })), _) => {
                 titled(self.record(last), format!("why {name} is not a master any more"))
@@ -315,7 +321,7 @@ impl RunSoFar<'_> {
         let places = (0..self.run.names.places.len() as u32).map(Place);
         let replicas: Vec<Place> = places.filter(|place| self.master_of(*place) == Some(master)).collect();
         if replicas.is_empty() {
-            return plain(title, vec![format!("{name} has no replica: nobody else has its data.")]);
+            return plain(title, vec![format!("{name} has no replica: no other node has its data.")]);
         }
         // The replica that came furthest tells most.
         let answers = replicas.iter().map(|place| match self.gone(*place) {

@@ -18,7 +18,7 @@ use crate::page;
 use crate::request::RunInput;
 use crate::run_json::FinishedRun;
 
-/// Small clusters are looked at this often, in ns, to see who waits for an answer.
+/// The sampling interval for pending PINGs in small clusters, in ns.
 const LOOK_EVERY_NS: u64 = 100_000_000;
 /// Clusters with more nodes than this are looked at less often: each look costs the square of their number.
 const SMALL: u64 = 20;

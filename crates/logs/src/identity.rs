@@ -103,7 +103,7 @@ fn deduced(owned: &[(OwnIds, Log)]) -> Option<(usize, NodeId)> {
     of_id.or_else(of_log).or_else(of_group)
 }
 
-/// Whom others voted for when this server stood for election.
+/// The node id that others voted for when this server stood for election.
 fn candidate(log: &Log, said: &LogStatement) -> Option<NodeId> {
     let LogStatement::VoteGranted(candidate, epoch) = said else { return None };
     log.moments

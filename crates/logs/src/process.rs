@@ -6,7 +6,7 @@ use crate::night::Night;
 use crate::outage::NodeOutage;
 use crate::said::{LogStatement, Trouble};
 
-/// Clocks differ by this much without anybody noticing.
+/// A difference between clocks up to this size is ignored.
 const JITTER_MS: i64 = 300;
 /// The other logs are searched this far back for the end of a process whose own log begins later.
 const FORGOTTEN_MS: i64 = 600_000;

@@ -5,7 +5,7 @@ use crate::line::clock;
 use crate::night::Night;
 use crate::said::LogStatement;
 
-/// A change of roles breaks connections up to so long before and after it.
+/// A role change explains broken connections within this time before and after it.
 const CHANGE_MS: i64 = 1500;
 
 /// A replica tries again within this time.

@@ -88,7 +88,7 @@ pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], tim
 fn evidence(night: &Night, losses: &[LostMajority], timeout_ms: i64) -> SideEvidence {
     let from_ms = losses[0].since_ms - timeout_ms / 2;
     let ends = losses.iter().filter_map(|loss| loss.until_ms);
-    // On their return nodes hear of the suspicions of others, and mark whom they missed.
+    // After a partition, nodes receive the failure reports of others and mark the nodes that they could not reach.
     let to_ms = ends.clone().max().map_or(i64::MAX, |until_ms| until_ms + timeout_ms);
     let over_ms = ends.min().unwrap_or(i64::MAX);
     let (mut apart, mut together) = (BTreeSet::new(), BTreeSet::new());

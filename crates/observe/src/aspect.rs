@@ -17,7 +17,7 @@ impl Aspect {
     /// All aspects, each with its word in scenarios and on the command line, and what it shows.
     pub const ALL: &'static [(Aspect, &'static str, &'static str)] = &[
         (Aspect::Beliefs, "beliefs", "what each node thinks of each other one: ok, PFAIL or FAIL"),
-        (Aspect::Slots, "slots", "who owns which slots, in the eyes of each node"),
+        (Aspect::Slots, "slots", "the slot owners in each node's view"),
         (
             Aspect::Epochs,
             "epochs",

@@ -40,7 +40,7 @@ pub enum Unchecked {
     Evicted,
     /// Numbers were read that no client wrote, or that more than one operation wrote.
     WrittenByOthers,
-    /// It is used as a number and as a list.
+    /// The key is used as a number and as a list.
     Mixed,
     /// It is a queue, a set, a sorted set or a stream: only registers, counters and lists are checked.
     OtherType,
@@ -64,9 +64,9 @@ impl Unchecked {
 pub enum Object {
     /// It is written and read (SET, GET).
     Register,
-    /// It is counted up and read (INCR, GET).
+    /// A counter (INCR, GET).
     Counter,
-    /// It is appended to and read (RPUSH, LRANGE).
+    /// A list (RPUSH, LRANGE).
     List,
 }
 

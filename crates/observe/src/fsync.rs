@@ -13,11 +13,11 @@ pub struct Fsync {
     pub to_ns: u64,
     /// The file; `None` for the directory.
     pub file: Option<String>,
-    /// Who waited for it.
+    /// The process, thread or child that waited for it.
     pub caller: FsyncCaller,
 }
 
-/// Who called fsync.
+/// The caller of fsync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FsyncCaller {
     /// The process itself, which stands still meanwhile.

@@ -16,7 +16,7 @@ use crate::record::Place;
 pub enum Process {
     /// It runs.
     Running,
-    /// It is stopped (SIGSTOP); its sockets stay open.
+    /// The process is stopped (SIGSTOP); its sockets stay open.
     Paused,
     /// There is no process.
     Down,

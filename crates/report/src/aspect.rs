@@ -75,13 +75,13 @@ fn belief_sentences(viewers: &[Viewer<'_>], known: &BTreeMap<NodeIx, String>, wi
         });
         let said = said.chain(rest.map(str::to_owned)).collect::<Vec<_>>().join(", ");
         match groups.iter_mut().find(|(_, other)| *other == said) {
-            Some((who, _)) => who.push(name.clone()),
+            Some((viewers, _)) => viewers.push(name.clone()),
             None => groups.push((vec![name.clone()], said)),
         }
     }
-    let line = |(who, said): &(Vec<String>, String)| {
-        let verb = if who.len() == 1 { "thinks" } else { "think" };
-        wrap(&format!("{} {verb}: {said}", shortened(who)), width, "  ")
+    let line = |(viewers, said): &(Vec<String>, String)| {
+        let verb = if viewers.len() == 1 { "thinks" } else { "think" };
+        wrap(&format!("{} {verb}: {said}", shortened(viewers)), width, "  ")
     };
     groups.iter().flat_map(line).collect()
 }
@@ -120,12 +120,12 @@ fn slots(state: &WorldSnapshot, names: &Names, width: usize) -> Vec<String> {
     for (name, node) in &viewers {
         let owners = owners(node);
         match views.iter_mut().find(|(_, other)| *other == owners) {
-            Some((who, _)) => who.push(name.clone()),
+            Some((viewers, _)) => viewers.push(name.clone()),
             None => views.push((vec![name.clone()], owners)),
         }
     }
-    let says = |(who, _): &(Vec<String>, _)| {
-        format!("{} {}", shortened(who), if who.len() == 1 { "says" } else { "say" })
+    let says = |(viewers, _): &(Vec<String>, _)| {
+        format!("{} {}", shortened(viewers), if viewers.len() == 1 { "says" } else { "say" })
     };
     let head = std::iter::once("slots".to_owned()).chain(views.iter().map(says)).collect();
     let mut rows: Vec<Vec<String>> = vec![head];

@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn what_did_not_happen_is_answered_with_how_far_it_came_and_who_refused() {
+    fn what_did_not_happen_is_answered_with_how_far_it_came_and_which_node_refused() {
         let answer = told(about("election-won", 4));
         assert!(
             answer.starts_with(

@@ -178,7 +178,7 @@ pub fn no_migration(why: NoMigration) -> String {
 pub fn epoch(cause: EpochCause) -> &'static str {
     match cause {
         EpochCause::Election => "it won an election",
-        EpochCause::Bump => "it took one without asking anybody",
+        EpochCause::Bump => "it took one without an election",
         EpochCause::Collision => "another master had the same one",
         EpochCause::Command => "CLUSTER SET-CONFIG-EPOCH",
         EpochCause::Update => "an UPDATE about itself says so",

@@ -26,14 +26,14 @@ codes! {
          is not.";
     DUPLICATE_KEY = "RC0002", "the same key twice in one object",
         "JSON readers disagree on which of the two counts, so neither is taken.";
-    OVERRIDE = "RC0003", "an option that leads nowhere",
+    OVERRIDE = "RC0003", "an invalid path in an option",
         "`--set path=value` follows keys, list positions, and the `id` or `name` of list elements, joined by \
          dots.";
     UNKNOWN_KEY = "RC0101", "an unknown key",
-        "A key that nobody reads is a wish that nobody hears: a misspelt fault would never happen. Keys that \
-         begin with `x-`, and `$comment`, are free.";
+        "If unknown keys were ignored, a misspelt fault would never happen. Keys that \
+         begin with `x-`, and `$comment`, are always allowed.";
     MISSING_KEY = "RC0102", "a key is missing",
-        "The object means nothing without it.";
+        "The key is required; add it to the object.";
     WRONG_KIND = "RC0103", "a value of the wrong kind",
         "Each key wants one kind of value; durations and ratios are text with a unit, never bare numbers.";
     BAD_VALUE = "RC0104", "a text that cannot be read",
@@ -44,7 +44,7 @@ codes! {
         "An entry does one thing at one kind of time; some keys only mean something beside another one.";
     UNKNOWN_WORD = "RC0107", "an unknown word",
         "The key takes one of a few words; the message lists them.";
-    UNKNOWN_NAME = "RC0201", "nobody has this name",
+    UNKNOWN_NAME = "RC0201", "no such node or client",
         "Nodes are n1.. (masters, then replicas) and e1.. (extra nodes); clients have the names the file \
          gives them.";
     UNKNOWN_EVENT = "RC0202", "no such event",
@@ -57,13 +57,13 @@ codes! {
     BAD_SETTING = "RC0205", "a setting refuses this value",
         "The ranges are those of CONFIG SET in Redis 7.0.15.";
     UNKNOWN_FAULT = "RC0206", "no such fault in the timeline",
-        "`of` names an action word or the id of an entry; nothing in the timeline answers to this one.";
+        "`of` names an action word or the id of an entry; no entry of the timeline matches.";
     NAME_TWICE = "RC0207", "a name used twice",
         "Names must be unique, so that reports can refer to them.";
     BAD_SLOT = "RC0208", "not a range of slots",
         "Slots are 0 to 16383; ranges ascend and do not overlap: `0-5460,7000`.";
-    WRONG_TARGET = "RC0209", "a target that means nothing here",
-        "`it` is the node of the triggering event, `*` is everybody else between the sides of a partition or \
+    WRONG_TARGET = "RC0209", "a target that is not allowed here",
+        "`it` is the node of the triggering event, `*` is all other hosts between the sides of a partition or \
          link; clients can be cut off and paused, but have no role, disk or process of their own.";
     UNKNOWN_RULE = "RC0210", "no such rule",
         "`rcsim rules` prints the rules that a node can do without; a misspelt one would be kept, and the run would be one \
@@ -78,7 +78,7 @@ codes! {
     ENDS_FIRST = "RC0304", "the end comes before the beginning",
         "The first of two times or sizes must not be the larger one.";
     OVERLAP = "RC0401", "groups that overlap",
-        "Nobody can stand on two sides of one partition.";
+        "A node or client can be in only one group of a partition.";
     IMPOSSIBLE_CLUSTER = "RC0402", "a cluster that cannot be built",
         "Slots have at most one owner, replicas follow a master of the same cluster, and a simulation has at \
          most 2000 nodes.";
@@ -90,18 +90,18 @@ codes! {
         "With fewer than three masters the survivors are no majority (rules FD-8, FD-17): a dead master is \
          never replaced.";
     NO_SUCH_REPLICA = "RC0502", "a master without replicas",
-        "There is nobody to take the part that this target means.";
+        "The target selects a replica, but this master has none.";
     NO_EFFECT = "RC0503", "a setting without effect",
-        "The setting is known and its value is allowed, but what it steers is not simulated.";
+        "The setting is known and its value is allowed, but what it controls is not simulated.";
     NOT_YAML = "RC0601", "not YAML",
         "Compose files and files of valkey-fuzzer are one YAML document; anchors, aliases and merges are read, tags are not.";
     NOT_COMPOSE = "RC0602", "not a compose file",
         "The Compose Specification knows no such key, or wants another kind of value there.";
-    NOT_SIMULATED = "RC0603", "something that cannot be honoured",
-        "It would change what happens, and rcsim does not simulate it; passing it over would give a run that \
+    NOT_SIMULATED = "RC0603", "a feature that is not simulated",
+        "It would change what happens, and rcsim does not simulate it; ignoring it would give a run that \
          is not that of the file.";
     BAD_CONF = "RC0604", "a line of redis.conf that Redis refuses",
-        "redis-server 7.0.15 would end at this line, with the words beside it.";
+        "redis-server 7.0.15 would exit at this line with the message shown.";
     NOT_FUZZER = "RC0605", "not a scenario file of valkey-fuzzer",
         "valkey-fuzzer refuses this: it knows no such key, or wants another value there.";
 }

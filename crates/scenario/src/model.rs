@@ -62,22 +62,22 @@ object! {
         pub cluster: Cluster = with_default("cluster", "{}", r#"{ "masters": 3 }"#),
         /// The clients and their load.
         pub clients: Vec<ClientSpec> = with_default("clients", "[]", r#"[ { "name": "c1" } ]"#),
-        /// The network as long as no fault touches it.
+        /// The network without faults.
         pub network: NetworkSpec = with_default("network", "{}", r#"{ "latency": "1ms" }"#),
-        /// The disks as long as no fault touches them.
+        /// The disks without faults.
         pub disk: DiskSpec = with_default("disk", "{}", r#"{ "fsync": "2ms" }"#),
         /// How long processes take to fork, save and load.
         pub process: ProcessSpec = with_default("process", "{}", r#"{ "load-per-key": "1ms" }"#),
         /// What is done to the cluster, in any order.
         pub timeline: Vec<Entry> = with_default("timeline", "[]", r#"[ { "at": "20s", "crash": "n1" } ]"#),
-        /// A random fault plan, drawn from the seed into an explicit timeline before the run.
+        /// Random faults, drawn before the run.
         pub nemesis: Option<Nemesis> = optional("nemesis", r#"{ "faults": { "crash": 1 } }"#),
         /// What must hold over the whole run; the built-in invariants judge in any case.
         pub expect: Vec<Expectation> = with_default("expect", "[]", r#"[ { "event": "promoted" } ]"#),
         /// The steps of a lesson, for `rcsim learn`; they change nothing in the run.
         pub lesson: Vec<LessonStep> =
             with_default("lesson", "[]", r#"[ { "event": "promoted", "says": "The replica is a master now." } ]"#),
-        /// What the logs of a real cluster say happened; `rcsim run` shows it beside the run, which it does not change.
+        /// Events from real logs; `rcsim run` shows them beside the run, which they do not change.
         pub log: Vec<LogMoment> =
             with_default("log", "[]", r#"[ { "at": "25s", "event": "promoted", "node": "n4" } ]"#),
         /// Virtual time at which the run ends.

@@ -249,7 +249,7 @@ fn plain_definitions() -> Vec<(&'static str, Json)> {
             "target",
             pattern(
                 "^(\\*|((replicas?|master|one)-of:|expendable:)*([a-zA-Z][a-zA-Z0-9_,-]*|[0-9]+|.*\\{.*))$",
-                "Who is meant.",
+                "The selected nodes or clients.",
             ),
         ),
         ("bus-message", Json::object([("enum", texts(MessageKind::ALL.iter().map(|kind| kind.name())))])),

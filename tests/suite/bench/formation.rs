@@ -1,4 +1,4 @@
-//! Who is on the bench: a cluster that has stood for long, newcomers, strangers.
+//! The nodes on the bench: a cluster that has stood for long, newcomers, strangers.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 

@@ -33,7 +33,7 @@ fn cm_a_failover_and_a_reset_are_answered_as_by_real_nodes() {
             continue;
         };
         let expected = lines.next().expect("a reply");
-        // Who took the transcript waited until the others had heard what happened.
+        // The recording paused here until the other nodes knew of the change.
         let pause = match (before, who) {
             ("replica", "replica (promoted)") => 6,
             ("that node" | "node2", "node1") => 2,

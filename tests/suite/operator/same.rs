@@ -44,7 +44,7 @@ impl Stage {
         items
     }
 
-    /// Addresses that are told as an IP and a port, without both: the id beside them says who it is.
+    /// Addresses that are told as an IP and a port, without both: the id beside them identifies the node.
     fn with_parts_of_addresses(&self, text: &str) -> String {
         let ports = self.cast.iter().map(|actor| actor.port).chain([6379]);
         let text = self.cast.iter().fold(text.to_owned(), |text, actor| {

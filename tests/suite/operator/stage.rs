@@ -59,7 +59,7 @@ impl Stage {
         Stage::all_with_file(cast, "none", orders)
     }
 
-    /// The same with a configuration file like this, for those who rewrite it.
+    /// The same with a configuration file like this, for tests that rewrite it.
     pub(super) fn all_with_file(
         cast: &[CastMember],
         file: &str,
@@ -210,7 +210,7 @@ impl Stage {
         [text(&run.shown(), our_end), text(&output.text, their_end)]
     }
 
-    /// Waits until what happened before is known everywhere, as who took the transcripts did.
+    /// Waits until what happened before is known everywhere, as the recording did.
     pub(super) fn play_later(&mut self, piece: &TranscriptPiece) {
         self.cluster.run_for(Span::from_secs(3));
         self.play(piece);
@@ -236,8 +236,8 @@ impl Stage {
         assert!(run.shown().ends_with(&format!("\n{reply}\n")), "{node}: {command}: {}", run.shown());
     }
 
-    /// A slot without keys changes its owner, as a reshard does it: who has imported a slot takes a new epoch and tells it
-    /// everybody (MIG-8).
+    /// A slot without keys changes its owner, as a reshard does it: the importing node takes a new epoch and tells
+    /// all nodes (MIG-8).
     pub(super) fn give_slot(&mut self, slot: &str, from: &str, to: &str) {
         let steps = [(to, "IMPORTING", from), (from, "MIGRATING", to), (to, "NODE", to), (from, "NODE", to)];
         for (node, what, whom) in steps {

@@ -87,7 +87,7 @@ fn stage(parties: &[CastMember], shape: &str, version: Version, debug: &str) -> 
     let settings =
         format!(r#""settings": {{ "cluster-node-timeout": "2s", "enable-debug-command": "{debug}" }}"#);
     let cluster = format!(r#"{shape}, "version": "{version}", "nodes": [{nodes}], {settings}"#);
-    // Where masters have equally many slots, their order decides who gives first.
+    // Where masters have equally many slots, their order decides which gives first.
     let mut stages = (1..1000).map(|seed| Stage::with_settings(parties, &cluster, seed));
     stages.find(|stage| stage.listing_has_order(&["n2", "n3"])).expect("the order of a table is chance")
 }

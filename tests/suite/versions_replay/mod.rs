@@ -60,7 +60,7 @@ impl Replay {
         Replay { folder, stage, listed, right: BTreeSet::new(), different: Vec::new(), compared: 0 }
     }
 
-    /// Replays a file; each step took so long, and `before` is done before it.
+    /// Replays a file; each step took the given time, and `before` is done before it.
     fn play(&mut self, file: &str, took: Span, mut before: impl FnMut(&mut VersionStage, &Step)) {
         for step in steps(&read(&format!("tests/data/golden/{}/{file}.txt", self.folder))) {
             before(&mut self.stage, &step);

@@ -151,7 +151,7 @@ impl VersionStage {
         Some((self.masked(&what), ours, theirs))
     }
 
-    /// Who is asked; a reply with a line about itself tells it best.
+    /// The node that gets the command; its `myself` line in a reply identifies it best.
     fn place_of(&self, who: &str, reply: &str) -> usize {
         let itself = reply.lines().find(|line| line.contains("myself"));
         if let Some(known) = itself.and_then(|line| self.names.get(line.get(..40)?)) {

@@ -54,7 +54,7 @@ fn the_views_of_several_nodes_may_follow_each_other() {
 }
 
 #[test]
-fn the_output_of_a_cluster_check_is_a_view_of_nobody() {
+fn the_output_of_a_cluster_check_is_a_view_without_myself() {
     let text = "\
 10.0.0.1:6379 (11111111...) -> 0 keys | 8192 slots | 1 slaves.
 >>> Performing Cluster Check (using node 10.0.0.1:6379)

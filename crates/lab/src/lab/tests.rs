@@ -34,7 +34,7 @@ fn state(run: &Value, place: u64, ms: f64) -> Value {
 }
 
 #[test]
-fn a_run_says_who_believes_what_who_said_so_and_why_the_winner_won() {
+fn a_run_has_beliefs_their_sources_and_why_the_winner_won() {
     let mut lab = lab();
     let run = ask(&mut lab, json!({ "ask": "run", "scenario": killed(), "seed": "1" }));
     let before = state(&run, 1, 1_900.0);

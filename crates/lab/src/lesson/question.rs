@@ -36,7 +36,7 @@ pub enum ReaderQuestion {
 pub enum QuestionTopic {
     /// The last thing that happened, to this node or at all.
     Last(Option<Place>),
-    /// Why this replica won the last election, or did not; or why anybody did.
+    /// Why this replica won the last election, or did not; or why the winner did.
     Election(Option<Place>),
     /// Why the last event of these kinds happened.
     Event {
@@ -252,11 +252,11 @@ fn election(
         }
         (Some(result), Some(place)) => match result.winner {
             Some(winner) => format!("{} did not win the election: {} did.", name(place), name(winner)),
-            None => format!("{} did not win the election. Nobody did.", name(place)),
+            None => format!("{} did not win the election. No replica did.", name(place)),
         },
         (Some(result), None) => match result.winner {
             Some(winner) => format!("{} won the last election.", name(winner)),
-            None => "Nobody won the last election.".to_owned(),
+            None => "No replica won the last election.".to_owned(),
         },
         (None, None) if promoted.is_none() => return said("No election is decided yet.", width),
         (None, _) => {

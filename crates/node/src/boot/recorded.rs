@@ -39,7 +39,7 @@ impl Node {
         node
     }
 
-    /// My master has been out of reach for so long, in seconds; `address` is where it served clients.
+    /// My master has been out of reach for `down_for_s` seconds; `address` is where it served clients.
     pub fn recorded_without_master(&mut self, address: SocketAddr, down_for_s: i64) {
         self.data.lose_recorded(address, down_for_s);
     }

@@ -284,16 +284,16 @@ pub(crate) const COMMANDS: &[Declaration] = &[
     session("ping", -1, "fast @connection", Node::ping_command)
         .tips("request_policy:all_shards response_policy:all_succeeded"),
     data("psetex", 4, "write denyoom @string", one("OW update"), Data::psetex_command),
-    session("psubscribe", -2, "pubsub noscript loading stale", |node, who, command, out| {
-        node.subscribe(who, SubscriptionKind::Pattern, command, out)
+    session("psubscribe", -2, "pubsub noscript loading stale", |node, client, command, out| {
+        node.subscribe(client, SubscriptionKind::Pattern, command, out)
     }),
     session("psync", -3, "admin noscript no_async_loading no_multi", Node::replication_command),
     data("pttl", 2, "readonly fast @keyspace", one("RO access"), Data::pttl_command)
         .tips("nondeterministic_output"),
     server("publish", 3, "pubsub loading stale fast may_replicate", Node::publish_command),
     container("pubsub", pubsub::SUBCOMMANDS),
-    session("punsubscribe", -1, "pubsub noscript loading stale", |node, who, command, out| {
-        node.unsubscribe(who, SubscriptionKind::Pattern, command, out)
+    session("punsubscribe", -1, "pubsub noscript loading stale", |node, client, command, out| {
+        node.unsubscribe(client, SubscriptionKind::Pattern, command, out)
     }),
     session("quit", -1, "noscript loading stale fast no_auth allow_busy @connection", Node::quit_command),
     server("randomkey", 1, "readonly @keyspace", Node::randomkey_command)
@@ -319,8 +319,8 @@ pub(crate) const COMMANDS: &[Declaration] = &[
     data("rpush", -3, "write denyoom fast @list", one("RW insert"), Data::rpush_command),
     data("rpushx", -3, "write denyoom fast @list", one("RW insert"), Data::rpushx_command),
     data("sadd", -3, "write denyoom fast @set", one("RW insert"), Data::sadd_command),
-    session("save", 1, "admin noscript no_async_loading no_multi", |node, who, _, out| {
-        node.data.save(who, out)
+    session("save", 1, "admin noscript no_async_loading no_multi", |node, client, _, out| {
+        node.data.save(client, out)
     }),
     data("scan", -2, "readonly @keyspace", NONE, Data::scan_command)
         .tips("nondeterministic_output request_policy:special"),
@@ -369,20 +369,20 @@ pub(crate) const COMMANDS: &[Declaration] = &[
         .tips("nondeterministic_output"),
     data("srem", -3, "write fast @set", one("RW delete"), Data::srem_command),
     data("sscan", -3, "readonly @set", one("RO access"), Data::sscan_command).tips("nondeterministic_output"),
-    session("ssubscribe", -2, "pubsub noscript loading stale", |node, who, command, out| {
-        node.subscribe(who, SubscriptionKind::Shard, command, out)
+    session("ssubscribe", -2, "pubsub noscript loading stale", |node, client, command, out| {
+        node.subscribe(client, SubscriptionKind::Shard, command, out)
     })
     .keys(all("not_key")),
     data("strlen", 2, "readonly fast @string", one("RO"), Data::strlen_command),
-    session("subscribe", -2, "pubsub noscript loading stale", |node, who, command, out| {
-        node.subscribe(who, SubscriptionKind::Channel, command, out)
+    session("subscribe", -2, "pubsub noscript loading stale", |node, client, command, out| {
+        node.subscribe(client, SubscriptionKind::Channel, command, out)
     }),
     data("substr", 4, "readonly @string", one("RO access"), Data::getrange_command),
     data("sunion", -2, "readonly @set", all("RO access"), Data::sunion_command)
         .tips("nondeterministic_output_order"),
     data("sunionstore", -3, "write denyoom @set", result_and_all(1, "OW update"), Data::sunionstore_command),
-    session("sunsubscribe", -1, "pubsub noscript loading stale", |node, who, command, out| {
-        node.unsubscribe(who, SubscriptionKind::Shard, command, out)
+    session("sunsubscribe", -1, "pubsub noscript loading stale", |node, client, command, out| {
+        node.unsubscribe(client, SubscriptionKind::Shard, command, out)
     })
     .keys(all("not_key")),
     data("swapdb", 3, "write fast @keyspace @dangerous", NONE, Data::swapdb_command),
@@ -395,8 +395,8 @@ pub(crate) const COMMANDS: &[Declaration] = &[
     data("type", 2, "readonly fast @keyspace", one("RO"), Data::type_command),
     data("unlink", -2, "write fast @keyspace", all("RM delete"), Data::unlink_command)
         .tips("request_policy:multi_shard response_policy:agg_sum"),
-    session("unsubscribe", -1, "pubsub noscript loading stale", |node, who, command, out| {
-        node.unsubscribe(who, SubscriptionKind::Channel, command, out)
+    session("unsubscribe", -1, "pubsub noscript loading stale", |node, client, command, out| {
+        node.unsubscribe(client, SubscriptionKind::Channel, command, out)
     }),
     session("unwatch", 1, "noscript loading stale fast allow_busy @transaction", Node::unwatch_command),
     session("wait", 3, "noscript @connection", Node::wait_command)

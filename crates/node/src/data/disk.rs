@@ -1,7 +1,7 @@
 //! What a process asks of its disk, and what it is told.
 //!
 //! A [`DiskRequest`] is a series of steps that are done in order, up to the first that fails; its [`DiskAnswer`] says
-//! how it ended. Who waits is part of the request: the process itself, as inside `write(2)` and `fsync(2)`; a thread of
+//! how it ended. The request says what blocks: the process itself, as inside `write(2)` and `fsync(2)`; a thread of
 //! it; or a child that it forked. Why it is so: `docs/decisions/009-what-a-node-asks-of-its-disk.md`.
 //!
 //! Never: reads (what is on the disk comes in when the process starts), or knows what a file is for. That is the
@@ -101,7 +101,7 @@ pub enum DiskJob {
     Users,
     /// To write the append-only file (AO-5, AO-6).
     AofWrite {
-        /// Whether it is synced in the same go.
+        /// Whether the same request also syncs the file.
         synced: bool,
     },
     /// To sync it while the process goes on (AO-6).

@@ -141,7 +141,7 @@ impl Data {
         }
     }
 
-    /// How it is counted how often keys are used, under a policy that looks at that (EV-5).
+    /// The parameters of the LFU counter, if the policy is an LFU policy (EV-5).
     pub(super) fn frequency_rules(&self) -> Option<FrequencyRules> {
         let policy = self.settings.maxmemory_policy;
         matches!(policy, MaxmemoryPolicy::AllkeysLfu | MaxmemoryPolicy::VolatileLfu).then(|| FrequencyRules {

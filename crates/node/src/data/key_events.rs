@@ -38,7 +38,7 @@ impl Data {
         }
     }
 
-    /// It is recorded what happens to keys while anybody wants to know.
+    /// Records key events only while keyspace notifications or client tracking need them.
     pub(in crate::data) fn note_wish_for_events(&mut self) {
         let is_wanted = self.settings.notify_keyspace_events.is_any() || self.is_cached_by_clients;
         self.keyspace.keep_journal(is_wanted);
@@ -55,7 +55,7 @@ impl Data {
         }
     }
 
-    /// Whether anybody wants to know what happens to keys.
+    /// Whether keyspace notifications or client tracking need key events.
     #[inline]
     pub(crate) fn has_journal(&self) -> bool {
         self.keyspace.has_journal()

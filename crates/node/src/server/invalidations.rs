@@ -176,7 +176,7 @@ impl Node {
                 return;
             }
             let place = out.chance.below(keys as u32) as usize;
-            let key = self.server.tracking.key_at(place).expect("there are so many keys");
+            let key = self.server.tracking.key_at(place).expect("the index is below the number of keys");
             let readers = self.server.tracking.forget(&key);
             self.tell_readers(readers, &key, None, out);
         }

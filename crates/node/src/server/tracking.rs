@@ -1,4 +1,4 @@
-//! Which clients cache which keys, and who is told that a key has changed (CLIENT TRACKING).
+//! Which clients cache which keys, and which connection gets the invalidations (CLIENT TRACKING).
 //!
 //! A client is remembered for each key that it reads, until the key changes; one in broadcasting mode is told of all keys
 //! with its prefixes. The entries of clients that have left, or track no longer, stay until their keys change, as in Redis.
@@ -50,7 +50,7 @@ impl ClientTracking {
 /// The keys with a prefix that have changed in this turn.
 #[derive(Clone, Debug, Default)]
 struct PrefixChanges {
-    /// Who wants to hear of them.
+    /// The clients to notify.
     clients: BTreeSet<ConnectionId>,
     /// The keys, each with the client that changed it first.
     keys: BTreeMap<Bytes, Option<ConnectionId>>,

@@ -66,7 +66,7 @@ fn gs_8_a_node_that_met_itself_takes_its_own_word_for_a_second_one() {
 }
 
 #[test]
-fn so_9_a_replica_without_a_master_dies_when_somebody_claims_free_slots() {
+fn so_9_a_replica_without_a_master_dies_when_a_node_claims_free_slots() {
     let config = format!(
         "{} 127.0.0.1:1@2 myself,slave - 0 0 1 connected\n{} 127.0.0.1:3@4 master - 0 0 2 connected 0-5\n",
         IDS[0], IDS[1]

@@ -136,7 +136,7 @@ fn a_formed_cluster_is_at_rest() {
     }
 }
 
-/// Its file is as good as its memory: who starts with it believes the same.
+/// A node that starts from the saved nodes.conf has the same view.
 #[test]
 fn a_formed_cluster_survives_a_restart() {
     let before = Bench::formed(4);

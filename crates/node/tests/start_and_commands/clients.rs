@@ -52,7 +52,7 @@ fn cm_3_flags_tell_what_a_client_is_in_the_middle_of() {
 }
 
 #[test]
-fn a_killed_client_is_gone_and_who_asks_is_answered_first() {
+fn a_killed_client_is_gone_and_the_caller_is_answered_first() {
     let mut node = Bench::formed(0);
     let closed = |node: &Bench| -> Vec<ConnectionId> {
         let close = |effect: &Effect| match effect {
@@ -68,7 +68,7 @@ fn a_killed_client_is_gone_and_who_asks_is_answered_first() {
     assert_eq!(node.ask("CLIENT KILL 127.0.0.1:40003"), Reply::ok());
     assert_eq!(closed(&node), [third]);
     assert_eq!(node.ask("CLIENT KILL 127.0.0.1:40003"), error("ERR No such client"));
-    assert_eq!(node.ask("CLIENT KILL TYPE normal"), Reply::Integer(0), "who asks is spared");
+    assert_eq!(node.ask("CLIENT KILL TYPE normal"), Reply::Integer(0), "the calling client is spared");
     for (wrong, text) in [
         ("ID x", "ERR client-id should be greater than 0"),
         ("TYPE x", "ERR Unknown client type 'x'"),
@@ -85,7 +85,7 @@ fn a_killed_client_is_gone_and_who_asks_is_answered_first() {
 }
 
 #[test]
-fn client_pause_lets_all_wait_or_those_who_write() {
+fn client_pause_holds_all_commands_or_only_writes() {
     let mut node = Bench::formed(0);
     let second = node.connect(2);
     assert_eq!(node.ask("CLIENT PAUSE 1000 WRITE"), Reply::ok());
@@ -178,7 +178,7 @@ fn replconf_alone_makes_no_replica() {
 }
 
 #[test]
-fn who_is_killed_by_its_own_transaction_is_answered_first() {
+fn a_client_killed_by_its_own_transaction_is_answered_first() {
     let mut node = Bench::formed(0);
     for command in ["MULTI", "SET bar 1", "CLIENT KILL ID 1 SKIPME no", "EXEC"] {
         node.try_ask(command);
@@ -196,7 +196,7 @@ fn the_password_comes_first() {
     assert_eq!(node.ask("AUTH x"), error(unasked));
     assert_eq!(node.ask("AUTH default x"), Reply::ok());
     assert_eq!(node.ask("CONFIG SET requirepass secret"), Reply::ok());
-    assert_eq!(node.ask("GET bar"), Reply::Null, "who was there before stays");
+    assert_eq!(node.ask("GET bar"), Reply::Null, "an existing connection stays authenticated");
     let late = node.connect(2);
     let mut asked = |command: &str| node.ask_as(late, command).to_string();
     assert_eq!(asked("GET foo"), "-NOAUTH Authentication required.", "it comes before MOVED");
@@ -220,7 +220,7 @@ fn the_password_comes_first() {
     assert_eq!(asked("AUTH a b c"), "-ERR syntax error");
     node.ask("CONFIG SET requirepass ");
     let mut asked = |command: &str| node.ask_as(late, command).to_string();
-    assert_eq!(asked("GET bar"), "(nil)", "nobody is asked for a password that there is not");
+    assert_eq!(asked("GET bar"), "(nil)", "without a password no AUTH is needed");
     assert_eq!(asked("QUIT"), "OK");
     assert_eq!(node.try_ask_as(late, "PING"), None);
 }

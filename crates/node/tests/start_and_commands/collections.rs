@@ -156,7 +156,7 @@ fn another_client_can_end_a_wait() {
 }
 
 #[test]
-fn rd_18_who_waits_for_a_key_is_sent_to_the_node_that_serves_it_now() {
+fn rd_18_a_blocked_client_is_sent_to_the_node_that_serves_it_now() {
     let mut node = Bench::formed(0);
     let client = node.connect(2);
     let is_here = |key: &String| !node.ask(&format!("GET {key}")).is_error();
@@ -172,7 +172,7 @@ fn rd_18_who_waits_for_a_key_is_sent_to_the_node_that_serves_it_now() {
 }
 
 #[test]
-fn rd_19_who_waits_for_a_key_is_disconnected_when_the_node_becomes_a_replica() {
+fn rd_19_a_blocked_client_is_disconnected_when_the_node_becomes_a_replica() {
     let mut node = Bench::formed(0);
     let client = node.connect(2);
     let key =

@@ -29,7 +29,7 @@ fn lone_with(settings: Settings) -> Bench {
 }
 
 #[test]
-fn cf_39_debug_is_for_whom_it_is_allowed() {
+fn cf_39_debug_needs_enable_debug_command() {
     let refused = error(
         "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a local \
          connection, otherwise you need to set this option in the configuration file, and then restart the server.",

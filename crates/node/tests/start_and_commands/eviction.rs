@@ -1,4 +1,4 @@
-//! `maxmemory`: which keys go, who is told, and what is refused (EV-1 … EV-8). Compared with a server of 7.0.15.
+//! `maxmemory`: which keys are evicted, what is propagated, and what is refused (EV-1 … EV-8). Compared with a server of 7.0.15.
 
 use rcsim_node::{DiskStep, Effect};
 use rcsim_observe::Event;

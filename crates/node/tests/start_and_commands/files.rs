@@ -78,7 +78,7 @@ fn bt_7_keys_of_slots_that_are_not_the_nodes_own() {
     let slot = Slot::new(15495).expect("a slot");
     let (mark, cause) = (SlotMark::Importing, OpenCause::KeysFound);
     assert!(node.told(&Event::SlotOpened { slot, mark, other: theirs, cause }));
-    assert_eq!(owner(7365), Some(node.node.me()), "nobody had it");
+    assert_eq!(owner(7365), Some(node.node.me()), "the slot had no owner");
     assert_eq!(owner(3300), None, "what is imported already stays so");
     let marked: Vec<u16> = node.node.importing().iter().map(|(slot, _)| slot.number()).collect();
     assert_eq!(marked, [3300, 15495]);

@@ -119,7 +119,7 @@ fn too_many_clients_are_sent_away_and_silent_ones_closed() {
         node.effects.iter().any(|it| matches!(it, Effect::Client(to, ClientOutput::Close) if *to == client))
     };
     assert!(is_closed(&node, third));
-    assert_eq!(node.try_ask_as(third, "PING"), None, "what it had sent is for nobody");
+    assert_eq!(node.try_ask_as(third, "PING"), None, "its pending input is dropped");
     assert_eq!(field(&mut node, "stats", "rejected_connections"), "1");
     assert_eq!(field(&mut node, "clients", "connected_clients"), "2");
     node.ask("CONFIG SET timeout 2");

@@ -57,7 +57,7 @@ fn bt_2_no_timer_runs_while_data_are_loaded_and_it_runs_at_once_afterwards() {
 }
 
 #[test]
-fn bt_3_nobody_on_the_bus_is_let_in_and_clients_are_told() {
+fn bt_3_no_bus_connection_is_accepted_and_clients_are_told() {
     let mut node = loading();
     assert!(node.node.lets_nobody_in());
     assert_eq!(node.ask("PING").to_string(), "-LOADING Redis is loading the dataset in memory");

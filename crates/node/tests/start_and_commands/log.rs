@@ -1,4 +1,4 @@
-//! When the append-only file is synced (AO-5 … AO-9), and who waits for that (DV-28).
+//! When the append-only file is synced (AO-5 … AO-9), and which clients wait for that (DV-28).
 
 use rcsim_node::{DiskAnswer, DiskRequest, DiskStep, DiskWaiter, Effect, Input};
 use rcsim_protocol::{Settings, Version};

@@ -83,7 +83,7 @@ fn mg_5_what_the_target_refused_stays_here() {
     assert_eq!(node.replies(), [error(refused)]);
     assert_eq!(node.ask("CLUSTER GETKEYSINSLOT 0 9").to_string(), "[{06S}b]");
     node.try_ask("MIGRATE 10.0.0.2 6379 {06S}b 0 500 COPY");
-    assert_eq!(said(&node)[0], "SELECT 0", "after an error nobody knows where it stands");
+    assert_eq!(said(&node)[0], "SELECT 0", "after an error the selected database is unknown");
     answer(&mut node, &["OK", "OK"], None);
     assert_eq!(node.ask("EXISTS {06S}b"), Reply::Integer(1), "a copy");
 }

@@ -61,7 +61,7 @@ fn nc_7_nc_8_damage_that_keeps_a_node_down() {
 }
 
 #[test]
-fn nc_9_damage_that_nobody_notices() {
+fn nc_9_undetected_damage() {
     let slots = [
         ("0-5 7-", "0-5"),
         ("9-7", ""),
@@ -238,7 +238,7 @@ proptest! {
 
     /// Whatever stands in the file: it is read or refused, and a node that starts with it ticks on.
     #[test]
-    fn nc_7_damaged_files_harm_nobody(
+    fn nc_7_damaged_files_cause_no_panic(
         damage in vec((any::<prop::sample::Index>(), any::<u8>(), 0_u8..4), 1..6),
         noise in vec(any::<u8>(), 0..80),
     ) {

@@ -8,7 +8,7 @@ use rcsim_protocol::{Command, Reply};
 use super::following::{begin_transfer, bulk, from_master};
 use super::support::Bench;
 
-/// Who asks in these tests. The client that the bench begins with makes the settings.
+/// The client of these tests. The client that the bench begins with makes the settings.
 const CLIENT: u32 = 7;
 
 /// A reason not to run a command at once, and what the client hears of it.
@@ -116,7 +116,7 @@ fn of_two_reasons_the_first_is_heard(node: fn() -> Bench, order: &[OrderReason],
         assert!(alone.starts_with(first.heard) && alone.is_empty() == first.heard.is_empty(), "{alone}");
         for second in &order[index + 1..] {
             if (first.name, second.name) == ("subscriber", "queue") {
-                // Nobody is in both states before the command: who listens cannot say MULTI, and what comes behind
+                // No client is in both states before the command: a subscriber cannot say MULTI, and what comes behind
                 // MULTI is only queued.
                 continue;
             }
@@ -146,7 +146,7 @@ fn rd_12_the_checks_of_a_replica_have_an_order() {
     of_two_reasons_the_first_is_heard(replica, OF_A_REPLICA, "FLUSHALL");
 }
 
-/// RD-12: who serves the keys, from the first reason to the last one.
+/// RD-12: the order of the redirection checks.
 #[test]
 fn rd_12_the_decision_about_keys_has_an_order() {
     let other = super::support::IDS[2];

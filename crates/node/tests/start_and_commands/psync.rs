@@ -1,4 +1,4 @@
-//! Who may go on where it stopped, and when a silent end is given up.
+//! When a partial resync is accepted, and when a silent replication link times out.
 
 use rcsim_node::{ClientInput, ClientOutput, ConnectionId, Effect, Input, MasterInput};
 use rcsim_protocol::{Command, ReplicationId, Reply};

@@ -29,7 +29,7 @@ fn each_name_is_confirmed_with_the_number_of_subscriptions() {
 }
 
 #[test]
-fn who_listens_may_ask_for_little_else_before_the_third_protocol() {
+fn a_resp2_subscriber_may_send_few_other_commands() {
     let mut node = Bench::formed(0);
     node.try_ask("SUBSCRIBE a");
     let refused = "ERR Can't execute 'get': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in \
@@ -140,7 +140,7 @@ fn cm_29_a_message_to_oneself_stands_within_the_transaction_that_publishes_it() 
 }
 
 #[test]
-fn messages_come_to_who_wants_no_replies() {
+fn client_reply_off_does_not_suppress_messages() {
     let mut node = Bench::formed(0);
     let other = node.connect(2);
     node.try_ask("CLIENT REPLY OFF");

@@ -235,7 +235,7 @@ fn rp_22_a_replica_that_asks_for_something_that_has_a_reply_is_dropped() {
 }
 
 #[test]
-fn rp_19_a_file_that_nobody_waits_for_is_finished_only_for_the_sake_of_save_points() {
+fn rp_19_a_file_that_no_replica_waits_for_is_finished_only_for_the_sake_of_save_points() {
     for (points, finished) in [("3600 1", true), ("", false)] {
         let mut master = Bench::formed(0);
         master.ask("CONFIG SET repl-diskless-sync no");
@@ -262,7 +262,7 @@ fn rp_24_getack_waits_for_the_end_of_a_pause() {
 }
 
 #[test]
-fn rd_19_who_waits_for_replicas_of_a_node_that_follows_somebody_now_is_sent_away() {
+fn rd_19_a_client_in_wait_is_disconnected_when_the_node_becomes_a_replica() {
     let mut master = with_replica();
     let operator = master.connect(2);
     assert_eq!(master.try_ask("WAIT 2 0"), None);

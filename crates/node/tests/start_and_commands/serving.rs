@@ -21,7 +21,7 @@ fn mf_11_writes_wait_for_the_end_of_a_manual_failover() {
     assert_eq!(master.ask_as(other, "GET bar"), Reply::Null);
     assert!(
         master.ask_as(other, "SET foo 1").to_string().starts_with("-MOVED 12182"),
-        "RD-12: who serves it comes first"
+        "RD-12: redirection comes first"
     );
     assert_eq!(master.try_ask_as(other, "FLUSHALL"), None);
     for behind in ["GET bar", "EXEC", "GET bar"] {

@@ -79,7 +79,7 @@ fn rb_7_a_signal_waits_for_replicas_as_the_command_does() {
     node.tick_after(100);
     assert!(node.told(&Event::ShutdownWaits) && !has_ended(&node));
     node.tick_after(10_000);
-    assert!(has_ended(&node), "after 10 s nobody is waited for any more");
+    assert!(has_ended(&node), "after 10 s the shutdown stops waiting");
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn rb_7_writes_pause_until_the_replicas_have_everything_or_the_time_is_over() {
     node.tick_after(9_900);
     assert!(!has_ended(&node));
     node.tick_after(100);
-    assert!(has_ended(&node), "after 10 s nobody is waited for any more");
+    assert!(has_ended(&node), "after 10 s the shutdown stops waiting");
 
     let mut node = with_replica();
     let offset = node.node.offset();

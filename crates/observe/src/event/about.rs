@@ -13,7 +13,7 @@ use crate::reason::{
 /// One row for each event that is about another node than the one where it happened: the field with that node, and
 /// its role.
 macro_rules! about {
-    ($($variant:ident.$field:ident: $who:literal,)+) => {
+    ($($variant:ident.$field:ident: $role:literal,)+) => {
         impl Event {
             /// The other node that the event is about: the one that was marked FAIL, the candidate that got a vote.
             pub fn about(&self) -> Option<NodeIx> {
@@ -28,7 +28,7 @@ macro_rules! about {
             /// The role of the node that such events are about; `None` if they are about the node where they happen.
             pub const fn about(self) -> Option<&'static str> {
                 match self {
-                    $(EventKind::$variant => Some($who),)+
+                    $(EventKind::$variant => Some($role),)+
                     _ => None,
                 }
             }
@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_says_whom_it_is_about_and_why() {
+    fn an_event_names_its_subject_and_reason() {
         let why = VoteDenied::OldEpoch { request: Epoch(6), current: Epoch(7) };
         let event = Event::VoteDenied { candidate: NodeIx(4), why };
         assert_eq!((event.about(), event.reason()), (Some(NodeIx(4)), Some("old-epoch")));

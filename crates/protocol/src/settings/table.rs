@@ -139,26 +139,26 @@ directives! {
         "the hostname that this node tells the others (CF-14, WR-6)";
     "cluster-preferred-endpoint-type" =>
         cluster_preferred_endpoint_type: EndpointType = "ip", Choice, AtRunTime, Live,
-        "what redirections and slot maps name nodes by (CF-15, RD-16)";
+        "the kind of address in redirections and slot maps (CF-15, RD-16)";
     "hz" => hz: u32 = "10", Count(0, I32), AtRunTime, Live,
-        "how often a second the server cron runs, brought into 1 to 500 (CF-16, LP-7)";
+        "runs of the server cron per second, clamped to 1 to 500 (CF-16, LP-7)";
     "dynamic-hz" => dynamic_hz: bool = "yes", YesNo, AtRunTime, Live,
         "run the server cron more often where there are many clients (CF-16, LP-7)" since Redis70 -;
 
     "cluster-ping-interval" => cluster_ping_interval: i64 = "0", Milliseconds(0, I64), AtRunTime, Live,
-        "ping nodes that were silent for so long; 0 means half the node timeout (DV-26)"
+        "how long a node may be silent before it is pinged; 0 means half the node timeout (DV-26)"
         since Redis74 Valkey81 (hidden);
     "cluster-message-gossip-perc" => cluster_message_gossip_perc: u32 = "10", Count(1, 100), AtRunTime, Live,
-        "how many percent of the nodes a heartbeat tells of, but at least three (DV-53)" since - Valkey91 (hidden);
+        "the percentage of nodes in the gossip of a heartbeat; at least three nodes (DV-53)" since - Valkey91 (hidden);
     "cluster-manual-failover-timeout" =>
         cluster_manual_failover_timeout: i64 = "5000", Milliseconds(1, I32), AtRunTime, Live,
         "how long a manual failover may take; the master pauses writes for at most twice that (DV-47)"
         since - Valkey81;
     "cluster-blacklist-ttl" => cluster_blacklist_ttl: i64 = "60", Seconds(-9223372036854775808, I64), AtRunTime, Live,
-        "how long a forgotten node is kept away (DV-3)" since - Valkey81;
+        "how long a forgotten node stays on the blacklist (DV-3)" since - Valkey81;
     "cluster-slot-migration-log-max-len" =>
         cluster_slot_migration_log_max_len: i64 = "1000", Count(0, I64), AtRunTime, Live,
-        "how many moves of whole slots that are over CLUSTER GETSLOTMIGRATIONS shows (DV-59)" since - Valkey90;
+        "how many finished slot migrations CLUSTER GETSLOTMIGRATIONS shows (DV-59)" since - Valkey90;
     "cluster-config-save-behavior" =>
         cluster_config_save_behavior: ConfigSaveBehavior = "sync", Choice, AtRunTime, Live,
         "what a node does when nodes.conf cannot be written: end, or go on (DV-4)" since - Valkey91;
@@ -188,7 +188,7 @@ directives! {
         "what this node is called in logs" since Redis74 Valkey81;
     "cluster-compatibility-sample-ratio" =>
         cluster_compatibility_sample_ratio: i32 = "0", Count(0, 100), AtRunTime, Outside,
-        "how many percent of the commands are checked for whether a cluster takes them" since Redis8 -;
+        "the percentage of commands that are checked for cluster compatibility" since Redis8 -;
 
     "port" => port: u16 = "6379", Count(0, 65535), AtRunTime, Live,
         "the client port (CF-32)";
@@ -205,18 +205,18 @@ directives! {
         repl_ping_replica_period: i64 = "10", Seconds(1, I32), AtRunTime, Live,
         "how often a master puts a PING into its replication stream (CF-18, RP-3, EL-5)";
     "repl-backlog-size" => repl_backlog_size: u64 = "1mb", Bytes(1, I64), AtRunTime, Live,
-        "how much of the stream a master keeps for replicas that come back; at least 16 KiB is (CF-19, RP-6)";
+        "how much of the stream a master keeps for replicas that come back; at least 16 KiB (CF-19, RP-6)";
     "repl-backlog-ttl" => repl_backlog_ttl: i64 = "3600", Seconds(0, I64), AtRunTime, Live,
-        "how long a master without replicas keeps that part; 0 means for ever (CF-19, RP-7)";
+        "how long a master without replicas keeps its backlog; 0 means for ever (CF-19, RP-7)";
     "repl-diskless-sync" => repl_diskless_sync: bool = "yes", YesNo, AtRunTime, Live,
         "a full synchronization goes to the sockets without a file (CF-20, RP-18)";
     "repl-diskless-sync-delay" => repl_diskless_sync_delay: i64 = "5", Seconds(0, I32), AtRunTime, Live,
-        "how long a master waits for more replicas before it starts one (CF-20, RP-18)";
+        "how long a master waits for more replicas before a diskless sync (CF-20, RP-18)";
     "repl-diskless-sync-max-replicas" =>
         repl_diskless_sync_max_replicas: i32 = "0", Count(0, I32), AtRunTime, Live,
-        "with so many replicas waiting it starts at once; 0 means it never does (CF-20, RP-18)";
+        "how many waiting replicas start a diskless sync at once; 0 means no limit (CF-20, RP-18)";
     "repl-diskless-load" => repl_diskless_load: DisklessLoad = "disabled", Choice, AtRunTime, Live,
-        "how a replica loads what it is sent (CF-21, RP-21)";
+        "how a replica loads the snapshot of a full sync (CF-21, RP-21)";
     "repl-disable-tcp-nodelay" => repl_disable_tcp_nodelay: bool = "no", YesNo, AtRunTime, Outside,
         "let TCP gather small writes to replicas";
     "min-replicas-to-write" or "min-slaves-to-write" =>
@@ -224,7 +224,7 @@ directives! {
         "a master with fewer good replicas refuses writes; 0 means never (CF-22, RP-23)";
     "min-replicas-max-lag" or "min-slaves-max-lag" =>
         min_replicas_max_lag: i64 = "10", Seconds(0, I32), AtRunTime, Live,
-        "a replica silent for longer is not good (CF-22, RP-23)";
+        "the longest lag of a replica that counts for min-replicas-to-write (CF-22, RP-23)";
     "replica-read-only" or "slave-read-only" => replica_read_only: bool = "yes", YesNo, AtRunTime, Live,
         "a replica refuses writes (CF-23)";
     "replica-serve-stale-data" or "slave-serve-stale-data" =>
@@ -243,12 +243,12 @@ directives! {
         "the port that a replica tells its master for INFO; 0 means the real one";
     "client-output-buffer-limit" => client_output_buffer_limit: OutputLimits =
         "normal 0 0 0 slave 256mb 64mb 60 pubsub 32mb 8mb 60", OutputLimits, AtRunTime, Live,
-        "how much may pile up for a client before it is closed: at once, or for so many seconds (RP-22)";
+        "the output buffer size that closes a client: hard limit, soft limit and its seconds (RP-22)";
     "replica-lazy-flush" or "slave-lazy-flush" => replica_lazy_flush: bool = "no", YesNo, AtRunTime, DataPath,
         "a replica drops its old data in the background";
     "replica-ignore-maxmemory" or "slave-ignore-maxmemory" =>
         replica_ignore_maxmemory: bool = "yes", YesNo, AtRunTime, Live,
-        "a replica has no limit of its own";
+        "a replica ignores maxmemory";
 
     "appendonly" => appendonly: bool = "no", YesNo, AtRunTime, Live,
         "keep an append-only file (CF-25)";
@@ -264,16 +264,16 @@ directives! {
         "write the time into the append-only file (CF-26)";
     "auto-aof-rewrite-percentage" =>
         auto_aof_rewrite_percentage: i32 = "100", Count(0, I32), AtRunTime, Live,
-        "rewrite the append-only file when it grew by so many per cent; 0 means never (CF-27, AO-12)";
+        "rewrite the append-only file when it grew by this percentage; 0 means never (CF-27, AO-12)";
     "auto-aof-rewrite-min-size" =>
         auto_aof_rewrite_min_size: u64 = "64mb", Bytes(0, I64), AtRunTime, Live,
-        "but not while it is smaller than this (CF-27, AO-12)";
+        "the minimum size of the append-only file for an automatic rewrite (CF-27, AO-12)";
     "appendfilename" => appendfilename: String = "appendonly.aof", FileName, AtStart, Live,
         "the name that the files of the append-only file begin with (CF-28, AO-1)";
     "appenddirname" => appenddirname: String = "appendonlydir", FileName, AtStart, Live,
-        "the directory of these files (CF-28, AO-1)";
+        "the directory of the append-only files (CF-28, AO-1)";
     "save" => save: Vec<(u64, u64)> = "3600 1 300 100 60 10000", SavePoints, AtRunTime, Live,
-        "when a snapshot is saved: after so many seconds with so many changes (CF-29, RB-1)";
+        "when a snapshot is saved: pairs of seconds and number of changes (CF-29, RB-1)";
     "stop-writes-on-bgsave-error" => stop_writes_on_bgsave_error: bool = "yes", YesNo, AtRunTime, Live,
         "refuse writes when the last snapshot failed (CF-30, RB-3)";
     "key-load-delay" => key_load_delay: i32 = "0", Count(-2147483648, I32), AtRunTime, Live,
@@ -282,7 +282,7 @@ directives! {
         "for tests: microseconds that saving a key takes longer (CF-41)" (hidden);
     "loading-process-events-interval-bytes" =>
         loading_process_events_interval_bytes: i64 = "2097152", Count(1024, I32), AtRunTime, Outside,
-        "how often a node looks after its clients while it loads data; simulated ones always do" (hidden);
+        "how often a node serves its clients while it loads data; simulated ones always do" (hidden);
     "dbfilename" => dbfilename: String = "dump.rdb", FileName, Protected, Live,
         "the file of the snapshot";
     "rdb-del-sync-files" => rdb_del_sync_files: bool = "no", YesNo, AtRunTime, Live,
@@ -298,7 +298,7 @@ directives! {
     "maxmemory" => maxmemory: u64 = "0", Bytes(0, U64), AtRunTime, Live,
         "how much memory the data may take; 0 means any amount (EV-1)";
     "maxmemory-policy" => maxmemory_policy: MaxmemoryPolicy = "noeviction", Choice, AtRunTime, Live,
-        "which keys are evicted when the data take more (EV-2)";
+        "which keys are evicted when maxmemory is exceeded (EV-2)";
     "maxmemory-samples" => maxmemory_samples: i32 = "5", Count(1, I32), AtRunTime, Live,
         "how many keys are compared for each that is evicted (EV-3)";
     "maxmemory-eviction-tenacity" => maxmemory_eviction_tenacity: i32 = "10", Count(0, 100), AtRunTime, Outside,
@@ -306,16 +306,16 @@ directives! {
     "lazyfree-lazy-eviction" => lazyfree_lazy_eviction: bool = "no", YesNo, AtRunTime, Live,
         "evicted keys are propagated as UNLINK instead of DEL (EV-6)";
     "lfu-log-factor" => lfu_log_factor: i32 = "10", Count(0, I32), AtRunTime, Live,
-        "how much rarer each further use of a key is counted under an LFU policy (EV-5)";
+        "how slowly the LFU counter of a key grows with its accesses (EV-5)";
     "lfu-decay-time" => lfu_decay_time: i32 = "1", Count(0, I32), AtRunTime, Live,
-        "after so many minutes without use a key counts as used less; 0 means never (EV-5)";
+        "the idle minutes after which the LFU counter of a key falls by one; 0 means never (EV-5)";
 
     "slowlog-log-slower-than" => slowlog_log_slower_than: i64 = "10000", Count(-1, I64), AtRunTime, Live,
-        "commands that take at least so many microseconds are in the slow log; 0 means all, -1 none";
+        "the threshold of the slow log, in microseconds; 0 logs all commands, -1 none";
     "slowlog-max-len" => slowlog_max_len: i64 = "128", Count(0, I64), AtRunTime, Live,
         "how many commands the slow log keeps";
     "latency-monitor-threshold" => latency_monitor_threshold: i64 = "0", Milliseconds(0, I64), AtRunTime, Live,
-        "LATENCY tells of commands that take so long; 0 means of none";
+        "the minimum duration of a command that LATENCY records; 0 turns it off";
     "latency-tracking" => latency_tracking: bool = "yes", YesNo, AtRunTime, Live,
         "INFO shows how long commands take";
     "notify-keyspace-events" => notify_keyspace_events: EventClasses = "", Text, AtRunTime, Live,
@@ -327,44 +327,44 @@ directives! {
         "a hash with more fields is kept as a hash table";
     "hash-max-listpack-value" or "hash-max-ziplist-value" =>
         hash_max_listpack_value: i64 = "64", Bytes(0, I64), AtRunTime, Live,
-        "so is one with a longer field or value";
+        "a hash with a longer field or value is kept as a hash table";
     "set-max-intset-entries" => set_max_intset_entries: i64 = "512", Count(0, I64), AtRunTime, Live,
         "a set with more whole numbers is kept as a hash table";
     "set-max-listpack-entries" => set_max_listpack_entries: i64 = "128", Count(0, I64), AtRunTime, Live,
-        "so is any other set with more members (DV-80)" since Redis74 Valkey81;
+        "a set of strings with more members is kept as a hash table (DV-80)" since Redis74 Valkey81;
     "set-max-listpack-value" => set_max_listpack_value: i64 = "64", Bytes(0, I64), AtRunTime, Live,
-        "and one with a longer member (DV-80)" since Redis74 Valkey81;
+        "a set with a longer member is kept as a hash table (DV-80)" since Redis74 Valkey81;
     "zset-max-listpack-entries" or "zset-max-ziplist-entries" =>
         zset_max_listpack_entries: i64 = "128", Count(0, I64), AtRunTime, Live,
         "a sorted set with more members is kept as a skip list";
     "zset-max-listpack-value" or "zset-max-ziplist-value" =>
         zset_max_listpack_value: i64 = "64", Bytes(0, I64), AtRunTime, Live,
-        "so is one with a longer member";
+        "a sorted set with a longer member is kept as a skip list";
     "stream-node-max-bytes" => stream_node_max_bytes: i64 = "4096", Bytes(0, I64), AtRunTime, Live,
         "how many bytes a node of a stream has; 0 means any number";
     "stream-node-max-entries" => stream_node_max_entries: i64 = "100", Count(0, I64), AtRunTime, Live,
         "how many entries a node of a stream has; 0 means any number";
     "hll-sparse-max-bytes" => hll_sparse_max_bytes: i64 = "3000", Bytes(0, I64), AtRunTime, Live,
-        "a HyperLogLog that would be longer is written out in full";
+        "a HyperLogLog that would be longer gets the dense encoding";
 
     "databases" => databases: i32 = "16", Count(1, I32), AtStart, Outside,
         "how many databases there are; a cluster uses the first only";
     "bind" => bind: String = "* -::*", Text, AtRunTime, Outside,
         "the interfaces to listen on";
     "protected-mode" => protected_mode: bool = "yes", YesNo, AtRunTime, Outside,
-        "refuse strangers while there is no password";
+        "refuse remote clients while there is no password";
     "enable-protected-configs" => enable_protected_configs: Allowance = "no", Choice, AtStart, Live,
-        "who may change protected directives at run time (CF-39)";
+        "which clients may change protected directives at run time (CF-39)";
     "enable-debug-command" => enable_debug_command: Allowance = "no", Choice, AtStart, Live,
-        "who may say DEBUG (CF-39)";
+        "which clients may run DEBUG (CF-39)";
     "enable-module-command" => enable_module_command: Allowance = "no", Choice, AtStart, Live,
-        "who may load modules; there are none here (CF-39)";
+        "which clients may load modules; there are none here (CF-39)";
     "requirepass" => requirepass: String = "", Text, AtRunTime, Live,
         "the password of clients";
     "user" => user: UserLines = "", Text, AtStart, Live,
         "the users, each on a line with its name and its rules, as in ACL SETUSER (CM-36)" (hidden);
     "aclfile" => aclfile: String = "", Text, AtStart, Live,
-        "the file of the users, in the place of such lines; one that is not there yet is empty (CM-36)";
+        "the file of the users, instead of user directives; a missing file counts as empty (CM-36)";
     "acl-pubsub-default" => acl_pubsub_default: PubsubDefault = "resetchannels", Choice, AtRunTime, Live,
         "which channels a new user may use (CM-36)";
     "acllog-max-len" => acllog_max_len: i64 = "128", Count(0, I64), AtRunTime, Live,
@@ -372,9 +372,9 @@ directives! {
     "masterauth" => masterauth: String = "", Text, AtRunTime, Live,
         "the password that a replica sends to its master";
     "masteruser" => masteruser: String = "", Text, AtRunTime, Live,
-        "the user that a replica is for its master";
+        "the user name that a replica sends to its master";
     "timeout" => timeout: i32 = "0", Seconds(0, I32), AtRunTime, Live,
-        "close clients that are idle for so long; 0 means never";
+        "the idle time after which a client is closed; 0 means never";
     "tcp-keepalive" => tcp_keepalive: i32 = "300", Seconds(0, I32), AtRunTime, Outside,
         "how often TCP probes silent clients";
     "tcp-backlog" => tcp_backlog: i32 = "511", Count(0, I32), AtStart, Outside,

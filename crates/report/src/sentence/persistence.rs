@@ -14,7 +14,7 @@ pub(super) fn persistence(event: &Event) -> Sentence {
             Detail,
             "begins to load",
             format!("{bytes} bytes of data"),
-            "nobody on the bus is let in",
+            "it accepts no bus connections",
         ),
         Event::DataLoaded { from, keys, cut: 0 } => {
             say(Up, Story, "loads", count_of_keys(*keys), reason_text::data_source(*from))

@@ -119,7 +119,7 @@ variants! {
         Clock {
             /// Which clock, and what is wrong with it.
             "clock fault" where [KeyRule::AtLeastOne(&["jump", "drift"])] {
-                //! What is wrong with a wall clock.
+                //! A faulty wall clock.
 
                 /// Whose clock.
                 node: Target = required("node", r#""n1""#),
@@ -141,7 +141,7 @@ variants! {
                 node: Target = required("node", r#""n2""#),
                 /// What happens to fsync.
                 fsync: Option<FsyncFault> = optional("fsync", r#""stall""#),
-                /// What happens to writes, and to what changes names.
+                /// What happens to writes and to changes of file names.
                 writes_stall: bool = optional("write", r#""stall""#).of(STALL),
                 /// No space is left.
                 full: bool = with_default("full", "false", "true"),
@@ -151,9 +151,9 @@ variants! {
         },
         /// A slow event loop.
         Slow {
-            /// Who, and how slow.
+            /// The node, and the delay of each turn.
             "slow" {
-                //! Every turn of the event loop takes longer.
+                //! A slow event loop.
 
                 /// Whose event loop.
                 node: Target = required("node", r#""n1""#),
@@ -167,7 +167,7 @@ variants! {
         Command {
             /// The node, and the words of the command.
             "command" {
-                //! A command and who gets it.
+                //! A command and its recipients.
 
                 /// To which nodes it is sent.
                 node: Target = required("node", r#""n4""#),
@@ -183,7 +183,7 @@ variants! {
         Cli {
             /// `redis-cli` runs with these arguments, as a program inside the simulation. They may begin with its name, or
             /// with `valkey-cli`; the tool is that of the node they name. Words are split as by a shell; `n1` is a host
-            /// name; `{id-of:n1}`, `{ip-of:n1}` and `{port-of:n1}` stand for what they say.
+            /// name; `{id-of:n1}`, `{ip-of:n1}` and `{port-of:n1}` are its id, IP and port.
             line: CommandLine = required("cli", r#""--cluster check n1:6379""#),
             /// The terminal: a host of its own, which other entries may crash, pause or cut off. It runs one program after
             /// the other.
@@ -255,9 +255,9 @@ words! {
         Kept = "kept",
         /// nothing, not even nodes.conf: it is a new node
         Empty = "empty",
-        /// what the last process left there, but nothing on an `ephemeral` disk
+        /// as `kept`, but nothing on an `ephemeral` disk
         Volumes = "volumes",
-        /// what the last process left there, but the snapshot of the last `backup`
+        /// as `kept`, but the snapshot of the last `backup`
         Backup = "backup",
     }
 }

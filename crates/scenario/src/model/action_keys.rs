@@ -20,7 +20,7 @@ object! {
         disk: DiskContents = with_default("disk", r#""kept""#, r#""empty""#),
         /// Where it listens.
         address: Address = with_default("address", r#""same""#, r#""new""#),
-        /// The server that it is from now on: an upgrade, or the way back. Without it, as before.
+        /// Its server version from now on. Without it, as before.
         version: Option<Version> = optional("version", r#""valkey-9.1""#),
     }
 }

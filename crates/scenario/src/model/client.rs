@@ -12,7 +12,7 @@ object! {
         pub name: String = required("name", r#""c1""#).of(NAME),
         /// What it sends.
         pub workload: Workload = with_default("workload", r#""registers""#, r#""counters""#),
-        /// The client library that it imitates; see `docs/clients.md`.
+        /// The client library that it imitates (`docs/clients.md`).
         pub profile: Profile = with_default("profile", r#""plain""#, r#""redis-py""#),
         /// How often it starts an operation; one that is due while another runs waits for its end.
         pub rate: Rate = with_default("rate", r#""200/s""#, r#""10/s""#),
@@ -41,8 +41,7 @@ object! {
         pub load: Span = with_default("load", r#""10ms""#, r#""50ms""#),
         /// Writes are followed by WAIT.
         pub wait: Option<Wait> = optional("wait", r#"{ "replicas": 1, "timeout": "100ms" }"#),
-        /// The password of the nodes (requirepass), which it says first on every connection: by AUTH, or as its profile does by
-        /// HELLO.
+        /// The password of the nodes (requirepass), sent first on every connection by AUTH or HELLO.
         pub password: Option<String> = optional("password", r#""secret""#),
         /// The node on whose side of a partition it stands, unless the partition names the client itself.
         pub near: Option<String> = optional("near", r#""n1""#).of(NODE_NAME),
@@ -83,7 +82,7 @@ words! {
         Transactions = "transactions",
         /// SET with a time to live, and GET
         Sessions = "sessions",
-        /// INCR per user and window, and EXPIRE by who came first
+        /// INCR per user and window, and EXPIRE after the first INCR
         RateLimiter = "rate-limiter",
         /// GET; what is missing is loaded and SET with a time to live
         CacheAside = "cache-aside",

@@ -20,7 +20,7 @@ object! {
         pub masters: u16 = with_default("masters", "3", "5").of(ValueKind::Whole(1, 1_000)),
         /// How many replicas each master has.
         pub replicas: u16 = with_default("replicas", "1", "2").of(ValueKind::Whole(0, 20)),
-        /// What masters and replicas are called instead of `n1`.., in their order: one name for each.
+        /// One name for each master and replica, in order, instead of `n1`..
         pub names: Vec<String> = with_default("names", "[]", r#"["redis-1", "redis-2", "redis-3"]"#).of(NAMES),
         /// How many empty nodes `e1`.. run beside the cluster without belonging to it.
         pub extra: u16 = with_default("extra", "0", "1").of(ValueKind::Whole(0, 100)),
@@ -30,7 +30,7 @@ object! {
         pub config_file: ConfigFile = with_default("config-file", r#""none""#, r#""writable""#),
         /// Settings of all nodes, by their names in redis.conf; durations may carry a unit.
         pub settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "cluster-node-timeout": "5s" }"#),
-        /// The server that the nodes are.
+        /// The server version of the nodes.
         pub version: Version = with_default("version", r#""redis-7.0""#, r#""valkey-9.1""#),
         /// Rules that all nodes do without; `rcsim rules` prints them. The nodes then differ from real servers.
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),
@@ -62,9 +62,9 @@ object! {
         /// Settings that win over those of the cluster.
         pub settings: Vec<(String, String)> =
             with_default("settings", "{}", r#"{ "cluster-replica-no-failover": "yes" }"#),
-        /// The server that it is, if not that of the cluster.
+        /// Its server version, if not that of the cluster.
         pub version: Option<Version> = optional("version", r#""valkey-9.1""#),
-        /// Rules that it does without, beside those that all do without.
+        /// Further rules that this node does without.
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),
         /// How far its wall clock is from virtual time.
         pub clock: ClockSpec = with_default("clock", "{}", r#"{ "drift": "200ppm" }"#),
@@ -84,8 +84,8 @@ object! {
         pub terminals: Vec<String> = with_default("terminals", "[]", r#"["setup"]"#).of(NAMES),
         /// Whether its disk goes with its container: a `restart` that finds `volumes` finds nothing there.
         pub ephemeral: bool = with_default("ephemeral", "false", "true"),
-        /// The lines of its nodes.conf at time 0, if its cluster is not `formed`. Whoever they say is there has been there for
-        /// long: its links are up, and its replica has its data.
+        /// The lines of its nodes.conf at time 0, if its cluster is not `formed`. The nodes in these lines start
+        /// with their links up and their replicas in sync.
         pub nodes_conf: Vec<String> = with_default(
             "nodes-conf",
             "[]",
@@ -98,7 +98,7 @@ object! {
 }
 
 object! {
-    /// A port of another address that leads to a node.
+    /// A port forwarded to a node.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct PublishedPort = "published port" {
         /// The other address.
@@ -111,7 +111,7 @@ object! {
 }
 
 object! {
-    /// How far a node's wall clock is from virtual time.
+    /// A node's wall clock.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
     pub struct ClockSpec = "clock of a node" {
         /// The difference at time 0.

@@ -13,7 +13,7 @@ use crate::source::TreeNode;
 use crate::table::ValueKind;
 
 /// What is typed after the name of the program, or with it. Words are split as a POSIX shell splits them, quotes included; nothing
-/// else of a shell is known. In a word, `{id-of:n1}`, `{ip-of:n1}` and `{port-of:n1}` stand for what they say at the
+/// else of a shell is known. In a word, `{id-of:n1}`, `{ip-of:n1}` and `{port-of:n1}` are its id, IP and port at the
 /// moment when the program starts; other braces are braces.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommandLine {
@@ -42,7 +42,7 @@ impl CommandLine {
         CommandLine { words: words.iter().map(|word| pieces(word)).collect(), text }
     }
 
-    /// The same line, typed by somebody who looks at the output: redis-cli then prints replies with their types, such as
+    /// The same line, run at a terminal: redis-cli then prints replies with their types, such as
     /// `(integer) 1`. For a program that reads its output it prints `1`, and that is the default in a scenario.
     pub fn at_terminal(mut self) -> CommandLine {
         let names = self.words.iter().take_while(|word| names_tool(word)).count();

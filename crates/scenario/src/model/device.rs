@@ -76,7 +76,7 @@ variants! {
         Exponential {
             /// Mean and least value.
             "exponential" {
-                //! An exponential distribution that begins at a least value.
+                //! An exponential distribution with a minimum.
 
                 /// Mean of the whole, the least value included.
                 mean: Span = required("mean", r#""2ms""#),
@@ -88,7 +88,7 @@ variants! {
         Bimodal {
             /// The two cases.
             "bimodal" {
-                //! Two distributions and how often the second is taken.
+                //! A mix of two distributions.
 
                 /// The usual case.
                 usual: Box<Distribution> = required("usual", r#""1ms""#),

@@ -20,16 +20,16 @@ pub struct EventFilter {
 /// The key by which triggers and expectations choose events by the node that they are about.
 pub(super) const fn about() -> DeclaredKey {
     optional("about", r#""n1""#).means(
-        "Only events that are about these nodes count: the one that is marked FAIL, the candidate of a vote. `rcsim list \
-         events --explain NAME` says who that is.",
+        "Only events about these nodes count: the one marked FAIL, the candidate of a vote. `rcsim list \
+         events --explain NAME` names that node's role.",
     )
 }
 
 /// The key by which triggers and expectations choose events by their reason.
 pub(super) const fn reason() -> DeclaredKey {
-    optional("reason", r#""data-age""#).of(ValueKind::Reason).means(
-        "Only events with this reason count; `rcsim list events --explain NAME` prints those that an event can have.",
-    )
+    optional("reason", r#""data-age""#)
+        .of(ValueKind::Reason)
+        .means("Only events with this reason count; `rcsim list events --explain NAME` prints the reasons.")
 }
 
 impl EventFilter {

@@ -83,10 +83,9 @@ variants! {
             /// Only operations of this client count; without it, those of all.
             client: Option<String> = optional("client", r#""c1""#).of(CLIENT_NAME),
         },
-        /// Whether to the clients every key behaves as if each operation took effect at one moment between its beginning and
-        /// its answer. Redis Cluster does not promise that.
+        /// Whether the clients' history is linearizable, key by key. Redis Cluster does not promise that.
         Linearizable(
-            /// `true`: every key does; `false`: some key does not.
+            /// `true`: every key is; `false`: some key is not.
             bool = required("linearizable", "false")
         ),
         /// At least this share of the operations that were due are answered with success; those that hang, and those behind
@@ -101,7 +100,7 @@ variants! {
         Owner {
             /// Which and whose.
             "owner" {
-                //! Who owns slots.
+                //! The owner of slots.
 
                 /// The slots.
                 slots: Vec<SlotRange> = required("slots", r#""0-5460""#),
@@ -111,7 +110,7 @@ variants! {
         },
         /// A node has this role in its own view.
         Role {
-            /// Who and which.
+            /// Slots and owner.
             "role" {
                 //! What a node is.
 

@@ -14,7 +14,7 @@ use crate::table::{KeyRule, NODE_NAME, ValueKind};
 pub struct LessonStep {
     /// When the run is stopped.
     pub moment: Moment,
-    /// What there is to say; paragraphs are separated by line feeds.
+    /// The text; paragraphs are separated by line feeds.
     pub says: String,
     /// What is shown of the state.
     pub shows: Option<Aspect>,
@@ -84,7 +84,7 @@ object! {
         node: Option<String> = optional("node", r#""n4""#).of(NODE_NAME),
         /// With `event`: how long after it; without it, at once.
         after: Option<Span> = optional("after", r#""2s""#),
-        /// What there is to say; a list is read as paragraphs.
+        /// The text; a list is read as paragraphs.
         says: String = required("says", r#""n4 is a master now.""#).of(ValueKind::Lines),
         /// What is shown of the state at this moment.
         shows: Option<Aspect> = optional("shows", r#""beliefs""#),

@@ -33,7 +33,7 @@ pub enum When {
         from: Span,
         /// No time is later than this; without it the end of the run.
         to: Option<Span>,
-        /// At most so often.
+        /// The maximum number of repetitions.
         times: Option<u32>,
     },
     /// Once, after an event was seen.
@@ -93,7 +93,7 @@ pub enum Awaited {
 // ---- keys -------------------------------------------------------------------------------------------------
 
 object! {
-    /// One action and its time. Exactly one of `at`, `every` and `when` says when, exactly one action key says what.
+    /// Exactly one action, and its time.
     pub(crate) struct EntryKeys = "timeline entry" where [
         KeyRule::ExactlyOne(&["at", "every", "when"]),
         KeyRule::Needs("from", "every"),

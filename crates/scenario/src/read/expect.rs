@@ -51,7 +51,7 @@ impl Reading<'_> {
     fn check_follows(&mut self, role: &TreeNode) {
         let is_master = role.get("is").and_then(TreeNode::text) == Some("master");
         if let Some(of) = role.get("of").filter(|_| is_master) {
-            let message = "a master follows nobody".to_owned();
+            let message = "only a replica has a master".to_owned();
             self.diagnostics.error(code::KEYS_EXCLUDE, of.place, message).at(&of.pointer);
         }
     }

@@ -34,7 +34,7 @@ impl Reading<'_> {
                 let place = &list.elements()[*group];
                 let message = format!("\"{target}\" stands twice in this partition");
                 let error = self.diagnostics.error(code::OVERLAP, place.place, message).at(&place.pointer);
-                error.help("\"*\" is everybody that no other group names");
+                error.help("\"*\" is every host that no other group names");
             }
         }
     }

@@ -76,8 +76,8 @@ impl<'a> Reading<'a> {
         let words = TARGET_WORDS.iter().map(|(word, _)| *word).chain(named);
         let others: Vec<&str> = words.filter(|_| in_target).collect();
         let help = names_help(name, nodes, &others);
-        let nobody = if in_target { "node or client" } else { "node" };
-        let message = format!("there is no {nobody} \"{name}\"");
+        let kind = if in_target { "node or client" } else { "node" };
+        let message = format!("there is no {kind} \"{name}\"");
         self.diagnostics.error(code::UNKNOWN_NAME, place.place, message).at(&place.pointer).help(help);
     }
 
@@ -102,8 +102,7 @@ impl<'a> Reading<'a> {
                 (format!("the terminal \"{name}\" means nothing here: a node is wanted"), help)
             }
             Target::Rest if !allowed.rest => {
-                let help =
-                    "\"*\" is everybody else in a partition, a cut or a network fault; all nodes are \"all\"";
+                let help = "\"*\" is all other hosts in a partition, a cut or a network fault; all nodes are \"all\"";
                 ("\"*\" means nothing here".to_owned(), help)
             }
             Target::It if !self.entry.is_some_and(|entry| entry.is_triggered) => {

@@ -199,7 +199,7 @@ fn what_redis_cli_reads_of_its_environment_is_part_of_its_script() {
     };
     let (called, ignored) = script("environment: {REDISCLI_AUTH: a b, TZ: UTC}");
     assert_eq!(called, "export REDISCLI_AUTH='a b' && redis-cli -h a PING");
-    assert!(ignored.is_empty(), "a variable that nobody reads is not worth a line: {ignored:?}");
+    assert!(ignored.is_empty(), "an unused variable is not worth a line: {ignored:?}");
     let both = "export REDISCLI_AUTH=old && export REDISCLI_CLUSTER_YES=1 && redis-cli -h a PING";
     assert_eq!(script("env_file: [job.env, {path: none.env, required: false}]").0, both);
     let both = "export REDISCLI_CLUSTER_YES=1 && export REDISCLI_AUTH=new && redis-cli -h a PING";

@@ -18,7 +18,7 @@ pub struct TracePacket {
     /// When it happened, in ns.
     #[prost(uint64, optional, tag = "8")]
     pub timestamp: Option<u64>,
-    /// Who wrote it; the same for all packets here.
+    /// The id of the writer; the same for all packets here.
     #[prost(uint32, optional, tag = "10")]
     pub trusted_packet_sequence_id: Option<u32>,
     /// An event.

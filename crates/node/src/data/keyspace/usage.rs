@@ -52,7 +52,7 @@ impl FrequencyRules {
 }
 
 impl Keyspace {
-    /// What a key holds; it is used now.
+    /// Looks up a key and records the access for LRU and LFU.
     pub(crate) fn get_to_use(&mut self, key: &[u8]) -> Option<&KeyEntry> {
         let record = self.entries.get_mut(key)?;
         if self.use_clock.is_stopped {
@@ -100,7 +100,7 @@ impl Keyspace {
         self.entries.get(key).map(|record| rules.decayed(record, self.use_clock.minute()))
     }
 
-    /// A key is used so often.
+    /// Sets the LFU counter of a key.
     pub(crate) fn set_frequency(&mut self, key: &[u8], frequency: u8) {
         let minute = self.use_clock.minute();
         if let Some(record) = self.entries.get_mut(key) {

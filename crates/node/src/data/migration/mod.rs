@@ -64,7 +64,7 @@ impl Migration {
 
 impl Data {
     /// The other node has answered, or not: what has arrived is deleted here. Returns whose MIGRATE it was, and its
-    /// answer; `None`: it is tried once more.
+    /// answer; `None`: MIGRATE is retried once.
     pub(crate) fn end_migrate(
         &mut self,
         exchanged: &Exchanged,
@@ -168,7 +168,7 @@ impl Data {
         }
     }
 
-    /// Deletes what has arrived, and says what the client hears; `None`: it is tried once more.
+    /// Deletes the keys that the target acknowledged, and returns the reply; `None`: MIGRATE is retried once.
     fn conclude(
         &mut self,
         running: RunningMigrate,

@@ -16,7 +16,7 @@ impl Data {
         self.replication.link = MasterLink::Up(address);
     }
 
-    /// My master has been out of reach for so long, and I know how far I came in its stream.
+    /// Starts as a replica whose link has been down for the given time, and that knows its replication offset.
     pub(crate) fn lose_recorded(&mut self, address: SocketAddr, down_for_s: i64) {
         let replication = &mut self.replication;
         replication.link = MasterLink::Connect(address);
@@ -32,7 +32,7 @@ impl Data {
         self.refresh_good_replicas();
     }
 
-    /// I have long been part of a stream, and my replication cron has run so often.
+    /// Starts in an established replication stream, after `cron_loops` runs of the replication cron.
     pub(crate) fn join_stream(&mut self, id: ReplicationId, offset: Offset, cron_loops: u64) {
         self.replication = Replication::formed(id, offset, self.clock.now_s(), cron_loops);
     }

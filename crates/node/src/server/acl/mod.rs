@@ -125,7 +125,7 @@ impl Acl {
         is_gone
     }
 
-    /// Whether a client may do something before it has said who it is.
+    /// Whether a client may run commands without authentication.
     pub(crate) fn lets_anyone_in(&self) -> bool {
         self.users.get(DEFAULT).is_some_and(|user| user.is_on && user.needs_no_password)
     }

@@ -38,7 +38,7 @@ impl Node {
         }
     }
 
-    /// Shows what has run to those who want to see it.
+    /// Sends an executed command to the clients in MONITOR mode.
     pub(super) fn feed_monitors(&mut self, out: &mut Context<'_>) {
         for line in std::mem::take(&mut self.server.monitored) {
             for monitor in self.server.clients.monitors() {

@@ -150,7 +150,7 @@ pub(crate) struct Scripts {
     /// The script that waits for another node, and the one that goes on after that.
     interrupted: Option<Interrupted>,
     resumed: Option<Interrupted>,
-    /// A script runs, and this is the version of the protocol in which it is answered.
+    /// While a script runs: the RESP version of the replies that it gets.
     protocol: Option<i64>,
     #[cfg(not(target_family = "wasm"))]
     random: libraries::Random,

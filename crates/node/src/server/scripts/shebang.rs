@@ -48,7 +48,7 @@ impl Shebang {
         Ok(shebang)
     }
 
-    /// Of a function, which says nothing in such a line, but the same things when it is registered.
+    /// The flags of a function, which gives them at registration instead of in a shebang line.
     pub(super) fn of_function() -> Shebang {
         Shebang { is_there: true, ..Shebang::default() }
     }

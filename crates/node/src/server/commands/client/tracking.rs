@@ -15,7 +15,7 @@ use crate::text::arguments::{required_integer, shown, syntax_error, word};
 
 /// What CLIENT TRACKING was told.
 #[derive(Default)]
-struct Wish {
+struct TrackingOptions {
     mode: TrackingMode,
     redirect: u64,
     prefixes: Vec<Bytes>,
@@ -28,8 +28,8 @@ impl Node {
         command: &Command,
         _: &mut Context<'_>,
     ) -> Option<Reply> {
-        let wish = match self.server.tracking_wish(command) {
-            Ok(wish) => wish,
+        let options = match self.server.tracking_options(command) {
+            Ok(options) => options,
             Err(error) => return Some(error),
         };
         if command.is(2, "off") {
@@ -40,15 +40,15 @@ impl Node {
             return Some(syntax_error());
         }
         let known = self.server.clients.session(connection)?.tracking.as_ref();
-        if let Err(error) = check(&wish, known) {
+        if let Err(error) = check(&options, known) {
             return Some(error);
         }
-        self.start_tracking(connection, wish);
+        self.start_tracking(connection, options);
         Some(Reply::ok())
     }
 
-    fn start_tracking(&mut self, connection: ConnectionId, wish: Wish) {
-        let Wish { mode, redirect, mut prefixes } = wish;
+    fn start_tracking(&mut self, connection: ConnectionId, options: TrackingOptions) {
+        let TrackingOptions { mode, redirect, mut prefixes } = options;
         let Server { clients, tracking, .. } = &mut self.server;
         let Some(session) = clients.session_mut(connection) else { return };
         if session.tracking.is_none() {
@@ -148,44 +148,46 @@ impl Node {
 }
 
 impl Server {
-    fn tracking_wish(&self, command: &Command) -> Result<Wish, Reply> {
-        let (mut wish, mut index) = (Wish::default(), 3);
+    fn tracking_options(&self, command: &Command) -> Result<TrackingOptions, Reply> {
+        let (mut options, mut index) = (TrackingOptions::default(), 3);
         while index < command.len() {
             let has_value = index + 1 < command.len();
             match () {
                 () if command.is(index, "redirect") && has_value => {
                     index += 1;
-                    if wish.redirect != 0 {
+                    if options.redirect != 0 {
                         return Err(Reply::err("A client can only redirect to a single other client"));
                     }
                     let id = u64::try_from(required_integer(command, index)?).unwrap_or(0);
                     if self.clients.with_id(id).is_none() {
                         return Err(Reply::err("The client ID you want redirect to does not exist"));
                     }
-                    wish.redirect = id;
+                    options.redirect = id;
                 }
-                () if command.is(index, "bcast") => wish.mode.broadcasts = true,
-                () if command.is(index, "optin") => wish.mode.opts_in = true,
-                () if command.is(index, "optout") => wish.mode.opts_out = true,
-                () if command.is(index, "noloop") => wish.mode.spares_own = true,
+                () if command.is(index, "bcast") => options.mode.broadcasts = true,
+                () if command.is(index, "optin") => options.mode.opts_in = true,
+                () if command.is(index, "optout") => options.mode.opts_out = true,
+                () if command.is(index, "noloop") => options.mode.spares_own = true,
                 () if command.is(index, "prefix") && has_value => {
                     index += 1;
-                    wish.prefixes.push(word(command, index).into());
+                    options.prefixes.push(word(command, index).into());
                 }
                 () => return Err(syntax_error()),
             }
             index += 1;
         }
-        Ok(wish)
+        Ok(options)
     }
 }
 
 /// Whether a client may track keys like this from now on. `known`: how it has done so far.
-fn check(wish: &Wish, known: Option<&ClientTracking>) -> Result<(), Reply> {
-    let TrackingMode { broadcasts, opts_in, opts_out, .. } = wish.mode;
+fn check(options: &TrackingOptions, known: Option<&ClientTracking>) -> Result<(), Reply> {
+    let TrackingMode { broadcasts, opts_in, opts_out, .. } = options.mode;
     let before = known.map(|known| known.mode);
     let error = match () {
-        () if !wish.prefixes.is_empty() && !broadcasts => "PREFIX option requires BCAST mode to be enabled",
+        () if !options.prefixes.is_empty() && !broadcasts => {
+            "PREFIX option requires BCAST mode to be enabled"
+        }
         () if before.is_some_and(|before| before.broadcasts != broadcasts) => {
             "You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with \
              a different mode."
@@ -196,7 +198,7 @@ fn check(wish: &Wish, known: Option<&ClientTracking>) -> Result<(), Reply> {
             "You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with \
              a different mode."
         }
-        () => return check_prefixes(&wish.prefixes, known.map(|known| &known.prefixes)),
+        () => return check_prefixes(&options.prefixes, known.map(|known| &known.prefixes)),
     };
     Err(Reply::err(error))
 }
