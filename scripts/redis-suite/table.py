@@ -56,18 +56,21 @@ def main() -> int:
 
     reasons = read_reasons(arguments.reasons)
     results = read_results(arguments.results)
-    rows = ["| Test file | Real servers only | With simulated nodes | Reason |", "|---|---|---|---|"]
+    files_by_outcome: dict[str, list[str]] = {}
     unexplained = 0
     for name, found in results.items():
         fails = found["simulated"] == "fails"
         reason = reasons.get(name, "") if fails else ""
-        rows.append(f"| `{name}.tcl` | {found.get('real', '')} | {found['simulated']} | {reason} |")
+        outcome = f"{found.get('real', '')} | {found['simulated']} | {reason}"
+        files_by_outcome.setdefault(outcome, []).append(f"`{name}.tcl`")
         if fails:
             unexplained += not reason
             print(f"{name} fails with simulated nodes: {reason or 'NEW, without a reason'}")
         elif name in reasons:
             print(f"{name} does not fail any more for this reason: {reasons[name]}")
     if arguments.table:
+        rows = ["| Test files | Real servers only | With simulated nodes | Reason |", "|---|---|---|---|"]
+        rows += [f"| {', '.join(files)} | {outcome} |" for outcome, files in files_by_outcome.items()]
         renew_table(arguments.table, rows)
     if unexplained:
         print(f"{unexplained} fail for no known reason: mend rcsim, or add them to {arguments.reasons}")
