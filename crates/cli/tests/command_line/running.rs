@@ -80,7 +80,7 @@ fn without_arguments_the_default_scenario_is_run_and_told() {
         assert_eq!(ended.code, 0, "{}{}", ended.stdout, ended.stderr);
         for told in [
             "a first cluster, and its first failover",
-            "[OK] All 16384 slots covered.",
+            "3 of 3 ended with exit status 0",
             "wins the election",
             "verdict: passed (exit code 0)",
             "fingerprint ",
@@ -88,7 +88,9 @@ fn without_arguments_the_default_scenario_is_run_and_told() {
             assert!(ended.stdout.contains(told), "{told} is told:\n{}", ended.stdout);
         }
         assert_eq!(ended.last_line(), "rcsim run --seed 1");
+        assert!(ended.stdout.lines().count() <= 80, "it fits on two screens:\n{}", ended.stdout);
     }
+    assert!(rcsim(&["run", "-v"]).stdout.contains("[OK] All 16384 slots covered."));
 }
 
 #[test]
