@@ -105,7 +105,7 @@ fn questions_and_mistakes_get_their_own_answer() {
 #[test]
 fn without_a_reader_the_answers_are_printed() {
     let ended = rcsim_reading("", &["learn", "3"]);
-    assert!(ended.stdout.contains("✓ 2  Nobody has waited"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("✓ 2  No node has waited"), "{}", ended.stdout);
     assert!(!ended.stdout.contains('✗'), "{}", ended.stdout);
 }
 

@@ -151,7 +151,7 @@ variants! {
         },
         /// A slow event loop.
         Slow {
-            /// The node, and the delay of each turn.
+            /// Node and delay.
             "slow" {
                 //! A slow event loop.
 
