@@ -32,13 +32,13 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "node",
         &["protocol", "observe"],
-        &["crc", "indexmap", "libm", "litemap", "mlua", "rustc_apfloat", "sha1_smol"],
+        &["crc", "indexmap", "libm", "litemap", "mlua", "rustc_apfloat", "sha1_smol", "thiserror"],
     ),
     arrows("client", &["protocol", "observe"], &["litemap", "thiserror"]),
     arrows(
         "scenario",
         &["shell", "protocol", "observe"],
-        &["serde_json", "jsonc-parser", "annotate-snippets", "granit-parser", "shell-words"],
+        &["serde_json", "jsonc-parser", "annotate-snippets", "granit-parser", "shell-words", "thiserror"],
     ),
     arrows(
         "world",
@@ -433,7 +433,7 @@ fn the_default_run_and_the_tests_are_the_first_two_commands_of_the_readme() {
     assert!(command("cargo run") < command("cargo test"));
 }
 
-/// Who is new reads it to the end.
+/// Short enough for a newcomer to read to the end.
 const LONGEST_README: usize = 600;
 
 #[test]
