@@ -25,14 +25,24 @@ const fn arrows(
 /// From the bottom to the top. Beside the house stand `xtask`, which may use anything, and this package.
 const HOUSE: &[Arrows] = &[
     arrows("shell", &[], &["regex-lite"]),
-    arrows("protocol", &[], &["crc16", "smallvec", "thiserror"]),
+    arrows("protocol", &[], &["crc16", "itoa", "smallvec", "thiserror"]),
     arrows("engine", &["protocol"], &["rand", "rand_chacha", "thiserror", "xxhash-rust"]),
     arrows("observe", &["protocol"], &[]),
-    arrows("devices", &["engine"], &["litemap", "petgraph", "thiserror"]),
+    arrows("devices", &["engine"], &["litemap", "petgraph", "prefetch-index", "thiserror"]),
     arrows(
         "node",
         &["protocol", "observe"],
-        &["crc", "indexmap", "libm", "litemap", "mlua", "rustc_apfloat", "sha1_smol", "thiserror"],
+        &[
+            "crc",
+            "indexmap",
+            "libm",
+            "litemap",
+            "mlua",
+            "prefetch-index",
+            "rustc_apfloat",
+            "sha1_smol",
+            "thiserror",
+        ],
     ),
     arrows("client", &["protocol", "observe"], &["litemap", "thiserror"]),
     arrows(
@@ -43,7 +53,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "world",
         &["shell", "engine", "protocol", "observe", "devices", "node", "client", "scenario"],
-        &["litemap", "petgraph"],
+        &["litemap", "petgraph", "prefetch-index"],
     ),
     arrows("check", &["protocol", "observe"], &["indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["petgraph", "serde_json", "textwrap"]),
@@ -92,6 +102,7 @@ const HOUSE: &[Arrows] = &[
             "base64",
             "httparse",
             "indicatif",
+            "mimalloc",
             "rustix",
             "rustyline",
             "serde_json",

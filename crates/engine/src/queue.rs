@@ -372,4 +372,23 @@ mod tests {
         }
         assert!(copy.is_empty());
     }
+
+    #[test]
+    fn a_crowded_front_keeps_the_order_with_any_lookahead() {
+        for lookahead in [0, 3] {
+            let (mut queue, mut model) = (EventQueue::new(), std::collections::BTreeSet::new());
+            let mut stream = crate::Streams::new(1).stream("queue", &[]);
+            queue.set_lookahead(lookahead);
+            let mut now = Nanos::ZERO;
+            for step in 0..50_000 {
+                let at = Nanos(now.0 + stream.below_u64([1, 1 << 14, 1 << 19, 1 << 30][step % 4]));
+                model.insert((at, queue.push(at, ())));
+                if step >= 2_000 {
+                    let (at, sequence, ()) = queue.pop().unwrap();
+                    assert_eq!(Some((at, sequence)), model.pop_first());
+                    now = at;
+                }
+            }
+        }
+    }
 }

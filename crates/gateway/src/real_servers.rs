@@ -94,7 +94,7 @@ impl RealServerSockets {
         true
     }
 
-    /// The simulation could not keep up with real time by so much so far. The user hears of it again when it has doubled.
+    /// Records how far the simulation lags behind real time. The warning is repeated when the lag has doubled.
     pub(crate) fn note_lag(&mut self, lag: Duration) {
         if lag > self.tolerated_lag {
             self.tolerated_lag = 2 * lag;

@@ -26,6 +26,7 @@
 //! | `cron`, `before_sleep` | the timer, and the end of each turn of the event loop |
 //! | `command_table` | what is declared for each command, and how it is found by its name |
 //! | `observed` | what an observer may see |
+//! | `prefetch` | asks the processor for memory that is needed soon |
 //! | `text` | reading arguments, patterns and lines as Redis does |
 
 mod before_sleep;

@@ -134,7 +134,7 @@ impl Node {
     /// Whether the cluster bus accepts no connection, because the data of the start are not loaded yet (BT-3). New
     /// links, and what is sent on them, wait for that.
     #[inline]
-    pub fn lets_nobody_in(&self) -> bool {
+    pub fn defers_bus_connections(&self) -> bool {
         self.data.is_starting()
     }
 

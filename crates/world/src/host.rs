@@ -143,7 +143,7 @@ pub(crate) enum Hold {
     Disk(DiskWait),
     /// It forks or sleeps; the effects are applied afterwards.
     Blocked(VecDeque<Effect>),
-    /// It is blocked on another node.
+    /// The process is blocked on another node.
     Exchange(Box<ExchangeWait>),
     /// The turn itself takes its time.
     Turn,

@@ -1,4 +1,4 @@
-//! The messages of the cluster bus, noted one by one for those who ask for them.
+//! The messages of the cluster bus, recorded one by one if an observer asks for them.
 //!
 //! A run has thousands of them a second, and few readers want to see them: nothing is noted unless
 //! [`World::watch_packets`] was called. Never: changes a run.

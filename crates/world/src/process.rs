@@ -120,7 +120,7 @@ impl World {
     fn stays_in_backlog(&self, place: usize, conn: ConnId, what: &What<Payload>) -> bool {
         let host = &self.hosts[place];
         let Some(process) = &host.process else { return false };
-        process.node.lets_nobody_in()
+        process.node.defers_bus_connections()
             && (matches!(what, What::Accepted { port, .. } if *port == host.address().cport)
                 || process.unaccepted.iter().any(|other| other.conn == conn))
     }
@@ -128,7 +128,7 @@ impl World {
     /// Accepts the bus connections from the backlog. They come before everything that arrived later.
     pub(crate) fn accept_waiting(&mut self, place: usize, schedule: &mut Schedule<WorldEvent>) {
         let Some(process) = &mut self.hosts[place].process else { return };
-        if process.unaccepted.is_empty() || process.node.lets_nobody_in() {
+        if process.unaccepted.is_empty() || process.node.defers_bus_connections() {
             return;
         }
         let mut waiting = std::mem::take(&mut process.unaccepted);

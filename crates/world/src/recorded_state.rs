@@ -53,7 +53,7 @@ pub(crate) fn start(world: &mut World, schedule: &mut Schedule<WorldEvent>) {
     }
 }
 
-/// Puts the file on the disk, and reads who the node is.
+/// Puts the file on the disk, and reads the node's id from it.
 fn read(world: &mut World, place: usize, schedule: &mut Schedule<WorldEvent>) -> Option<RecordedNode> {
     let spec =
         world.scenario.cluster.node(&world.hosts[place].name).filter(|node| !node.nodes_conf.is_empty())?;

@@ -37,7 +37,7 @@ pub(crate) fn convergence_bound(facts: &Facts) -> u64 {
     facts.timing.heartbeats() * (1 + facts.disturbances.new_owners())
 }
 
-/// The time limit of L2: that of L1, or of L5 if it is longer, because a running owner may be marked FAIL for so long; and
+/// The time limit of L2: that of L1, or of L5 if it is longer, because a running owner may be marked FAIL that long; and
 /// the delay after a start or rejoin.
 pub(crate) fn state_ok_bound(facts: &Facts) -> u64 {
     convergence_bound(facts).max(facts.timing.pardon(true)) + facts.timing.state_delay()

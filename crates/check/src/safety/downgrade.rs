@@ -64,7 +64,7 @@ impl Invariant for Downgrade {
     }
 }
 
-/// Whether a node has claimed one of these slots for so long that all nodes know it.
+/// Whether a node has claimed one of these slots long enough for all nodes to know.
 fn still_claims(owner: NodeIx, slots: &SlotSet, scene: Scene<'_>) -> bool {
     let claim = scene.world.place_of(owner).and_then(|place| scene.facts.claims.of(place));
     let settled_ns = scene.facts.timing.heartbeats();

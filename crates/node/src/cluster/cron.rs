@@ -130,7 +130,7 @@ impl Cluster {
         if let Some(replica) = self.manual_failover.replica.filter(|replica| !nodes.contains(replica)) {
             nodes.push(replica);
         }
-        self.view.warm_records(&nodes);
+        self.view.prefetch_records(&nodes);
         let mut newly_silent = false;
         for node in nodes {
             if self.view.knows(node) && !self.view.flags(node).any(UNTOUCHED) {

@@ -1,7 +1,7 @@
 //! The candidate: when a replica starts an election, and when it has won.
 //!
 //! Rules: EL-1 … EL-5, EL-8 … EL-13, EL-21 … EL-24, PK-22, DV-19, DV-20, DV-38; the date of an election is in
-//! `election_date`. Keeps: in Redis the state of a candidacy is not reset by winning, demotion or re-pointing (EL-21). Never: counts who voted (votes are not de-duplicated, PK-22).
+//! `election_date`. Keeps: in Redis the state of a candidacy is not reset by winning, demotion or re-pointing (EL-21). Never: tracks the voters (votes are not de-duplicated, PK-22).
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::{CannotFailover, Ignored, PromotionCause};

@@ -16,7 +16,7 @@ const DELAYS_PER_TIMEOUT: i64 = 30;
 /// A replica without any data waits this much longer, in ms (DV-37).
 const NO_DATA_MS: i64 = 500;
 
-/// Who goes first: siblings with more of the stream (EL-10), and replicas of other masters that failed too (DV-17).
+/// The candidates ahead of me: siblings with more of the stream (EL-10), and replicas of other masters that failed too (DV-17).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Ranks {
     own: u32,

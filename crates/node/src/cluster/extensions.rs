@@ -22,7 +22,7 @@ impl Cluster {
         Some(Box::new(Extensions { shard: self.shards.of(self.me()), forgotten, secret: self.secret }))
     }
 
-    /// Whether what comes on a link may have extensions: its node said so, or in some versions anybody on it.
+    /// Whether what comes on a link may have extensions: its node said so, or in some versions any sender on it.
     pub(super) fn are_extensions_known(&self, link: LinkId) -> bool {
         let Some(link) = self.links.get(link) else { return false };
         let of_node = link.node.is_some_and(|node| self.view.flags(node).any(NodeFlags::EXTENSIONS));

@@ -254,7 +254,7 @@ impl Cluster {
         true
     }
 
-    /// Tells a node who owns the slots of `owner`; not those that the owner stopped claiming (WR-15).
+    /// Sends an UPDATE with the slots of `owner`, except those that the owner stopped claiming (WR-15).
     pub(super) fn send_update(
         &mut self,
         to: NodeIx,

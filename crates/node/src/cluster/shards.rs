@@ -1,7 +1,7 @@
 //! Which nodes form a shard: each has the id of its own.
 //!
 //! Rules: DV-1, DV-77. Only versions that know shard ids keep any. Shared between the members of a formed cluster until
-//! one of them learns something new. Never: says who is the master.
+//! one of them learns something new. Never: decides which node is the master.
 
 use litemap::LiteMap;
 use std::sync::Arc;

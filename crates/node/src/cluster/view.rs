@@ -216,7 +216,7 @@ impl View {
     }
 
     /// Asks the processor for the records of these nodes.
-    pub(crate) fn warm_records(&self, nodes: &[NodeIx]) {
+    pub(crate) fn prefetch_records(&self, nodes: &[NodeIx]) {
         nodes.iter().for_each(|node| self.prefetch_record(*node));
     }
 

@@ -2,7 +2,7 @@
 //! functions go with them.
 //!
 //! Rules: KS-1, KS-2, RP-32. Keeps: every index and the digest agree with the entries after each call, for nothing
-//! hands out an entry to change. Never: decides who serves a key (that is `redirect`), whether an expired key is to be
+//! hands out an entry to change. Never: decides which node serves a key (that is `redirect`), whether an expired key is to be
 //! hidden or deleted (`commands`), or tells replicas (`replication`).
 
 mod digest;
@@ -89,7 +89,7 @@ struct StoredKey {
     digest: u64,
     /// When it was last used, in seconds.
     used_s: i64,
-    /// About how often it is used (EV-5), and when that was counted, in minutes.
+    /// The LFU counter (EV-5), and the time of its last update, in minutes.
     frequency: u8,
     counted_min: u32,
     /// How Redis keeps its string.
@@ -283,12 +283,12 @@ impl Keyspace {
         *self = Keyspace { watched, journal, use_clock: self.use_clock, ..other };
     }
 
-    /// Whether it is recorded from now on what happens to keys.
+    /// Switches the recording of key events on or off.
     pub(crate) fn keep_journal(&mut self, is_kept: bool) {
         self.journal.is_kept = is_kept;
     }
 
-    /// Whether it is recorded what happens to keys.
+    /// Whether key events are recorded.
     #[inline]
     pub(crate) fn has_journal(&self) -> bool {
         self.journal.is_kept

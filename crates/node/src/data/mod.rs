@@ -69,7 +69,7 @@ pub(crate) struct Data {
     exports: Exports,
     /// Slots whose keys come from other masters, and do not count yet.
     imported: SlotSet,
-    /// What has happened to keys, for those who want to know.
+    /// Key events for keyspace notifications and client tracking.
     notices: Vec<KeyNotice>,
     /// Clients that cache want to know what changes.
     is_cached_by_clients: bool,

@@ -1,9 +1,9 @@
-//! The server: clients, what they ask, and who answers.
+//! The server: client connections and the dispatch of their commands.
 //!
 //! | file | what is in it |
 //! |---|---|
 //! | `acl` | the users, and what each of them may do |
-//! | `clients` | what is known of each connection; subscriptions, the pause, who waits |
+//! | `clients` | what is known of each connection; subscriptions, the pause, blocked clients |
 //! | `commands` | how a command is run: the checks before it, transactions, and the commands about the server itself |
 //! | `scripts` | EVAL and SCRIPT, FCALL and FUNCTION |
 //! | `redirect` | MOVED, ASK, TRYAGAIN and CLUSTERDOWN |

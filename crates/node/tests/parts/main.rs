@@ -15,7 +15,7 @@ const PARTS: [(&str, &[&str]); 4] = [
 
 /// What all of them may use: what a node is lent, what it is told and what it wants done, and the table of commands, where
 /// every part looks up commands.
-const SHARED: [&str; 6] = ["clock", "command_table", "context", "effect", "input", "node"];
+const SHARED: [&str; 7] = ["clock", "command_table", "context", "effect", "input", "node", "prefetch"];
 
 /// Files with steps of the whole node that reach into a part which theirs does not know, and why.
 const EXCEPTIONS: [(&str, &str); 1] = [(

@@ -59,12 +59,12 @@ fn bt_2_no_timer_runs_while_data_are_loaded_and_it_runs_at_once_afterwards() {
 #[test]
 fn bt_3_no_bus_connection_is_accepted_and_clients_are_told() {
     let mut node = loading();
-    assert!(node.node.lets_nobody_in());
+    assert!(node.node.defers_bus_connections());
     assert_eq!(node.ask("PING").to_string(), "-LOADING Redis is loading the dataset in memory");
     assert_eq!(node.ask("DBSIZE").to_string(), "-LOADING Redis is loading the dataset in memory");
     assert_eq!(node.info("loading"), "1");
     node.effects = vec![Effect::Load { load: 1, work: Work::default(), old_keys: 0 }];
     node.finish_loading();
-    assert!(!node.node.lets_nobody_in());
+    assert!(!node.node.defers_bus_connections());
     assert_eq!(node.info("loading"), "0");
 }

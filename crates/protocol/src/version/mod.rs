@@ -46,7 +46,7 @@ pub enum Version {
     Valkey91,
 }
 
-/// Who makes the server.
+/// The vendor of the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServerFamily {
     /// Redis.
@@ -151,7 +151,7 @@ impl Version {
         self.reads_snapshots(sent.snapshots())
     }
 
-    /// Who makes it.
+    /// Its vendor.
     pub const fn family(self) -> ServerFamily {
         match self {
             Version::Redis70 | Version::Redis74 | Version::Redis8 => ServerFamily::Redis,

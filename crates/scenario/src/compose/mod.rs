@@ -167,7 +167,7 @@ impl Import<'_> {
         self.diagnostics.error(code, place, message.into())
     }
 
-    /// If the file is refused, the cause may be a variable that nobody set: Docker puts nothing in its place.
+    /// If the file is refused, the cause may be an unset variable: Docker puts nothing in its place.
     fn blame_unset_variables(&mut self) {
         if !self.diagnostics.has_errors() {
             return;

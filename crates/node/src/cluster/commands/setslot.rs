@@ -18,7 +18,7 @@ const REPLICA_TIMEOUT_MS: i64 = 2000;
 /// What is to be done with a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum SetSlotRequest {
-    /// It is marked; the node is the other end of the move.
+    /// The slot is open; the node is the other end of the move.
     Open(SlotMark, NodeIx),
     /// Its marks go.
     Close,

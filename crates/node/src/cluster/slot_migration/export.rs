@@ -20,7 +20,7 @@ const HANDOFF_LAG: u64 = 1 << 20;
 const TAKEOVER_MS: i64 = 2_000;
 
 impl Node {
-    /// Slots are to leave for another master; it is connected to at once.
+    /// Starts to export slots to another master, and connects to it at once.
     pub(in crate::cluster) fn begin_export(
         &mut self,
         asked: AskedSlots,
@@ -76,7 +76,7 @@ impl Node {
         }
     }
 
-    /// With so much on its way to the target the pause may begin, in bytes.
+    /// The most unsent bytes with which the write pause may begin.
     fn most_unsent(&self) -> u64 {
         if self.has(Change::TargetsFetchSlots) { HANDOFF_LAG } else { 0 }
     }

@@ -81,7 +81,7 @@ impl Node {
 }
 
 impl Job {
-    /// Whether it is tried again after this failure.
+    /// Whether the import is retried after this failure.
     pub(super) fn may_retry(&self, why: SlotMigrationFailure) -> bool {
         use SlotMigrationFailure::{Cancelled, OwnerChanged, RoleChanged};
         self.is_fetch() && !matches!(why, Cancelled | OwnerChanged | RoleChanged)

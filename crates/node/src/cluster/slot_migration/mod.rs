@@ -142,7 +142,7 @@ impl Job {
 }
 
 impl Node {
-    /// Compares the running jobs with who owns the slots now, with my role, and with the data (DV-59).
+    /// Compares the running jobs with the current slot owners, with my role, and with the data (DV-59).
     #[inline]
     pub(in crate::cluster) fn review_slot_migrations(&mut self, out: &mut Context<'_>) {
         if !self.cluster.migrations.are_running() {

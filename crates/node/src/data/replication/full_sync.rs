@@ -1,7 +1,7 @@
 //! A master's snapshots for full synchronisations: when one is begun, which replicas share it, how they get its bytes.
 //!
 //! Rules: RP-18 … RP-20, RP-22. A child makes the snapshot, one at a time, from the data as it was at the fork;
-//! meanwhile the stream goes on and is kept for those who wait. Diskless, the child's bytes go to all replicas at the
+//! meanwhile the stream goes on and is kept for waiting replicas. Diskless, the child's bytes go to all replicas at the
 //! pace of the slowest; with a file, each replica gets it at its own pace when it is complete. Never: says how long
 //! anything takes; the world does.
 

@@ -28,9 +28,9 @@ pub(crate) struct Incoming {
     pub(crate) received: u64,
     /// How long it is; unknown until the first piece, and with a streamed one until the end.
     pub(crate) length: Option<u64>,
-    /// It is loaded as it comes.
+    /// The snapshot is loaded while it arrives.
     direct: bool,
-    /// It is loaded beside the old data.
+    /// The snapshot is loaded beside the old data.
     beside: bool,
     /// Which loading it is, once it has begun; the answer to an earlier one is void.
     loading: Option<u32>,
@@ -91,7 +91,7 @@ impl Node {
         }
     }
 
-    /// All of a snapshot is there: it is loaded, unless that was done as it came.
+    /// Loads a completely received snapshot, unless it was loaded while it arrived.
     pub(super) fn load_snapshot(&mut self, snapshot: &Arc<Snapshot>, out: &mut Context<'_>) {
         let old_keys = self.data.keyspace.len() as u64;
         let direct = self.data.replication.incoming.as_ref().is_some_and(|incoming| incoming.direct);

@@ -59,9 +59,9 @@ pub(crate) enum ReplicaState {
     Greeting,
     /// It waits for a snapshot to be begun, since this second (RP-18).
     WaitsForStart(i64),
-    /// It is promised the snapshot that is being made.
+    /// The replica waits for the snapshot in progress.
     WaitsForEnd,
-    /// The file of its snapshot is on its way; so much of it was handed to the socket.
+    /// The replica receives the snapshot file; holds the bytes already written to the socket.
     GetsFile(u64),
     /// It has all.
     Online,

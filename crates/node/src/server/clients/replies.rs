@@ -63,7 +63,7 @@ impl Replies {
         None
     }
 
-    /// A reply, or a message, which comes whatever the client wishes. Returns what is complete by that.
+    /// A reply, or a message, which CLIENT REPLY does not suppress. Returns what is complete by that.
     pub(crate) fn add(&mut self, reply: Reply) -> Option<Reply> {
         if !self.wants_any() && !matches!(reply, Reply::Push(_)) {
             return None;

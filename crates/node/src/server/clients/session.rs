@@ -36,7 +36,7 @@ pub(crate) struct Session {
     /// It does not use the keys that it reads (DV-75).
     pub(crate) leaves_untouched: bool,
     pub(crate) replies: Replies,
-    /// It is closed behind the reply to its command.
+    /// The connection closes after the reply to the current command.
     pub(crate) is_closing: bool,
     /// READONLY was said (CM-3).
     pub(crate) read_only: bool,

@@ -1,7 +1,7 @@
 //! Whether a command may run: the checks before it, in the order of Redis.
 //!
 //! Name and number of words come first (`find`). Then: what is protected, the password, what may not stand in a
-//! transaction, what the user may do, who serves the keys, memory, what is written can be kept, enough replicas, a replica is read only, what
+//! transaction, what the user may do, redirection, memory, what is written can be kept, enough replicas, a replica is read only, what
 //! a subscriber may ask, a replica without its master, data that are being loaded, a replica as client, the pause; and
 //! last whether it is only queued. Rules: RD-1, RD-12, RD-13, RP-23, CF-23, CF-24, CF-39, MF-11, AO-11.
 
@@ -30,7 +30,7 @@ pub(super) enum Admission {
     Redirect(Reply),
     /// The user of the client may not do that.
     Forbid(Denial),
-    /// It is refused: what the client is told.
+    /// The command is refused with this reply.
     Refuse(Reply),
 }
 
