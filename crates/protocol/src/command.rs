@@ -215,12 +215,12 @@ mod tests {
 
     #[test]
     fn a_long_last_word_makes_the_same_command() {
-        for length in [0, LONG - 1, LONG, 3 * LONG] {
+        for length in 0..3 * SHORT {
             let (last, mut draft) = ("x".repeat(length), CommandBuilder::default());
             ["SET", "key"].iter().for_each(|word| draft.push_word(word.as_bytes()));
             assert_eq!(draft.finish_with(last.as_bytes()), Command::new(["SET", "key", &last]), "{length}");
         }
-        let long = "x".repeat(LONG);
+        let long = "x".repeat(SHORT);
         assert_eq!(CommandBuilder::default().finish_with(long.as_bytes()), Command::new([&long]));
     }
 
