@@ -17,7 +17,7 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   await page.keyboard.press(".");
   await panel.getByText("2 of 5").waitFor();
   await panel.getByRole("button", { name: "it has to copy the rest first" }).click();
-  await panel.getByText("From whom? The master is dead.").waitFor();
+  await panel.getByText("From which node? The master is dead.").waitFor();
   await panel.getByRole("button", { name: "so that the better copy" }).click();
   await panel.getByText("The others are a reserve.").waitFor();
   assert.deepEqual(await accessibility(page), []);
