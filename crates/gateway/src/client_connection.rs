@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 
 use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
+use rcsim::Received;
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits};
 use rcsim_protocol::{Command, Reply, RespVersion};
 
@@ -31,6 +32,8 @@ pub(crate) struct ClientConnection {
     socket: TcpStream,
     decoder: CommandDecoder,
     queue: VecDeque<QueuedInput>,
+    /// How many commands were put into the queue and not taken out.
+    queued_commands: usize,
     /// Whether a read may succeed. mio reports readiness only once (edge-triggered), so this stays set until the
     /// socket is empty.
     is_readable: bool,
@@ -40,7 +43,7 @@ pub(crate) struct ClientConnection {
     is_input_over: bool,
     /// The number of the simulated connection, and whether it is established. Clients of the order port have none.
     pub(crate) connection: Option<u32>,
-    pub(crate) is_open: bool,
+    is_open: bool,
     /// Replies that the client still expects.
     unanswered: usize,
     /// An `RCSIM` order is being executed. Later requests wait for its reply.
@@ -59,7 +62,7 @@ pub(crate) struct ClientConnection {
 /// One item of a client's input.
 #[derive(Debug)]
 enum QueuedInput {
-    Command(Command),
+    Commands(Vec<Command>),
     /// An `RCSIM` order, or the error reply to a malformed one.
     Order(Result<Order, Reply>),
     /// A protocol error, with the reply that a server sends before it closes the connection.
@@ -84,7 +87,8 @@ pub(crate) struct ReplicaClient {
 /// What the gateway has to do for a client.
 #[derive(Debug)]
 pub(crate) enum ClientRequest {
-    Send(Command),
+    /// All commands that follow each other in the queue.
+    Send(Vec<Command>),
     Obey(Order),
 }
 
@@ -104,6 +108,7 @@ impl ClientConnection {
             socket,
             decoder: CommandDecoder::default(),
             queue: VecDeque::new(),
+            queued_commands: 0,
             is_readable: true,
             is_half_closed: false,
             is_input_over: false,
@@ -132,7 +137,7 @@ impl ClientConnection {
 
     /// Whether to read from the socket now.
     pub(crate) fn wants_read(&self) -> bool {
-        let has_room = self.queue.len() + self.unanswered < MAX_PENDING_COMMANDS;
+        let has_room = self.queue.len() + self.queued_commands + self.unanswered < MAX_PENDING_COMMANDS;
         self.is_readable && has_room && !self.is_input_over
     }
 
@@ -168,13 +173,21 @@ impl ClientConnection {
         loop {
             match self.decoder.decode(&CommandLimits::default()) {
                 Ok(Some(command)) if is_http(&command) => return self.end(QueuedInput::Http),
-                Ok(Some(command)) => self.queue.push_back(match Order::of(&command) {
-                    Some(order) => QueuedInput::Order(order),
-                    None => QueuedInput::Command(command),
-                }),
+                Ok(Some(command)) => match Order::of(&command) {
+                    Some(order) => self.queue.push_back(QueuedInput::Order(order)),
+                    None => self.queue_command(command),
+                },
                 Ok(None) => return,
                 Err(error) => return self.end(QueuedInput::ProtocolError(error.reply())),
             }
+        }
+    }
+
+    fn queue_command(&mut self, command: Command) {
+        self.queued_commands += 1;
+        match self.queue.back_mut() {
+            Some(QueuedInput::Commands(commands)) => commands.push(command),
+            _ => self.queue.push_back(QueuedInput::Commands(vec![command])),
         }
     }
 
@@ -190,7 +203,7 @@ impl ClientConnection {
                 return None;
             }
             let must_wait = match self.queue.front()? {
-                QueuedInput::Command(_) => !self.is_open,
+                QueuedInput::Commands(_) => !self.is_open,
                 QueuedInput::Http => false,
                 _ => self.unanswered > 0,
             };
@@ -198,9 +211,10 @@ impl ClientConnection {
                 return None;
             }
             match self.queue.pop_front()? {
-                QueuedInput::Command(command) => {
-                    self.unanswered += self.replies_to(&command);
-                    return Some(ClientRequest::Send(command));
+                QueuedInput::Commands(commands) => {
+                    self.queued_commands -= commands.len();
+                    commands.iter().for_each(|command| self.unanswered += self.replies_to(command));
+                    return Some(ClientRequest::Send(commands));
                 }
                 QueuedInput::Order(Ok(order)) => {
                     self.unanswered += 1;
@@ -243,7 +257,16 @@ impl ClientConnection {
         }
     }
 
-    /// Passes on a reply from the simulated node.
+    /// Passes on what happened on the simulated connection.
+    pub(crate) fn receive(&mut self, received: Received) {
+        match received {
+            Received::Opened(_) => self.is_open = true,
+            Received::Reply(_, reply) => self.answer(reply),
+            Received::Refused(_) | Received::Closed(_) => self.close_when_sent(),
+        }
+    }
+
+    /// Passes on a reply.
     pub(crate) fn answer(&mut self, reply: Reply) {
         let is_message = matches!(&reply, Reply::Push(items) if items.first().is_some_and(|kind| {
             [Reply::bulk("message"), Reply::bulk("pmessage"), Reply::bulk("smessage")].contains(kind)
@@ -276,11 +299,11 @@ impl ClientConnection {
     /// The client is a replica: what it has sent, and what waits for it.
     pub(crate) fn into_replica(self) -> ReplicaClient {
         let commands = self.queue.into_iter().filter_map(|input| match input {
-            QueuedInput::Command(command) => Some(command),
+            QueuedInput::Commands(commands) => Some(commands),
             // The end is found again by reading.
             _ => None,
         });
-        let commands = commands.collect();
+        let commands = commands.flatten().collect();
         ReplicaClient { socket: self.socket, commands, unread: self.decoder, unsent: self.unsent }
     }
 

@@ -287,24 +287,10 @@ impl Gateway {
         let next = |client: &mut ClientConnection| Some((client.next_request()?, client.connection));
         while let Some((request, connection)) = self.clients.change(token, next).flatten() {
             let reply = match request {
-                ClientRequest::Send(command) => match connection {
-                    Some(connection) => {
-                        let replica = self.replica_address(token, &command);
-                        self.simulation.send(self.external_client, connection, command);
-                        match replica {
-                            Some(address) => return self.accept_replica(token, connection, address),
-                            None => continue,
-                        }
-                    }
-                    None => {
-                        let reply = order_port::reply(&command, token);
-                        self.answer(token, reply);
-                        if command.is(0, "QUIT") {
-                            self.clients.change(token, ClientConnection::close_when_sent);
-                        }
-                        continue;
-                    }
-                },
+                ClientRequest::Send(commands) => {
+                    self.pass_commands(token, connection, commands)?;
+                    continue;
+                }
                 ClientRequest::Obey(Order::Advance(span)) => {
                     self.timed_orders.add(token, None, span, self.simulation.now());
                     continue;
@@ -337,11 +323,33 @@ impl Gateway {
         Ok(())
     }
 
-    /// Where the client accepts clients itself, if this command makes it a replica and real servers may take part.
-    fn replica_address(&mut self, token: usize, command: &Command) -> Option<SocketAddr> {
+    /// Passes commands to the node of a client; without a simulated connection, the order port answers them.
+    fn pass_commands(
+        &mut self,
+        token: usize,
+        connection: Option<u32>,
+        commands: Vec<Command>,
+    ) -> Result<(), GatewayError> {
+        let Some(connection) = connection else {
+            for command in commands {
+                self.answer(token, order_port::reply(&command, token));
+                if command.is(0, "QUIT") {
+                    self.clients.change(token, ClientConnection::close_when_sent);
+                }
+            }
+            return Ok(());
+        };
+        let replica = self.replica_address(token, &commands);
+        self.simulation.send_pipeline(self.external_client, connection, commands);
+        replica.map_or(Ok(()), |address| self.accept_replica(token, connection, address))
+    }
+
+    /// Where the client accepts clients itself, if one of these commands makes it a replica and real servers may take
+    /// part.
+    fn replica_address(&mut self, token: usize, commands: &[Command]) -> Option<SocketAddr> {
         self.real_servers.as_ref()?;
         let from = self.clients.change(token, |client| client.peer()).flatten()?;
-        address_of_replica(command, from)
+        commands.iter().find_map(|command| address_of_replica(command, from))
     }
 
     /// A client has turned out to be a replica: its connection now belongs to a real server.
@@ -458,18 +466,14 @@ impl Gateway {
             return false;
         }
         self.pace.note_reply(self.simulation.now().as_nanos());
-        for it in received {
-            let (Received::Opened(number)
-            | Received::Refused(number)
-            | Received::Reply(number, _)
-            | Received::Closed(number)) = it;
+        let mut received = received.into_iter().peekable();
+        while let Some(connection) = received.peek().map(Received::connection) {
+            let mut same = std::iter::from_fn(|| received.next_if(|it| it.connection() == connection));
+            if let Some(token) = self.clients.token_of(connection) {
+                self.clients.change(token, |client| same.by_ref().for_each(|it| client.receive(it)));
+            }
             // The client may have disconnected meanwhile.
-            let Some(token) = self.clients.token_of(number) else { continue };
-            self.clients.change(token, |client| match it {
-                Received::Opened(_) => client.is_open = true,
-                Received::Reply(_, reply) => client.answer(reply),
-                Received::Refused(_) | Received::Closed(_) => client.close_when_sent(),
-            });
+            same.for_each(drop);
         }
         true
     }

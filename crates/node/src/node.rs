@@ -113,6 +113,12 @@ impl Node {
         }
     }
 
+    /// A hint that [`Node::prefetch`] is about to be called.
+    #[inline]
+    pub fn prefetch_tables(&self) {
+        self.cluster.prefetch_tables();
+    }
+
     /// A hint that this message is about to arrive. It changes nothing but the caches of the processor.
     pub fn prefetch(&self, link: LinkId, message: &Message) {
         self.cluster.prefetch(link, message);

@@ -5,6 +5,12 @@ use prefetch_index::prefetch_index;
 /// Bytes of a cache line on most processors.
 const LINE: usize = 64;
 
+/// Asks for the line in which a value begins.
+#[inline]
+pub(crate) fn prefetch_value<T>(value: &T) {
+    prefetch_index(std::slice::from_ref(value), 0);
+}
+
 /// Asks for all items, each of which is at most as large as a cache line.
 #[inline]
 pub(crate) fn prefetch_all<T>(items: &[T]) {

@@ -22,6 +22,17 @@ pub enum Received {
     Closed(u32),
 }
 
+impl Received {
+    /// The number of the connection.
+    pub fn connection(&self) -> u32 {
+        let (Received::Opened(number)
+        | Received::Refused(number)
+        | Received::Reply(number, _)
+        | Received::Closed(number)) = self;
+        *number
+    }
+}
+
 impl Simulation {
     /// Adds an external client. It has its own host with this name, so `partition` and `cut` can refer to it.
     ///
@@ -75,6 +86,13 @@ impl Simulation {
     /// Sends a command. There is no need to wait for earlier replies (pipelining).
     pub fn send(&mut self, client: ExternalClient, connection: u32, command: Command) {
         self.perform_for(client, ProgramEffect::Send { conn: connection, command });
+    }
+
+    /// Sends commands in one write: they arrive together, and the node handles them in one turn of its event loop.
+    pub fn send_pipeline(&mut self, client: ExternalClient, connection: u32, commands: Vec<Command>) {
+        let (world, schedule) = self.engine.parts();
+        world.send_pipeline(client, connection, commands, schedule);
+        self.notify_checkers();
     }
 
     /// Closes a connection.

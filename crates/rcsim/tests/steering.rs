@@ -378,3 +378,62 @@ fn a_panic_saves_the_scenario() {
     assert!(text.contains("\"crash\": \"n2\""), "{text}");
     std::fs::remove_file(file).expect("it can be removed");
 }
+
+/// A cluster, and an external client with an open connection to n3, which serves the key `a`.
+fn connected() -> (Simulation, ExternalClient, u32) {
+    let mut cluster = quick();
+    let client = cluster.add_external_client("shop");
+    let connection = cluster.open(client, "n3").expect("there is an n3");
+    cluster.run_for(Span::from_millis(50));
+    assert_eq!(cluster.received(client), [Received::Opened(connection)]);
+    (cluster, client, connection)
+}
+
+fn commands(lines: &[&str]) -> Vec<Command> {
+    lines.iter().map(|line| Command::new(line.split(' '))).collect()
+}
+
+#[test]
+fn a_pipeline_is_answered_at_once_and_each_of_its_writes_is_told() {
+    let (mut cluster, client, connection) = connected();
+    cluster.send_pipeline(client, connection, commands(&["INCR a"; 100]));
+    let mut first = Vec::new();
+    while first.is_empty() {
+        assert!(cluster.step());
+        first = cluster.received(client);
+    }
+    let counts: Vec<_> = (1..=100).map(|count| Received::Reply(connection, Reply::Integer(count))).collect();
+    assert_eq!(first, counts);
+    let writes = cluster.records().iter().filter(|record| record.event.name() == "keys-changed");
+    assert_eq!(writes.count(), 100);
+}
+
+#[test]
+fn a_pipeline_gets_what_its_commands_get_one_by_one() {
+    let cases: [&[&str]; 4] = [
+        &["SET a 1", "GET b", "NOSUCH", "MULTI", "INCR a", "EXEC"],
+        &["RPUSH a x", "BLPOP a 0.1", "BLPOP a 0.1", "PING"],
+        &["SET a 1", "BGSAVE", "WAIT 1 0", "GET a"],
+        &["PING", "QUIT", "PING"],
+    ];
+    for (lines, is_paused) in cases.into_iter().flat_map(|lines| [(lines, false), (lines, true)]) {
+        let [together, one_by_one] = [lines.len(), 1].map(|at_once| {
+            let (mut cluster, client, connection) = connected();
+            if is_paused {
+                cluster.pause("n3").expect("there is an n3");
+            }
+            for part in lines.chunks(at_once) {
+                cluster.send_pipeline(client, connection, commands(part));
+            }
+            cluster.run_for(Span::from_millis(100));
+            if is_paused {
+                assert_eq!(cluster.received(client), []);
+                cluster.resume("n3").expect("there is an n3");
+            }
+            cluster.run_for(Span::from_secs(2));
+            cluster.received(client)
+        });
+        assert!(together.len() >= 3, "{together:?}");
+        assert_eq!(together, one_by_one, "{lines:?}");
+    }
+}

@@ -86,6 +86,10 @@ impl WireEncoder {
             Payload::Bus(message) => codec::encode_into(message, registry, &mut bytes),
             Payload::Command(command) => command.write_resp(&mut bytes),
             Payload::Reply(reply) => self.encode_reply(conn, reply, &mut bytes),
+            Payload::Pipeline(commands) => commands.iter().for_each(|command| command.write_resp(&mut bytes)),
+            Payload::Replies(replies) => {
+                replies.iter().for_each(|reply| self.encode_reply(conn, reply, &mut bytes));
+            }
             Payload::Feed(Feed::KeepAlive) => bytes.push(b'\n'),
             Payload::Feed(Feed::Stream(chunk)) => {
                 chunk.commands.iter().for_each(|command| command.write_resp(&mut bytes));

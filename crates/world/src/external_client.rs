@@ -6,9 +6,11 @@
 use std::net::IpAddr;
 
 use rcsim_client::program::{ProgramEffect, ProgramInput};
-use rcsim_devices::{Degradation, HostIx};
+use rcsim_devices::{Degradation, End, HostIx};
 use rcsim_engine::{DurationSampler, Schedule, Span};
+use rcsim_protocol::Command;
 
+use crate::payload::Payload;
 use crate::world::World;
 use crate::world_event::WorldEvent;
 
@@ -46,16 +48,40 @@ impl World {
     pub fn perform_for(
         &mut self,
         external_client: ExternalClient,
-        wish: ProgramEffect,
+        effect: ProgramEffect,
         schedule: &mut Schedule<WorldEvent>,
     ) {
-        if let Some(input) = self.apply_program_effect(external_client.0, wish, schedule) {
+        if let Some(input) = self.apply_program_effect(external_client.0, effect, schedule) {
             self.terminals[external_client.0].external_client.get_or_insert_default().push(input);
+        }
+    }
+
+    /// Sends commands of an external client as one message.
+    pub fn send_pipeline(
+        &mut self,
+        external_client: ExternalClient,
+        connection: u32,
+        commands: Vec<Command>,
+        schedule: &mut Schedule<WorldEvent>,
+    ) {
+        match self.terminals[external_client.0].conns.get(&connection) {
+            Some(&conn) if commands.len() > 1 => {
+                self.transmit(conn, End::Opener, Payload::Pipeline(commands.into()), schedule);
+            }
+            _ => commands.into_iter().for_each(|command| {
+                self.perform_for(
+                    external_client,
+                    ProgramEffect::Send { conn: connection, command },
+                    schedule,
+                );
+            }),
         }
     }
 
     /// Everything that arrived for the client since the last call.
     pub fn take_received(&mut self, external_client: ExternalClient) -> Vec<ProgramInput> {
-        self.terminals[external_client.0].external_client.as_mut().map(std::mem::take).unwrap_or_default()
+        let unread = self.terminals[external_client.0].external_client.as_mut();
+        // The list keeps its memory for the next replies.
+        unread.filter(|unread| !unread.is_empty()).map(|unread| unread.split_off(0)).unwrap_or_default()
     }
 }

@@ -55,7 +55,9 @@ impl World {
         }
         if self.is_polling(place, schedule) {
             self.run_timer(place, schedule);
-            self.serve_operator(place, schedule);
+            if self.hosts[place].process.as_ref().is_some_and(|process| !process.operator.is_empty()) {
+                self.serve_operator(place, schedule);
+            }
         } else if let Some(process) = &mut self.hosts[place].process {
             process.cron_due = true;
         }
@@ -63,20 +65,19 @@ impl World {
 
     /// Runs the timer of a process and schedules the next one (LP-7).
     pub(crate) fn run_timer(&mut self, place: usize, schedule: &mut Schedule<WorldEvent>) {
-        self.report_unsent(place, schedule);
+        if self.process_of(place).node.settings().cluster_link_sendbuf_limit > 0 {
+            self.report_unsent(place, schedule);
+        }
         self.feed(place, Input::Cron, schedule);
         if self.hosts[place].process.is_some() {
             self.arm_cron(place, schedule);
         }
     }
 
-    /// Tells a node how many bytes wait on its links, if it has a limit for them (LK-9).
+    /// Tells a node how many bytes wait on its links (LK-9).
+    #[inline(never)]
     fn report_unsent(&mut self, place: usize, schedule: &mut Schedule<WorldEvent>) {
-        let process = self.process_of(place);
-        if process.node.settings().cluster_link_sendbuf_limit == 0 {
-            return;
-        }
-        let links: Vec<_> = process.sockets.links().collect();
+        let links: Vec<_> = self.process_of(place).sockets.links().collect();
         for (link, conn, end) in links {
             let unread = self.unread_across(conn, end).saturating_sub(LINK_BUFFER_BYTES);
             let unsent = self.network.send_buffer(schedule.now(), conn, end);

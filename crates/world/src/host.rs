@@ -190,8 +190,17 @@ impl RunningProcess {
 
 impl Host {
     /// Whether its process accepts input now.
+    #[inline]
     pub(crate) fn is_free(&self) -> bool {
         !self.paused && self.process.as_ref().is_some_and(|process| matches!(process.hold, Hold::None))
+    }
+
+    /// Puts input into the inbox of its process, for a later turn.
+    pub(crate) fn keep_unread(&mut self, items: impl ExactSizeIterator<Item = InboxItem>) {
+        if let Some(process) = &mut self.process {
+            self.inputs_held += u64::from(self.paused) * items.len() as u64;
+            process.inbox.extend(items);
+        }
     }
 
     /// Cuts the power; data that was not synced is lost.

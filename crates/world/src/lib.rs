@@ -20,6 +20,7 @@
 //! | `client_host`, `client_failures` | the clients of the scenario; their failed operations |
 //! | `terminal`, `script` | hosts that run programs; shell scripts as programs |
 //! | [`external_client`] | clients outside the simulation |
+//! | `pipelines` | their commands and replies, many in one message |
 //! | [`real_servers`] | real processes that are members of the cluster |
 //! | `formation`, `mesh` | the cluster at time 0; the connections between its members |
 //! | `journal` | records events, counts them and adds them to the fingerprint |
@@ -49,6 +50,7 @@ mod mesh;
 pub mod nemesis;
 mod packets;
 mod payload;
+mod pipelines;
 mod prefetch;
 mod process;
 pub mod real_servers;

@@ -8,6 +8,9 @@ use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::Traffic;
 
+/// The size that a reply is taken to have.
+const REPLY_BYTES: u64 = 32;
+
 /// A message of any protocol.
 #[derive(Clone, Debug)]
 pub enum Payload {
@@ -17,28 +20,36 @@ pub enum Payload {
     Command(Command),
     /// The reply to a command.
     Reply(Box<Reply>),
+    /// Commands that an external client sent at once.
+    Pipeline(Box<[Command]>),
+    /// Replies to an external client that a node wrote at once.
+    Replies(Box<[Reply]>),
     /// From a master to its replica: part of a snapshot or of the replication stream.
     Feed(Feed),
 }
 
 impl Payload {
     /// Its size in bytes, for bandwidth and buffers.
+    #[inline]
     pub(crate) fn len(&self) -> u32 {
         let length = match self {
             Payload::Bus(message) => u64::from(message.wire_len()),
             Payload::Command(command) => command.resp_len(),
-            Payload::Reply(_) => 32,
+            Payload::Reply(_) => REPLY_BYTES,
+            Payload::Pipeline(commands) => commands.iter().map(Command::resp_len).sum(),
+            Payload::Replies(replies) => REPLY_BYTES * replies.len() as u64,
             Payload::Feed(feed) => feed.wire_len(),
         };
         u32::try_from(length).unwrap_or(u32::MAX)
     }
 
     /// The message class by which network faults select it.
+    #[inline]
     pub(crate) fn class(&self) -> MessageClass {
         class_of(match self {
             Payload::Bus(message) => Traffic::Bus(message.kind()),
-            Payload::Command(_) => Traffic::Command,
-            Payload::Reply(_) => Traffic::Reply,
+            Payload::Command(_) | Payload::Pipeline(_) => Traffic::Command,
+            Payload::Reply(_) | Payload::Replies(_) => Traffic::Reply,
             Payload::Feed(_) => Traffic::Replication,
         })
     }
@@ -55,6 +66,8 @@ impl Payload {
             }
             Payload::Command(command) => [1 << 40, command.resp_len(), command.len() as u64],
             Payload::Reply(reply) => [2 << 40, u64::from(reply.is_error()), 0],
+            Payload::Pipeline(commands) => [6 << 40, self.len().into(), commands.len() as u64],
+            Payload::Replies(replies) => [7 << 40, replies.len() as u64, 0],
             Payload::Feed(Feed::KeepAlive) => [5 << 40, 0, 0],
             Payload::Feed(Feed::Bulk(piece)) => {
                 [3 << 40, piece.snapshot.offset.0 as u64, piece.received << 1 | u64::from(piece.is_last())]

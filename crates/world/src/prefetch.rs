@@ -27,14 +27,28 @@ impl World {
         self.hosts.len() >= MIN_NODES
     }
 
+    /// Lets the queue show the next messages, once the hosts are there.
+    pub(crate) fn start_prefetching(&self, schedule: &mut Schedule<WorldEvent>) {
+        if self.prefetches() {
+            schedule.set_lookahead(LOOKAHEAD);
+        }
+    }
+
     /// Moves each of the next messages one stage on.
-    pub(crate) fn prefetch_arrivals(&self, schedule: &mut Schedule<WorldEvent>) {
-        schedule.set_lookahead(LOOKAHEAD);
+    pub(crate) fn prefetch_arrivals(&self, schedule: &Schedule<WorldEvent>) {
         if let Some((conn, _, message)) = bus_message(schedule.ahead(LOOKAHEAD)) {
             self.network.prefetch(conn);
             prefetch_index(std::slice::from_ref(message), 0);
             prefetch_index(std::slice::from_ref(&message.header), 0);
             prefetch_index(std::slice::from_ref(message), 1);
+        }
+        if let Some((conn, end, _)) = bus_message(schedule.ahead(1))
+            && let Some((process, _)) = self.receiver(conn, end)
+        {
+            prefetch_index(std::slice::from_ref(&process.sockets), 0);
+            prefetch_index(std::slice::from_ref(&process.turns), 0);
+            prefetch_index(std::slice::from_ref(&process.hold), 0);
+            process.node.prefetch_tables();
         }
         if let Some((conn, end, message)) = bus_message(schedule.ahead(0))
             && let Some((process, link)) = self.receiver(conn, end)

@@ -17,6 +17,7 @@ use rcsim_observe::{Event, Place};
 use rcsim_protocol::Settings;
 use rcsim_protocol::bus::{Body, Message};
 use rcsim_protocol::settings::file;
+use rcsim_scenario::Wire;
 
 use crate::host::RunningProcess;
 use crate::host_role::HostRole;
@@ -35,17 +36,16 @@ impl World {
             let [kind, epochs, shape] = payload.words();
             schedule.fingerprint().mix(&[place as u64, kind, epochs, shape]);
         }
+        if let What::Message(Payload::Pipeline(commands)) = what {
+            return self.arrive_pipeline(place, (conn, end, label), commands.into_vec(), schedule);
+        }
         if self.is_awaited(place, conn, end) {
             return self.continue_exchange(place, what, schedule);
         }
         if self.is_polling(place, schedule) {
             return self.take(place, conn, end, SocketUse::of(label), what, schedule);
         }
-        let host = &mut self.hosts[place];
-        if let Some(process) = &mut host.process {
-            host.inputs_held += u64::from(host.paused);
-            process.inbox.push_back(InboxItem { conn, end, label, what });
-        }
+        self.hosts[place].keep_unread(std::iter::once(InboxItem { conn, end, label, what }));
     }
 
     /// Converts what arrived into an input for the node. `meaning` is what the process uses this end of the
@@ -100,7 +100,7 @@ impl World {
             (SocketUse::Master, What::Message(payload)) => match payload {
                 Payload::Reply(reply) => Input::Master(MasterInput::Reply(*reply)),
                 Payload::Feed(feed) => Input::Master(MasterInput::Feed(feed)),
-                Payload::Bus(_) | Payload::Command(_) => return,
+                Payload::Bus(_) | Payload::Command(_) | Payload::Pipeline(_) | Payload::Replies(_) => return,
             },
             (SocketUse::Master, What::Closed(_) | What::ConnectFailed(_)) => {
                 self.process_of(place).sockets.master = None;
@@ -194,16 +194,16 @@ impl World {
     #[inline(always)]
     pub(crate) fn handle_input(&mut self, place: usize, input: Input, schedule: &mut Schedule<WorldEvent>) {
         let Some(process) = &self.hosts[place].process else { return };
-        if process.turns.are_over() {
-            self.call_node(place, schedule.now(), |node, out| node.handle(input, out));
-        } else {
-            self.call_node(place, schedule.now(), |node, out| node.take_in(input, out));
-        }
+        let is_turn = process.turns.are_over();
+        self.call_node(place, schedule.now(), |node, out| match is_turn {
+            true => node.handle(input, out),
+            false => node.take_in(input, out),
+        });
         self.apply_effects(place, schedule);
     }
 
     /// Calls a running node with its context: time, random numbers and the buffer for effects.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn call_node(
         &mut self,
         place: usize,
@@ -224,11 +224,15 @@ impl World {
     }
 
     /// Applies the effects of the last call.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn apply_effects(&mut self, place: usize, schedule: &mut Schedule<WorldEvent>) {
-        if self.effects.as_slice().is_empty() {
-            return;
+        if !self.effects.as_slice().is_empty() {
+            self.apply_new_effects(place, schedule);
         }
+    }
+
+    #[inline(never)]
+    fn apply_new_effects(&mut self, place: usize, schedule: &mut Schedule<WorldEvent>) {
         let mut effects = self.effects.lend();
         if effects.len() > 1 && self.prefetches() {
             self.prefetch_sends(place, &effects);
@@ -245,6 +249,9 @@ impl World {
         schedule: &mut Schedule<WorldEvent>,
     ) {
         while let Some(effect) = effects.next() {
+            if !matches!(effect, Effect::Client(_, ClientOutput::Reply(_))) {
+                self.send_gathered_replies(schedule);
+            }
             match effect {
                 Effect::Event(event) => self.record(Some(Place(place as u32)), event, schedule),
                 Effect::Send(link, message) => self.send_on_link(place, link, message, schedule),
@@ -289,8 +296,10 @@ impl World {
                 Effect::Exit(_) => return self.end_process(place, schedule),
             }
         }
+        self.send_gathered_replies(schedule);
     }
 
+    #[inline(always)]
     pub(crate) fn transmit(
         &mut self,
         conn: ConnId,
@@ -314,7 +323,7 @@ impl World {
         message: Arc<Message>,
         schedule: &mut Schedule<WorldEvent>,
     ) {
-        let message = self.checked(message);
+        let message = if self.scenario.wire == Wire::Fast { message } else { self.checked(message) };
         self.journal.messages += 1;
         let process = self.process_of(place);
         let leaves_early = process.turns.write_to_links_early();
@@ -338,14 +347,13 @@ impl World {
     }
 
     /// With `"wire": "checked"`, encodes and decodes the message, and compares.
+    #[inline(never)]
     fn checked(&mut self, message: Arc<Message>) -> Arc<Message> {
-        if self.scenario.wire == rcsim_scenario::Wire::Fast {
-            return message;
-        }
         let bytes = rcsim_protocol::bus::codec::encode(&message, &self.registry);
         let decoded = rcsim_protocol::bus::codec::decode(&bytes, &mut self.registry);
-        let decoded =
-            decoded.unwrap_or_else(|error| panic!("a node sent what nobody can read: {error}: {message:?}"));
+        let decoded = decoded.unwrap_or_else(|error| {
+            panic!("a node sent a message that cannot be decoded: {error}: {message:?}")
+        });
         assert_eq!(*message, decoded, "the codec changed a message");
         Arc::new(decoded)
     }
@@ -396,7 +404,7 @@ impl World {
         let process = self.process_of(place);
         let Some(&conn) = process.sockets.clients.get(&client) else { return };
         let payload = match output {
-            ClientOutput::Reply(reply) => Payload::Reply(Box::new(reply)),
+            ClientOutput::Reply(reply) => return self.send_reply(conn, reply, schedule),
             ClientOutput::Feed(feed) => Payload::Feed(feed),
             ClientOutput::TellWhenWritable => return self.ask_socket(place, client, schedule),
             ClientOutput::Close => {

@@ -13,6 +13,7 @@ use rcsim_devices::{ConnId, End, Ended, HostIx, Label, What};
 use rcsim_engine::{Nanos, Schedule, Stream};
 use rcsim_observe::Event;
 use rcsim_observe::summary::{ProgramEnd, ProgramRun, Said};
+use rcsim_protocol::Reply;
 use rcsim_scenario::{Action, Argument, CommandLine};
 
 use crate::payload::Payload;
@@ -239,8 +240,12 @@ impl World {
                 None => return,
             },
             What::Message(Payload::Reply(reply)) => {
-                schedule.fingerprint().mix(&[self.terminals[terminal].ix.0.into(), reply.is_error().into()]);
-                ProgramInput::Reply(number, *reply)
+                return self.pass_reply(terminal, number, *reply, schedule);
+            }
+            What::Message(Payload::Replies(replies)) => {
+                return replies
+                    .into_iter()
+                    .for_each(|reply| self.pass_reply(terminal, number, reply, schedule));
             }
             What::Closed(_) => ProgramInput::Closed(number),
             What::ConnectFailed(why) => ProgramInput::NotConnected(number, connect_error(why)),
@@ -250,6 +255,17 @@ impl World {
             self.terminals[terminal].conns.remove(&number);
         }
         self.feed_program(terminal, input, schedule);
+    }
+
+    fn pass_reply(
+        &mut self,
+        terminal: usize,
+        number: u32,
+        reply: Reply,
+        schedule: &mut Schedule<WorldEvent>,
+    ) {
+        schedule.fingerprint().mix(&[self.terminals[terminal].ix.0.into(), reply.is_error().into()]);
+        self.feed_program(terminal, ProgramInput::Reply(number, reply), schedule);
     }
 
     /// The address at the other end of a connection that the program has not closed.

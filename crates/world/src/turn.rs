@@ -122,6 +122,7 @@ impl World {
     }
 
     /// Passes an input to a process that is between two turns, as a turn of its own.
+    #[inline(always)]
     pub(crate) fn feed(&mut self, place: usize, input: Input, schedule: &mut Schedule<WorldEvent>) {
         let Some(process) = &mut self.hosts[place].process else { return };
         if process.turns.phase == TurnPhase::Over {
@@ -202,8 +203,12 @@ impl World {
             self.write_to_waiting_links(place, Some(link), schedule);
             self.process_of(place).sockets.forget_write(link);
         }
+        let known = self.journal.fresh.len();
         self.take(place, conn, end, meaning, what, schedule);
-        if self.has_entry_results() && self.hosts[place].is_free() {
+        if self.has_entry_results()
+            && self.hosts[place].is_free()
+            && !self.pipeline_goes_on(place, conn, known)
+        {
             self.hold(place, Hold::Turn, schedule.now());
             self.ready_after(place, Span::ZERO, schedule);
         }

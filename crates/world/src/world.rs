@@ -25,6 +25,7 @@ use crate::host_role::HostRole;
 use crate::journal::Journal;
 use crate::ledger::CommandResult;
 use crate::payload::Payload;
+use crate::pipelines::GatheredReplies;
 use crate::real_servers::RealServers;
 use crate::terminal::TerminalHost;
 use crate::timeline::EntryTriggers;
@@ -59,6 +60,7 @@ pub struct World {
     /// The programs that have started.
     pub(crate) programs: Vec<ProgramRun>,
     pub(crate) effects: Effects,
+    pub(crate) gathered: GatheredReplies,
     /// For packet captures.
     pub(crate) wire_encoder: WireEncoder,
     pub(crate) real_servers: RealServers,
@@ -74,6 +76,7 @@ pub fn start_at(scenario: &Scenario, seed: u64, unix_ms: Option<i64>) -> Engine<
     let mut engine = Engine::new(World::new(scenario, seed));
     let (world, schedule) = engine.parts();
     formation::populate(world, unix_ms, schedule);
+    world.start_prefetching(schedule);
     world.start_clients(schedule);
     world.set_up_terminals();
     world.start_timeline(schedule);
@@ -105,6 +108,7 @@ impl World {
             began_ns: BTreeMap::new(),
             journal: Journal::default(),
             effects: Effects::new(),
+            gathered: GatheredReplies::default(),
             wire_encoder: WireEncoder::default(),
             real_servers: RealServers::default(),
         }

@@ -14,7 +14,7 @@ use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::Data;
 use crate::effect::Effect;
-use crate::prefetch::prefetch_all;
+use crate::prefetch::{prefetch_all, prefetch_value};
 
 /// How many messages of each kind were sent and received (CS-14, CM-31).
 #[derive(Clone, Copy, Debug, Default)]
@@ -27,6 +27,16 @@ pub(crate) struct MessageCounts {
 }
 
 impl Cluster {
+    /// Asks the processor for what [`Cluster::prefetch`] reads.
+    #[inline]
+    pub(crate) fn prefetch_tables(&self) {
+        self.view.prefetch_tables();
+        prefetch_value(&self.links);
+        prefetch_value(&self.settings);
+        prefetch_value(&self.counts.sent);
+        prefetch_value(&self.counts.received);
+    }
+
     /// Asks the processor for the memory that a message will need: in a large cluster none of it is in a cache.
     pub(crate) fn prefetch(&self, link: LinkId, message: &Message) {
         let Header { sender, master, .. } = message.header;
@@ -37,6 +47,8 @@ impl Cluster {
         if let Some(heartbeat) = message.heartbeat() {
             prefetch_all(&heartbeat.gossip);
             self.view.prefetch_pulses();
+            prefetch_value(&self.settings.cluster_message_gossip_perc);
+            prefetch_value(&self.settings.cluster_announce_hostname);
         }
     }
 

@@ -18,7 +18,7 @@ use prefetch_index::prefetch_index;
 use rcsim_protocol::{AddressIx, CardIx, NodeFlags, NodeIx, SlotSet};
 
 use super::link::LinkId;
-use crate::prefetch::prefetch_all;
+use crate::prefetch::{prefetch_all, prefetch_value};
 pub(crate) use peer::Report;
 pub use peer::{Peer, PeerDetails};
 pub(crate) use pulses::Pulse;
@@ -199,6 +199,15 @@ impl View {
     /// Whether a node in the table owns slots.
     pub(crate) fn has_slots(&self, node: NodeIx) -> bool {
         self.rows[node.index()].is(SLOTS)
+    }
+
+    /// Asks the processor for where the records are.
+    #[inline]
+    pub(crate) fn prefetch_tables(&self) {
+        prefetch_value(&self.rows);
+        prefetch_value(&self.peers);
+        prefetch_value(&self.pulses);
+        prefetch_value(&self.mentioned);
     }
 
     /// Asks the processor for the record of a node.
