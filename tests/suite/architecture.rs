@@ -44,7 +44,7 @@ const HOUSE: &[Arrows] = &[
             "thiserror",
         ],
     ),
-    arrows("client", &["protocol", "observe"], &["litemap", "thiserror"]),
+    arrows("client", &["protocol", "observe"], &["itoa", "litemap", "thiserror"]),
     arrows(
         "scenario",
         &["shell", "protocol", "observe"],

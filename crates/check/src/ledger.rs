@@ -72,8 +72,8 @@ pub type Evictions = BTreeMap<Arc<[u8]>, u64>;
 #[derive(Clone, Debug, Default)]
 pub struct WriteLedger {
     keys: IndexMap<Arc<str>, KeyWrites, KeyHash>,
-    /// The keys of each slot.
-    by_slot: BTreeMap<Slot, Vec<Arc<str>>>,
+    /// The keys of each slot, by their places in `keys`.
+    by_slot: BTreeMap<Slot, Vec<usize>>,
     evicted: Evictions,
     /// The keys of operations that were under way at the last count.
     under_way: Vec<Arc<str>>,
@@ -179,10 +179,11 @@ impl WriteLedger {
     }
 
     fn held(&mut self, key: &Arc<str>) -> &mut KeyWrites {
-        self.keys.entry(Arc::clone(key)).or_insert_with(|| {
-            self.by_slot.entry(key_slot(key.as_bytes())).or_default().push(Arc::clone(key));
-            KeyWrites::default()
-        })
+        let index = self.keys.get_index_of(key).unwrap_or_else(|| {
+            self.by_slot.entry(key_slot(key.as_bytes())).or_default().push(self.keys.len());
+            self.keys.insert_full(Arc::clone(key), KeyWrites::default()).0
+        });
+        &mut self.keys[index]
     }
 
     /// Compares the keys of a slot with its owner. If no node serves the slot, nothing is counted as lost yet.
@@ -192,8 +193,8 @@ impl WriteLedger {
         let open = open_towards(slot, owner, world);
         let serving = |place| Owner { place, since_ns: self.past.serves_since(slot, place) };
         let present = serving(owner);
-        for key in keys {
-            let Some(held) = self.keys.get_mut(key) else { continue };
+        for index in keys {
+            let Some((key, held)) = self.keys.get_index_mut(*index) else { continue };
             let is_at = |place| world.stored_value(place, key.as_bytes()).is_some();
             // If the owner does not have the key, it redirects the client with ASK (RD-8).
             let home = match open {
@@ -296,13 +297,15 @@ fn owner(slot: Slot, claims: &Claims, world: &dyn WorldView) -> Option<Place> {
         let node = world.node(*place).filter(|_| world.process(*place) == Process::Running)?;
         (node.owner(slot) == Some(node.me()) && !node.is_loading()).then(|| node.config_epoch())
     };
-    let places = || (0..world.place_count()).map(Place).filter(|place| serving(place).is_some());
-    let owner = places().max_by_key(serving)?;
-    if places().any(|place| place != owner && serving(&place) == serving(&owner)) {
-        return None;
+    let mut servers = (0..world.place_count()).map(Place).filter_map(|place| Some((place, serving(&place)?)));
+    let ((mut owner, mut epoch), mut is_tie) = (servers.next()?, false);
+    for (place, other) in servers {
+        if other >= epoch {
+            (owner, epoch, is_tie) = (place, other, other == epoch);
+        }
     }
-    let is_replaced = claims.owner_of(slot).is_some_and(|(_, claim)| Some(claim.epoch) > serving(&owner));
-    (!is_replaced).then_some(owner)
+    let is_replaced = claims.owner_of(slot).is_some_and(|(_, claim)| claim.epoch > epoch);
+    (!is_tie && !is_replaced).then_some(owner)
 }
 
 #[cfg(test)]

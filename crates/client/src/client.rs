@@ -415,7 +415,7 @@ impl Client {
             let next = self.attempts.add(Attempt::new(plan));
             self.attempts.resume_at(next, turn.now_ns + pause_ns);
         }
-        let operation = Operation {
+        let operation = Box::new(Operation {
             client: self.setup.index,
             key: attempt.plan.key,
             kind: attempt.plan.kind,
@@ -426,7 +426,7 @@ impl Client {
             answered_by: None,
             replicas: attempt.replicas,
             unanswered: attempt.may_have_effect,
-        };
+        });
         turn.effects.push(ClientEffect::Done { operation, answered_by: attempt.answered_by, failure });
     }
 

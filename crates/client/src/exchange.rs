@@ -99,7 +99,7 @@ pub enum ClientEffect {
     /// An operation has ended.
     Done {
         /// The operation with its outcome. `answered_by` is empty, because a client knows addresses but not places.
-        operation: Operation,
+        operation: Box<Operation>,
         /// The address of the node that replied last, if any.
         answered_by: Option<SocketAddr>,
         /// Why it failed; `None` if it succeeded.

@@ -143,8 +143,8 @@ impl Workload {
         let Some(number) = free else { return self.get(drawn) };
         let key = self.take(number);
         let (name, slot, value) = (Arc::clone(&key.name), key.slot, key.last);
-        let mut text = [0; 20];
-        let value_text = decimal(value, &mut text);
+        let mut text = itoa::Buffer::new();
+        let value_text = text.format(value).as_bytes();
         let for_ms = self.load.for_ms;
         let plan = match self.load.work {
             WorkloadKind::Sessions => {
@@ -264,19 +264,6 @@ impl Workload {
 /// Formats a time to live as users do: in seconds if possible, otherwise in milliseconds.
 fn lifetime(ms: u64) -> (&'static str, String) {
     if ms.is_multiple_of(1000) { ("EX", (ms / 1000).to_string()) } else { ("PX", ms.to_string()) }
-}
-
-/// Formats a number.
-fn decimal(mut number: u64, text: &mut [u8; 20]) -> &[u8] {
-    let mut at = text.len();
-    loop {
-        at -= 1;
-        text[at] = b'0' + (number % 10) as u8;
-        number /= 10;
-        if number == 0 {
-            return &text[at..];
-        }
-    }
 }
 
 #[cfg(test)]

@@ -42,14 +42,14 @@ impl<E> Schedule<E> {
     ///
     /// # Panics
     /// If `at` is in the past.
-    #[inline]
+    #[inline(always)]
     pub fn at(&mut self, at: Nanos, event: E) {
         assert!(at >= self.now, "an event was scheduled for {at:#}, but it is already {:#}", self.now);
         self.queue.push(at, event);
     }
 
     /// Schedules an event after `span`.
-    #[inline]
+    #[inline(always)]
     pub fn after(&mut self, span: Span, event: E) {
         self.queue.push(self.now + span, event);
     }

@@ -95,7 +95,7 @@ impl<E> EventQueue<E> {
     ///
     /// # Panics
     /// If 2^32 - 1 events are pending.
-    #[inline]
+    #[inline(always)]
     pub fn push(&mut self, at: Nanos, event: E) -> u64 {
         let (sequence, place) = (self.pushed, self.enqueue(at));
         // The slot is free: there is nothing to drop.
@@ -165,6 +165,7 @@ impl<E> EventQueue<E> {
     }
 
     /// Enters a free slot for this time, and returns it. The caller puts the event there, which saves copies of it.
+    #[inline(never)]
     fn enqueue(&mut self, at: Nanos) -> usize {
         if self.free == NONE {
             self.grow();
@@ -251,7 +252,9 @@ impl<E> EventQueue<E> {
                 place = next;
             }
             let order = |key: &SortKey| u128::from(key.at.0) << 64 | u128::from(key.sequence);
-            self.front[first..].sort_unstable_by_key(order);
+            if self.front.len() > first + 1 {
+                self.front[first..].sort_unstable_by_key(order);
+            }
             self.open = bucket + 1;
         }
     }

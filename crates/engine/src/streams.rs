@@ -15,8 +15,9 @@
 //! Random numbers are `u32` and `u64`, never `usize` or floats. The algorithms are implemented here, because those of
 //! libraries may change.
 
-use rand::{Rng, SeedableRng};
-use rand_chacha::ChaCha8Rng;
+use rand::SeedableRng;
+use rand::rand_core::block::Generator;
+use rand_chacha::ChaCha8Core;
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
 
 /// The seed of a run, from which all streams are derived.
@@ -38,7 +39,7 @@ impl Streams {
 
     /// The stream for this purpose and these names, from its start.
     pub fn stream(&self, purpose: &str, names: &[&str]) -> Stream {
-        Stream { generator: ChaCha8Rng::from_seed(self.key(purpose, names)) }
+        Stream { generator: ChaCha8Core::from_seed(self.key(purpose, names)), words: [0; WORDS], used: WORDS }
     }
 
     /// The oracle for this purpose and these names.
@@ -68,14 +69,32 @@ fn add(text: &mut Vec<u8>, name: &str) {
 /// A stream of random numbers. A clone continues from the same position.
 #[derive(Clone, Debug)]
 pub struct Stream {
-    generator: ChaCha8Rng,
+    generator: ChaCha8Core,
+    /// The last output of the generator. `ChaCha8Rng` gives the same numbers, but takes longer to hand one out than to
+    /// make it.
+    words: [u32; WORDS],
+    used: usize,
 }
+
+/// The generator makes this many words at once.
+const WORDS: usize = 64;
 
 impl Stream {
     /// The next 64 random bits.
     #[inline]
     pub fn next_u64(&mut self) -> u64 {
-        self.generator.next_u64()
+        if self.used > WORDS - 2 {
+            self.generate();
+        }
+        let at = self.used.min(WORDS - 2);
+        self.used = at + 2;
+        u64::from(self.words[at]) | u64::from(self.words[at + 1]) << 32
+    }
+
+    #[cold]
+    fn generate(&mut self) {
+        self.generator.generate(&mut self.words);
+        self.used = 0;
     }
 
     /// A uniform number in `0..bound` (Lemire's multiplication with rejection).
@@ -102,19 +121,26 @@ impl Stream {
         if bound > SMALL {
             return numbers.fill_with(|| self.below(bound));
         }
-        for four in numbers.chunks_mut(4) {
-            let mut bits = self.next_u64();
-            let products = [0, 16, 32, 48].map(|shift| u32::from((bits >> shift) as u16) * bound);
-            // Nearly always all four are accepted at the first look.
-            let least = products.iter().fold(u32::MAX, |least, product| least.min(product & 0xffff));
-            if four.len() == 4 && least >= bound {
-                four.copy_from_slice(&products.map(|product| product >> 16));
-                continue;
+        let (fours, rest) = numbers.as_chunks_mut::<4>();
+        for four in fours {
+            let bits = self.next_u64();
+            match four_below(bits, bound) {
+                Some(numbers) => *four = numbers,
+                None => self.fill_from(bits, bound, four),
             }
-            for number in four {
-                *number = lemire_16(bits as u16, bound).unwrap_or_else(|| self.below(bound));
-                bits >>= 16;
-            }
+        }
+        if !rest.is_empty() {
+            let bits = self.next_u64();
+            self.fill_from(bits, bound, rest);
+        }
+    }
+
+    /// Fills up to four numbers from 16 of these bits each, or from new bits where those are rejected.
+    #[inline]
+    fn fill_from(&mut self, mut bits: u64, bound: u32, numbers: &mut [u32]) {
+        for number in numbers {
+            *number = lemire_16(bits as u16, bound).unwrap_or_else(|| self.below(bound));
+            bits >>= 16;
         }
     }
 
@@ -189,6 +215,19 @@ fn lemire(bits: u32, bound: u32) -> Option<u32> {
 /// Up to this bound, 16 random bits are used for a number; at most one of four is rejected.
 const SMALL: u32 = 1 << 14;
 
+/// [`lemire_16`] of all four parts of `bits`, two in each multiplication; `None` if one of them may have to be rejected.
+#[inline]
+fn four_below(bits: u64, bound: u32) -> Option<[u32; 4]> {
+    const HALVES: u64 = 0x0000_0001_0000_0001;
+    const LOW: u64 = 0xffff * HALVES;
+    const CARRY: u64 = 0x1_0000 * HALVES;
+    let [even, odd] = [bits, bits >> 16].map(|parts| (parts & LOW) * u64::from(bound));
+    // The sum has a carry if the low part of a product is at least the bound.
+    let carries = |products: u64| (products & LOW) + CARRY - u64::from(bound) * HALVES;
+    let numbers = [even as u32 >> 16, odd as u32 >> 16, (even >> 48) as u32, (odd >> 48) as u32];
+    (carries(even) & carries(odd) & CARRY == CARRY).then_some(numbers)
+}
+
 /// Like [`lemire`], from 16 random bits, for bounds up to [`SMALL`].
 #[inline]
 fn lemire_16(bits: u16, bound: u32) -> Option<u32> {
@@ -231,6 +270,31 @@ mod tests {
             let sum: u64 = numbers.iter().map(|number| u64::from(*number)).sum();
             let mean = u64::from(bound - 1) * 500;
             assert!(sum.abs_diff(mean) <= mean / 10 + 40, "bound {bound}: sum {sum}, expected about {mean}");
+        }
+    }
+
+    #[test]
+    fn a_stream_is_chacha8_also_beyond_its_buffer() {
+        let streams = Streams::new(5);
+        let mut stream = streams.stream("a", &[]);
+        let mut library = rand_chacha::ChaCha8Rng::from_seed(streams.key("a", &[]));
+        (0..3 * WORDS).for_each(|_| assert_eq!(stream.next_u64(), rand::Rng::next_u64(&mut library)));
+    }
+
+    #[test]
+    fn four_draws_at_once_are_those_one_by_one() {
+        let mut stream = Streams::new(5).stream("a", &[]);
+        for bound in [1, 6, 1_000, SMALL] {
+            let mut accepted = 0;
+            for bits in (0..2_000).map(|_| stream.next_u64()) {
+                let Some(four) = four_below(bits, bound) else { continue };
+                assert_eq!(
+                    four.map(Some),
+                    [0, 16, 32, 48].map(|shift| lemire_16((bits >> shift) as u16, bound))
+                );
+                accepted += 1;
+            }
+            assert!(accepted > 500, "bound {bound}: {accepted}");
         }
     }
 

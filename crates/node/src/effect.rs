@@ -179,11 +179,9 @@ impl Effects {
         any
     }
 
-    /// An empty gossip section, for the next [`Effects::message`].
+    /// Memory for the gossip section of the next [`Effects::message`]. It may still hold the entries of an old one.
     pub(crate) fn section(&mut self) -> Vec<GossipEntry> {
-        let mut section = self.spare.last_mut().and_then(section_of).map(std::mem::take).unwrap_or_default();
-        section.clear();
-        section
+        self.spare.last_mut().and_then(section_of).map(std::mem::take).unwrap_or_default()
     }
 
     /// A message to share.
@@ -295,7 +293,7 @@ mod tests {
         let mut fork = effects.clone();
         assert_ne!(Arc::as_ptr(&fork.message(heartbeat(2))), memory);
         drop(fork);
-        assert!(effects.section().is_empty());
+        assert_eq!(effects.section().len(), 1);
         assert_eq!(Arc::as_ptr(&effects.message(heartbeat(3))), memory);
     }
 

@@ -18,7 +18,8 @@ use crate::world::World;
 /// The IP addresses of all hosts.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Addresses {
-    hosts: LiteMap<IpAddr, Vec<HostIx>>,
+    /// By [`number_of`] their address.
+    hosts: LiteMap<u128, Vec<HostIx>>,
     /// Addresses that the scenario sets; no other host gets one of these.
     fixed: BTreeSet<IpAddr>,
     /// Ports of other addresses that lead to a host, with its own port.
@@ -38,7 +39,7 @@ impl Addresses {
         let mut candidates = (0..).map(|network| ip_of(host.0, network));
         let mut free = || candidates.find(|ip| !self.fixed.contains(ip)).expect("networks do not run out");
         let ip = own.unwrap_or_else(&mut free);
-        self.hosts.entry(ip).or_default().push(host);
+        self.hosts.entry(number_of(ip)).or_default().push(host);
         ip
     }
 
@@ -49,7 +50,7 @@ impl Addresses {
 
     /// Gives a host a different address than it has.
     pub(crate) fn move_away(&mut self, host: HostIx, from: IpAddr) -> IpAddr {
-        if let Some(hosts) = self.hosts.get_mut(&from) {
+        if let Some(hosts) = self.hosts.get_mut(&number_of(from)) {
             hosts.retain(|other| *other != host);
         }
         loop {
@@ -74,6 +75,14 @@ impl Host {
             cport: or(settings.cluster_announce_bus_port, real.cport),
             pport: 0,
         }
+    }
+}
+
+/// An address as a number, which is compared much faster: each reply to a client is looked up.
+fn number_of(ip: IpAddr) -> u128 {
+    match ip {
+        IpAddr::V4(ip) => ip.to_ipv6_mapped().to_bits(),
+        IpAddr::V6(ip) => ip.to_bits(),
     }
 }
 
@@ -117,7 +126,7 @@ impl World {
             return Some(*published);
         }
         let is_here = to.ip().is_loopback() || to.ip().is_unspecified();
-        if is_here && !self.addresses.hosts.contains_key(&to.ip()) {
+        if is_here && !self.addresses.hosts.contains_key(&number_of(to.ip())) {
             let here = self.host_at(SocketAddr::new(from, to.port()))?;
             // A machine without a server refuses by itself.
             return self.hosts.get(here.0 as usize).map(|_| (here, to.port()));
@@ -131,7 +140,7 @@ impl World {
             let node = self.hosts.get(host.0 as usize).map(|host| host.address());
             node.is_some_and(|node| [node.port, node.cport].contains(&address.port()))
         };
-        match self.addresses.hosts.get(&address.ip())?.as_slice() {
+        match self.addresses.hosts.get(&number_of(address.ip()))?.as_slice() {
             [only] => Some(*only),
             // None of them listens on this port: any of them refuses the connection.
             several => several.iter().find(has_port).or(several.first()).copied(),

@@ -174,7 +174,7 @@ impl World {
                         if is_unknown { ClientFailureKind::Unknown } else { ClientFailureKind::Failed };
                     self.note_failure(client, kind, failure, operation.ended_ns);
                 }
-                self.journal.operations.push(operation);
+                self.journal.operations.push(*operation);
             }
         }
     }

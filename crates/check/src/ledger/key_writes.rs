@@ -128,7 +128,8 @@ impl KeyWrites {
         }
         let ends_ns = change.for_ms.map(end);
         // Because of WAIT, operations may end in a different order than their replies arrived.
-        let place = self.acks.partition_point(|ack| ack.at_ns <= operation.told_ns);
+        let place =
+            self.acks.iter().rposition(|ack| ack.at_ns <= operation.told_ns).map_or(0, |last| last + 1);
         let ack = AcknowledgedWrite {
             client: operation.client,
             command: kind.name(),

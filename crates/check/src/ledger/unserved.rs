@@ -67,8 +67,7 @@ impl WriteLedger {
                 Some(owner) => why_not_served(owner, world),
                 None => NoService::NoOwner,
             };
-            for key in keys {
-                let Some(held) = self.keys.get(key) else { continue };
+            for (key, held) in keys.iter().filter_map(|index| self.keys.get_index(*index)) {
                 let read: Vec<Contents> =
                     readers.iter().filter_map(|place| contents_at(*place, key, world)).collect();
                 if settled.is_some() && !read.is_empty() {

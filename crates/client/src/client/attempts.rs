@@ -84,6 +84,7 @@ pub(super) struct Attempts {
 }
 
 impl Attempts {
+    #[inline(always)]
     pub(super) fn add(&mut self, attempt: Attempt) -> u32 {
         match self.free.pop() {
             Some(number) => {
@@ -105,6 +106,7 @@ impl Attempts {
         self.places.iter().flatten()
     }
 
+    #[inline(always)]
     pub(super) fn remove(&mut self, number: u32) -> Option<Attempt> {
         let attempt = self.places.get_mut(number as usize)?.take()?;
         self.free.push(number);

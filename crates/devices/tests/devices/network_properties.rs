@@ -179,6 +179,23 @@ impl RandomNetwork {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
+    /// A capture sends every message the general way, past the short cut for paths with nothing but latency.
+    #[test]
+    fn a_capture_changes_no_delivery(actions in prop::collection::vec((0..400u64, any_action()), 1..60)) {
+        let [plain, captured] = [false, true].map(|captures| {
+            let mut trial = RandomNetwork::new();
+            if captures {
+                trial.lab.act(|network, _| network.start_capture());
+            }
+            for (gap, action) in &actions {
+                trial.act(action);
+                trial.lab.wait(Span::from_millis(*gap));
+            }
+            (trial.lab.world().log.clone(), trial.lab.fingerprint())
+        });
+        prop_assert_eq!(plain, captured);
+    }
+
     /// Messages stay in order and never pass a blocked path. Messages sent before a heal arrive after it, unless the
     /// connection was closed.
     #[test]

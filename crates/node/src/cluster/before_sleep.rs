@@ -44,9 +44,18 @@ impl Cluster {
 }
 
 impl Node {
-    /// Does what was put off; nodes.conf is saved last, but for announcements.
+    /// Ends a turn for the cluster.
+    #[inline]
     pub(crate) fn cluster_before_sleep(&mut self, out: &mut Context<'_>) {
         self.review_slot_migrations(out);
+        if self.cluster.has_deferred() {
+            self.do_deferred(out);
+        }
+    }
+
+    /// Does what was put off; nodes.conf is saved last, but for announcements.
+    #[inline(never)]
+    fn do_deferred(&mut self, out: &mut Context<'_>) {
         let mut due = std::mem::take(&mut self.cluster.deferred);
         if let Some(master) = due.moved_master {
             self.redial_if_my_master(master, out);

@@ -6,7 +6,7 @@
 use rcsim_observe::Event;
 use rcsim_observe::reason::{AddressSource, Arrival, LinkDown};
 use rcsim_protocol::bus::GossipEntry;
-use rcsim_protocol::{Card, Change, NodeFlags, NodeIx, Registry, Rule};
+use rcsim_protocol::{Card, CardIx, Change, NodeFlags, NodeIx, Registry, Rule};
 
 use crate::cluster::Cluster;
 use crate::context::Context;
@@ -20,6 +20,41 @@ const BATCH: usize = 32;
 const UNSPEAKABLE: NodeFlags = NodeFlags(NodeFlags::HANDSHAKE.0 | NodeFlags::NOADDR.0);
 /// Flags that say that a node does not answer.
 pub(super) const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
+
+/// The random part of a gossip section while it is written.
+pub(crate) struct GossipSection {
+    /// A place for each entry that is wanted. Those behind `len` hold what an earlier heartbeat left there.
+    places: Vec<GossipEntry>,
+    len: usize,
+}
+
+impl GossipSection {
+    fn new(mut places: Vec<GossipEntry>, wanted: u32) -> GossipSection {
+        let blank = GossipEntry { card: CardIx::usual(NodeIx(0)), ping_sent: 0, pong_received: 0 };
+        places.resize(wanted as usize, blank);
+        GossipSection { places, len: 0 }
+    }
+
+    fn push(&mut self, entry: GossipEntry) {
+        self.places[self.len] = entry;
+        self.len += 1;
+    }
+
+    /// The places without an entry, to be filled from the first on.
+    pub(crate) fn free_places(&mut self) -> std::slice::IterMut<'_, GossipEntry> {
+        self.places[self.len..].iter_mut()
+    }
+
+    /// All places but the last `free` have their entry.
+    pub(crate) fn set_free(&mut self, free: usize) {
+        self.len = self.places.len() - free;
+    }
+
+    fn finish(mut self) -> Vec<GossipEntry> {
+        self.places.truncate(self.len);
+        self.places
+    }
+}
 
 impl Cluster {
     /// What I say of others in a heartbeat: some at random, then all that I flag PFAIL (GS-1 … GS-7).
@@ -35,17 +70,16 @@ impl Cluster {
         let percent = self.settings.cluster_message_gossip_perc;
         let share = if self.keeps(Rule::GossipGrows) { known * percent / 100 } else { 0 };
         let wanted = share.max(3).min(fresh);
-        let mut section = out.effects.section();
-        section.reserve_exact((wanted + self.pfail_count) as usize);
-        let mut draws = 3 * wanted;
-        while draws > 0 && fresh > 0 && section.len() < wanted as usize {
-            let batch = draws.min(wanted - section.len() as u32).min(BATCH as u32);
+        let mut section = GossipSection::new(out.effects.section(), wanted);
+        let (mut draws, mut drawn) = (3 * wanted, [0; BATCH]);
+        while draws > 0 && fresh > 0 && section.len < wanted as usize {
+            let batch = draws.min(wanted - section.len as u32).min(BATCH as u32);
             draws -= batch;
-            let mut drawn = [0; BATCH];
             let drawn = &mut drawn[..batch as usize];
             self.view.draw_many(drawn, out.chance);
             fresh = self.gossip_about(drawn, fresh, &mut section, out.registry);
         }
+        let mut section = section.finish();
         if self.pfail_count > 0 && self.keeps(Rule::PfailIsGossiped) {
             self.append_pfail(&mut section, out.registry);
         }
@@ -57,15 +91,15 @@ impl Cluster {
         &mut self,
         drawn: &[u32],
         mut fresh: u32,
-        section: &mut Vec<GossipEntry>,
+        section: &mut GossipSection,
         registry: &mut Registry,
     ) -> u32 {
         let mut left = drawn;
         while fresh > 0 && !left.is_empty() {
             // As each is at most one candidate, the last candidate is not passed by.
-            let (next, before) = (&left[..left.len().min(fresh as usize)], section.len());
+            let (next, before) = (&left[..left.len().min(fresh as usize)], section.len);
             let taken = self.view.mention_plain(next, section);
-            fresh -= (section.len() - before) as u32;
+            fresh -= (section.len - before) as u32;
             left = &left[taken..];
             if taken == next.len() {
                 continue;
@@ -78,10 +112,9 @@ impl Cluster {
                     section.push(entry);
                     fresh -= 1;
                 }
-            } else if node != self.me() && !self.view.flags(node).any(NodeFlags::PFAIL) {
+            } else if !self.view.flags(node).any(NodeFlags::PFAIL) {
                 fresh -= 1;
-            } else if node != self.me()
-                && !self.keeps(Rule::PfailIsGossiped)
+            } else if !self.keeps(Rule::PfailIsGossiped)
                 && !self.view.flags(node).any(UNSPEAKABLE)
                 && !self.view.mention(node)
             {
@@ -117,7 +150,7 @@ impl Cluster {
         let mut latest = self.latest_pong();
         let unheard = self.has(Change::NoGossipAboutReceiver).then_some(self.me());
         let mut section = section.iter();
-        while let Some(entry) = self.view.adopt_pongs(&mut section, latest, out.registry) {
+        while let Some(entry) = self.view.adopt_pongs(&mut section, latest, unheard, out.registry) {
             let card = out.registry.card_of(entry.card);
             if unheard != Some(card.node) {
                 let pong_received = i64::from(entry.pong_received) * 1000;

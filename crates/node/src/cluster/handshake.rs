@@ -182,7 +182,7 @@ impl Cluster {
     pub(super) fn discover_own_ip(&mut self, link: LinkId, message: &Message, out: &mut Context<'_>) {
         let mine = out.registry.address_of(self.view.address(self.me()));
         let is_meet = matches!(message.body, Body::Meet(_));
-        if self.announces_ip() || !(is_meet || mine.ip.is_none()) {
+        if !(is_meet || mine.ip.is_none()) || self.announces_ip() {
             return;
         }
         let local = self.links.get(link).and_then(crate::cluster::link::Link::local);

@@ -90,11 +90,13 @@ impl Cluster {
 
     /// 6: no node with a newer epoch owns a slot that the candidate claims.
     fn claims_are_current(&self, request: &Header) -> Result<(), VoteDenied> {
-        for slot in request.slots.iter().filter(|slot| !self.slots.is_unclaimed(*slot)) {
-            let owner =
-                self.slots.owner(slot).map_or(request.config_epoch, |node| self.view.peer(node).config_epoch);
-            if self.keeps(Rule::NoVoteForOldClaims) && owner > request.config_epoch {
-                return Err(VoteDenied::SlotEpoch { slot, owner, request: request.config_epoch });
+        if !self.keeps(Rule::NoVoteForOldClaims) {
+            return Ok(());
+        }
+        for run in self.slots.runs(&self.slots.still_claimed(&request.slots)) {
+            let owner = run.owner.map_or(request.config_epoch, |node| self.view.peer(node).config_epoch);
+            if owner > request.config_epoch {
+                return Err(VoteDenied::SlotEpoch { slot: run.first, owner, request: request.config_epoch });
             }
         }
         Ok(())

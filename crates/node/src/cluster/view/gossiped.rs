@@ -6,7 +6,7 @@ use rcsim_protocol::bus::GossipEntry;
 use rcsim_protocol::{Card, CardIx, NodeIx, Registry};
 
 use super::{NodeRow, PLAIN, Peer, View};
-use crate::cluster::gossip::SILENT;
+use crate::cluster::gossip::{GossipSection, SILENT};
 use crate::context::Chance;
 
 impl View {
@@ -16,46 +16,50 @@ impl View {
         Card { node, address, flags }
     }
 
-    /// Puts the first of the drawn nodes into a packet, each unless it is mentioned there already. Returns how many it
-    /// took: the next one, if there is any, needs a second look. Nothing but the pulse is read while the card is the
-    /// node's usual one and no PING is pending. This runs a hundred times for each heartbeat of a large cluster, so an
-    /// entry is written without asking whether it stays, and the loop has a function of its own, for its registers.
+    /// Puts the first of the drawn nodes into a section, each unless it is mentioned there already or is myself. Returns how
+    /// many it took: the next one, if there is any, needs a second look. Nothing but the pulse is read while the card is the
+    /// node's usual one and no PING is pending. This runs a hundred times for each heartbeat of a large cluster, so the loop
+    /// has a function of its own, for its registers.
     #[inline(never)]
-    pub(crate) fn mention_plain(&mut self, drawn: &[u32], section: &mut Vec<GossipEntry>) -> usize {
-        let before = section.len();
-        let blank = GossipEntry { card: CardIx::usual(NodeIx(0)), ping_sent: 0, pong_received: 0 };
-        section.resize(before + drawn.len(), blank);
+    pub(crate) fn mention_plain(&mut self, drawn: &[u32], section: &mut GossipSection) -> usize {
         let (pulses, peers) = (self.pulses.telling(), &self.peers);
-        let (mentioned, places) = (&mut self.mentioned[..], &mut section[before..]);
-        let (mut taken, mut new) = (0, 0);
-        for node in drawn.iter().map(|node| NodeIx(*node)) {
-            let Some((pong_received, pending)) = pulses.get(node) else { break };
-            let ping_sent =
-                if pending { seconds(peers[node.index()].as_ref().map_or(0, Peer::ping_sent)) } else { 0 };
-            places[new] = GossipEntry { card: CardIx::usual(node), ping_sent, pong_received };
-            new += usize::from(!mention(mentioned, node));
-            taken += 1;
+        let (mentioned, mut places) = (&mut self.mentioned[..], section.free_places());
+        let mut left = drawn.iter();
+        while let Some(node) = left.as_slice().first().map(|node| NodeIx(*node)) {
+            match pulses.get(node) {
+                Some(_) if mention(mentioned, node) => {}
+                Some((pong_received, pending)) => {
+                    let ping_sent = if pending { ping_second(peers, node) } else { 0 };
+                    let Some(place) = places.next() else { break };
+                    *place = GossipEntry { card: CardIx::usual(node), ping_sent, pong_received };
+                }
+                None if node == self.me => {}
+                None => break,
+            }
+            left.next();
         }
-        section.truncate(before + new);
-        taken
+        let free = places.len();
+        section.set_free(free);
+        drawn.len() - left.len()
     }
 
     /// Takes the PONG times of these entries that are younger than mine and not later than `latest` ms (GS-9). Returns the
-    /// first entry that needs a second look.
+    /// first entry that needs a second look, as those about `unheard` do.
     #[inline(never)]
     pub(crate) fn adopt_pongs<'a>(
         &mut self,
         section: &mut std::slice::Iter<'a, GossipEntry>,
         latest: i64,
+        unheard: Option<NodeIx>,
         registry: &Registry,
     ) -> Option<&'a GossipEntry> {
-        let (me, mut pulses) = (self.me, self.pulses.adopting(latest));
+        let (unheard, mut pulses) = (unheard.unwrap_or(NodeIx(u32::MAX)), self.pulses.adopting(latest));
         section.find(|entry| {
             let node = entry.card.usual_of().or_else(|| {
                 let card = registry.card_of(entry.card);
                 (!card.flags.any(SILENT)).then_some(card.node)
             });
-            node.is_none_or(|node| node == me || !pulses.adopt(node, entry.pong_received))
+            node.is_none_or(|node| node == unheard || !pulses.adopt(node, entry.pong_received))
         })
     }
 
@@ -124,14 +128,23 @@ impl View {
 
     /// A new packet is under construction: it mentions no node yet.
     pub(crate) fn begin_packet(&mut self) {
-        self.mentioned.resize(self.pulses.len().div_ceil(64), 0);
-        self.mentioned.fill(0);
+        self.mentioned.clear();
+        match self.pulses.len().div_ceil(64) {
+            1 => self.mentioned.push(0),
+            words => self.mentioned.resize(words, 0),
+        }
     }
 
     /// Notes that the packet mentions the node; says whether it did already (ND-20).
     pub(crate) fn mention(&mut self, node: NodeIx) -> bool {
         mention(&mut self.mentioned, node)
     }
+}
+
+/// The second of the pending PING to a node.
+#[inline]
+fn ping_second(peers: &[Option<Peer>], node: NodeIx) -> u32 {
+    seconds(peers.get(node.index()).and_then(Option::as_ref).map_or(0, Peer::ping_sent))
 }
 
 #[inline]

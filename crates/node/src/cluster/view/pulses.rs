@@ -23,6 +23,8 @@ const PENDING: u32 = 2;
 const SPECIAL: u32 = 4;
 const MARKS: u32 = WATCHED | PENDING | SPECIAL;
 const MARK_BITS: u32 = 3;
+/// What a second adds to a pulse.
+const SECOND: u32 = 1000 << MARK_BITS;
 /// The greatest time that fits; one more would look like a stranger.
 const LATEST: i64 = (u32::MAX >> MARK_BITS) as i64 - 1;
 /// How far behind the youngest time a new origin lies.
@@ -127,7 +129,7 @@ impl Pulses {
     /// The pulses for a gossip section that is read; no time later than `latest` ms is believed (GS-9).
     #[inline]
     pub(crate) fn adopting(&mut self, latest: i64) -> AdoptingPulses<'_> {
-        let latest = latest.saturating_sub(self.origin).clamp(0, LATEST) as u64;
+        let latest = latest.saturating_sub(self.origin).clamp(0, LATEST) as u64 / 1000;
         AdoptingPulses { origin: self.origin / 1000, latest, pulses: &mut self.pulses }
     }
 
@@ -248,7 +250,7 @@ impl TellingPulses<'_> {
     pub(crate) fn get(&self, node: NodeIx) -> Option<(u32, bool)> {
         let pulse = *self.pulses.get(node.index())?;
         let is_plain = !pulse.special() && pulse.time() != 0;
-        is_plain.then(|| (self.origin.wrapping_add(pulse.time() / 1000), pulse.pending()))
+        is_plain.then(|| (self.origin.wrapping_add(pulse.0 / SECOND), pulse.pending()))
     }
 }
 
@@ -256,7 +258,7 @@ impl TellingPulses<'_> {
 pub(crate) struct AdoptingPulses<'a> {
     /// The origin of the times, in s.
     origin: i64,
-    /// The latest time that is believed, in ms since the origin.
+    /// The latest time that is believed, in s since the origin.
     latest: u64,
     pulses: &'a mut [Pulse],
 }
@@ -268,13 +270,13 @@ impl AdoptingPulses<'_> {
     pub(crate) fn adopt(&mut self, node: NodeIx, second: u32) -> bool {
         let Some(pulse) = self.pulses.get_mut(node.index()) else { return false };
         // A second before the origin becomes a number beyond all times.
-        let told = ((i64::from(second) - self.origin) as u64).wrapping_mul(1000);
+        let told = (i64::from(second) - self.origin) as u64;
         if pulse.watched() || pulse.time() == 0 || told > self.latest {
             return false;
         }
         // The time stands in the upper bits, so the greater pulse is the younger one.
-        let younger = pulse.0.max(pulse.at(told as u32).0);
-        pulse.0 = if pulse.pending() { pulse.0 } else { younger };
+        let younger = pulse.0.max(told as u32 * SECOND + (pulse.0 & MARKS));
+        pulse.0 = std::hint::select_unpredictable(pulse.pending(), pulse.0, younger);
         true
     }
 }

@@ -198,8 +198,15 @@ impl Data {
     }
 
     /// The timer finds that the child has ended: its replicas are online, or get the file now (RP-20).
+    #[inline]
     pub(crate) fn reap_snapshot_child(&mut self) {
-        let Some(sync) = self.replication.full_sync.take_if(|sync| sync.is_done) else { return };
+        if let Some(sync) = self.replication.full_sync.take_if(|sync| sync.is_done) {
+            self.hand_out_snapshot(&sync);
+        }
+    }
+
+    #[cold]
+    fn hand_out_snapshot(&mut self, sync: &FullSync) {
         let now_s = self.clock.cached_s();
         for (_, replica) in &mut self.replication.replicas {
             if replica.state != ReplicaState::WaitsForEnd {
