@@ -29,6 +29,7 @@ mod psync;
 mod pubsub;
 mod recorded;
 mod replication;
+mod script_isolation;
 mod scripts;
 mod serving;
 mod shutdown;

@@ -86,6 +86,19 @@ impl<'a, 'c> Caller<'a, 'c> {
         &mut self.node.server.scripts.random
     }
 
+    #[cfg(not(target_family = "wasm"))]
+    pub(super) fn interpreters(&mut self) -> &mut super::reuse::KeptInterpreters {
+        &mut self.node.server.scripts.interpreters
+    }
+
+    /// The script starts again. The commands that it has run do not run again: it gets their recorded replies.
+    #[cfg(not(target_family = "wasm"))]
+    pub(super) fn rewind(&mut self) {
+        (self.calls, self.reach) = (0, Reach::All);
+        self.node.server.scripts.random = self.random;
+        self.set_protocol(2);
+    }
+
     /// The script wants its replies in this version of the protocol.
     pub(super) fn set_protocol(&mut self, version: i64) {
         self.node.server.scripts.protocol = Some(version);

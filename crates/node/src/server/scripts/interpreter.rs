@@ -1,24 +1,27 @@
 //! The interpreter: its limits, the tables that Lua code finds, and its errors.
 //!
-//! Each run has an interpreter of its own, so nothing is left to the next one. What runs in it is compiled only once. Its
-//! memory and its steps are limited: a script without an end would end the simulation.
+//! Code is compiled only once. Memory and steps are limited: a script without an end would end the simulation. `reuse`
+//! decides which interpreter a call gets.
 
 use std::fmt::Display;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 
 use mlua::chunk::ChunkMode;
+use mlua::state::{GcIncParams, GcMode};
 use mlua::{
     Error, Function, HookTriggers, IntoLuaMulti, Lua, LuaOptions, Result, StdLib, Table, Value, VmState,
 };
 use rcsim_protocol::{Change, Reply, Version};
 
+use super::libraries::{self, SharedJsonSettings};
+use super::reuse;
 use super::values::one_line;
-use super::{ScriptArguments, libraries};
 
 /// A script may use this much memory, in bytes.
 const MEMORY: usize = 1 << 30;
 /// The steps are counted in portions of this size.
-const PORTION: u32 = 1_000_000;
+const PORTION: u32 = 10_000;
 
 /// How many steps of the interpreter code may take.
 #[derive(Clone, Copy, Debug)]
@@ -32,6 +35,16 @@ pub(super) enum Limit {
 /// The names of code in messages.
 pub(super) const SCRIPT: &str = "@user_script";
 pub(super) const LIBRARY: &str = "@user_function";
+
+/// What scripts find in `redis`, and functions do not.
+const ONLY_FOR_SCRIPTS: [&str; 3] = ["breakpoint", "debug", "replicate_commands"];
+
+/// Scripts and functions find different globals, so each kind has its own interpreters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum CodeKind {
+    Script,
+    Library,
+}
 
 /// An error that is a reply of a command.
 #[derive(Debug, thiserror::Error)]
@@ -55,22 +68,36 @@ impl Display for TooLong {
     }
 }
 
-pub(super) fn interpreter(limit: Limit) -> Result<Lua> {
-    // Coroutines are among the functions that are always there.
-    let libraries = StdLib::TABLE | StdLib::STRING | StdLib::MATH;
-    let lua = Lua::new_with(libraries, LuaOptions::new().catch_rust_panics(false))?;
-    lua.set_memory_limit(MEMORY)?;
-    let steps = std::cell::Cell::new(0);
-    lua.set_global_hook(HookTriggers::new().every_nth_instruction(PORTION), move |_, _| {
-        steps.set(steps.get() + u64::from(PORTION));
-        if steps.get() < limit as u64 { Ok(VmState::Continue) } else { Err(Error::external(TooLong(limit))) }
-    })?;
-    Ok(lua)
+/// The call needs more memory than a reused interpreter gives it; it may not catch this.
+#[derive(Debug, thiserror::Error)]
+#[error("the script runs again in a new interpreter")]
+struct Outgrown;
+
+/// Watches the memory of an interpreter whose collector is stopped.
+#[derive(Debug)]
+struct MemoryWatch {
+    /// In bytes.
+    room: usize,
+    /// It stays set, even if a table shrinks afterwards.
+    is_exceeded: AtomicBool,
+}
+
+/// Fails if the interpreter is a reused one and has ever been found with more memory than that allows.
+pub(super) fn check_room(lua: &Lua) -> Result<()> {
+    let Some(watch) = lua.app_data_ref::<MemoryWatch>() else { return Ok(()) };
+    if lua.used_memory() > watch.room {
+        watch.is_exceeded.store(true, Ordering::Relaxed);
+    }
+    if watch.is_exceeded.load(Ordering::Relaxed) { Err(Error::external(Outgrown)) } else { Ok(()) }
 }
 
 /// Lua code in the form that the interpreter runs. To read the text takes much longer than to load this.
 #[derive(Clone, Debug)]
-pub(crate) struct Compiled(Arc<[u8]>);
+pub(crate) struct Compiled {
+    bytes: Arc<[u8]>,
+    /// See [`reuse::needs_new_interpreter`].
+    pub(super) needs_new_interpreter: bool,
+}
 
 impl Compiled {
     /// `name` is the name of the code in messages.
@@ -78,12 +105,13 @@ impl Compiled {
         let lua = Lua::new_with(StdLib::NONE, LuaOptions::new())?;
         let function = lua.load(code).set_name(name).set_mode(ChunkMode::Text).into_function()?;
         // With the numbers of the lines, for messages.
-        Ok(Compiled(function.dump(false).into()))
+        let bytes = function.dump(false).into();
+        Ok(Compiled { bytes, needs_new_interpreter: reuse::needs_new_interpreter(code) })
     }
 
     /// The function that the code is.
     pub(super) fn load(&self, lua: &Lua) -> Result<Function> {
-        lua.load(&*self.0).set_mode(ChunkMode::Binary).into_function()
+        lua.load(&*self.bytes).set_mode(ChunkMode::Binary).into_function()
     }
 }
 
@@ -91,44 +119,64 @@ static SANDBOX: LazyLock<Compiled> = LazyLock::new(|| {
     Compiled::new(include_bytes!("sandbox.lua"), "=sandbox").expect("the code of the sandbox is right")
 });
 
-/// What Lua code finds, and what runs it.
-pub(super) struct Sandbox {
-    /// The globals of a script.
+/// A Lua state with the sandbox in it.
+pub(super) struct Interpreter {
+    pub(super) lua: Lua,
+    pub(super) version: Version,
+    /// The writable tables behind the read-only `_G`, `redis` and `math` of a script.
     pub(super) globals: Table,
+    pub(super) redis: Table,
+    pub(super) math: Table,
+    json: SharedJsonSettings,
     run: Function,
     library: Function,
 }
 
-impl Sandbox {
-    /// With this table `redis`, and this one of numbers; with `words` for a script, which finds them in KEYS and ARGV.
-    pub(super) fn new(
-        lua: &Lua,
-        (redis, math): (Table, Table),
-        words: Option<ScriptArguments<'_>>,
-        version: Version,
-    ) -> Result<Sandbox> {
-        let native = lua.create_table()?;
-        if let Some(words) = words {
-            native.raw_set("keys", strings(lua, words.keys())?)?;
-            native.raw_set("arguments", strings(lua, words.others())?)?;
+impl Interpreter {
+    pub(super) fn new(kind: CodeKind, version: Version) -> Result<Interpreter> {
+        // Coroutines are among the functions that are always there.
+        let standard = StdLib::TABLE | StdLib::STRING | StdLib::MATH;
+        let lua = Lua::new_with(standard, LuaOptions::new().catch_rust_panics(false))?;
+        lua.set_memory_limit(MEMORY)?;
+        // 0 makes each collection run to its end. Where an incremental step stops depends on addresses, and a weak table
+        // would show that.
+        lua.gc_set_mode(GcMode::Incremental(GcIncParams::default().step_multiplier(0)));
+        let redis = libraries::redis(&lua, version)?;
+        if kind == CodeKind::Library {
+            ONLY_FOR_SCRIPTS.into_iter().try_for_each(|name| redis.raw_remove(name))?;
         }
-        let refuse_change =
-            |lua: &Lua, _: Value| -> Result<()> { Err(located(lua, "Attempt to modify a readonly table")) };
-        native.raw_set("refuse_change", lua.create_function(refuse_change)?)?;
-        let refuse_unknown = |lua: &Lua, (_, name): (Value, Value)| -> Result<()> {
-            let name = name.to_string()?;
-            Err(located(lua, format_args!("Script attempted to access nonexistent global variable '{name}'")))
-        };
-        native.raw_set("refuse_unknown", lua.create_function(refuse_unknown)?)?;
-        native.raw_set("value_of", lua.create_function(value_of)?)?;
-        native.raw_set("describe", lua.create_function(describe)?)?;
-        native.raw_set("math", math)?;
-        let others = libraries::others(lua, version)?;
-        others.raw_set("redis", redis)?;
+        let json = SharedJsonSettings::default();
+        let others = libraries::others(&lua, &json, version)?;
+        others.raw_set("redis", &redis)?;
+        let native = native_functions(&lua)?;
+        native.raw_set("math", libraries::numbers(&lua)?)?;
         native.raw_set("libraries", others)?;
         native.raw_set("knows_server", version.has(Change::ScriptsKnowServer))?;
-        let (globals, run, library) = SANDBOX.load(lua)?.call(native)?;
-        Ok(Sandbox { globals, run, library })
+        let math = lua.globals().raw_get("math")?;
+        let (front, globals, run, library) = SANDBOX.load(&lua)?.call(native)?;
+        // Also for libraries: code from `loadstring` gets these globals.
+        lua.set_globals(front)?;
+        Ok(Interpreter { lua, version, globals, redis, math, json, run, library })
+    }
+
+    /// Stops the collector; [`check_room`] fails above `room` bytes.
+    pub(super) fn without_collector(self, room: usize) -> Result<Interpreter> {
+        self.lua.gc_stop();
+        self.lua.set_app_data(MemoryWatch { room, is_exceeded: AtomicBool::new(false) });
+        // An allocation that fails here fails in a new interpreter too, whatever garbage is here.
+        self.lua.set_memory_limit(MEMORY + room)?;
+        Ok(self)
+    }
+
+    /// Resets what an earlier call may have changed: the settings of `cjson`, and the count of steps.
+    pub(super) fn begin_call(&self, limit: Limit) -> Result<()> {
+        self.json.reset();
+        let steps = AtomicU64::new(0);
+        self.lua.set_global_hook(HookTriggers::new().every_nth_instruction(PORTION), move |lua, _| {
+            check_room(lua)?;
+            let taken = steps.fetch_add(PORTION.into(), Ordering::Relaxed) + u64::from(PORTION);
+            if taken < limit as u64 { Ok(VmState::Continue) } else { Err(Error::external(TooLong(limit))) }
+        })
     }
 
     /// The globals of a library, and a function to be called when it is loaded. Until then it finds only `redis`, with this
@@ -142,6 +190,22 @@ impl Sandbox {
         let (done, value): (bool, Value) = self.run.call(call)?;
         Ok(if done { Ok(value) } else { Err(ScriptFailure::of(&value)) })
     }
+}
+
+/// The functions that `sandbox.lua` is built on.
+fn native_functions(lua: &Lua) -> Result<Table> {
+    let native = lua.create_table()?;
+    let refuse_change =
+        |lua: &Lua, _: Value| -> Result<()> { Err(located(lua, "Attempt to modify a readonly table")) };
+    native.raw_set("refuse_change", lua.create_function(refuse_change)?)?;
+    let refuse_unknown = |lua: &Lua, (_, name): (Value, Value)| -> Result<()> {
+        let name = name.to_string()?;
+        Err(located(lua, format_args!("Script attempted to access nonexistent global variable '{name}'")))
+    };
+    native.raw_set("refuse_unknown", lua.create_function(refuse_unknown)?)?;
+    native.raw_set("value_of", lua.create_function(value_of)?)?;
+    native.raw_set("describe", lua.create_function(describe)?)?;
+    Ok(native)
 }
 
 /// Why code failed, as a client is told.
@@ -211,6 +275,7 @@ pub(super) fn text_of(error: &Error) -> String {
 
 /// An error as a script finds it: a text, or for a command a table with a text.
 fn value_of(lua: &Lua, failure: Value) -> Result<Value> {
+    check_room(lua)?;
     let Value::Error(error) = failure else { return Ok(failure) };
     if cause(&error).downcast_ref::<TooLong>().is_some() {
         return Err(*error);

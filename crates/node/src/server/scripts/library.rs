@@ -1,20 +1,19 @@
 //! Libraries of functions: what one registers, and how a function of it runs. Rules: CM-33.
 //!
-//! A library is loaded anew for each call, in an interpreter of its own, as a script is.
+//! A library is loaded anew for each call, so its local variables are not kept.
 
 use std::cell::RefCell;
-use std::rc::Rc;
 
 use litemap::LiteMap;
-use mlua::{Function, Lua, MultiValue, Table, Value};
+use mlua::{Function, Lua, MultiValue, Scope, Table, Value};
 use rcsim_protocol::version::ServerFamily;
 use rcsim_protocol::{Reply, Version};
 
 use super::ScriptArguments;
 use super::calls::Caller;
 use super::functions::Registered;
-use super::interpreter::{Compiled, LIBRARY, Limit, Sandbox, ScriptFailure, interpreter, strings, text_of};
-use super::libraries::{self, refused};
+use super::interpreter::{CodeKind, Compiled, Interpreter, LIBRARY, Limit, ScriptFailure, strings, text_of};
+use super::libraries::refused;
 use super::run::{answer, with_commands};
 use super::shebang::Shebang;
 use super::wording::TABLE;
@@ -33,17 +32,12 @@ const WHILE_LOADING: [&str; 10] = [
     "VALKEY_VERSION_NUM",
     "log",
 ];
-/// What scripts find there, and functions do not.
-const ONLY_FOR_SCRIPTS: [&str; 3] = ["breakpoint", "debug", "replicate_commands"];
 
-/// What a library has registered so far; nothing any more when it is loaded.
-type Registrations = Rc<RefCell<Option<Vec<Registration>>>>;
+/// What a library has registered so far; `None` once it is loaded.
+type Registrations = RefCell<Option<Vec<Registration>>>;
 
-/// A library that is loaded.
-struct LoadedLibrary {
-    sandbox: Sandbox,
-    functions: LiteMap<String, (Registered, Function)>,
-}
+/// The functions of a library that is loaded, by name.
+type LoadedLibrary = LiteMap<String, (Registered, Function)>;
 
 /// What is said of a function that is not known.
 pub(super) fn unknown_function() -> Reply {
@@ -56,64 +50,64 @@ pub(super) fn read(text: &[u8], version: Version) -> Result<(Compiled, LiteMap<S
     let code = &text[text.iter().position(|byte| *byte == b'\n').unwrap_or(0)..];
     let compiled = Compiled::new(code, LIBRARY)
         .map_err(|error| Reply::err(format_args!("Error compiling function: {}", text_of(&error))))?;
-    let load = || {
-        let lua = interpreter(Limit::Load)?;
-        let tables = (libraries::redis(&lua, version)?, libraries::numbers(&lua)?);
-        load(&lua, &compiled, tables, version)
-    };
-    let loaded = load().map_err(|error| Reply::err(text_of(&error)))??;
-    let functions = loaded.functions.into_iter().map(|(name, (registered, _))| (name, registered));
+    let failed = |error| Reply::err(text_of(&error));
+    let interpreter = Interpreter::new(CodeKind::Library, version).map_err(failed)?;
+    interpreter.begin_call(Limit::Load).map_err(failed)?;
+    let registrations = Registrations::default();
+    let loaded = interpreter.lua.scope(|scope| load(&interpreter, &compiled, scope, &registrations));
+    let functions = loaded.map_err(failed)??.into_iter().map(|(name, (registered, _))| (name, registered));
     Ok((compiled, functions.collect()))
 }
 
 /// Runs a function of a library that was read before.
 pub(super) fn call(caller: Caller<'_, '_>, code: &Compiled, name: &str, words: ScriptArguments<'_>) -> Reply {
     let version = caller.version();
-    with_commands(caller, |lua, redis, math| {
-        let LoadedLibrary { sandbox, mut functions } = match load(lua, code, (redis, math), version)? {
-            Ok(loaded) => loaded,
-            Err(error) => return Ok(error),
-        };
-        let Some((_, function)) = functions.remove(name) else { return Ok(unknown_function()) };
-        let (keys, others) = (strings(lua, words.keys())?, strings(lua, words.others())?);
-        let outcome = sandbox.run((function, keys, others))?;
-        Ok(answer(outcome, (name, LIBRARY), version))
+    with_commands(caller, (CodeKind::Library, code), |interpreter| {
+        let (lua, registrations) = (&interpreter.lua, Registrations::default());
+        lua.scope(|scope| {
+            let mut functions = match load(interpreter, code, scope, &registrations)? {
+                Ok(functions) => functions,
+                Err(error) => return Ok(error),
+            };
+            let Some((_, function)) = functions.remove(name) else { return Ok(unknown_function()) };
+            let (keys, others) = (strings(lua, words.keys())?, strings(lua, words.others())?);
+            let outcome = interpreter.run((function, keys, others))?;
+            Ok(answer(outcome, (name, LIBRARY), version))
+        })
     })
 }
 
-fn load(
-    lua: &Lua,
+/// Runs the code of a library. It may keep `register_function`, which gives its own error until the end of `scope`.
+fn load<'scope, 'env>(
+    interpreter: &Interpreter,
     code: &Compiled,
-    (redis, math): (Table, Table),
-    version: Version,
+    scope: &'scope Scope<'scope, 'env>,
+    registrations: &'env Registrations,
 ) -> mlua::Result<Result<LoadedLibrary, Reply>> {
+    let Interpreter { lua, redis, .. } = interpreter;
+    let version = interpreter.version;
     let loading = lua.create_table()?;
     for name in WHILE_LOADING {
         loading.raw_set(name, redis.raw_get::<Value>(name)?)?;
     }
-    for name in ONLY_FOR_SCRIPTS {
-        redis.raw_remove(name)?;
-    }
-    let registry = Registrations::new(RefCell::new(Some(Vec::new())));
-    let functions = Rc::clone(&registry);
+    registrations.replace(Some(Vec::new()));
     let register = move |_: &Lua, given: MultiValue| {
-        let told = Registration::of(&given).and_then(|function| match &mut *functions.borrow_mut() {
+        let told = Registration::of(&given).and_then(|function| match &mut *registrations.borrow_mut() {
             Some(functions) => function.join(functions, version),
             None => Err("@ can only be called on FUNCTION LOAD command".to_owned()),
         });
         told.map_err(|text| refused(text.replace('@', &format!("{}.register_function", TABLE.of(version)))))
     };
-    loading.raw_set("register_function", lua.create_function(register)?)?;
-    let sandbox = Sandbox::new(lua, (redis, math), None, version)?;
-    let (globals, loaded) = sandbox.of_library(loading)?;
+    loading.raw_set("register_function", scope.create_function(register)?)?;
+    let (globals, loaded) = interpreter.of_library(loading)?;
     let code = code.load(lua)?;
     code.set_environment(globals)?;
-    if let Err(ScriptFailure { text, .. }) = sandbox.run(code)? {
+    if let Err(ScriptFailure { text, .. }) = interpreter.run(code)? {
         return Ok(Err(Reply::err(format_args!("Error registering functions: {text}"))));
     }
     loaded.call::<()>(())?;
     let mut functions = LiteMap::new();
-    for function in registry.take().unwrap_or_default() {
+    for function in registrations.take().unwrap_or_default() {
         // Valkey looks at the names when the library has run.
         if let Err(error) = function.check_name(functions.keys()) {
             return Ok(Err(Reply::err(error)));
@@ -123,7 +117,7 @@ fn load(
     if functions.is_empty() {
         return Ok(Err(Reply::err("No functions registered")));
     }
-    Ok(Ok(LoadedLibrary { sandbox, functions }))
+    Ok(Ok(functions))
 }
 
 /// What `register_function` is told. In errors `@` stands for its whole name.

@@ -9,6 +9,7 @@
 //! | `run` | one run of a script: what it returns, its errors |
 //! | `functions`, `library` | functions that stay on the server; what a library registers, and how a function runs |
 //! | `interpreter` | the interpreter, its limits, and the tables that it starts with |
+//! | `reuse` | which calls share an interpreter, and why they cannot notice it |
 //! | `sandbox.lua` | the functions of Lua that are not here what they are elsewhere |
 //! | `values` | replies as values of Lua, and values as replies |
 //! | `libraries` | what scripts find beside Lua's own: `redis`, `cjson`, `cmsgpack`, `struct`, `bit`, and the numbers of `math` |
@@ -29,6 +30,8 @@ mod interpreter;
 mod libraries;
 #[cfg(not(target_family = "wasm"))]
 mod library;
+#[cfg(not(target_family = "wasm"))]
+mod reuse;
 #[cfg(not(target_family = "wasm"))]
 mod run;
 #[cfg(not(target_family = "wasm"))]
@@ -109,6 +112,9 @@ pub(crate) struct LoadedScript {
     compiled: run::Compiled,
 }
 
+/// The digits of a SHA-1. EVALSHA checks this before the number of keys.
+const DIGEST_LEN: usize = 40;
+
 /// What a script takes in memory beside its text, in bytes.
 const SCRIPT_OVERHEAD: u64 = 100;
 
@@ -154,6 +160,8 @@ pub(crate) struct Scripts {
     protocol: Option<i64>,
     #[cfg(not(target_family = "wasm"))]
     random: libraries::Random,
+    #[cfg(not(target_family = "wasm"))]
+    interpreters: reuse::KeptInterpreters,
 }
 
 impl Scripts {
@@ -229,9 +237,12 @@ impl Node {
     }
 
     fn eval(&mut self, connection: ConnectionId, command: &Command, out: &mut Context<'_>) -> ReplyResult {
+        let is_by_digest = command.is(0, "evalsha") || command.is(0, "evalsha_ro");
+        if is_by_digest && word(command, 1).len() != DIGEST_LEN {
+            return Err(Reply::error(wording::NO_SCRIPT.of(self.version())));
+        }
         let words = ScriptArguments::new(command, required_integer(command, 2)?)?;
-        let name = command.name().to_ascii_lowercase();
-        let script = match name.starts_with(b"evalsha") {
+        let script = match is_by_digest {
             true => self.server.scripts.get(word(command, 1)).cloned(),
             false => Some(self.learn_script(word(command, 1))?),
         };

@@ -2,12 +2,13 @@
 
 use std::cell::RefCell;
 
-use mlua::{Error, Lua, Scope, Table, Value};
+use mlua::{Error, Scope, Table, Value};
 use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::calls::Caller;
 pub(crate) use super::interpreter::Compiled;
-use super::interpreter::{CommandErrorReply, Limit, SCRIPT, Sandbox, ScriptFailure, interpreter, text_of};
+use super::interpreter::{CodeKind, CommandErrorReply, Interpreter, Limit, SCRIPT, ScriptFailure, check_room, strings, text_of};
+use super::reuse::with_interpreter;
 use super::values::{from_reply, one_line, to_reply};
 use super::{LoadedScript, ScriptArguments, libraries, wording};
 use crate::text::numbers::{float_text, seventeen_digits};
@@ -22,10 +23,11 @@ pub(super) fn compile(code: &[u8]) -> Result<Compiled, Reply> {
 /// Runs a script.
 pub(super) fn run(caller: Caller<'_, '_>, script: &LoadedScript, words: ScriptArguments<'_>) -> Reply {
     let version = caller.version();
-    with_commands(caller, |lua, redis, math| {
-        let sandbox = Sandbox::new(lua, (redis, math), Some(words), version)?;
-        lua.set_globals(sandbox.globals.clone())?;
-        let outcome = sandbox.run(script.compiled.load(lua)?)?;
+    with_commands(caller, (CodeKind::Script, &script.compiled), |interpreter| {
+        let Interpreter { lua, globals, .. } = interpreter;
+        globals.raw_set("KEYS", strings(lua, words.keys())?)?;
+        globals.raw_set("ARGV", strings(lua, words.others())?)?;
+        let outcome = interpreter.run(script.compiled.load(lua)?)?;
         Ok(answer(outcome, (&script.digest, SCRIPT), version))
     })
 }
@@ -42,39 +44,38 @@ pub(super) fn answer(
     }
 }
 
-/// Lets `run` go on with an interpreter, and with tables `redis` and `math` whose functions act for the caller.
+/// Calls `run` with an interpreter whose tables `redis` and `math` act for the caller.
 pub(super) fn with_commands(
-    caller: Caller<'_, '_>,
-    run: impl FnOnce(&Lua, Table, Table) -> mlua::Result<Reply>,
+    mut caller: Caller<'_, '_>,
+    code: (CodeKind, &Compiled),
+    run: impl Fn(&Interpreter) -> mlua::Result<Reply>,
 ) -> Reply {
-    let caller = RefCell::new(caller);
-    let run = || {
-        let lua = interpreter(Limit::Call)?;
-        lua.scope(|scope| {
-            let redis = libraries::redis(&lua, caller.borrow().version())?;
-            add_calls(scope, &redis, &caller)?;
-            libraries::add_settings(scope, &redis, &caller)?;
-            let math = libraries::numbers(&lua)?;
-            libraries::add_random(scope, &math, &caller)?;
-            run(&lua, redis, math)
+    let reply = with_interpreter(&mut caller, code, |interpreter, caller| {
+        let caller = RefCell::new(caller);
+        interpreter.begin_call(Limit::Call)?;
+        interpreter.lua.scope(|scope| {
+            add_calls(scope, &interpreter.redis, &caller)?;
+            libraries::add_settings(scope, &interpreter.redis, &caller)?;
+            libraries::add_random(scope, &interpreter.math, &caller)?;
+            run(interpreter)
         })
-    };
-    run().unwrap_or_else(|error| Reply::err(one_line(&text_of(&error))))
+    });
+    reply.unwrap_or_else(|error| Reply::err(one_line(&text_of(&error))))
 }
 
 /// Adds `call` and `pcall`.
 fn add_calls<'scope, 'env>(
     scope: &'scope Scope<'scope, 'env>,
     redis: &Table,
-    caller: &'env RefCell<Caller<'_, '_>>,
+    caller: &'env RefCell<&mut Caller<'_, '_>>,
 ) -> mlua::Result<()> {
-    let call = scope.create_function(|lua, words| match call_or_error(caller, words) {
+    let call = scope.create_function(|lua, words| match check_room(lua).map(|()| call_or_error(caller, words))? {
         _ if caller.borrow().is_interrupted() => Err(interrupted()),
         Reply::Error(error) => Err(Error::external(CommandErrorReply(error.into_owned()))),
         reply => from_reply(lua, reply, caller.borrow().speaks_resp3()),
     })?;
     redis.raw_set("call", call)?;
-    let pcall = scope.create_function(|lua, words| match call_or_error(caller, words) {
+    let pcall = scope.create_function(|lua, words| match check_room(lua).map(|()| call_or_error(caller, words))? {
         _ if caller.borrow().is_interrupted() => Err(interrupted()),
         reply => from_reply(lua, reply, caller.borrow().speaks_resp3()),
     })?;
@@ -87,7 +88,7 @@ fn interrupted() -> Error {
 }
 
 /// Runs a command; the error of a command is a reply too.
-fn call_or_error(caller: &RefCell<Caller<'_, '_>>, words: mlua::MultiValue) -> Reply {
+fn call_or_error(caller: &RefCell<&mut Caller<'_, '_>>, words: mlua::MultiValue) -> Reply {
     if words.is_empty() {
         return Reply::err(wording::NO_ARGUMENT.of(caller.borrow().version()));
     }

@@ -6,8 +6,8 @@
 local native = ...
 local globals = {}
 
--- What is behind a table that a script may not change.
-local behind = {}
+-- What is behind a table that a script may not change. The keys are weak, because each call of a function adds two.
+local behind = setmetatable({}, { __mode = "k" })
 
 local function protect(content)
     local front = setmetatable({}, { __index = content, __newindex = native.refuse_change, __metatable = {} })
@@ -73,6 +73,20 @@ function globals.setmetatable(...)
     return setmetatable(content, meta)
 end
 
+-- The original writes without a look at the metatable. Its errors are raised here, so that they name the script's line.
+local insert = table.insert
+function table.insert(...)
+    local content, place = ...
+    local count = select("#", ...)
+    if type(content) ~= "table" then check_table("insert", ...) end
+    if count ~= 2 and count ~= 3 then error("wrong number of arguments to 'insert'", 2) end
+    if count == 3 and not tonumber(place) then
+        error("bad argument #2 to 'insert' (number expected, got " .. type(place) .. ")", 2)
+    end
+    if behind[content] then error("Attempt to modify a readonly table", 0) end
+    insert(...)
+end
+
 globals.getmetatable = getmetatable
 
 -- What Lua itself uses of the memory is not simulated.
@@ -80,7 +94,8 @@ function globals.collectgarbage() return 0 end
 
 function globals.gcinfo() return 0 end
 
-local seen, number_seen = {}, 0
+-- The values that `tostring` has numbered in this call.
+local seen, number_seen
 
 function globals.tostring(...)
     local value = ...
@@ -143,12 +158,12 @@ local of_strings = getmetatable("")
 of_strings.__index = globals.string
 of_strings.__metatable = protect({ __index = globals.string })
 
-globals.KEYS, globals.ARGV = native.keys, native.arguments
 setmetatable(globals, { __index = native.refuse_unknown })
 globals._G = protect(globals)
 
 -- Gives whether the code ran to its end, and what it returned or why it did not.
 local function run(code, ...)
+    seen, number_seen = {}, 0
     local arguments = { ... }
     local call = #arguments == 0 and code or function() return code(unpack(arguments)) end
     local done, value = xpcall(call, native.describe)
@@ -169,4 +184,4 @@ local function of_library(loading)
     return setmetatable({}, access), loaded
 end
 
-return globals._G, run, of_library
+return globals._G, globals, run, of_library

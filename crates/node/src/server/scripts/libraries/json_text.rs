@@ -1,7 +1,6 @@
 //! `cjson`: values as JSON.
 
-use std::cell::RefCell;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use mlua::{Lua, Result, Table, Value};
 
@@ -46,31 +45,50 @@ const AT_START: JsonSettings = JsonSettings {
     decodes_unknown: true,
 };
 
+/// The settings that the functions of one table `cjson` share.
+#[derive(Clone, Debug)]
+pub(in crate::server::scripts) struct SharedJsonSettings(Arc<Mutex<JsonSettings>>);
+
+impl SharedJsonSettings {
+    pub(in crate::server::scripts) fn reset(&self) {
+        *self.lock() = AT_START;
+    }
+
+    fn lock(&self) -> MutexGuard<'_, JsonSettings> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Default for SharedJsonSettings {
+    fn default() -> SharedJsonSettings {
+        SharedJsonSettings(Arc::new(Mutex::new(AT_START)))
+    }
+}
+
 /// Chooses one of the numbers.
 type NumberField = fn(&mut JsonSettings) -> &mut usize;
 
 /// The greatest number of digits of a number.
 const MOST_DIGITS: usize = 14;
 
-pub(super) fn library(lua: &Lua) -> Result<Table> {
+pub(super) fn library(lua: &Lua, settings: &SharedJsonSettings) -> Result<Table> {
     let json = lua.create_table()?;
-    let settings = Rc::new(RefCell::new(AT_START));
-    let shared = Rc::clone(&settings);
+    let shared = settings.clone();
     add(lua, &json, "encode", move |given| {
         only_one(given)?;
-        let mut encoder = Encoder { given, settings: *shared.borrow(), bytes: Vec::new() };
+        let mut encoder = Encoder { given, settings: *shared.lock(), bytes: Vec::new() };
         given.get(1).map_or(Ok(()), |value| encoder.write(value, 0))?;
         given.lua.create_string(encoder.bytes)
     })?;
-    let shared = Rc::clone(&settings);
+    let shared = settings.clone();
     add(lua, &json, "decode", move |given| {
         only_one(given)?;
         let text = given.text(1)?;
-        let settings = *shared.borrow();
+        let settings = *shared.lock();
         read(given, &text.as_bytes(), settings.decode_depth, settings.decodes_unknown)
     })?;
-    add_settings(lua, &json, &settings)?;
-    add(lua, &json, "new", |given| library(given.lua))?;
+    add_settings(lua, &json, settings)?;
+    add(lua, &json, "new", |given| library(given.lua, &SharedJsonSettings::default()))?;
     json.raw_set("null", Value::NULL)?;
     json.raw_set("_NAME", "cjson")?;
     json.raw_set("_VERSION", "2.1.0")?;
@@ -82,29 +100,29 @@ fn only_one(given: &LuaArguments<'_>) -> Result<()> {
 }
 
 /// Each of these functions sets something if it is given a value, and returns what holds then.
-fn add_settings(lua: &Lua, json: &Table, settings: &Rc<RefCell<JsonSettings>>) -> Result<()> {
+fn add_settings(lua: &Lua, json: &Table, settings: &SharedJsonSettings) -> Result<()> {
     let numbers: [(_, _, NumberField); 3] = [
         ("encode_max_depth", i32::MAX as usize, |settings| &mut settings.encode_depth),
         ("decode_max_depth", i32::MAX as usize, |settings| &mut settings.decode_depth),
         ("encode_number_precision", MOST_DIGITS, |settings| &mut settings.digits),
     ];
     for (name, most, field) in numbers {
-        let settings = Rc::clone(settings);
+        let settings = settings.clone();
         add(lua, json, name, move |given| {
-            set_number(given, 1, (1, most), field(&mut settings.borrow_mut()))
+            set_number(given, 1, (1, most), field(&mut settings.lock()))
         })?;
     }
-    let shared = Rc::clone(settings);
+    let shared = settings.clone();
     add(lua, json, "encode_keep_buffer", move |given| {
-        set_truth(given, 1, &mut shared.borrow_mut().keeps_buffer)
+        set_truth(given, 1, &mut shared.lock().keeps_buffer)
     })?;
-    let shared = Rc::clone(settings);
+    let shared = settings.clone();
     add(lua, json, "decode_invalid_numbers", move |given| {
-        set_truth(given, 1, &mut shared.borrow_mut().decodes_unknown)
+        set_truth(given, 1, &mut shared.lock().decodes_unknown)
     })?;
-    let shared = Rc::clone(settings);
+    let shared = settings.clone();
     add(lua, json, "encode_invalid_numbers", move |given| {
-        let unknown = &mut shared.borrow_mut().encode_unknown;
+        let unknown = &mut shared.lock().encode_unknown;
         match given.get(1) {
             None | Some(Value::Nil) => {}
             Some(Value::Boolean(truth)) => {
@@ -124,9 +142,9 @@ fn add_settings(lua: &Lua, json: &Table, settings: &Rc<RefCell<JsonSettings>>) -
             UnknownNumber::Null => Value::String(given.lua.create_string("null")?),
         })
     })?;
-    let shared = Rc::clone(settings);
+    let shared = settings.clone();
     add(lua, json, "encode_sparse_array", move |given| {
-        let settings = &mut *shared.borrow_mut();
+        let settings = &mut *shared.lock();
         let most = i32::MAX as usize;
         Ok((
             set_truth(given, 1, &mut settings.converts_sparse)?,

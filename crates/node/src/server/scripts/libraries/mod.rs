@@ -24,14 +24,15 @@ use rcsim_protocol::{Change, Version};
 
 use arguments::LuaArguments;
 pub(super) use arguments::refused;
+pub(super) use json_text::SharedJsonSettings;
 pub(super) use numbers::{Random, add_random, numbers};
 pub(super) use redis::{add_settings, redis};
 
 /// The libraries that need nothing of the node.
-pub(super) fn others(lua: &Lua, version: Version) -> Result<Table> {
+pub(super) fn others(lua: &Lua, json: &SharedJsonSettings, version: Version) -> Result<Table> {
     let libraries = lua.create_table()?;
     libraries.raw_set("bit", bits::library(lua)?)?;
-    libraries.raw_set("cjson", json_text::library(lua)?)?;
+    libraries.raw_set("cjson", json_text::library(lua, json)?)?;
     libraries.raw_set("cmsgpack", message_pack::library(lua, version)?)?;
     libraries.raw_set("struct", structures::library(lua)?)?;
     if version.has(Change::ScriptsMayWait) {
@@ -48,7 +49,7 @@ fn add<R: mlua::IntoLuaMulti>(
     lua: &Lua,
     library: &Table,
     name: &'static str,
-    run: impl Fn(&LuaArguments<'_>) -> Result<R> + 'static,
+    run: impl Fn(&LuaArguments<'_>) -> Result<R> + Send + 'static,
 ) -> Result<()> {
     let function = move |lua: &Lua, values: MultiValue| run(&LuaArguments::new(lua, name, values));
     library.raw_set(name, lua.create_function(function)?)

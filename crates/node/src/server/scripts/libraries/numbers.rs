@@ -60,7 +60,7 @@ pub(in crate::server::scripts) fn numbers(lua: &Lua) -> Result<Table> {
 pub(in crate::server::scripts) fn add_random<'scope, 'env>(
     scope: &'scope Scope<'scope, 'env>,
     math: &Table,
-    caller: &'env RefCell<Caller<'_, '_>>,
+    caller: &'env RefCell<&mut Caller<'_, '_>>,
 ) -> Result<()> {
     let random = scope.create_function(|lua, values: MultiValue| {
         let given = LuaArguments::new(lua, "random", values);

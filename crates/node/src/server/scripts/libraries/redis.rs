@@ -98,7 +98,7 @@ fn number_of(version: &str) -> u32 {
 pub(in crate::server::scripts) fn add_settings<'scope, 'env>(
     scope: &'scope Scope<'scope, 'env>,
     redis: &Table,
-    caller: &'env RefCell<Caller<'_, '_>>,
+    caller: &'env RefCell<&mut Caller<'_, '_>>,
 ) -> Result<()> {
     let version = caller.borrow().version();
     let table = TABLE.of(version);

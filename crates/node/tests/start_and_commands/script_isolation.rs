@@ -1,0 +1,136 @@
+//! A node reuses its Lua interpreters, and no call can tell (CM-32).
+
+use std::panic::{RefUnwindSafe, UnwindSafe};
+
+use rcsim_node::Node;
+use rcsim_protocol::{Reply, RespVersion};
+
+use super::data::{attach_replica, master, stream};
+use super::support::Bench;
+
+/// Attempts to leave something behind.
+const POLLUTERS: &[&str] = &[
+    "leak = 1",
+    "string.leak = 1",
+    "rawset(math, 'leak', 1)",
+    "table.insert(string, 'leak')",
+    "table.insert(redis, 1, 'leak')",
+    "getmetatable(string).leak = 1",
+    "_G['get' .. 'metatable'](string).leak = 1",
+    "loadstring('get' .. 'metatable(string).leak = 1')()",
+    "loadstring('leak = 1')()",
+    "KEYS[1] = 'leak' ARGV.leak = 1",
+    "cjson.encode_number_precision(2) cjson.decode_max_depth(1)",
+    "tostring({}) tostring(type)",
+    "redis.setresp(3) redis.set_repl(redis.REPL_NONE)",
+    "for i = 1, 3333 do end",
+    "for i = 1, 1500 do local garbage = {i} end",
+    "local function deep() return 1 + deep() end pcall(deep)",
+    "coroutine.wrap(function() coroutine.yield() end)()",
+    "error('failed')",
+];
+
+/// Ways to see it.
+const PROBES: &[&str] = &[
+    "return leak",
+    "return {string.leak or 0, math.leak or 0, #string, #redis, unpack(string)}",
+    "return getmetatable(string).leak",
+    "return {#KEYS, ARGV.leak}",
+    "return cjson.encode(cjson.decode('[[3.14159]]'))",
+    "return tostring(pairs) .. tostring(type)",
+    "return type(redis.call('get', 'missing'))",
+    "local names = {} for name in pairs(redis) do names[#names + 1] = name end return names",
+    "local names = {} for name in pairs({a = 1, leak = 2, [2.5] = 3, z = 4}) do names[#names + 1] = name end return names",
+    "local depth = 0 local function deep() depth = depth + 1 return 1 + deep() end pcall(deep) return depth",
+    "local weak, rounds = setmetatable({{}}, {__mode = 'v'}), 0
+     while weak[1] and rounds < 1e5 do rounds = rounds + 1 local garbage = {} end return rounds",
+];
+
+fn eval(node: &mut Bench, code: &str) -> String {
+    node.ask_words(&["EVAL", code, "0"]).as_received(RespVersion::Resp2).to_string()
+}
+
+fn fcall(node: &mut Bench, code: &str) -> String {
+    let library =
+        format!("#!lua name=test\nredis.register_function('test', function(KEYS, ARGV) {code} end)");
+    assert_eq!(node.ask_words(&["FUNCTION", "LOAD", "REPLACE", &library]), Reply::bulk("test"));
+    node.ask("FCALL test 0").as_received(RespVersion::Resp2).to_string()
+}
+
+#[test]
+fn cm_32_a_call_sees_nothing_of_earlier_calls() {
+    for run in [eval, fcall] {
+        for probe in PROBES {
+            // The comment forces a new interpreter. The error of a script names its digest.
+            let told =
+                |node: &mut Bench, code: &str| run(node, code).split(" script: ").next().map(str::to_owned);
+            let expected = told(&mut master(), &format!("--[[ _G ]] {probe}"));
+            let mut node = master();
+            for polluter in POLLUTERS {
+                run(&mut node, polluter);
+                assert_eq!(told(&mut node, probe), expected, "`{probe}` after `{polluter}`");
+            }
+        }
+    }
+}
+
+#[test]
+fn cm_32_a_clone_of_a_node_runs_scripts_as_the_original_does() {
+    fn is_a_value<T: Clone + Send + Sync + UnwindSafe + RefUnwindSafe>(node: &T) -> T {
+        node.clone()
+    }
+    let script = "return {tostring({}), math.random(1e6), redis.call('incr', 'n')}";
+    let (mut original, mut fork) = (master(), master());
+    eval(&mut original, script);
+    fork.node = is_a_value::<Node>(&original.node);
+    // Enough calls for several collections, which come at different calls in the two.
+    for _ in 0..1000 {
+        assert_eq!(eval(&mut fork, script), eval(&mut original, script));
+    }
+}
+
+#[test]
+fn cm_32_a_script_that_outgrows_the_reused_interpreter_runs_each_command_once() {
+    let script = |bytes: u32| {
+        format!(
+            "local before = {{redis.call('incr', 'n'), math.random(1e6), type(redis.call('get', 'x'))}}
+             redis.setresp(3) redis.set_repl(redis.REPL_NONE)
+             local _, large = pcall(string.rep, 'x', {bytes})
+             redis.set_repl(redis.REPL_ALL)
+             return {{before, #large == {bytes}, redis.call('incr', 'n'), math.random(1e6)}}"
+        )
+    };
+    let [small, large] = [10, 5_000_000].map(|bytes| {
+        let mut node = master();
+        let replica = attach_replica(&mut node);
+        (eval(&mut node, &script(bytes)), stream(&node, replica))
+    });
+    assert_eq!(large, small);
+    assert_eq!(large.1, ["SELECT 0", "MULTI", "incr n", "incr n", "EXEC"]);
+}
+
+#[test]
+fn cm_33_code_that_a_function_loads_stays_in_the_sandbox() {
+    let refused = fcall(&mut master(), "return loadstring('return type(setfenv)')()");
+    assert!(refused.contains("nonexistent global variable 'setfenv'"), "{refused}");
+}
+
+/// The texts are those of a running 7.0.15.
+#[test]
+fn table_insert_fails_as_on_a_server() {
+    let mut node = master();
+    for (arguments, error) in [
+        ("string, 1", "Attempt to modify a readonly table"),
+        ("{}", "user_script:1: wrong number of arguments to 'insert'"),
+        ("{}, 1, 2, 3", "user_script:1: wrong number of arguments to 'insert'"),
+        ("{}, 'x', 2", "user_script:1: bad argument #2 to 'insert' (number expected, got string)"),
+        ("", "user_script:1: bad argument #1 to 'insert' (table expected, got no value)"),
+    ] {
+        let told = eval(&mut node, &format!("table.insert({arguments})"));
+        assert!(told.starts_with(&format!("-ERR {error} script: ")), "{told}");
+    }
+    assert_eq!(
+        eval(&mut node, "local t = {1} table.insert(t, 3) table.insert(t, '2', 2) return t"),
+        "[1 2 3]"
+    );
+}
