@@ -11,7 +11,7 @@ use crate::command_table::key_places::{
 use crate::command_table::{Declaration, container, data, server, session, waiting};
 use crate::data::Data;
 use crate::data::commands::stream_reads::block_limit;
-use crate::data::commands::{object, stream_groups, stream_info};
+use crate::data::commands::{hyperloglogs, object, stream_groups, stream_info};
 use crate::node::Node;
 use crate::server::clients::SubscriptionKind;
 use crate::server::commands::key_waits::{first_word_limit, last_word_limit};
@@ -245,6 +245,7 @@ pub(crate) const COMMANDS: &[Declaration] = &[
     data("llen", 2, "readonly fast @list", one("RO"), Data::llen_command),
     data("lmove", 5, "write denyoom @list", source_and_destination(), Data::lmove_command),
     data("lmpop", -4, "write movablekeys @list", counted(1, "RW access delete"), Data::lmpop_command),
+    server("lolwut", -1, "readonly fast", Node::lolwut_command),
     data("lpop", -2, "write fast @list", one("RW access delete"), Data::lpop_command),
     data("lpos", -3, "readonly @list", one("RO access"), Data::lpos_command),
     data("lpush", -3, "write denyoom fast @list", one("RW insert"), Data::lpush_command),
@@ -281,6 +282,7 @@ pub(crate) const COMMANDS: &[Declaration] = &[
         result_and_all(1, "RW access insert"),
         Data::pfmerge_command,
     ),
+    server("pfselftest", 1, "admin @hyperloglog", |_, _, _| hyperloglogs::self_test()),
     session("ping", -1, "fast @connection", Node::ping_command)
         .tips("request_policy:all_shards response_policy:all_succeeded"),
     data("psetex", 4, "write denyoom @string", one("OW update"), Data::psetex_command),

@@ -84,7 +84,7 @@ fn replies_of_the_data_commands() {
         ("DBSIZE", "1"),
         ("FLUSHDB", "OK"),
         ("GETEX n PERSIST NX", "-ERR syntax error"),
-        ("LOLWUT z 1 a", "-ERR unknown command 'LOLWUT', with args beginning with: 'z' '1' 'a' "),
+        ("NOSUCH z 1 a", "-ERR unknown command 'NOSUCH', with args beginning with: 'z' '1' 'a' "),
     ] {
         assert_eq!(node.ask(command).to_string(), reply, "{command}");
     }

@@ -181,3 +181,26 @@ fn cf_39_modules_are_loaded_only_if_the_settings_allow_it_and_there_are_none() {
         error("ERR Error unloading module: no such module with that name")
     );
 }
+
+#[test]
+fn latency_doctor_and_graph_describe_the_samples() {
+    let mut node = node();
+    assert!(node.ask("LATENCY DOCTOR").to_string().starts_with("The latency monitor is off."));
+    assert_eq!(node.ask("LATENCY GRAPH command"), Reply::err("No samples available for event 'command'"));
+    node.ask("CONFIG SET latency-monitor-threshold 10");
+    node.ask("DEBUG SLEEP 0.6");
+    node.now_ms += 2000;
+    node.ask("DEBUG SLEEP 0.02");
+    let summary = "command: samples 2, min 20 ms, mean 310 ms, max 600 ms, max since reset 600 ms\n";
+    assert!(node.ask("LATENCY DOCTOR").to_string().contains(summary));
+    let bars = format!("     2 s ago    600 ms {}\n     0 s ago     20 ms ##\n", "#".repeat(60));
+    assert_eq!(node.ask("LATENCY GRAPH command"), Reply::verbatim(format!("{summary}{bars}")));
+}
+
+#[test]
+fn lolwut_and_pfselftest_answer_as_on_a_server() {
+    let mut node = node();
+    assert_eq!(node.ask("LOLWUT"), Reply::verbatim("Redis ver. 7.0.15\n"));
+    assert_eq!(node.ask("LOLWUT VERSION x"), Reply::err("value is not an integer or out of range"));
+    assert_eq!(node.ask("PFSELFTEST"), Reply::ok());
+}

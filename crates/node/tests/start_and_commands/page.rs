@@ -41,8 +41,12 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ),
     ("info", "fewer fields: see [below](#info)"),
     ("keys", "another order: that of names, not of a hash table"),
-    ("latency", "commands take no time but DEBUG SLEEP, and only they are monitored"),
+    (
+        "latency",
+        "commands take no time but DEBUG SLEEP, and only they are monitored; DOCTOR and GRAPH have our own wording",
+    ),
     ("lcs", "strings with more than 268 million pairs of bytes are refused"),
+    ("lolwut", "only the version, no picture"),
     ("memory", "rough figures, the same as `used_memory`"),
     ("restore", "no values of modules, and no hashes whose fields expire"),
     ("scan", "another order than that of a hash table"),

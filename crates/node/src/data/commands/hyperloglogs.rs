@@ -71,3 +71,22 @@ impl Data {
         Ok(Reply::ok())
     }
 }
+
+/// PFSELFTEST: at each power of ten both encodings must give the same estimate, and that must be within five
+/// standard errors (4 %). A real server counts to ten million, which would stall a simulation for seconds.
+pub(crate) fn self_test() -> ReplyResult {
+    let (mut registers, mut added) = (Registers::default(), 0_u64);
+    for count in [1, 10, 100, 1_000, 10_000, 100_000] {
+        (added..count).for_each(|element| _ = registers.add(&element.to_le_bytes()));
+        added = count;
+        let estimate = registers.count();
+        let survives = |longest| Registers::read(&registers.clone().write(longest)).is_ok_and(|read| read.count() == estimate);
+        if !survives(0) || !survives(usize::MAX) {
+            return Err(Reply::error(format!("TESTFAILED an encoding changes the estimate for {count} elements")));
+        }
+        if estimate.abs_diff(count) > count.div_ceil(25) {
+            return Err(Reply::error(format!("TESTFAILED {count} elements are estimated as {estimate}")));
+        }
+    }
+    Ok(Reply::ok())
+}

@@ -12,7 +12,7 @@ mod geo_search;
 mod geohash;
 mod hashes;
 mod hll_registers;
-mod hyperloglogs;
+pub(crate) mod hyperloglogs;
 mod keys;
 mod lcs;
 mod list_edits;

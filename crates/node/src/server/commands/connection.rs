@@ -3,6 +3,7 @@
 //!
 //! Rules: CM-3, RD-14, RD-20.
 
+use rcsim_protocol::version::ServerFamily;
 use rcsim_protocol::{Change, Command, Reply};
 
 use crate::context::Context;
@@ -12,6 +13,15 @@ use crate::server::clients::Session;
 use crate::text::arguments::{ReplyResult, required_integer, word, wrong_arity};
 
 impl Node {
+    /// LOLWUT: only the line with the version, which is all that 7.0 prints. Other versions draw a picture above it.
+    pub(crate) fn lolwut_command(&mut self, command: &Command, _: &mut Context<'_>) -> ReplyResult {
+        if command.len() >= 3 && command.is(1, "version") {
+            required_integer(command, 2)?;
+        }
+        let name = if self.version().family() == ServerFamily::Valkey { "Valkey" } else { "Redis" };
+        Ok(Reply::verbatim(format!("{name} ver. {}\n", self.version().numbers().0)))
+    }
+
     /// A RESP2 subscriber gets the answer in the form of a message.
     pub(crate) fn ping_command(
         &mut self,

@@ -19,6 +19,7 @@ mod debug;
 mod greeting;
 mod info;
 pub(crate) mod key_waits;
+mod latency_reports;
 pub(crate) mod memory;
 mod migrate;
 pub(crate) mod module;

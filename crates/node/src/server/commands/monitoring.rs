@@ -30,6 +30,8 @@ pub(crate) const SLOWLOG: &[Declaration] = &[
 const LATENCY_TIPS: &str = "nondeterministic_output request_policy:all_nodes response_policy:special";
 
 pub(crate) const LATENCY: &[Declaration] = &[
+    server("latency|doctor", 2, "admin noscript loading stale", Node::latency_doctor).tips(LATENCY_TIPS),
+    server("latency|graph", 3, "admin noscript loading stale", Node::latency_graph).tips(LATENCY_TIPS),
     server("latency|help", 2, "loading stale", |node, _, _| Ok(help(LATENCY_HELP, node.version()))),
     server("latency|histogram", -2, "admin noscript loading stale", Node::latency_histogram)
         .tips(LATENCY_TIPS),
@@ -52,9 +54,12 @@ const SLOWLOG_HELP: &[&str] = &[
     "    Reset the slowlog.",
 ];
 
-/// Without DOCTOR and GRAPH, which are missing here.
 const LATENCY_HELP: &[&str] = &[
     "LATENCY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "DOCTOR",
+    "    Sum up the recorded events in words.",
+    "GRAPH <event>",
+    "    Draw the samples of <event> as bars.",
     "HISTORY <event>",
     "    Return time-latency samples for the <event> class.",
     "LATEST",
