@@ -1,13 +1,12 @@
 //! The configuration directives of a cluster node, with Redis' names, units, defaults and ranges
 //! (rules CF-1 … CF-32, CF-39).
 //!
-//! One table declares each directive once; [`Settings`] has one typed field for each, named like the
+//! Each directive is declared once. [`Settings`] has a typed field for each that a node may read, named like the
 //! directive with underscores. Reading and printing follow redis.conf, CONFIG SET and CONFIG GET of 7.0.15,
 //! error texts included; they were compared with a running server.
 //!
 //! Differences to Redis: directives that only matter outside of a simulation (`bind`, `logfile`, ...) are accepted
-//! and ignored, see [`Directive::effect`]. Directives that are not in the table are unknown, for example those for
-//! encodings, scripts and TLS certificates, and `replicaof`, which a cluster node refuses.
+//! and ignored, see [`Directive::effect`]. All directives of 7.0.15 are known; of those that later versions added, only some.
 //!
 //! This module defines the settings; the node implements their effects.
 
@@ -16,7 +15,9 @@ mod directive;
 mod event_classes;
 pub mod file;
 mod output_limits;
+mod percentiles;
 mod shutdown;
+mod stored;
 mod table;
 mod user_lines;
 mod value;
@@ -30,7 +31,9 @@ pub use choice::{
 pub use directive::{Changeable, Directive, DirectiveEffect, Unit};
 pub use event_classes::EventClasses;
 pub use output_limits::{OutputLimit, OutputLimits};
+pub use percentiles::Percentile;
 pub use shutdown::ShutdownOptions;
+pub use stored::StoredValues;
 pub use table::Settings;
 use thiserror::Error;
 pub use user_lines::UserLines;
@@ -77,22 +80,22 @@ pub enum Reason {
     #[error("argument(s) must be one of the following: {}", .0.join(", "))]
     NotAChoice(&'static [&'static str]),
     /// Options of a shutdown that contradict each other.
-    #[error("Invalid shutdown options")]
+    #[error("shutdown options SAVE and NOSAVE can't be used simultaneously")]
     ContraryOptions,
     /// Not pairs of seconds and changes.
     #[error("Invalid save parameters")]
     NotSavePoints,
     /// Not groups of a class and three numbers.
-    #[error("Wrong number of arguments")]
+    #[error("Wrong number of arguments in buffer limit configuration.")]
     NotOutputLimits,
     /// A class of clients that has no limits.
-    #[error("Invalid client class specified")]
+    #[error("Invalid client class specified in buffer limit configuration.")]
     NotAClass,
     /// A letter that is no class of events about keys.
     #[error("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")]
     NotAnEventClass,
     /// A limit that is no amount of memory, or no number of seconds.
-    #[error("Error in hard, soft or soft_seconds setting")]
+    #[error("Error in hard, soft or soft_seconds setting in buffer limit configuration.")]
     NotALimit,
     /// A hostname of 256 characters or more (rule CF-14).
     #[error("Hostnames must be less than 256 characters")]
@@ -106,6 +109,9 @@ pub enum Reason {
     /// Nothing where a name is wanted; the directive is named (rule CF-28).
     #[error("{0} can't be empty")]
     Empty(&'static str),
+    /// A value that only this directive refuses, with its own text.
+    #[error("{0}")]
+    Invalid(&'static str),
 }
 
 /// The reply of CONFIG SET without its error code `ERR`.
@@ -153,7 +159,7 @@ impl Settings {
 
     /// All directives, in the order of the table.
     pub fn names() -> impl Iterator<Item = &'static Directive> {
-        table::DIRECTIVES.iter()
+        table::DIRECTIVES.iter().chain(stored::STORED)
     }
 
     /// Gives a directive the value that this text means in redis.conf, even if CONFIG SET may not change it.
@@ -191,7 +197,12 @@ impl Settings {
             }
         }
         let mut changed = self.clone();
-        pairs.iter().try_for_each(|(name, value)| changed.set(name, value))?;
+        for (name, value) in pairs {
+            if let Some((_, spelling)) = find(name).filter(|(it, _)| it.name.starts_with("shutdown-on-")) {
+                shutdown::check_words(value, version).map_err(|reason| error(spelling, reason))?;
+            }
+            changed.set(name, value)?;
+        }
         if changed.repl_backlog_size != self.repl_backlog_size {
             changed.repl_backlog_size = changed.repl_backlog_size.max(SMALLEST_BACKLOG);
         }
@@ -207,7 +218,7 @@ impl Settings {
 
 /// The directive with this name, and which of its names it is.
 fn find(name: &str) -> Option<(&'static Directive, &'static str)> {
-    table::DIRECTIVES.iter().find_map(|directive| Some((directive, directive.spelling(name)?)))
+    Settings::names().find_map(|directive| Some((directive, directive.spelling(name)?)))
 }
 
 fn error(name: &str, reason: Reason) -> SettingError {

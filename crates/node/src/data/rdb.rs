@@ -27,3 +27,4 @@ pub use dump::{RestoreError, dump, dump_functions, restore, restore_functions};
 pub use error::{RdbError, RdbFault};
 pub use load::{Loaded, LoadedKey, load};
 pub use save::{RecordRef, encoded_len, save};
+pub use writer::RdbOptions;

@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use rcsim_protocol::settings::Percentile;
+
 /// The number of samples that the monitor keeps of an event.
 const MOST_SAMPLES: usize = 160;
-/// The percentiles that INFO shows, in tenths of a percent, with their names.
-const PERCENTILES: [(u64, &str); 3] = [(500, "p50"), (990, "p99"), (999, "p99.9")];
 /// The first range of a histogram ends at 2^10 ns.
 const FIRST_RANGE: u32 = 10;
 
@@ -39,10 +39,10 @@ impl Durations {
     }
 
     /// The percentiles of INFO; `calls` are all, of which those without an entry took no time.
-    pub(crate) fn percentiles(&self, calls: u64) -> String {
+    pub(crate) fn percentiles(&self, calls: u64, wanted: &[Percentile]) -> String {
         let instant = self.instant(calls);
-        let shown = PERCENTILES.map(|(share, name)| {
-            let rank = ((share * calls + 500) / 1000).max(1);
+        let shown = wanted.iter().map(|percentile| {
+            let rank = (percentile.millionths.saturating_mul(calls).saturating_add(Percentile::ALL / 2) / Percentile::ALL).max(1);
             let mut seen = instant;
             let reaches = |(_, count): &(&u64, &u64)| {
                 seen += **count;
@@ -51,9 +51,9 @@ impl Durations {
             // What took no time is shown as one ns.
             let reached = if rank <= instant { None } else { self.0.iter().find(reaches) };
             let ns = reached.map_or(1, |(micros, _)| highest_equivalent(micros * 1000));
-            format!("{name}={}.{:03}", ns / 1000, ns % 1000)
+            format!("p{percentile}={}.{:03}", ns / 1000, ns % 1000)
         });
-        shown.join(",")
+        shown.collect::<Vec<_>>().join(",")
     }
 
     /// The histogram: the ends of its ranges in µs, and how many calls took no longer. Ranges without calls are left out.
@@ -102,13 +102,14 @@ mod tests {
 
     #[test]
     fn durations_are_shown_as_a_server_shows_them() {
+        let wanted = rcsim_protocol::Settings::default().latency_tracking_info_percentiles;
         let mut durations = Durations::default();
-        assert_eq!(durations.percentiles(2), "p50=0.001,p99=0.001,p99.9=0.001");
+        assert_eq!(durations.percentiles(2, &wanted), "p50=0.001,p99=0.001,p99.9=0.001");
         assert_eq!(durations.histogram(2), [(1, 2)]);
         [100_000, 3_080, 3_085].into_iter().for_each(|micros| durations.add(micros));
-        assert_eq!(durations.percentiles(3), "p50=3096.575,p99=100139.007,p99.9=100139.007");
+        assert_eq!(durations.percentiles(3, &wanted), "p50=3096.575,p99=100139.007,p99.9=100139.007");
         assert_eq!(durations.histogram(3), [(4227, 2), (135_266, 3)]);
         assert_eq!((durations.histogram(5)[0], durations.sum()), ((1, 2), 106_165));
-        assert_eq!(durations.percentiles(1000), "p50=0.001,p99=0.001,p99.9=3096.575");
+        assert_eq!(durations.percentiles(1000, &wanted), "p50=0.001,p99=0.001,p99.9=3096.575");
     }
 }

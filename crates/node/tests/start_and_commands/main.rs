@@ -32,6 +32,7 @@ mod replication;
 mod script_isolation;
 mod scripts;
 mod serving;
+mod settings;
 mod shutdown;
 mod snapshots;
 mod support;

@@ -17,6 +17,10 @@ use thiserror::Error;
 use super::{Reason, Settings, Unit};
 use crate::version::Version;
 
+/// The directives whose value may be written as several words (CF-35).
+const TAKE_SEVERAL: [&str; 5] =
+    ["bind", "latency-tracking-info-percentiles", "oom-score-adj-values", "shutdown-on-sigint", "shutdown-on-sigterm"];
+
 /// Why a line of redis.conf is refused; printed with Redis' words.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum LineError {
@@ -33,7 +37,7 @@ pub enum LineError {
     #[error("{0}")]
     Refused(Reason),
     /// A buffer limit that cannot be read; the reason is that of CONFIG SET.
-    #[error("{0} in buffer limit configuration.")]
+    #[error("{0}")]
     BufferLimit(Reason),
 }
 
@@ -95,15 +99,16 @@ impl ConfigReader {
             self.is_behind_include = false;
             return Ok(LineMeaning::Include((*path).to_owned()));
         }
+        if foreign(&name).is_some() {
+            return Ok(LineMeaning::Foreign(name));
+        }
         let known = Settings::directive(&name).filter(|directive| directive.is_in(Version::default()));
-        let Some(directive) = known else {
-            return foreign(&name).map(|_| LineMeaning::Foreign(name)).ok_or(LineError::Unknown);
-        };
+        let directive = known.ok_or(LineError::Unknown)?;
         match directive.name {
             "save" => self.save(&values, settings)?,
             "client-output-buffer-limit" => buffer_limits(&values, settings)?,
             "user" if !values.is_empty() => settings.user.0.push(values.join(" ")),
-            "bind" if !values.is_empty() => set(settings, "bind", &values.join(" "))?,
+            name if TAKE_SEVERAL.contains(&name) && !values.is_empty() => set(settings, name, &values.join(" "))?,
             name => match values.as_slice() {
                 [value] => set(settings, name, value)?,
                 _ => return Err(LineError::WrongNumber),

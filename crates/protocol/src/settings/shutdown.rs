@@ -4,6 +4,7 @@
 use super::Reason;
 use super::directive::Directive;
 use super::value::SettingValue;
+use crate::version::{Change, Version};
 
 /// The options of a shutdown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -40,10 +41,7 @@ impl SettingValue for ShutdownOptions {
 
     fn parse(_: &Directive, text: &str) -> Result<ShutdownOptions, Reason> {
         let mut options = ShutdownOptions::default();
-        if text.eq_ignore_ascii_case("default") {
-            return Ok(options);
-        }
-        for word in text.split(' ') {
+        for word in text.split(' ').filter(|word| !word.eq_ignore_ascii_case("default")) {
             *options.option(word).ok_or(Reason::NotAChoice(Self::CHOICES))? = true;
         }
         if options.are_contrary() { Err(Reason::ContraryOptions) } else { Ok(options) }
@@ -55,4 +53,12 @@ impl SettingValue for ShutdownOptions {
         let words: Vec<&str> = Self::CHOICES.iter().filter(is_set).copied().collect();
         if words.is_empty() { "default".to_owned() } else { words.join(" ") }
     }
+}
+
+/// Refuses `failover`, and does not offer it in the error, in the versions that lack it.
+pub(super) fn check_words(text: &str, version: Version) -> Result<(), Reason> {
+    let all = ShutdownOptions::CHOICES;
+    let known = if version.has(Change::MasterHandsOver) { all } else { &all[..all.len() - 1] };
+    let is_known = |word: &str| known.iter().any(|known| known.eq_ignore_ascii_case(word));
+    if text.split(' ').all(is_known) { Ok(()) } else { Err(Reason::NotAChoice(known)) }
 }

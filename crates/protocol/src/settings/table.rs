@@ -1,4 +1,4 @@
-//! The table of all directives.
+//! The table of the directives that have a field in [`Settings`]; the others are in `stored`.
 //!
 //! A row reads: name, deprecated alias if any => field: type = default, unit (with range), when it can be
 //! changed, effect, meaning. Behind it, where 7.0.15 or Valkey lacks the directive: `since`, the first version of Redis
@@ -13,7 +13,9 @@ use super::choice::{
 use super::directive::{Changeable, Directive, DirectiveEffect, Unit};
 use super::event_classes::EventClasses;
 use super::output_limits::OutputLimits;
+use super::percentiles::Percentile;
 use super::shutdown::ShutdownOptions;
+use super::stored::StoredValues;
 use super::user_lines::UserLines;
 use super::value::SettingValue;
 use crate::since;
@@ -50,6 +52,8 @@ macro_rules! is_hidden {
     };
 }
 
+pub(super) use {is_hidden, optional};
+
 macro_rules! directives {
     ($($name:literal $(or $alias:literal)? => $field:ident: $type:ty = $default:literal,
         $unit:ident $(($min:literal, $max:expr))?, $change:ident, $effect:ident, $meaning:literal
@@ -62,6 +66,8 @@ macro_rules! directives {
                     stringify!($effect), "`], default `", $default, "`: ", $meaning, ".")]
                 pub $field: $type,
             )*
+            /// The directives that no node reads.
+            pub stored: StoredValues,
         }
 
         pub(super) static DIRECTIVES: &[Directive] = &[$(Directive {
@@ -83,7 +89,7 @@ macro_rules! directives {
         impl Default for Settings {
             fn default() -> Settings {
                 let mut directives = DIRECTIVES.iter();
-                Settings { $($field: default_of(directives.next()),)* }
+                Settings { $($field: default_of(directives.next()),)* stored: StoredValues::default() }
             }
         }
     };
@@ -246,6 +252,8 @@ directives! {
         "the output buffer size that closes a client: hard limit, soft limit and its seconds (RP-22)";
     "replica-lazy-flush" or "slave-lazy-flush" => replica_lazy_flush: bool = "no", YesNo, AtRunTime, DataPath,
         "a replica drops its old data in the background";
+    "replica-ignore-disk-write-errors" => replica_ignore_disk_write_errors: bool = "no", YesNo, AtRunTime, Live,
+        "a replica that cannot write to its disk goes on instead of ending (CF-42)";
     "replica-ignore-maxmemory" or "slave-ignore-maxmemory" =>
         replica_ignore_maxmemory: bool = "yes", YesNo, AtRunTime, Live,
         "a replica ignores maxmemory";
@@ -305,6 +313,10 @@ directives! {
         "how long eviction may hold up a command; here it takes no time";
     "lazyfree-lazy-eviction" => lazyfree_lazy_eviction: bool = "no", YesNo, AtRunTime, Live,
         "evicted keys are propagated as UNLINK instead of DEL (EV-6)";
+    "lazyfree-lazy-expire" => lazyfree_lazy_expire: bool = "no", YesNo, AtRunTime, Live,
+        "expired keys are propagated as UNLINK instead of DEL (CF-42)";
+    "lazyfree-lazy-server-del" => lazyfree_lazy_server_del: bool = "no", YesNo, AtRunTime, Live,
+        "keys that SPOP or RESTORE delete are propagated as UNLINK instead of DEL, except in 7.0 (CF-42)";
     "lfu-log-factor" => lfu_log_factor: i32 = "10", Count(0, I32), AtRunTime, Live,
         "how slowly the LFU counter of a key grows with its accesses (EV-5)";
     "lfu-decay-time" => lfu_decay_time: i32 = "1", Count(0, I32), AtRunTime, Live,
@@ -318,6 +330,9 @@ directives! {
         "the minimum duration of a command that LATENCY records; 0 turns it off";
     "latency-tracking" => latency_tracking: bool = "yes", YesNo, AtRunTime, Live,
         "INFO shows how long commands take";
+    "latency-tracking-info-percentiles" =>
+        latency_tracking_info_percentiles: Vec<Percentile> = "50 99 99.9", Text, AtRunTime, Live,
+        "the percentiles of those durations that INFO shows";
     "notify-keyspace-events" => notify_keyspace_events: EventClasses = "", Text, AtRunTime, Live,
         "which changes of keys are published to subscribers (CM-34)";
     "tracking-table-max-keys" => tracking_table_max_keys: u64 = "1000000", Count(0, I64), AtRunTime, Live,
@@ -328,6 +343,11 @@ directives! {
     "hash-max-listpack-value" or "hash-max-ziplist-value" =>
         hash_max_listpack_value: i64 = "64", Bytes(0, I64), AtRunTime, Live,
         "a hash with a longer field or value is kept as a hash table";
+    "list-max-listpack-size" or "list-max-ziplist-size" =>
+        list_max_listpack_size: i32 = "-2", Count(-2147483648, I32), AtRunTime, Live,
+        "how many elements a node of a list has; -1 to -5 mean 4 to 64 KiB (CF-42)";
+    "proto-max-bulk-len" => proto_max_bulk_len: i64 = "512mb", Bytes(1048576, I64), AtRunTime, Live,
+        "how long APPEND, SETRANGE and the commands on bits may make a string (CF-42)";
     "set-max-intset-entries" => set_max_intset_entries: i64 = "512", Count(0, I64), AtRunTime, Live,
         "a set with more whole numbers is kept as a hash table";
     "set-max-listpack-entries" => set_max_listpack_entries: i64 = "128", Count(0, I64), AtRunTime, Live,
@@ -399,6 +419,11 @@ directives! {
 const LATER_DEFAULTS: &[(&str, Since, &str)] = &[
     ("repl-backlog-size", Since::only(Version::Valkey81), "10mb"),
     ("lazyfree-lazy-eviction", Since::only(Version::Valkey81), "yes"),
+    ("lazyfree-lazy-expire", Since::only(Version::Valkey81), "yes"),
+    ("lazyfree-lazy-server-del", Since::only(Version::Valkey81), "yes"),
+    ("lazyfree-lazy-user-del", Since::only(Version::Valkey81), "yes"),
+    ("lazyfree-lazy-user-flush", Since::only(Version::Valkey81), "yes"),
+    ("syslog-ident", Since::only(Version::Valkey81), "valkey"),
     ("replica-lazy-flush", Since::only(Version::Valkey81), "yes"),
 ];
 

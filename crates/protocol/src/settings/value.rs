@@ -57,7 +57,7 @@ macro_rules! numbers {
 numbers!(u16 u32 i32 u64 i64);
 
 /// A decimal integer in its only form: no sign but `-`, no leading zero, no blank.
-fn integer(text: &str) -> Result<i64, Reason> {
+pub(super) fn integer(text: &str) -> Result<i64, Reason> {
     let number: i64 = text.parse().map_err(|_| Reason::NotAnInteger)?;
     if number.to_string() == text { Ok(number) } else { Err(Reason::NotAnInteger) }
 }

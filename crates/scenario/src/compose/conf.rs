@@ -40,8 +40,6 @@ pub(super) struct Configured {
     pub(super) settings: Settings,
     /// Where each directive was last set.
     origin: BTreeMap<&'static str, TextRange>,
-    /// TLS directives, which are no settings of a simulated node.
-    tls: BTreeMap<String, (String, TextRange)>,
     /// The file that is mounted and does not exist: Docker makes an empty folder instead, in which Redis reads nothing.
     pub(super) missing: Option<String>,
 }
@@ -72,7 +70,6 @@ pub(super) fn configure(at: ServerStart<'_>, import: &mut Import<'_>) -> Option<
     let configured = Configured {
         settings: Settings::default(),
         origin: BTreeMap::new(),
-        tls: BTreeMap::new(),
         missing: None,
     };
     let mut start = ConfigStart { at, reader: ConfigReader::default(), configured, fine: true, import };
@@ -195,13 +192,7 @@ impl ConfigStart<'_, '_> {
                         format!("\"{name}\" cannot be honoured: {why}"),
                     );
                 }
-                Some(Foreign::Ignored) | None => {
-                    if name.starts_with("tls-") {
-                        let value = words.get(1).map(|word| word.text.clone()).unwrap_or_default();
-                        self.configured.tls.insert(name.clone(), (value, whole));
-                    }
-                    self.import.ignore(&name, name_place);
-                }
+                Some(Foreign::Ignored) | None => self.import.ignore(&name, name_place),
             },
             Err(error) => {
                 let values = words.get(1).map(|word| word.at.start).zip(words.last().map(|word| word.at.end));
@@ -292,7 +283,8 @@ fn check_tls(configured: &mut Configured, at: ServerStart<'_>, import: &mut Impo
         return Some(());
     }
     for name in ["tls-cert-file", "tls-key-file", "tls-ca-cert-file"] {
-        let Some((path, place)) = configured.tls.get(name) else { continue };
+        let Some(place) = configured.origin.get(name) else { continue };
+        let path = &configured.settings.get(name).unwrap_or_default();
         let mounted = mounts::file(at.mounts, path);
         let missing = match mounted {
             Some(MountedFile::Host(host, _)) if import.surroundings.exists(&host) => continue,

@@ -254,7 +254,7 @@ impl Data {
             if self.follows() {
                 return true;
             }
-            self.leave_to_replicas(Command::new([&b"DEL"[..], key]));
+            self.leave_to_replicas(Command::new([self.deletion_by_expiry(), key]));
         }
         true
     }
@@ -284,7 +284,7 @@ impl Data {
                 // Without ReplicasDoNotExpire: the DEL is not propagated.
                 continue;
             }
-            self.propagate(Command::new([&b"DEL"[..], &key]), out);
+            self.propagate(Command::new([self.deletion_by_expiry(), &key]), out);
         }
     }
 

@@ -49,13 +49,13 @@ impl FieldType {
     }
 
     /// The place: a number of bits, or with `#` a number of such fields.
-    fn offset(self, word: &[u8]) -> Result<usize, Reply> {
+    fn offset(self, word: &[u8], longest: usize) -> Result<usize, Reply> {
         let number = match word.strip_prefix(b"#") {
             Some(digits) => canonical_number(digits).and_then(|fields| fields.checked_mul(self.bits.into())),
             None => canonical_number(word),
         };
         let last = number.and_then(|first| first.checked_add(i64::from(self.bits) - 1));
-        bit_offset(last).and(bit_offset(number))
+        bit_offset(last, longest).and(bit_offset(number, longest))
     }
 
     fn least(self) -> i128 {
@@ -97,7 +97,7 @@ impl FieldType {
     }
 }
 
-fn read(command: &Command, reads_only: bool) -> Result<Vec<FieldOperation>, Reply> {
+fn read(command: &Command, reads_only: bool, longest: usize) -> Result<Vec<FieldOperation>, Reply> {
     let (mut operations, mut overflow, mut index) = (Vec::new(), Overflow::Wrap, 2);
     while index < command.len() {
         let behind = command.len() - index - 1;
@@ -117,7 +117,7 @@ fn read(command: &Command, reads_only: bool) -> Result<Vec<FieldOperation>, Repl
             return Err(syntax_error());
         }
         let kind = FieldType::read(word(command, index + 1))?;
-        let offset = kind.offset(word(command, index + 2))?;
+        let offset = kind.offset(word(command, index + 2), longest)?;
         let action = if is_get {
             FieldAction::Get
         } else {
@@ -136,12 +136,12 @@ fn read(command: &Command, reads_only: bool) -> Result<Vec<FieldOperation>, Repl
 
 impl Data {
     pub(crate) fn bitfield_command(&mut self, command: &Command) -> ReplyResult {
-        let operations = read(command, false)?;
+        let operations = read(command, false, self.longest_string())?;
         self.run_on_fields(word(command, 1), &operations)
     }
 
     pub(crate) fn bitfield_ro_command(&mut self, command: &Command) -> ReplyResult {
-        let operations = read(command, true)?;
+        let operations = read(command, true, self.longest_string())?;
         self.run_on_fields(word(command, 1), &operations)
     }
 

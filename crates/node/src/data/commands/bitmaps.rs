@@ -2,14 +2,13 @@
 
 use rcsim_protocol::{Command, Reply};
 
-use super::strings::LONGEST;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, KeyEntry, StringForm, Value};
 use crate::text::arguments::{ReplyResult, integer, required_integer, syntax_error, word};
 
-/// The index of a bit, which a string can have.
-pub(super) fn bit_offset(word: Option<i64>) -> Result<usize, Reply> {
-    let offset = word.and_then(|offset| usize::try_from(offset).ok()).filter(|offset| offset >> 3 < LONGEST);
+/// The index of a bit, which a string of `longest` bytes can have.
+pub(super) fn bit_offset(word: Option<i64>, longest: usize) -> Result<usize, Reply> {
+    let offset = word.and_then(|offset| usize::try_from(offset).ok()).filter(|offset| offset >> 3 < longest);
     offset.ok_or_else(|| Reply::err("bit offset is not an integer or out of range"))
 }
 
@@ -61,13 +60,13 @@ fn is_in_bits(command: &Command, index: usize) -> Result<bool, Reply> {
 
 impl Data {
     pub(crate) fn getbit_command(&mut self, command: &Command) -> ReplyResult {
-        let offset = bit_offset(integer(command, 2))?;
+        let offset = bit_offset(integer(command, 2), self.longest_string())?;
         let bytes = self.string_at(word(command, 1))?.unwrap_or_default();
         Ok(Reply::Integer(bit(&bytes, offset).into()))
     }
 
     pub(crate) fn setbit_command(&mut self, command: &Command) -> ReplyResult {
-        let offset = bit_offset(integer(command, 2))?;
+        let offset = bit_offset(integer(command, 2), self.longest_string())?;
         let value = integer(command, 3).filter(|value| matches!(value, 0 | 1));
         let value = value.ok_or_else(|| Reply::err("bit is not an integer or out of range"))? as u8;
         let key = word(command, 1);

@@ -2,7 +2,7 @@
 //!
 //! Rules: RP-32. In the stream there are absolute times only: PEXPIREAT, or DEL for a time that is over already.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 
 use crate::data::Data;
 use crate::text::arguments::{ReplyResult, required_integer, shown_word, word};
@@ -80,6 +80,17 @@ impl Conditions {
 }
 
 impl Data {
+    /// The command that is propagated for a key that has expired (CF-42).
+    pub(in crate::data) fn deletion_by_expiry(&self) -> &'static [u8] {
+        if self.settings.lazyfree_lazy_expire { b"UNLINK" } else { b"DEL" }
+    }
+
+    /// The same for a key that another command deletes as a side effect.
+    pub(in crate::data) fn deletion_by_server(&self) -> &'static [u8] {
+        let unlinks = self.settings.lazyfree_lazy_server_del && self.behaviour.version != Version::Redis70;
+        if unlinks { b"UNLINK" } else { b"DEL" }
+    }
+
     pub(crate) fn expire_command(&mut self, command: &Command) -> ReplyResult {
         self.expire(command, Expiry { index: 2, seconds: true, relative: true })
     }
@@ -115,7 +126,7 @@ impl Data {
         self.changed(1);
         if self.ends_at_once(until) {
             self.keyspace.remove(key);
-            return self.replicate_as(&[b"DEL", key]);
+            return self.replicate_as(&[self.deletion_by_expiry(), key]);
         }
         self.keyspace.set_expiry(key, Some(until));
         let until = until.to_string();

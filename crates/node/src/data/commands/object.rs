@@ -10,8 +10,9 @@ use rcsim_protocol::{Change, Command, Reply};
 use crate::command_table::key_places::{KeyPlaces, one_at};
 use crate::command_table::{Declaration, data, server};
 use crate::context::Context;
-use crate::data::Data;
 use crate::data::keyspace::{ListValue, SetForm, StringForm, Value};
+use crate::data::limits::ListLimits;
+use crate::data::{Data, listpack};
 use crate::node::Node;
 use crate::text::arguments::{ReplyResult, word};
 use crate::text::numbers::canonical_number;
@@ -53,10 +54,12 @@ const LONGEST_EMBEDDED: usize = 44;
 /// Redis keeps these whole numbers once, and all keys that hold one share it.
 const SHARED: std::ops::Range<i64> = 0..10_000;
 
-/// Whether a list is one listpack in versions that can keep it so (`list-max-listpack-size -2`).
-fn is_short(list: &ListValue) -> bool {
-    const LONGEST: usize = 8192;
-    list.iter().map(|element| element.len() + 2).sum::<usize>() <= LONGEST
+/// Whether a list is one listpack in versions that can keep it so. A real list that has shrunk goes back to that form
+/// only at half the limit.
+fn is_short(list: &ListValue, limits: ListLimits) -> bool {
+    // The element that is added counts without the two bytes around it.
+    let bytes = listpack::EMPTY + list.iter().map(|element| element.len() + 2).sum::<usize>() - 2;
+    limits.allow(list.len(), bytes)
 }
 
 impl Node {
@@ -71,8 +74,9 @@ impl Data {
         let number = self.kept_number(key);
         let edited = self.keyspace.string_form(key) == StringForm::Edited;
         let packs_lists = self.behaviour.has(Change::SetsArePacked);
+        let limits = ListLimits::new(self.settings.list_max_listpack_size, self.behaviour.version);
         let encoding = self.peek(key).map(|entry| match &entry.value {
-            Value::List(list) if packs_lists && is_short(list) => "listpack",
+            Value::List(list) if packs_lists && is_short(list, limits) => "listpack",
             Value::List(_) => "quicklist",
             Value::Hash(hash) if hash.is_packed() => "listpack",
             Value::Hash(_) => "hashtable",

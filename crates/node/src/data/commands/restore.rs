@@ -49,9 +49,9 @@ impl RestoreOptions {
 
 impl Data {
     pub(crate) fn dump_command(&mut self, command: &Command) -> ReplyResult {
-        let (compression, server) = (self.settings.rdbcompression, self.behaviour.version);
+        let (options, server) = (rdb::RdbOptions::from(&*self.settings), self.behaviour.version);
         let entry = self.look_up(word(command, 1));
-        Ok(entry.map_or(Reply::Null, |entry| Reply::bulk(rdb::dump(&entry.value, compression, server))))
+        Ok(entry.map_or(Reply::Null, |entry| Reply::bulk(rdb::dump(&entry.value, options, server))))
     }
 
     pub(crate) fn restore_command(&mut self, command: &Command) -> ReplyResult {
@@ -73,7 +73,7 @@ impl Data {
         if expires_at_ms.is_some_and(|until| self.ends_at_once(until)) {
             if replaced {
                 self.changed(1);
-                self.replicate_as(&[b"DEL", key]);
+                self.replicate_as(&[self.deletion_by_server(), key]);
             }
             return Ok(Reply::ok());
         }

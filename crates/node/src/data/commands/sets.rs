@@ -113,7 +113,7 @@ impl Data {
 
     fn propagate_pop(&mut self, key: &[u8], popped: &[Bytes], is_all: bool) {
         if is_all {
-            return self.replicate_as(&[b"DEL", key]);
+            return self.replicate_as(&[self.deletion_by_server(), key]);
         }
         let removal = |members: &[Bytes]| -> Command {
             let members = members.iter().map(AsRef::as_ref);

@@ -11,8 +11,6 @@ use crate::data::keyspace::{Bytes, KeyChange, KeyEntry, StringForm, Value};
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word, wrong_arity};
 use crate::text::long_double::LongDouble;
 
-/// The longest string, in bytes.
-pub(super) const LONGEST: usize = 512 * 1024 * 1024;
 
 /// The options of SET.
 #[derive(Default)]
@@ -226,7 +224,7 @@ impl Data {
         let (key, more) = (word(command, 1), word(command, 2));
         let old = self.string_at(key)?;
         let bytes = [old.as_deref().unwrap_or_default(), more].concat();
-        within_limit(bytes.len())?;
+        within_limit(bytes.len(), self.longest_string())?;
         let len = bytes.len();
         self.store_string(key, bytes);
         if old.is_some() {
@@ -252,7 +250,7 @@ impl Data {
         if part.is_empty() {
             return Ok(Reply::Integer(old.len() as i64));
         }
-        within_limit(offset.saturating_add(part.len()))?;
+        within_limit(offset.saturating_add(part.len()), self.longest_string())?;
         let mut bytes = old.to_vec();
         bytes.resize(bytes.len().max(offset + part.len()), 0);
         bytes[offset..offset + part.len()].copy_from_slice(part);
@@ -263,9 +261,9 @@ impl Data {
     }
 }
 
-fn within_limit(len: usize) -> Result<(), Reply> {
+fn within_limit(len: usize, longest: usize) -> Result<(), Reply> {
     let error = || Reply::err("string exceeds maximum allowed size (proto-max-bulk-len)");
-    if len > LONGEST { Err(error()) } else { Ok(()) }
+    if len > longest { Err(error()) } else { Ok(()) }
 }
 
 /// The part of `len` bytes from `start` to `end`, both included and counted from behind if negative. What lies before

@@ -124,7 +124,7 @@ impl Data {
     fn message_for(&self, key: &[u8], replace: bool) -> Option<Command> {
         let entry = self.keyspace.get(key)?;
         let left = entry.expires_at_ms.map_or(0, |at| (at - self.clock.now_ms).max(1)).to_string();
-        let payload = rdb::dump(&entry.value, self.settings.rdbcompression, self.behaviour.version);
+        let payload = rdb::dump(&entry.value, &*self.settings, self.behaviour.version);
         let words = [&b"RESTORE-ASKING"[..], key, left.as_bytes(), &payload];
         Some(Command::new(words.into_iter().chain(replace.then_some(&b"REPLACE"[..]))))
     }

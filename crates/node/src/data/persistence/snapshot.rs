@@ -180,7 +180,7 @@ impl Data {
         let used_memory = memory_for(keyspace);
         let made_by = self.behaviour.version;
         let aux = Aux { made_by, created_s: self.clock.now_s(), used_memory, stream, aof_base };
-        shared(save_keyspace(keyspace, &aux, self.settings.rdbcompression))
+        shared(save_keyspace(keyspace, &aux, (&*self.settings).into()))
     }
 
     /// How much memory the process uses, roughly: snapshots tell it.
@@ -300,13 +300,13 @@ impl Data {
     }
 }
 
-fn save_keyspace(keyspace: &Keyspace, aux: &Aux, compresses: bool) -> Vec<u8> {
+fn save_keyspace(keyspace: &Keyspace, aux: &Aux, options: rdb::RdbOptions) -> Vec<u8> {
     let records = keyspace.entries().map(|(key, entry)| RecordRef {
         key,
         value: &entry.value,
         expires_at_ms: entry.expires_at_ms,
     });
-    rdb::save(aux, keyspace.functions(), records, compresses)
+    rdb::save(aux, keyspace.functions(), records, options)
 }
 
 /// The file that a master sends for a full synchronisation.
@@ -318,7 +318,7 @@ pub(in crate::data) fn save_for_replica(
 ) -> Vec<u8> {
     let used_memory = memory_for(keyspace);
     let aux = Aux { made_by, created_s, used_memory, stream: Some(stream), aof_base: false };
-    save_keyspace(keyspace, &aux, compresses)
+    save_keyspace(keyspace, &aux, compresses.into())
 }
 
 /// How much memory a process uses that has these data, roughly.

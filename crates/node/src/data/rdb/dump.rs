@@ -4,7 +4,7 @@ use rcsim_protocol::Version;
 
 use super::checksum::checksum;
 use super::reader::RdbReader;
-use super::writer::RdbWriter;
+use super::writer::{RdbOptions, RdbWriter};
 use super::{load, opcode, save};
 use crate::data::keyspace::{Functions, Value};
 
@@ -22,9 +22,9 @@ pub enum RestoreError {
     BadDataFormat,
 }
 
-/// What DUMP of a server answers for this value. `compression` is the directive `rdbcompression`.
-pub fn dump(value: &Value, compression: bool, server: Version) -> Vec<u8> {
-    let mut writer = RdbWriter::new(server, compression);
+/// What DUMP of a server answers for this value.
+pub fn dump(value: &Value, options: impl Into<RdbOptions>, server: Version) -> Vec<u8> {
+    let mut writer = RdbWriter::new(server, options);
     writer.byte(save::type_of(value, server));
     save::write_value(&mut writer, value);
     with_footer(writer)

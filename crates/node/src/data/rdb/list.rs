@@ -1,4 +1,4 @@
-//! Lists: a chain of nodes, each a listpack of up to 8 KiB (`list-max-listpack-size -2`).
+//! Lists: a chain of nodes, each a listpack as large as `list-max-listpack-size` allows.
 
 use std::collections::VecDeque;
 
@@ -7,10 +7,9 @@ use super::reader::RdbReader;
 use super::writer::RdbWriter;
 use super::{opcode, ziplist};
 use crate::data::keyspace::{Bytes, ListValue, Side};
+use crate::data::limits::ListLimits;
 use crate::data::listpack;
 
-/// The greatest size of a list node, in bytes.
-const NODE: usize = 8192;
 /// What Redis reckons for the lengths around an element when it asks whether it fits.
 const AROUND: usize = 8;
 /// An element from this length on gets a node of its own, unpacked.
@@ -18,7 +17,7 @@ const LARGE: usize = 1 << 30;
 
 /// Writes a list, cut into nodes as RPUSH cuts it.
 pub(super) fn write(writer: &mut RdbWriter, list: &VecDeque<Bytes>) {
-    let nodes = nodes(list);
+    let nodes = nodes(list, writer.list_limits);
     writer.length(nodes.len() as u64);
     for (container, bytes) in nodes {
         writer.length(container);
@@ -26,7 +25,7 @@ pub(super) fn write(writer: &mut RdbWriter, list: &VecDeque<Bytes>) {
     }
 }
 
-fn nodes(list: &VecDeque<Bytes>) -> Vec<(u64, Vec<u8>)> {
+fn nodes(list: &VecDeque<Bytes>, limits: ListLimits) -> Vec<(u64, Vec<u8>)> {
     let mut nodes = Vec::new();
     let (mut body, mut count) = (Vec::new(), 0);
     let close = |body: &mut Vec<u8>, count: &mut usize, nodes: &mut Vec<_>| {
@@ -38,7 +37,7 @@ fn nodes(list: &VecDeque<Bytes>) -> Vec<(u64, Vec<u8>)> {
     };
     for element in list {
         let large = element.len() >= LARGE;
-        if large || listpack::EMPTY + body.len() + element.len() + AROUND > NODE {
+        if large || !limits.allow(count + 1, listpack::EMPTY + body.len() + element.len() + AROUND) {
             close(&mut body, &mut count, &mut nodes);
         }
         if large {

@@ -4,7 +4,7 @@ use rcsim_protocol::{Change, Version};
 
 use super::aux_fields::Aux;
 use super::checksum::checksum;
-use super::writer::RdbWriter;
+use super::writer::{RdbOptions, RdbWriter};
 use super::{collections, list, opcode, stream};
 use crate::data::keyspace::{Functions, SetForm, Value};
 
@@ -19,13 +19,13 @@ pub struct RecordRef<'a> {
     pub expires_at_ms: Option<i64>,
 }
 
-/// The snapshot of these functions and keys. `compression` is the directive `rdbcompression`.
-pub fn save<'a, R>(aux: &Aux, functions: &Functions, records: R, compression: bool) -> Vec<u8>
+/// The snapshot of these functions and keys.
+pub fn save<'a, R>(aux: &Aux, functions: &Functions, records: R, options: impl Into<RdbOptions>) -> Vec<u8>
 where
     R: IntoIterator<Item = RecordRef<'a>>,
     R::IntoIter: Clone,
 {
-    let mut writer = RdbWriter::new(aux.made_by, compression);
+    let mut writer = RdbWriter::new(aux.made_by, options);
     let records = records.into_iter();
     write_head(&mut writer, aux, functions, records.clone());
     records.for_each(|record| write_record(&mut writer, record));
@@ -36,12 +36,12 @@ where
 }
 
 /// How long the same snapshot is, exactly, without holding it in memory.
-pub fn encoded_len<'a, R>(aux: &Aux, functions: &Functions, records: R, compression: bool) -> u64
+pub fn encoded_len<'a, R>(aux: &Aux, functions: &Functions, records: R, options: impl Into<RdbOptions>) -> u64
 where
     R: IntoIterator<Item = RecordRef<'a>>,
     R::IntoIter: Clone,
 {
-    let mut writer = RdbWriter::new(aux.made_by, compression);
+    let mut writer = RdbWriter::new(aux.made_by, options);
     let records = records.into_iter();
     write_head(&mut writer, aux, functions, records.clone());
     let mut length = writer.out.len() as u64;

@@ -1,25 +1,48 @@
 //! Writes lengths and strings as the format has them.
 
-use rcsim_protocol::Version;
+use rcsim_protocol::{Settings, Version};
 
 use super::lzf::Compressor;
+use crate::data::limits::ListLimits;
 use crate::text::numbers::canonical_number;
 
 /// Strings longer than this are compressed.
 const SHORT: usize = 20;
+
+/// The settings that decide the bytes of a value. A `bool` is `rdbcompression`, with the default for the rest.
+#[derive(Clone, Copy, Debug)]
+pub struct RdbOptions {
+    compresses: bool,
+    /// `list-max-listpack-size`.
+    list_node_size: i32,
+}
+
+impl From<bool> for RdbOptions {
+    fn from(compresses: bool) -> RdbOptions {
+        RdbOptions { compresses, list_node_size: -2 }
+    }
+}
+
+impl From<&Settings> for RdbOptions {
+    fn from(settings: &Settings) -> RdbOptions {
+        RdbOptions { compresses: settings.rdbcompression, list_node_size: settings.list_max_listpack_size }
+    }
+}
 
 /// Bytes that grow.
 pub(super) struct RdbWriter {
     pub(super) out: Vec<u8>,
     /// The server that writes.
     pub(super) server: Version,
+    pub(super) list_limits: ListLimits,
     compressor: Option<Compressor>,
 }
 
 impl RdbWriter {
-    /// An empty one; `compression` is `rdbcompression`.
-    pub(super) fn new(server: Version, compression: bool) -> RdbWriter {
-        RdbWriter { out: Vec::new(), server, compressor: compression.then(Compressor::new) }
+    pub(super) fn new(server: Version, options: impl Into<RdbOptions>) -> RdbWriter {
+        let RdbOptions { compresses, list_node_size } = options.into();
+        let list_limits = ListLimits::new(list_node_size, server);
+        RdbWriter { out: Vec::new(), server, list_limits, compressor: compresses.then(Compressor::new) }
     }
 
     pub(super) fn byte(&mut self, byte: u8) {

@@ -235,7 +235,7 @@ impl Node {
         } else if command.is(0, "cluster") && !command.is(1, "flushslot") {
             self.cluster_command_of_master(&command, out);
         } else if !command.is(0, "ping") && !command.is(0, "select") {
-            if self.data.persistence_error().is_some() {
+            if self.data.persistence_error().is_some() && !self.settings.replica_ignore_disk_write_errors {
                 // The stream must not go on where it cannot be kept: Redis stops on an assertion.
                 return self.exit(ExitCause::ReplicaCannotPersist, out);
             }

@@ -172,17 +172,20 @@ fn another_file_and_a_directive_without_a_field_are_handed_back() {
         ConfigReader::default().take(&words, &mut Settings::default())
     };
     assert_eq!(take("include /etc/a.conf"), Ok(LineMeaning::Include("/etc/a.conf".to_owned())));
-    assert_eq!(take("Lua-Time-Limit 5"), Ok(LineMeaning::Foreign("lua-time-limit".to_owned())));
+    assert_eq!(take("Lua-Replicate-Commands yes"), Ok(LineMeaning::Foreign("lua-replicate-commands".to_owned())));
+    assert_eq!(take("Lua-Time-Limit 5"), Ok(LineMeaning::Set("busy-reply-threshold")));
+    assert_eq!(take("oom-score-adj-values 0 200 800"), Ok(LineMeaning::Set("oom-score-adj-values")));
+    assert_eq!(take("slaveof 127.0.0.1 7000"), Ok(LineMeaning::Foreign("slaveof".to_owned())));
     assert_eq!(take("PORT 7000"), Ok(LineMeaning::Set("port")));
     assert!(matches!(foreign("replicaof"), Some(Foreign::Missing(_))));
 }
 
-/// What CONFIG GET of a running 7.0.15 lists is known, here or in the table of settings.
+/// What CONFIG GET of a running 7.0.15 lists is known.
 #[test]
-fn every_directive_of_redis_is_known_by_one_table_only() {
+fn cf_42_every_directive_of_redis_is_known() {
     let names: BTreeSet<&str> = include_str!("../../../tests/data/config-names-7.0.15.txt").lines().collect();
     for name in &names {
-        assert_ne!(Settings::directive(name).is_some(), foreign(name).is_some(), "{name}");
+        assert!(Settings::directive(name).is_some(), "{name}");
     }
 }
 
