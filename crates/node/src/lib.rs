@@ -48,7 +48,7 @@ mod text;
 pub use boot::{Boot, BootError, Formed, LongRunning, Recorded};
 pub use cluster::link::LinkId;
 pub use cluster::{nodes_conf, view};
-pub use command_table::find::is_known_in_stream;
+pub use command_table::find::{command_names, is_known_in_stream};
 pub use context::{Chance, Context};
 pub use data::disk::{DiskAnswer, DiskError, DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
 pub use data::migration::exchange;

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | `commands` | random commands, made from forms; some are malformed |
 //! | `forms` | the forms of these commands |
+//! | `coverage` | the commands that are never sent, and why |
+//! | `settings` | CONFIG GET and CONFIG SET of every directive, for 7.0.15 |
 //! | `real` | a real server, which this process starts and ends |
 //! | `simulated` | the simulated node, its connections and its disk |
 //! | `stream` | what both propagate to a replica |
@@ -14,9 +16,11 @@
 
 mod bus;
 mod commands;
+mod coverage;
 mod forms;
 mod nature;
 mod real;
+mod settings;
 mod simulated;
 mod stream;
 
@@ -31,6 +35,10 @@ use commands::{CONNECTIONS, Sequence};
 use real::{RedisClient, RedisServer, ServerProgram};
 use simulated::Simulated;
 use stream::Propagated;
+
+/// The default number of sequences, and of commands in each.
+const SEEDS: u64 = 300;
+const COMMANDS: u32 = 80;
 
 /// The number of commands that are printed before a difference.
 const LAST: usize = 400;
@@ -53,7 +61,7 @@ pub(crate) struct DifferentialArguments {
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// Commands, or steps, of each sequence
-    #[arg(long, default_value_t = 80, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    #[arg(long, default_value_t = COMMANDS, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     commands: u32,
     /// Fail if there is no redis-server 7.0.15
     #[arg(long)]
@@ -84,13 +92,15 @@ pub(crate) fn differential(arguments: &DifferentialArguments) -> Result<(), Stri
             return Ok(());
         }
     };
-    let seeds = arguments.seeds.unwrap_or(if arguments.bus { 12 } else { 300 });
+    let seeds = arguments.seeds.unwrap_or(if arguments.bus { 12 } else { SEEDS });
     if arguments.bus {
         return bus::compare(&program, arguments.seed, seeds, arguments.commands);
     }
     let mut differences: BTreeMap<String, u64> = BTreeMap::new();
     let mut compared = 0;
     let server = RedisServer::start(&program)?;
+    let mut control = server.connect()?;
+    let defaults = settings::of_server(&mut control)?;
     for seed in arguments.seed..arguments.seed + seeds {
         let mut sides = CommandSides::new(&server, program.version)?;
         let done = sides.play(&Streams::new(seed), arguments.commands);
@@ -99,7 +109,20 @@ pub(crate) fn differential(arguments: &DifferentialArguments) -> Result<(), Stri
             println!("seed {seed}: {difference}\n");
             *differences.entry(difference.about).or_default() += 1;
         }
+        settings::restore(&mut control, &defaults)?;
     }
+    let mut not_sent = coverage::NOT_SENT.to_vec();
+    // Later versions have many directives that a node does not know.
+    if program.version == Version::Redis70 {
+        for difference in settings::compare(&mut CommandSides::new(&server, program.version)?, &defaults) {
+            println!("settings: {difference}\n");
+            *differences.entry("settings".to_owned()).or_default() += 1;
+        }
+        println!("{} settings were compared", defaults.len() - settings::OWN.len());
+    } else {
+        not_sent.extend(coverage::LATER_NOT_SENT);
+    }
+    not_sent.iter().for_each(|(name, reason)| println!("never sent: {name}: {reason}"));
     println!("{compared} commands of {} sequences were compared", seeds);
     if differences.is_empty() {
         return Ok(());
@@ -135,6 +158,7 @@ struct CommandSides {
     replica: Propagated,
     simulated: Simulated,
     server_port: u16,
+    version: Version,
     /// What each connection has said, and may have queued, in a transaction.
     queued: Vec<Vec<Command>>,
     /// All that each has said: an array that lacks a part takes in later replies.
@@ -147,19 +171,15 @@ struct CommandSides {
 impl CommandSides {
     fn new(server: &RedisServer, version: Version) -> Result<CommandSides, String> {
         let mut control = server.connect()?;
-        // The last one has an empty value.
-        let settings = [
-            "repl-timeout 60",
-            "appendfsync everysec",
-            "cluster-node-timeout 15000",
-            "notify-keyspace-events ",
-        ];
-        let settings = settings.map(|setting| format!("CONFIG SET {setting}"));
-        for command in ["FLUSHALL", "FUNCTION FLUSH", "CONFIG RESETSTAT"]
-            .into_iter()
-            .chain(settings.iter().map(String::as_str))
-        {
+        for command in ["FLUSHALL", "FUNCTION FLUSH", "SCRIPT FLUSH", "ACL LOG RESET", "CONFIG RESETSTAT"] {
             control.ask(&Command::new(command.split(' ')))?;
+        }
+        if let Reply::Array(users) = control.ask(&Command::new(["ACL", "USERS"]))? {
+            for user in users {
+                // The server refuses to delete `default`.
+                let Reply::Bulk(name) = user else { continue };
+                control.ask(&Command::new([&b"ACL"[..], b"DELUSER", &name]))?;
+            }
         }
         let mut simulated = Simulated::new(version, control.now_ms()? - HEAD_START_MS);
         let real = (0..CONNECTIONS).map(|_| server.connect()).collect::<Result<_, _>>()?;
@@ -171,6 +191,7 @@ impl CommandSides {
             replica,
             simulated,
             server_port: server.port,
+            version,
             queued: vec![Vec::new(); CONNECTIONS as usize],
             before: vec![Vec::new(); CONNECTIONS as usize],
             compared: 0,
@@ -180,7 +201,7 @@ impl CommandSides {
 
     /// A whole sequence, and at its end what is there, what was propagated, and what was counted.
     fn play(&mut self, streams: &Streams, length: u32) -> Result<(), ReplyDifference> {
-        let mut sequence = Sequence::new(streams);
+        let mut sequence = Sequence::new(streams, self.version);
         for (connection, command) in sequence.opening() {
             self.say(connection, &command)?;
         }

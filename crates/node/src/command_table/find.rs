@@ -171,6 +171,13 @@ pub fn is_known_in_stream(command: &Command) -> bool {
     look_up_name(command).is_ok() || later(command).next().is_some()
 }
 
+/// The names of all commands and subcommands of a version, the latter like `config|get`.
+pub fn command_names(version: Version) -> impl Iterator<Item = &'static str> {
+    let later = LATER.into_iter().flatten().filter(move |(change, _)| version.has(*change));
+    let all = COMMANDS.iter().flat_map(|command| std::iter::once(command).chain(command.subcommands));
+    all.chain(later.map(|(_, declaration)| declaration)).map(|declaration| declaration.name)
+}
+
 /// Whether a command with this arity may have `words` words.
 pub(crate) fn fits(arity: i32, words: usize) -> bool {
     let least = arity.unsigned_abs() as usize;

@@ -3,7 +3,7 @@
 //! No reply depends on the speed of the two sides: there are no keys that expire during the comparison, for example.
 
 use rcsim_engine::{Stream, Streams};
-use rcsim_protocol::Command;
+use rcsim_protocol::{Command, Version};
 
 use super::forms;
 
@@ -125,8 +125,8 @@ pub(super) struct Sequence {
 }
 
 impl Sequence {
-    pub(super) fn new(streams: &Streams) -> Sequence {
-        let lines = |text: &'static str| text.lines().filter(|line| !line.is_empty()).collect();
+    pub(super) fn new(streams: &Streams, version: Version) -> Sequence {
+        let lines = |text: &'static str| text.lines().filter(|line| !line.is_empty()).collect::<Vec<_>>();
         let mut groups: [Vec<&str>; 6] = [
             forms::DATA,
             forms::SERVICE,
@@ -136,6 +136,10 @@ impl Sequence {
             forms::SCRIPTS,
         ]
         .map(lines);
+        groups[1].extend(lines(forms::ADMINISTRATION));
+        if version != Version::Redis70 {
+            groups[1].extend(lines(forms::LATER));
+        }
         let mut dice = streams.stream("differential", &[]);
         // Half of the sequences are about one type, so that their commands meet the same keys more often.
         if let Some(theme) = dice.pick(THEMES).filter(|theme| !theme.is_empty()) {
@@ -169,7 +173,11 @@ impl Sequence {
                 self.bend(&mut words);
             }
             let command = Command::new(words);
-            if !is_hasty(&command) && !is_harmful(&command) && !is_astray(&command) {
+            if !is_hasty(&command)
+                && !is_harmful(&command)
+                && !is_astray(&command)
+                && !pops_by_chance(&command)
+            {
                 return (connection, command);
             }
         }
@@ -244,6 +252,9 @@ impl Sequence {
             "bit-offset" => BIT_OFFSETS,
             "channel" => CHANNELS,
             "id" => IDS,
+            "user" => forms::USERS,
+            "rule" => forms::RULES,
+            "digest" => forms::DIGESTS,
             "script" => forms::TEXTS,
             "library" => forms::LIBRARIES,
             "library-name" => forms::LIBRARY_NAMES,
@@ -272,6 +283,11 @@ impl Sequence {
 fn is_container(name: &[u8]) -> bool {
     [
         &b"CLIENT"[..],
+        b"ACL",
+        b"LATENCY",
+        b"MEMORY",
+        b"MODULE",
+        b"SLOWLOG",
         b"CLUSTER",
         b"CONFIG",
         b"COMMAND",
@@ -293,7 +309,7 @@ fn is_hasty(command: &Command) -> bool {
     let any = |range: std::ops::RangeInclusive<i64>| {
         command.words().skip(2).filter_map(number).any(|number| range.contains(&number))
     };
-    let in_ms = ["pexpire", "psetex", "restore"].iter().any(|name| command.is(0, name));
+    let in_ms = ["pexpire", "psetex", "restore", "restore-asking"].iter().any(|name| command.is(0, name));
     let in_seconds = ["expire", "setex"].iter().any(|name| command.is(0, name));
     let optional = ["set", "getex"].iter().any(|name| command.is(0, name));
     let says = |option: &str| (2..command.len()).any(|index| command.is(index, option));
@@ -310,6 +326,16 @@ fn is_astray(command: &Command) -> bool {
     command.is(0, "scan") && cursor.is_some_and(|cursor| cursor != 0)
 }
 
+/// Whether the two sides may take different members from a set. SPOP is compared where it takes none or all, and on a
+/// set that never has more than one member.
+fn pops_by_chance(command: &Command) -> bool {
+    let count = command.word(2).and_then(|word| std::str::from_utf8(word).ok()?.parse::<i64>().ok());
+    match command.is(1, "{t}single") {
+        true => command.is(0, "sadd") && command.words().skip(2).any(|member| member != b"a"),
+        false => command.is(0, "spop") && (command.len() == 2 || matches!(count, Some(1..100))),
+    }
+}
+
 /// Whether it may take slots away, or change an epoch: the server keeps that for all sequences.
 fn changes_cluster(command: &Command) -> bool {
     let number = |word: &[u8]| std::str::from_utf8(word).ok().and_then(|text| text.parse::<i64>().ok());
@@ -324,7 +350,8 @@ fn changes_cluster(command: &Command) -> bool {
 
 /// Whether it may change what the comparison rests on, or wait.
 fn is_harmful(command: &Command) -> bool {
-    let waits = command.is(0, "wait") && !command.is(1, "0");
+    let waits =
+        command.is(0, "wait") && !command.is(1, "0") || command.is(0, "waitaof") && !command.is(2, "0");
     let kills = command.is(0, "client")
         && command.is(1, "kill")
         && (2..command.len()).any(|at| command.is(at, "replica"));
@@ -333,5 +360,7 @@ fn is_harmful(command: &Command) -> bool {
     let saves =
         ["bgsave", "bgrewriteaof", "shutdown"].iter().any(|name| command.is(0, name)) && command.len() == 1;
     let limits = command.is(0, "config") && command.is(1, "set") && command.is(2, "maxmemory");
-    waits || kills || pauses || limits || saves || changes_cluster(command)
+    // It takes a real server seconds.
+    let tests_itself = command.is(0, "pfselftest") && command.len() == 1;
+    waits || tests_itself || kills || pauses || limits || saves || changes_cluster(command)
 }

@@ -9,13 +9,16 @@
 //! | `pattern`, `channel` | a pattern of keys and channels; a channel |
 //! | `payload` | what DUMP gives, damaged perhaps |
 //! | `id` | the id of a node |
+//! | `digest` | the SHA-1 of a script |
 //! | `script`, `library`, `function` | the text of a script or a library, the name of a function |
 
+mod administration;
 mod collections;
 mod scripts;
 
+pub(super) use administration::{ADMINISTRATION, RULES, USERS};
 pub(super) use collections::COLLECTIONS;
-pub(super) use scripts::{FUNCTIONS, LIBRARIES, LIBRARY_NAMES, LIBRARY_PAYLOADS, SCRIPTS, TEXTS};
+pub(super) use scripts::{DIGESTS, FUNCTIONS, LIBRARIES, LIBRARY_NAMES, LIBRARY_PAYLOADS, SCRIPTS, TEXTS};
 
 /// Commands on data.
 pub(super) const DATA: &str = "
@@ -77,6 +80,8 @@ LSET key index value
 LTRIM key index index
 MGET key key key
 MGET key other
+MOVE key index
+MOVE key value
 MSET key value key value
 MSETNX key value key value
 OBJECT ENCODING key
@@ -98,6 +103,7 @@ RESTORE key ms payload REPLACE
 RESTORE key at-ms payload ABSTTL REPLACE
 RESTORE key 0 payload IDLETIME index
 RESTORE key 0 payload FREQ integer
+RESTORE-ASKING key 0 payload
 RPOP key
 RPOP key index
 RPOPLPUSH key key
@@ -131,6 +137,8 @@ SETNX key value
 SETRANGE key index value
 STRLEN key
 SUBSTR key index index
+SWAPDB index index
+SWAPDB value 0
 TOUCH key key
 TTL key
 TYPE key
@@ -271,6 +279,23 @@ WAIT 0 0
 WAIT value 0
 WAIT 0 value
 QUIT
+";
+
+/// Commands that only later versions have.
+pub(super) const LATER: &str = "
+CLIENT CAPA value
+CLIENT NO-TOUCH OFF
+CLIENT NO-TOUCH value
+CLIENT SETINFO LIB-NAME value
+CLIENT SETINFO value value
+CLUSTER CANCELSLOTMIGRATIONS
+CLUSTER FLUSHSLOT 7629
+CLUSTER GETSLOTMIGRATIONS
+CLUSTER MYSHARDID
+CLUSTER SLOT-STATS SLOTSRANGE index index
+SCRIPT SHOW digest
+WAITAOF 0 0 0
+WAITAOF 1 0 0
 ";
 
 /// Transactions.

@@ -9,6 +9,7 @@ const LATE_MS: i64 = 5_000;
 
 /// Replies whose values are those of the process: only their types have to be equal. All subcommands are meant.
 const OWN: &[&str] = &[
+    "acl genpass",
     "client help",
     "client id",
     "client info",
@@ -16,12 +17,21 @@ const OWN: &[&str] = &[
     "cluster getkeysinslot",
     "cluster info",
     "cluster myid",
+    "cluster myshardid",
     "cluster nodes",
     "cluster shards",
     "cluster slots",
+    "command count",
     "hello",
     "info",
     "lastsave",
+    "latency doctor",
+    "latency help",
+    "memory doctor",
+    "memory malloc-stats",
+    "memory stats",
+    "memory usage",
+    "slowlog len",
     "object idletime",
     "object freq",
     "randomkey",
@@ -31,6 +41,7 @@ const OWN: &[&str] = &[
 
 /// Replies in the order of a hash table.
 const UNORDERED: &[&str] = &[
+    "acl cat",
     "keys",
     "scan",
     "pubsub",
@@ -46,6 +57,7 @@ const UNORDERED: &[&str] = &[
     "sdiff",
     "sinter",
     "smembers",
+    "spop",
     "srandmember",
     "sscan",
     "sunion",
@@ -69,6 +81,12 @@ pub(super) fn alike(command: &Command, queued: &[Command], ours: &Reply, theirs:
     match (ours, theirs) {
         (Reply::Error(_), _) | (_, Reply::Error(_)) => false,
         (Reply::Bulk(ours), Reply::Bulk(theirs)) if command.is(0, "dump") => is_same_table(ours, theirs),
+        (Reply::Bulk(ours), Reply::Bulk(theirs)) if is_one_of(command, &["function dump"]) => {
+            // Libraries come in the order of a hash table.
+            let [mine, other] =
+                [ours, theirs].map(|payload| rdb::restore_functions(payload, Version::Redis8));
+            ours.len() == theirs.len() && mine.is_ok() && mine == other
+        }
         _ if is_one_of(command, OWN) || draws(command) => kind(ours) == kind(theirs),
         _ if is_one_of(command, &["xpending", "xinfo"]) => is_same_but_times(ours, theirs),
         _ if is_one_of(command, LEAVING) => without_name(ours) == without_name(theirs),

@@ -97,10 +97,11 @@ impl Simulated {
         let process = LongRunning {
             behaviour: Behaviour { version, ..Behaviour::default() },
             settings: Settings {
+                cluster_enabled: true,
                 save: Vec::new(),
                 repl_diskless_sync_delay: 0,
                 enable_debug_command: Allowance::Yes,
-                ..Settings::default()
+                ..Settings::of(version)
             },
             port: address.port,
             cport: address.cport,

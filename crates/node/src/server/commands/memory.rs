@@ -22,9 +22,9 @@ pub(crate) const SUBCOMMANDS: &[Declaration] = &[
     })
     .tips(TIPS),
     server("memory|help", 2, "loading stale", |node, _, _| Ok(help(HELP, node.version()))),
-    // What a server without jemalloc answers.
+    // The text of a server without jemalloc, in the type that the usual builds answer with.
     server("memory|malloc-stats", 2, "", |_, _, _| {
-        Ok(Reply::bulk("Stats not supported for the current allocator"))
+        Ok(Reply::verbatim("Stats not supported for the current allocator"))
     })
     .tips(TIPS),
     server("memory|purge", 2, "", |_, _, _| Ok(Reply::ok()))

@@ -126,6 +126,8 @@ SADD set field field field
 SADD set number
 SADD set number number number
 SADD set value
+SADD {t}single a
+SADD {t}single a
 SCARD set
 SDIFF set set
 SDIFFSTORE set set set
@@ -150,6 +152,11 @@ SORT set STORE list
 SORT zset ALPHA
 SORT zset BY nosort DESC
 SORT_RO list DESC
+SPOP set 0
+SPOP set 100
+SPOP set -1
+SPOP {t}single
+SPOP {t}single index
 SRANDMEMBER set
 SRANDMEMBER set 100
 SREM set field

@@ -7,6 +7,8 @@ EVAL script 1 key value
 EVAL script 0
 EVAL_RO script 1 key value
 EVAL script integer key
+EVALSHA digest 1 key value
+EVALSHA_RO digest 1 key value
 FCALL function 1 key value
 FCALL function 1 key value
 FCALL function 1 key value
@@ -16,7 +18,10 @@ FCALL function 0
 FCALL_RO function 1 key
 FCALL_RO function 1 key
 FUNCTION DELETE library-name
+FUNCTION DUMP
 FUNCTION FLUSH
+FUNCTION HELP
+FUNCTION KILL
 FUNCTION LIST
 FUNCTION LIST WITHCODE
 FUNCTION LIST LIBRARYNAME pattern
@@ -29,7 +34,14 @@ FUNCTION RESTORE library-payload
 FUNCTION RESTORE library-payload FLUSH
 FUNCTION RESTORE library-payload REPLACE
 FUNCTION STATS
-SCRIPT EXISTS value
+SCRIPT DEBUG NO
+SCRIPT DEBUG value
+SCRIPT EXISTS value digest
+SCRIPT FLUSH
+SCRIPT HELP
+SCRIPT KILL
+SCRIPT LOAD script
+SCRIPT LOAD script
 ";
 
 /// Texts of scripts.
@@ -42,6 +54,10 @@ pub(in crate::differential) const TEXTS: &[&str] = &[
     "return redis.call('get', KEYS[1]) or redis.error_reply('NONE there')",
     "#!lua flags=no-writes\nreturn redis.call('del', KEYS[1])",
 ];
+
+/// The digests of the first two, one of them in capitals; and no digest.
+pub(in crate::differential) const DIGESTS: &[&str] =
+    &["25798f6e367278f6dedc9713a90c526c253106f3", "55B22C0D0CEDF3866879CE7C854970626DCEF0C3", "abc"];
 
 /// Texts of libraries. Some have the same name, and some the same functions.
 pub(in crate::differential) const LIBRARIES: &[&str] = &[
