@@ -98,6 +98,7 @@ impl Node {
         // The role counts: a replica that has just started has no link to its master yet (RP-32).
         if self.cluster.am_master() || !self.keeps(Rule::ReplicasDoNotExpire) {
             self.data.delete_expired_keys(out);
+            self.data.delete_expired_fields(out);
         }
         if self.timer.is_second {
             self.replication_cron(self.cluster.is_in_manual_failover(), out);

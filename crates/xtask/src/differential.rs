@@ -57,6 +57,9 @@ pub(crate) struct DifferentialArguments {
     /// Compare what both believe after packets of the cluster bus and CLUSTER commands
     #[arg(long)]
     bus: bool,
+    /// Send only commands on hash fields that expire
+    #[arg(long, requires = "server", conflicts_with = "bus")]
+    fields: bool,
     /// The first seed
     #[arg(long, default_value_t = 1)]
     seed: u64,
@@ -103,7 +106,8 @@ pub(crate) fn differential(arguments: &DifferentialArguments) -> Result<(), Stri
     let defaults = settings::of_server(&mut control)?;
     for seed in arguments.seed..arguments.seed + seeds {
         let mut sides = CommandSides::new(&server, program.version)?;
-        let done = sides.play(&Streams::new(seed), arguments.commands);
+        let done = sides
+            .play(Sequence::new(&Streams::new(seed), program.version, arguments.fields), arguments.commands);
         compared += sides.compared;
         if let Err(difference) = done {
             println!("seed {seed}: {difference}\n");
@@ -158,7 +162,6 @@ struct CommandSides {
     replica: Propagated,
     simulated: Simulated,
     server_port: u16,
-    version: Version,
     /// What each connection has said, and may have queued, in a transaction.
     queued: Vec<Vec<Command>>,
     /// All that each has said: an array that lacks a part takes in later replies.
@@ -191,7 +194,6 @@ impl CommandSides {
             replica,
             simulated,
             server_port: server.port,
-            version,
             queued: vec![Vec::new(); CONNECTIONS as usize],
             before: vec![Vec::new(); CONNECTIONS as usize],
             compared: 0,
@@ -200,8 +202,7 @@ impl CommandSides {
     }
 
     /// A whole sequence, and at its end what is there, what was propagated, and what was counted.
-    fn play(&mut self, streams: &Streams, length: u32) -> Result<(), ReplyDifference> {
-        let mut sequence = Sequence::new(streams, self.version);
+    fn play(&mut self, mut sequence: Sequence, length: u32) -> Result<(), ReplyDifference> {
         for (connection, command) in sequence.opening() {
             self.say(connection, &command)?;
         }

@@ -1,8 +1,8 @@
 //! What each command is for, in a few words: what COMMAND DOCS tells.
 //!
-//! Summaries are our own; since when a command is there, and its group, are as in 7.0.15.
+//! Summaries are our own; since when a command is there, and its group, are as in Redis.
 
-use crate::command_table::{COMMANDS, CommandHandler, Declaration};
+use crate::command_table::{COMMANDS, CommandHandler, Declaration, LATER_COMMANDS};
 
 /// The documentation of one command.
 #[derive(Clone, Copy, Debug)]
@@ -39,7 +39,10 @@ const fn running(commands: &[Declaration]) -> usize {
     count
 }
 
-const _: () = assert!(DOCUMENTED.len() == running(COMMANDS), "what runs is documented, and nothing else");
+const _: () = assert!(
+    DOCUMENTED.len() == running(COMMANDS) + LATER_COMMANDS.len(),
+    "what runs is documented, and nothing else"
+);
 
 #[rustfmt::skip]
 const DOCUMENTED: &[Documentation] = &[
@@ -394,4 +397,18 @@ const DOCUMENTED: &[Documentation] = &[
     row("zscore", "1.2.0", "sorted-set", "Returns the score of a member"),
     row("zunion", "6.2.0", "sorted-set", "Finds the members of several sorted sets together"),
     row("zunionstore", "2.0.0", "sorted-set", "Stores the members of several sorted sets together"),
+    // Those of later versions.
+    row("hexpire", "7.4.0", "hash", "Lets fields expire after seconds"),
+    row("hexpireat", "7.4.0", "hash", "Lets fields expire at a time in seconds"),
+    row("hexpiretime", "7.4.0", "hash", "Reports when fields expire, in seconds"),
+    row("hgetdel", "8.0.0", "hash", "Returns the values of fields and deletes them"),
+    row("hgetex", "8.0.0", "hash", "Returns the values of fields and sets their expiry"),
+    row("hpersist", "7.4.0", "hash", "Takes the expiry of fields away"),
+    row("hpexpire", "7.4.0", "hash", "Lets fields expire after milliseconds"),
+    row("hpexpireat", "7.4.0", "hash", "Lets fields expire at a time in milliseconds"),
+    row("hpexpiretime", "7.4.0", "hash", "Reports when fields expire, in milliseconds"),
+    row("hpttl", "7.4.0", "hash", "Reports how many milliseconds fields have left"),
+    row("hsetex", "8.0.0", "hash", "Sets fields and their expiry"),
+    row("httl", "7.4.0", "hash", "Reports how many seconds fields have left"),
+    row("msetex", "8.4.0", "string", "Sets several keys with one expiry"),
 ];

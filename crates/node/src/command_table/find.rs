@@ -7,7 +7,7 @@ use rcsim_protocol::{Change, Command, Reply, Version, key_hash};
 
 use crate::cluster;
 use crate::command_table::flags::Flags;
-use crate::command_table::{COMMANDS, CommandHandler, DataHandler, Declaration};
+use crate::command_table::{COMMANDS, CommandHandler, DataHandler, Declaration, LATER_COMMANDS};
 use crate::server::commands::{client, wait};
 use crate::server::scripts;
 use crate::text::arguments::{shown, wrong_arity};
@@ -107,9 +107,10 @@ pub(crate) fn look_up_name(command: &Command) -> Result<&'static Declaration, Re
     }
 }
 
-/// The commands and subcommands that 7.0 does not know, each with the change that brought it. COMMAND does not list them.
-const LATER: [&[(Change, Declaration)]; 4] =
-    [cluster::commands::LATER, client::LATER, scripts::LATER, wait::LATER];
+/// The commands and subcommands that 7.0 does not know, each with the change that brought it. COMMAND lists only
+/// the last group.
+const LATER: [&[(Change, Declaration)]; 5] =
+    [cluster::commands::LATER, client::LATER, scripts::LATER, wait::LATER, LATER_COMMANDS];
 
 /// Those of them with the names of this command.
 fn later(command: &Command) -> impl Iterator<Item = &'static (Change, Declaration)> {
@@ -137,10 +138,20 @@ pub(crate) fn look_up_later(
     }
 }
 
-/// What runs a later subcommand on keys that comes with the replication stream.
-pub(crate) fn later_write(command: &Command) -> Option<DataHandler> {
-    later(command).find_map(|(_, known)| match known.run {
-        CommandHandler::Data(run) => Some(run),
+/// What is declared for a command of any version, with any number of words.
+pub(crate) fn look_up_any(command: &Command) -> Option<&'static Declaration> {
+    look_up_name(command).ok().or_else(|| later(command).next().map(|(_, declaration)| declaration))
+}
+
+/// The commands on keys that this version has and 7.0 does not.
+pub(crate) fn later_commands(version: Version) -> impl Iterator<Item = &'static Declaration> {
+    LATER_COMMANDS.iter().filter(move |(change, _)| version.has(*change)).map(|(_, declaration)| declaration)
+}
+
+/// What runs a later command on keys that comes with the replication stream, and the change that brought it.
+pub(crate) fn later_write(command: &Command) -> Option<(Change, DataHandler)> {
+    later(command).find_map(|(change, known)| match known.run {
+        CommandHandler::Data(run) if fits(known.arity, command.len()) => Some((*change, run)),
         _ => None,
     })
 }
@@ -168,7 +179,7 @@ pub(crate) fn known(command: &Command) -> ReplayCheck {
 
 /// Whether a replica knows this command of a replication stream. It skips all others.
 pub fn is_known_in_stream(command: &Command) -> bool {
-    look_up_name(command).is_ok() || later(command).next().is_some()
+    look_up_any(command).is_some()
 }
 
 /// The names of all commands and subcommands of a version, the latter like `config|get`.
@@ -204,5 +215,5 @@ fn unknown_subcommand(name: &[u8], container: &Declaration) -> Reply {
 
 /// Whether a command of the stream may need more memory.
 pub(crate) fn may_need_memory(command: &Command) -> bool {
-    look_up_name(command).is_ok_and(|declaration| declaration.flags.any(Flags::DENY_OOM))
+    look_up_any(command).is_some_and(|declaration| declaration.flags.any(Flags::DENY_OOM))
 }

@@ -32,8 +32,8 @@ pub(crate) enum KeyExtent {
     /// Every `step`th word up to `last`, which counts from the first key, or from the end if it is negative. With a `limit`
     /// only that part of the rest are keys: with 2, a half.
     Range { last: i8, step: i8, limit: i8 },
-    /// Their number stands first.
-    Counted,
+    /// Their number stands first; then every `step`th word is one.
+    Counted { step: i8 },
     /// See [`KeyBegin::Unknown`].
     Unknown,
 }
@@ -122,9 +122,16 @@ pub(crate) const fn result_and_all(index: i8, uses: &'static str) -> KeyPlaces {
 
 /// Their number stands at this index, and they behind it.
 pub(crate) const fn counted(index: i8, uses: &'static str) -> KeyPlaces {
-    let spec = KeySpec { uses, begin: KeyBegin::Index(index), extent: KeyExtent::Counted };
+    let spec = KeySpec { uses, begin: KeyBegin::Index(index), extent: KeyExtent::Counted { step: 1 } };
     KeyPlaces { is_movable: true, ..fixed(0, 0, 0, [Some(spec), None, None]) }
 }
+
+/// Their number stands behind the name, and a value behind each.
+pub(crate) const COUNTED_PAIRS: KeyPlaces = {
+    let spec =
+        KeySpec { uses: "OW update", begin: KeyBegin::Index(1), extent: KeyExtent::Counted { step: 2 } };
+    KeyPlaces { is_movable: true, ..fixed(0, 0, 0, [Some(spec), None, None]) }
+};
 
 /// One for the result, the number of the others, and they.
 pub(crate) const fn result_and_counted() -> KeyPlaces {
@@ -212,7 +219,7 @@ impl KeyPlaces {
         let mut places = Vec::new();
         for spec in self.specs() {
             let found = spec.places(command);
-            if found.is_empty() && spec.extent == KeyExtent::Counted {
+            if found.is_empty() && matches!(spec.extent, KeyExtent::Counted { .. }) {
                 return Vec::new();
             }
             places.extend(found);
@@ -263,11 +270,13 @@ impl KeySpec {
                 };
                 (first, end, step as usize)
             }
-            KeyExtent::Counted => {
+            KeyExtent::Counted { step } => {
                 let count =
                     command.word(first).and_then(canonical_number).and_then(|it| usize::try_from(it).ok());
-                let end = count.and_then(|count| count.checked_add(first + 1)).filter(|end| *end <= len);
-                (first + 1, end.unwrap_or(0), 1)
+                let end = count
+                    .and_then(|count| count.checked_mul(step as usize)?.checked_add(first + 1))
+                    .filter(|end| *end <= len);
+                (first + 1, end.unwrap_or(0), step as usize)
             }
             KeyExtent::Unknown => return Vec::new(),
         };

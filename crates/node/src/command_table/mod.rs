@@ -5,7 +5,7 @@
 //!
 //! | file | what is in it |
 //! |---|---|
-//! | `rows` | the commands, each declared once |
+//! | `rows`, `later_rows` | the commands, each declared once: those of 7.0, and later ones on keys |
 //! | `find` | finding a command by its words |
 //! | `flags`, `key_places` | what is to be known of it before it runs |
 //! | `docs` | what COMMAND DOCS tells |
@@ -14,8 +14,10 @@ pub(crate) mod docs;
 pub(crate) mod find;
 pub(crate) mod flags;
 pub(crate) mod key_places;
+mod later_rows;
 mod rows;
 
+pub(crate) use later_rows::LATER_COMMANDS;
 pub(crate) use rows::COMMANDS;
 
 use rcsim_protocol::{Command, Reply};

@@ -71,7 +71,7 @@ impl Data {
 }
 
 fn notices_of(command: &Command, records: Vec<(KeyChange, Bytes)>) -> Vec<KeyNotice> {
-    let name = find::look_up_name(command).map_or("", |declaration| declaration.name);
+    let name = find::look_up_any(command).map_or("", |declaration| declaration.name);
     let is_upkeep = |change| matches!(change, KeyChange::Expired | KeyChange::Evicted | KeyChange::Missed);
     // These take a key out of the way first, which is no event of its own.
     let replaced = match name {
@@ -117,6 +117,8 @@ fn notice(change: KeyChange, key: Bytes, author: Option<Author<'_>>) -> KeyNotic
         KeyChange::Lengthened | KeyChange::Lost => None,
         KeyChange::Trimmed => Some(('t', "xtrim")),
         KeyChange::ConsumerCreated => Some(('t', "xgroup-createconsumer")),
+        KeyChange::Fields(event) => Some(('h', event)),
+        KeyChange::Announced(class, event) => Some((class, event)),
         KeyChange::Deleted => Some(('g', "del")),
         KeyChange::Expired => Some(('x', "expired")),
         KeyChange::Evicted => Some(('e', "evicted")),
@@ -130,6 +132,7 @@ fn notice(change: KeyChange, key: Bytes, author: Option<Author<'_>>) -> KeyNotic
     let is_changed = matches!(
         change,
         KeyChange::Written
+            | KeyChange::Fields(_)
             | KeyChange::Deleted
             | KeyChange::Expired
             | KeyChange::Evicted
@@ -137,6 +140,14 @@ fn notice(change: KeyChange, key: Bytes, author: Option<Author<'_>>) -> KeyNotic
             | KeyChange::Expires
             | KeyChange::Persists
     );
+    // Clients that cache a stream are told of its entries and of its creation, not of its groups and counters.
+    let is_changed = match author.map(|author| author.name) {
+        Some("xgroup|create") if change == KeyChange::Created => true,
+        Some(name) if change == KeyChange::Written && name.starts_with('x') => {
+            matches!(name, "xadd" | "xdel" | "xtrim")
+        }
+        _ => is_changed,
+    };
     KeyNotice::Key { key, event, is_changed }
 }
 
@@ -145,7 +156,9 @@ fn written(Author { name, command, is_first }: Author<'_>) -> Option<KeyEvent> {
     let pushed = |is_left| ('l', if is_left { "lpush" } else { "rpush" });
     let popped = |is_left| ('l', if is_left { "lpop" } else { "rpop" });
     Some(match name {
-        "set" | "setex" | "psetex" | "setnx" | "getset" | "mset" | "msetnx" | "bitop" => ('$', "set"),
+        "set" | "setex" | "psetex" | "setnx" | "getset" | "mset" | "msetnx" | "msetex" | "bitop" => {
+            ('$', "set")
+        }
         "incr" | "decr" | "incrby" | "decrby" => ('$', "incrby"),
         "setbit" | "bitfield" => ('$', "setbit"),
         "pfadd" | "pfmerge" => ('$', "pfadd"),

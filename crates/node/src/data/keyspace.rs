@@ -5,8 +5,10 @@
 //! hands out an entry to change. Never: decides which node serves a key (that is `redirect`), whether an expired key is to be
 //! hidden or deleted (`commands`), or tells replicas (`replication`).
 
+mod deadlines;
 mod digest;
 mod draw;
+mod expiring_fields;
 mod functions;
 mod hash;
 mod journal;
@@ -57,6 +59,8 @@ pub struct Keyspace {
     expiring: BTreeSet<(i64, Bytes)>,
     /// The same in no order that means anything, to draw from; kept since it was first drawn from.
     expiring_to_draw: Option<IndexSet<Bytes, KeyHash>>,
+    /// The hashes with fields that expire.
+    expiring_fields: deadlines::Deadlines,
     /// How many keys there have been; the number of the newest.
     created: u64,
     digest: u64,
@@ -120,6 +124,7 @@ impl Keyspace {
         let (name, digest) = (digest::of_bytes(key), entry.value.digest());
         self.digest = self.digest.wrapping_add(digest::of_key(name, &entry, digest));
         self.bytes += entry.value.bytes();
+        self.expiring_fields.set(key, entry.value.next_field_expiry());
         let until = entry.expires_at_ms;
         let Some(record) = self.entries.get_mut(key) else {
             self.journal.note(KeyChange::Created, key);
@@ -182,6 +187,7 @@ impl Keyspace {
         self.digest = self.digest.wrapping_sub(digest::of_key(name, &record.entry, record.digest));
         self.bytes -= key.len() as u64 + record.entry.value.bytes();
         self.move_expiry(key, record.entry.expires_at_ms, None);
+        self.expiring_fields.set(key, None);
     }
 
     fn move_expiry(&mut self, key: &[u8], from: Option<i64>, to: Option<i64>) {

@@ -22,7 +22,9 @@ impl ListLimits {
     pub(super) fn new(setting: i32, version: Version) -> ListLimits {
         let is_known = setting >= -5 || version.has(Change::SetsArePacked);
         match setting {
-            ..0 if is_known => ListLimits { entries: usize::MAX, bytes: 2048 << setting.unsigned_abs().min(5) },
+            ..0 if is_known => {
+                ListLimits { entries: usize::MAX, bytes: 2048 << setting.unsigned_abs().min(5) }
+            }
             _ => ListLimits { entries: size(setting.max(1).into()), bytes: 8192 },
         }
     }
@@ -80,6 +82,8 @@ impl Data {
     pub(super) fn packed(&self, mut value: Value) -> Value {
         match &mut value {
             Value::String(_) | Value::List(_) | Value::Stream(_) => {}
+            // Valkey has no packed form with times (DV-82).
+            Value::Hash(hash) if hash.has_room_for_times() && self.is_valkey() => hash.set_packed(false),
             Value::Hash(hash) => hash.pack(self.hash_limits()),
             Value::Set(set) => set.pack(self.set_limits()),
             Value::SortedSet(set) => set.pack(self.sorted_set_limits()),

@@ -19,6 +19,7 @@ mod opcode;
 mod reader;
 mod save;
 mod stream;
+mod timed_hash;
 mod writer;
 mod ziplist;
 

@@ -11,7 +11,7 @@ use litemap::LiteMap;
 use rcsim_protocol::{Command, Slot, SlotSet, key_slot};
 
 use super::replication::StreamChunk;
-use crate::command_table::find::look_up_name;
+use crate::command_table::find::look_up_any;
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::commands::rebuild::rebuilding;
@@ -119,7 +119,7 @@ impl Data {
         let (mut commands, mut bytes, mut keys) = (Vec::new(), 0, 0);
         for key in slots.iter().flat_map(|slot| self.keyspace.keys_in_slot(slot)) {
             let Some(entry) = self.keyspace.get(key) else { continue };
-            for command in rebuilding(key, entry) {
+            for command in rebuilding(key, entry, self.behaviour.version) {
                 bytes += command.resp_len();
                 commands.push(command);
             }
@@ -193,7 +193,7 @@ impl Data {
     /// A write took place: the target of its slot gets it, too. What names no key, as MULTI, does not matter there: the
     /// slots are not seen before they are complete.
     pub(super) fn feed_exports(&mut self, command: &Command) {
-        let keys = look_up_name(command).ok().and_then(|known| known.keys.of(command).next().map(key_slot));
+        let keys = look_up_any(command).and_then(|known| known.keys.of(command).next().map(key_slot));
         let Some(slot): Option<Slot> = keys else { return };
         for (_, export) in &mut self.exports {
             if export.has_begun() && export.slots.contains(slot) {

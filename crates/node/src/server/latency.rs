@@ -42,7 +42,9 @@ impl Durations {
     pub(crate) fn percentiles(&self, calls: u64, wanted: &[Percentile]) -> String {
         let instant = self.instant(calls);
         let shown = wanted.iter().map(|percentile| {
-            let rank = (percentile.millionths.saturating_mul(calls).saturating_add(Percentile::ALL / 2) / Percentile::ALL).max(1);
+            let rank = (percentile.millionths.saturating_mul(calls).saturating_add(Percentile::ALL / 2)
+                / Percentile::ALL)
+                .max(1);
             let mut seen = instant;
             let reaches = |(_, count): &(&u64, &u64)| {
                 seen += **count;

@@ -9,6 +9,7 @@ mod commands;
 mod data;
 mod declared;
 mod eviction;
+mod expiring_fields;
 mod files;
 mod following;
 mod functions;

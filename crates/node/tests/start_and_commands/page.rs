@@ -48,7 +48,7 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ("lcs", "strings with more than 268 million pairs of bytes are refused"),
     ("lolwut", "only the version, no picture"),
     ("memory", "rough figures, the same as `used_memory`"),
-    ("restore", "no values of modules, and no hashes whose fields expire"),
+    ("restore", "no values of modules"),
     ("scan", "another order than that of a hash table"),
     (
         "script",
@@ -148,7 +148,8 @@ fn page(captured: &[Line], declared: &[String]) -> String {
             .to_owned();
     text += "A simulated node has the commands of Redis 7.0.15 (`rcsim cli lessons/hello -- -h n1 COMMAND LIST`) except those\n\
              listed here as missing, which get `ERR unknown command`. Replies are compared with real servers word for word\n\
-             ([transcripts](../tests/data/golden/README.md)), the table of commands with that of such a server.\n\n";
+             ([transcripts](../tests/data/golden/README.md)), the table of commands with that of such a server. Later\n\
+             versions add [expiring hash fields](rules/20-later-versions.md#DV-82).\n\n";
     text += "## Different\n\n| Command | What differs |\n|---|---|\n";
     for line in &there {
         if let Some((_, differs)) = DIFFERENCES.iter().find(|(name, _)| *name == line.name) {

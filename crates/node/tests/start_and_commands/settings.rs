@@ -1,8 +1,11 @@
 //! Settings that change what a client or a replica sees (CF-42). The expected values are those of running servers.
 
+use rcsim_node::{DiskJob, Effect};
 use rcsim_protocol::{Reply, Version};
 
 use super::data::{attach_replica, master, master_as, stream};
+use super::following::{self, from_master};
+use super::support::Bench;
 
 #[test]
 fn cf_42_the_size_of_list_nodes_decides_the_encoding() {
@@ -55,4 +58,22 @@ fn cf_42_info_shows_the_chosen_percentiles() {
     node.ask_words(&["CONFIG", "SET", "latency-tracking-info-percentiles", "0 33.3333333"]);
     let stats = node.ask("INFO latencystats").to_string();
     assert!(stats.contains("config|set:p0=0.001,p33.333333=0.001\r\n"), "{stats}");
+}
+
+#[test]
+fn cf_42_a_replica_may_go_on_without_its_disk() {
+    for ignores in [false, true] {
+        let mut replica = Bench::formed(5);
+        replica.ask_words(&["CONFIG", "SET", "save", "3600 1"]);
+        replica.ask(&format!(
+            "CONFIG SET replica-ignore-disk-write-errors {}",
+            if ignores { "yes" } else { "no" }
+        ));
+        replica.try_ask("BGSAVE");
+        replica.serve_disk(Some(DiskJob::SnapshotChild));
+        replica.tick_after(100);
+        from_master(&mut replica, following::stream(&["SET bar 1"]));
+        let has_ended = replica.effects.iter().any(|effect| matches!(effect, Effect::Exit(_)));
+        assert_eq!(has_ended, !ignores);
+    }
 }

@@ -163,3 +163,21 @@ fn wrong_options_are_refused_as_by_a_real_server() {
     let refused = node.ask_as(reader, "CLIENT CACHING NO").to_string();
     assert_eq!(refused, "-ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.");
 }
+
+/// As on a running 7.0.15.
+#[test]
+fn cm_35_groups_and_counters_of_a_stream_invalidate_nothing() {
+    let mut node = super::data::master();
+    let reader = node.connect(5);
+    ["HELLO 3", "CLIENT TRACKING ON"].into_iter().for_each(|command| _ = node.ask_as(reader, command));
+    for (command, messages) in [
+        ("XGROUP CREATE s g $ MKSTREAM", 1),
+        ("XGROUP CREATE s h $", 0),
+        ("XSETID s 5", 0),
+        ("XADD s 6 a 1", 1),
+    ] {
+        node.ask_as(reader, "XLEN s");
+        node.ask(command);
+        assert_eq!(node.replies_to(reader).len(), messages, "{command}");
+    }
+}

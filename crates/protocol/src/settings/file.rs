@@ -18,8 +18,13 @@ use super::{Reason, Settings, Unit};
 use crate::version::Version;
 
 /// The directives whose value may be written as several words (CF-35).
-const TAKE_SEVERAL: [&str; 5] =
-    ["bind", "latency-tracking-info-percentiles", "oom-score-adj-values", "shutdown-on-sigint", "shutdown-on-sigterm"];
+const TAKE_SEVERAL: [&str; 5] = [
+    "bind",
+    "latency-tracking-info-percentiles",
+    "oom-score-adj-values",
+    "shutdown-on-sigint",
+    "shutdown-on-sigterm",
+];
 
 /// Why a line of redis.conf is refused; printed with Redis' words.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -108,7 +113,9 @@ impl ConfigReader {
             "save" => self.save(&values, settings)?,
             "client-output-buffer-limit" => buffer_limits(&values, settings)?,
             "user" if !values.is_empty() => settings.user.0.push(values.join(" ")),
-            name if TAKE_SEVERAL.contains(&name) && !values.is_empty() => set(settings, name, &values.join(" "))?,
+            name if TAKE_SEVERAL.contains(&name) && !values.is_empty() => {
+                set(settings, name, &values.join(" "))?
+            }
             name => match values.as_slice() {
                 [value] => set(settings, name, value)?,
                 _ => return Err(LineError::WrongNumber),

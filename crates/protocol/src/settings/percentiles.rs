@@ -30,7 +30,9 @@ impl Percentile {
             if shift >= 0 { digits.saturating_mul(scale) } else { digits.saturating_add(scale / 2) / scale };
         match u64::try_from(millionths) {
             Ok(millionths @ ..=Percentile::ALL) if digits >= 0 => Ok(Percentile { millionths }),
-            _ => Err(Reason::Invalid("latency-tracking-info-percentiles parameters should sit between [0.0,100.0]")),
+            _ => Err(Reason::Invalid(
+                "latency-tracking-info-percentiles parameters should sit between [0.0,100.0]",
+            )),
         }
     }
 }

@@ -22,7 +22,12 @@ pub struct StoredValues(BTreeMap<&'static str, String>);
 /// Returns a value as CONFIG GET prints it.
 type Check = fn(&Directive, &str) -> Result<String, Reason>;
 
-fn store(settings: &mut Settings, directive: &Directive, text: &str, check: Option<Check>) -> Result<(), Reason> {
+fn store(
+    settings: &mut Settings,
+    directive: &Directive,
+    text: &str,
+    check: Option<Check>,
+) -> Result<(), Reason> {
     let value = check.unwrap_or(by_unit)(directive, text)?;
     if value == directive.default {
         settings.stored.0.remove(directive.name);

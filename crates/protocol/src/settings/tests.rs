@@ -43,7 +43,11 @@ fn errors_are_those_of_config_set() {
         ("oom-score-adj-values", "1 2", "wrong number of arguments"),
         ("proc-title-template", "{x}", "template format is invalid or contains unknown variables"),
         ("latency-tracking-info-percentiles", "1  2", "Invalid latency-tracking-info-percentiles parameters"),
-        ("shutdown-on-sigint", "save nosave", "shutdown options SAVE and NOSAVE can't be used simultaneously"),
+        (
+            "shutdown-on-sigint",
+            "save nosave",
+            "shutdown options SAVE and NOSAVE can't be used simultaneously",
+        ),
         ("port", "", "argument couldn't be parsed into an integer"),
     ] {
         let error = Settings::default().set(name, value).expect_err(value);

@@ -111,4 +111,8 @@ changes! {
     ScriptsMayWait         "DV-81" Redis74 Valkey81 "Scripts may run commands that wait, which give up at once there, and ask for the processor time."
     ScriptsKnowServer      "DV-81" -       Valkey81 "Scripts find their functions under the name server, too."
     FailedScriptIsUnnamed  "DV-81" -       Valkey91 "The error of a script tells its line, but not which script it was."
+    FieldsExpire           "DV-82" Redis74 Valkey90 "Fields of a hash can expire: HEXPIRE and its family."
+    FieldsAreSetWithExpiry "DV-82" Redis8  Valkey90 "HSETEX and HGETEX write or read fields and set their expiry."
+    FieldsAreTaken         "DV-82" Redis8  Valkey91 "HGETDEL reads fields and deletes them."
+    KeysAreSetWithExpiry   "DV-82" Redis8  Valkey91 "MSETEX sets several keys with one expiry."
 }

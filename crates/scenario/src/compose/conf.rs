@@ -67,11 +67,7 @@ pub(super) fn names_a_file(argv: &[String]) -> bool {
 
 /// Reads the configuration of a server; `None` if there was an error, which has been reported.
 pub(super) fn configure(at: ServerStart<'_>, import: &mut Import<'_>) -> Option<Configured> {
-    let configured = Configured {
-        settings: Settings::default(),
-        origin: BTreeMap::new(),
-        missing: None,
-    };
+    let configured = Configured { settings: Settings::default(), origin: BTreeMap::new(), missing: None };
     let mut start = ConfigStart { at, reader: ConfigReader::default(), configured, fine: true, import };
     let arguments = &at.server.argv[1..];
     let options = match arguments.split_first() {

@@ -3,7 +3,7 @@
 //! No reply depends on the speed of the two sides: there are no keys that expire during the comparison, for example.
 
 use rcsim_engine::{Stream, Streams};
-use rcsim_protocol::{Command, Version};
+use rcsim_protocol::{Change, Command, Version};
 
 use super::forms;
 
@@ -125,7 +125,7 @@ pub(super) struct Sequence {
 }
 
 impl Sequence {
-    pub(super) fn new(streams: &Streams, version: Version) -> Sequence {
+    pub(super) fn new(streams: &Streams, version: Version, only_fields: bool) -> Sequence {
         let lines = |text: &'static str| text.lines().filter(|line| !line.is_empty()).collect::<Vec<_>>();
         let mut groups: [Vec<&str>; 6] = [
             forms::DATA,
@@ -141,6 +141,10 @@ impl Sequence {
             groups[1].extend(lines(forms::LATER));
         }
         let mut dice = streams.stream("differential", &[]);
+        if only_fields || version.has(Change::FieldsExpire) && dice.chance(1, 3) {
+            groups.fill(lines(forms::EXPIRING_FIELDS));
+            return Sequence { dice, groups, entries: 0 };
+        }
         // Half of the sequences are about one type, so that their commands meet the same keys more often.
         if let Some(theme) = dice.pick(THEMES).filter(|theme| !theme.is_empty()) {
             groups[4].retain(|form: &&str| form.split(' ').any(|word| word == *theme));
@@ -177,6 +181,7 @@ impl Sequence {
                 && !is_harmful(&command)
                 && !is_astray(&command)
                 && !pops_by_chance(&command)
+                && !has_stray_key(&command)
             {
                 return (connection, command);
             }
@@ -252,6 +257,7 @@ impl Sequence {
             "bit-offset" => BIT_OFFSETS,
             "channel" => CHANNELS,
             "id" => IDS,
+            "condition" => &["NX", "XX", "GT", "LT"],
             "user" => forms::USERS,
             "rule" => forms::RULES,
             "digest" => forms::DIGESTS,
@@ -312,6 +318,21 @@ fn is_hasty(command: &Command) -> bool {
     let in_ms = ["pexpire", "psetex", "restore", "restore-asking"].iter().any(|name| command.is(0, name));
     let in_seconds = ["expire", "setex"].iter().any(|name| command.is(0, name));
     let optional = ["set", "getex"].iter().any(|name| command.is(0, name));
+    // These have other small numbers too.
+    let soon = |index: usize, most: i64| {
+        command.word(index).and_then(number).is_some_and(|it| (1..=most).contains(&it))
+    };
+    let option_is_soon = |index| {
+        command.is(index, "ex") && soon(index + 1, 60) || command.is(index, "px") && soon(index + 1, 60_000)
+    };
+    if ["hgetex", "hsetex", "msetex"].iter().any(|name| command.is(0, name)) {
+        return (2..command.len()).any(option_is_soon)
+            || command.is(0, "msetex")
+                && (2..command.len()).any(|index| command.is(index, "exat") && soon(index + 1, 1 << 31));
+    }
+    if command.is(0, "hexpire") && soon(2, 60) || command.is(0, "hpexpire") && soon(2, 60_000) {
+        return true;
+    }
     let says = |option: &str| (2..command.len()).any(|index| command.is(index, option));
     (in_ms && any(1..=60_000))
         || (in_seconds && any(1..=60))
@@ -334,6 +355,16 @@ fn pops_by_chance(command: &Command) -> bool {
         true => command.is(0, "sadd") && command.words().skip(2).any(|member| member != b"a"),
         false => command.is(0, "spop") && (command.len() == 2 || matches!(count, Some(1..100))),
     }
+}
+
+/// Whether it meets one of two accidents of Valkey 9 that a node does not have: 9.1.0 runs an MSETEX across slots, and
+/// HGETEX and HSETEX take a key that is named like an option for that option.
+fn has_stray_key(command: &Command) -> bool {
+    let count = command.word(1).and_then(|word| std::str::from_utf8(word).ok()?.parse::<usize>().ok());
+    let mut keys = command.words().skip(2).step_by(2).take(count.unwrap_or(0));
+    let is_stray = |key: &[u8]| !key.starts_with(b"{t}");
+    command.is(0, "msetex") && keys.any(is_stray)
+        || (command.is(0, "hgetex") || command.is(0, "hsetex")) && command.word(1).is_some_and(is_stray)
 }
 
 /// Whether it may take slots away, or change an epoch: the server keeps that for all sequences.

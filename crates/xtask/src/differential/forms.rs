@@ -14,10 +14,12 @@
 
 mod administration;
 mod collections;
+mod fields;
 mod scripts;
 
 pub(super) use administration::{ADMINISTRATION, RULES, USERS};
 pub(super) use collections::COLLECTIONS;
+pub(super) use fields::EXPIRING_FIELDS;
 pub(super) use scripts::{DIGESTS, FUNCTIONS, LIBRARIES, LIBRARY_NAMES, LIBRARY_PAYLOADS, SCRIPTS, TEXTS};
 
 /// Commands on data.

@@ -1,6 +1,6 @@
 //! Unavoidable differences between two processes: their own numbers and ids, times, and the order of tables.
 
-use rcsim_node::keyspace::Value;
+use rcsim_node::keyspace::{Bytes, HashValue, Value};
 use rcsim_node::rdb;
 use rcsim_protocol::{Command, Reply, Version};
 
@@ -27,6 +27,7 @@ const OWN: &[&str] = &[
     "lastsave",
     "latency doctor",
     "latency help",
+    "lolwut",
     "memory doctor",
     "memory malloc-stats",
     "memory stats",
@@ -69,8 +70,16 @@ const UNORDERED: &[&str] = &[
 const LEAVING: &[&str] = &["unsubscribe", "punsubscribe", "sunsubscribe"];
 
 /// Replies that are times, in s or in ms.
-const TIMES: &[(&str, i64)] =
-    &[("ttl", LATE_MS / 1000), ("pttl", LATE_MS), ("expiretime", LATE_MS / 1000), ("pexpiretime", LATE_MS)];
+const TIMES: &[(&str, i64)] = &[
+    ("httl", LATE_MS / 1000),
+    ("hpttl", LATE_MS),
+    ("hexpiretime", LATE_MS / 1000),
+    ("hpexpiretime", LATE_MS),
+    ("ttl", LATE_MS / 1000),
+    ("pttl", LATE_MS),
+    ("expiretime", LATE_MS / 1000),
+    ("pexpiretime", LATE_MS),
+];
 
 /// Whether two replies to a command are equal except for unavoidable differences. `queued` has the commands of a
 /// transaction, to whose replies an array may belong.
@@ -79,6 +88,12 @@ pub(super) fn alike(command: &Command, queued: &[Command], ours: &Reply, theirs:
         return true;
     }
     match (ours, theirs) {
+        // The server refuses it while it has not sent an earlier reply yet.
+        (_, Reply::Error(text))
+            if is_one_of(command, &["script debug"]) && text.ends_with("outside a pipeline") =>
+        {
+            true
+        }
         (Reply::Error(_), _) | (_, Reply::Error(_)) => false,
         (Reply::Bulk(ours), Reply::Bulk(theirs)) if command.is(0, "dump") => is_same_table(ours, theirs),
         (Reply::Bulk(ours), Reply::Bulk(theirs)) if is_one_of(command, &["function dump"]) => {
@@ -93,7 +108,11 @@ pub(super) fn alike(command: &Command, queued: &[Command], ours: &Reply, theirs:
         _ if is_one_of(command, UNORDERED) => sorted(ours) == sorted(theirs),
         (Reply::Integer(ours), Reply::Integer(theirs)) => {
             let late = TIMES.iter().find(|(name, _)| command.is(0, name)).map(|(_, late)| *late);
-            late.is_some_and(|late| ours.abs_diff(*theirs) <= late.unsigned_abs())
+            late.is_some_and(|late| *ours.min(theirs) >= 0 && ours.abs_diff(*theirs) <= late.unsigned_abs())
+        }
+        (Reply::Array(ours), Reply::Array(theirs)) if TIMES.iter().any(|(name, _)| command.is(0, name)) => {
+            ours.len() == theirs.len()
+                && ours.iter().zip(theirs).all(|(one, other)| alike(command, &[], one, other))
         }
         (Reply::Array(ours), Reply::Array(theirs)) => {
             ours.len() == theirs.len()
@@ -116,18 +135,40 @@ fn draws(command: &Command) -> bool {
 
 /// Whether two payloads have the same elements in the order of a hash table.
 fn is_same_table(ours: &[u8], theirs: &[u8]) -> bool {
+    const FOOTER: usize = 10;
     const TABLES: [u8; 2] = [2, 4];
     const STREAMS: [u8; 3] = [15, 19, 21];
-    let (Ok(mine), Ok(other)) =
-        (rdb::restore(ours, Version::Valkey91), rdb::restore(theirs, Version::Valkey91))
-    else {
-        return false;
+    let restore = |payload| {
+        rdb::restore(payload, Version::Valkey91).or_else(|_| rdb::restore(payload, Version::Redis8))
     };
+    let (Ok(mine), Ok(other)) = (restore(ours), restore(theirs)) else { return false };
+    if let (Value::Hash(mine), Value::Hash(other)) = (&mine, &other)
+        && mine.has_room_for_times()
+    {
+        return ours.first() == theirs.first() && is_same_but_field_times(mine, other);
+    }
     // Groups have times inside.
     let has_groups = matches!(&mine, Value::Stream(stream) if !stream.groups().is_empty());
     let is_unlike =
         ours.first().is_some_and(|kind| TABLES.contains(kind) || STREAMS.contains(kind) && has_groups);
-    is_unlike && ours.first() == theirs.first() && mine == other
+    // The profile of Redis 8 writes the version of 8.6 behind the value, and 8.8 another one.
+    let is_same_value =
+        ours.len() == theirs.len() && ours[..ours.len() - FOOTER] == theirs[..ours.len() - FOOTER];
+    let is_of_redis_8 = ours[ours.len() - FOOTER] == 13;
+    is_same_value && is_of_redis_8 || is_unlike && ours.first() == theirs.first() && mine == other
+}
+
+/// Whether two hashes have the same fields, whose times differ by no more than a delay. The delay also decides the order of
+/// fields with nearly equal times.
+fn is_same_but_field_times(mine: &HashValue, other: &HashValue) -> bool {
+    let is_alike = |(field, value): (&Bytes, &Bytes)| {
+        let are_close = match (mine.expiry(field), other.expiry(field)) {
+            (Some(mine), Some(other)) => mine.abs_diff(other) <= LATE_MS.unsigned_abs(),
+            (mine, other) => mine == other,
+        };
+        are_close && other.get(field) == Some(value)
+    };
+    mine.len() == other.len() && mine.iter().all(is_alike)
 }
 
 /// Whether two replies differ only in numbers, and these not by more than a delay.

@@ -118,7 +118,9 @@ impl Data {
             Ok(CommandHandler::Data(run)) => Some(run),
             Ok(_) if command.is(0, "function") => Some(Data::replay_function_command as DataHandler),
             Ok(_) => None,
-            Err(_) => find::later_write(command),
+            Err(_) => {
+                find::later_write(command).and_then(|(change, run)| self.behaviour.has(change).then_some(run))
+            }
         };
         let Some(run) = run else { return };
         self.execution.replayed = true;
@@ -265,7 +267,7 @@ impl Data {
     }
 
     /// Only a master deletes what has expired, and not while its clients are paused (RP-32, MF-9).
-    fn deletes_expired(&self) -> bool {
+    pub(super) fn deletes_expired(&self) -> bool {
         let is_mine = self.replication.link == MasterLink::Off || !self.keeps(Rule::ReplicasDoNotExpire);
         is_mine && !self.is_paused
     }

@@ -5,6 +5,7 @@
 
 use std::fmt::Write as _;
 
+use rcsim_protocol::version::ServerFamily;
 use sha1_smol::Sha1;
 
 use crate::data::keyspace::{Bytes, EntryId, KeyEntry, Value};
@@ -13,12 +14,15 @@ use crate::text::numbers::seventeen_digits;
 type Digest = [u8; 20];
 
 /// The digest of a value as 40 hex digits; of nothing, zeros.
-pub(crate) fn digest(entry: Option<&KeyEntry>) -> String {
-    hex(&entry.map_or([0; 20], |entry| digest_of(entry, [0; 20])))
+pub(crate) fn digest(entry: Option<&KeyEntry>, family: ServerFamily) -> String {
+    hex(&entry.map_or([0; 20], |entry| digest_of(entry, [0; 20], family)))
 }
 
 /// The digest of a whole data set, whose keys may come in any order; of an empty one, zeros.
-pub(crate) fn digest_of_all<'a>(entries: impl ExactSizeIterator<Item = (&'a Bytes, &'a KeyEntry)>) -> String {
+pub(crate) fn digest_of_all<'a>(
+    entries: impl ExactSizeIterator<Item = (&'a Bytes, &'a KeyEntry)>,
+    family: ServerFamily,
+) -> String {
     let mut all = [0; 20];
     if entries.len() > 0 {
         // The number of the database.
@@ -27,7 +31,7 @@ pub(crate) fn digest_of_all<'a>(entries: impl ExactSizeIterator<Item = (&'a Byte
     for (key, entry) in entries {
         let mut name = [0; 20];
         mix(&mut name, key);
-        add(&mut all, &digest_of(entry, name));
+        add(&mut all, &digest_of(entry, name, family));
     }
     hex(&all)
 }
@@ -40,7 +44,7 @@ fn hex(digest: &Digest) -> String {
 }
 
 /// Of a value and its expiry, mixed into what stands there.
-fn digest_of(entry: &KeyEntry, mut digest: Digest) -> Digest {
+fn digest_of(entry: &KeyEntry, mut digest: Digest, family: ServerFamily) -> Digest {
     match &entry.value {
         Value::String(bytes) => {
             mix(&mut digest, &0_u32.to_be_bytes());
@@ -62,7 +66,14 @@ fn digest_of(entry: &KeyEntry, mut digest: Digest) -> Digest {
         }
         Value::Hash(hash) => {
             mix(&mut digest, &4_u32.to_be_bytes());
-            hash.iter().for_each(|(field, value)| add(&mut digest, &of_parts([field, value])));
+            for (field, value) in hash.iter() {
+                let mut element = of_parts([field, value]);
+                // Valkey leaves the expiry of fields out (DV-82).
+                if hash.expiry(field).is_some() && family == ServerFamily::Redis {
+                    add(&mut element, b"!!hexpire!!");
+                }
+                add(&mut digest, &element);
+            }
         }
         Value::Stream(stream) => {
             mix(&mut digest, &6_u32.to_be_bytes());

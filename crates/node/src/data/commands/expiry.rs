@@ -23,26 +23,38 @@ impl Expiry {
         (index + 1 < command.len()).then_some(Expiry { index: index + 1, seconds, relative })
     }
 
+    /// Whether two options are the same word; such an option may be repeated.
+    pub(super) fn is_like(self, other: Expiry) -> bool {
+        (self.seconds, self.relative) == (other.seconds, other.relative)
+    }
+
+    /// The command with PXAT and this time in the place of the option.
+    pub(super) fn made_absolute(self, command: &Command, at_ms: i64) -> Vec<Vec<u8>> {
+        let mut words: Vec<Vec<u8>> = command.words().map(<[u8]>::to_vec).collect();
+        (words[self.index - 1], words[self.index]) = (b"PXAT".to_vec(), at_ms.to_string().into_bytes());
+        words
+    }
+
     /// The time in ms, for options that want one to come.
     pub(crate) fn time(self, command: &Command, now_ms: i64) -> Result<i64, Reply> {
         let number = required_integer(command, self.index)?;
         self.absolute(number, now_ms).filter(|_| number > 0).ok_or_else(|| invalid(command))
     }
 
-    fn absolute(self, number: i64, now_ms: i64) -> Option<i64> {
+    pub(super) fn absolute(self, number: i64, now_ms: i64) -> Option<i64> {
         let ms = if self.seconds { number.checked_mul(1000)? } else { number };
         if self.relative { ms.checked_add(now_ms) } else { Some(ms) }
     }
 }
 
-fn invalid(command: &Command) -> Reply {
+pub(super) fn invalid(command: &Command) -> Reply {
     let name = String::from_utf8_lossy(command.name()).to_ascii_lowercase();
     Reply::err(format_args!("invalid expire time in '{name}' command"))
 }
 
 /// The conditions of EXPIRE.
 #[derive(Clone, Copy, Default)]
-struct Conditions {
+pub(super) struct Conditions {
     none_yet: bool,
     some_already: bool,
     greater: bool,
@@ -50,9 +62,13 @@ struct Conditions {
 }
 
 impl Conditions {
-    fn read(command: &Command) -> Result<Conditions, Reply> {
+    /// From the words at these indexes.
+    pub(super) fn read(
+        command: &Command,
+        indexes: impl IntoIterator<Item = usize>,
+    ) -> Result<Conditions, Reply> {
         let mut read = Conditions::default();
-        for index in 3..command.len() {
+        for index in indexes {
             let flags = [
                 ("nx", &mut read.none_yet),
                 ("xx", &mut read.some_already),
@@ -73,7 +89,7 @@ impl Conditions {
         Ok(read)
     }
 
-    fn hold(self, before: Option<i64>, new: i64) -> bool {
+    pub(super) fn hold(self, before: Option<i64>, new: i64) -> bool {
         let Some(before) = before else { return !self.some_already && !self.greater };
         !(self.none_yet || self.greater && new <= before || self.less && new >= before)
     }
@@ -108,7 +124,7 @@ impl Data {
     }
 
     fn expire(&mut self, command: &Command, expiry: Expiry) -> ReplyResult {
-        let (key, conditions) = (word(command, 1), Conditions::read(command)?);
+        let (key, conditions) = (word(command, 1), Conditions::read(command, 3..command.len())?);
         let number = required_integer(command, expiry.index)?;
         let until = expiry.absolute(number, self.clock.cached_ms).ok_or_else(|| invalid(command))?;
         let Some(entry) = self.look_up(key) else { return Ok(Reply::Integer(0)) };

@@ -1,7 +1,9 @@
 //! Commands on hashes. HINCRBYFLOAT goes into the stream as HSET, because others may add otherwise (RP-3).
+//! `field_expiry` says what becomes of the expired fields that they come upon (DV-82).
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
+use super::rebuild::timed_field;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, HashValue};
 use crate::text::arguments::{ReplyResult, required_integer, word, wrong_arity};
@@ -27,8 +29,10 @@ impl Data {
     /// Gives fields their values; returns how many of them are new.
     fn set_fields(&mut self, command: &Command) -> Result<i64, Reply> {
         let (key, limits) = (word(command, 1), self.hash_limits());
-        self.collection::<HashValue>(key)?;
         let mut created = 0;
+        if self.collection::<HashValue>(key)?.is_some_and(HashValue::has_room_for_times) {
+            created += self.note_overwritten(key, command.words().skip(2).step_by(2)).len() as i64;
+        }
         self.edit(key, |hash: &mut HashValue| {
             for index in (2..command.len()).step_by(2) {
                 created += i64::from(hash.set(word(command, index), word(command, index + 1).into(), limits));
@@ -38,28 +42,48 @@ impl Data {
         Ok(created)
     }
 
-    /// Gives one field a value.
-    fn set_field(&mut self, key: &[u8], field: &[u8], value: &[u8]) {
-        let limits = self.hash_limits();
+    /// Gives one field a value; it keeps its expiry, unless that is over. Returns whether the hash had fields that
+    /// expire, and when this one does.
+    fn set_field(&mut self, key: &[u8], field: &[u8], value: &[u8]) -> (bool, Option<i64>) {
+        let (limits, now_ms) = (self.hash_limits(), self.field_clock());
+        self.note_overwritten(key, std::iter::once(field));
+        let mut times = (false, None);
         self.edit(key, |hash: &mut HashValue| {
-            hash.set(field, value.into(), limits);
+            times = (hash.next_expiry().is_some(), hash.expiry(field).filter(|at_ms| *at_ms >= now_ms));
+            let set = if times.1.is_some() { HashValue::set_keeping_expiry } else { HashValue::set };
+            set(hash, field, value.into(), limits);
             1
         });
+        times
+    }
+
+    /// The running command is to be propagated as one that sets a field, with this expiry.
+    fn replicate_field(&mut self, key: &[u8], field: &[u8], value: &[u8], at_ms: Option<i64>) {
+        let Some(at_ms) = at_ms else { return self.replicate_as(&[b"HSET", key, field, value]) };
+        self.replicate_all(timed_field(key, (field, value), at_ms, ("HSET", self.behaviour.version)));
     }
 
     pub(crate) fn hsetnx_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, field) = (word(command, 1), word(command, 2));
-        if self.collection::<HashValue>(key)?.is_some_and(|hash| hash.get(field).is_some()) {
+        let (key, field, value) = (word(command, 1), word(command, 2), word(command, 3));
+        if self.field(command)?.is_some() {
             return Ok(Reply::Integer(0));
         }
-        self.set_field(key, field, word(command, 3));
+        // A replica of Valkey may still have the field, expired.
+        if self.set_field(key, field, value).0 && self.is_valkey() {
+            self.replicate_field(key, field, value, None);
+        }
         Ok(Reply::Integer(1))
     }
 
     /// The value of a field at a key.
     fn field(&mut self, command: &Command) -> Result<Option<Bytes>, Reply> {
-        let hash = self.collection::<HashValue>(word(command, 1))?;
-        Ok(hash.and_then(|hash| hash.get(word(command, 2)).cloned()))
+        let (key, field, now_ms) = (word(command, 1), word(command, 2), self.field_clock());
+        let Some(hash) = self.collection::<HashValue>(key)? else { return Ok(None) };
+        if hash.is_expired(field, now_ms) {
+            self.drop_expired_fields(key, &[field.into()]);
+            return Ok(None);
+        }
+        Ok(hash.get(field).cloned())
     }
 
     pub(crate) fn hget_command(&mut self, command: &Command) -> ReplyResult {
@@ -75,9 +99,15 @@ impl Data {
     }
 
     pub(crate) fn hmget_command(&mut self, command: &Command) -> ReplyResult {
-        let hash = self.collection::<HashValue>(word(command, 1))?;
-        let value = |field| hash.and_then(|hash| hash.get(field)).map_or(Reply::Null, Reply::bulk);
-        Ok(Reply::Array(command.words().skip(2).map(value).collect()))
+        let (key, fields, now_ms) = (word(command, 1), || command.words().skip(2), self.field_clock());
+        let hash = self.collection::<HashValue>(key)?;
+        let value =
+            |field| hash.and_then(|hash| hash.get_live(field, now_ms)).map_or(Reply::Null, Reply::bulk);
+        let values = fields().map(value).collect();
+        if hash.is_some_and(HashValue::has_room_for_times) {
+            self.drop_expired_fields(key, &self.expired_among(key, fields()));
+        }
+        Ok(Reply::Array(values))
     }
 
     pub(crate) fn hlen_command(&mut self, command: &Command) -> ReplyResult {
@@ -90,27 +120,35 @@ impl Data {
         if self.collection::<HashValue>(key)?.is_none() {
             return Ok(Reply::Integer(0));
         }
+        // Valkey does not find an expired field; Redis deletes and counts it.
+        let now_ms = if self.is_valkey() { self.field_clock() } else { i64::MIN };
         let removed = self.edit(key, |hash: &mut HashValue| {
-            command.words().skip(2).filter(|field| hash.remove(field)).count()
+            command
+                .words()
+                .skip(2)
+                .filter(|field| !hash.is_expired(field, now_ms) && hash.remove(field))
+                .count()
         });
         Ok(Reply::Integer(removed as i64))
     }
 
+    fn live_fields(&mut self, key: &[u8]) -> Result<impl Iterator<Item = (&Bytes, &Bytes)>, Reply> {
+        let now_ms = self.field_clock();
+        Ok(self.collection::<HashValue>(key)?.into_iter().flat_map(move |hash| hash.live(now_ms)))
+    }
+
     pub(crate) fn hgetall_command(&mut self, command: &Command) -> ReplyResult {
-        let hash = self.collection::<HashValue>(word(command, 1))?;
-        let pairs = hash.into_iter().flat_map(HashValue::iter);
+        let pairs = self.live_fields(word(command, 1))?;
         Ok(Reply::Map(pairs.map(|(field, value)| (Reply::bulk(field), Reply::bulk(value))).collect()))
     }
 
     pub(crate) fn hkeys_command(&mut self, command: &Command) -> ReplyResult {
-        let hash = self.collection::<HashValue>(word(command, 1))?;
-        let pairs = hash.into_iter().flat_map(HashValue::iter);
+        let pairs = self.live_fields(word(command, 1))?;
         Ok(Reply::Array(pairs.map(|(field, _)| Reply::bulk(field)).collect()))
     }
 
     pub(crate) fn hvals_command(&mut self, command: &Command) -> ReplyResult {
-        let hash = self.collection::<HashValue>(word(command, 1))?;
-        let pairs = hash.into_iter().flat_map(HashValue::iter);
+        let pairs = self.live_fields(word(command, 1))?;
         Ok(Reply::Array(pairs.map(|(_, value)| Reply::bulk(value)).collect()))
     }
 
@@ -124,7 +162,11 @@ impl Data {
         };
         let overflow = || Reply::err("increment or decrement would overflow");
         let new = old.checked_add(amount).ok_or_else(overflow)?;
-        self.set_field(word(command, 1), word(command, 2), new.to_string().as_bytes());
+        let (key, field, digits) = (word(command, 1), word(command, 2), new.to_string());
+        let (has_times, at_ms) = self.set_field(key, field, digits.as_bytes());
+        if has_times && self.is_valkey() {
+            self.replicate_field(key, field, digits.as_bytes(), at_ms);
+        }
         Ok(Reply::Integer(new))
     }
 
@@ -142,21 +184,33 @@ impl Data {
         let new =
             old.plus(amount).ok_or_else(|| Reply::err("increment would produce NaN or Infinity"))?.text();
         let (key, field) = (word(command, 1), word(command, 2));
-        self.set_field(key, field, new.as_bytes());
-        self.replicate_as(&[b"HSET", key, field, new.as_bytes()]);
+        let (_, at_ms) = self.set_field(key, field, new.as_bytes());
+        if self.behaviour.version == Version::Redis8 {
+            self.replicate_as(&[b"HSETEX", key, b"KEEPTTL", b"FIELDS", b"1", field, new.as_bytes()]);
+        } else {
+            self.replicate_field(key, field, new.as_bytes(), at_ms);
+        }
         Ok(Reply::bulk(new))
     }
 
     pub(crate) fn hrandfield_command(&mut self, command: &Command) -> ReplyResult {
-        let Some(choice) = self.choose::<HashValue>(command, "withvalues", HashValue::len)? else {
+        let (key, now_ms) = (word(command, 1), self.field_clock());
+        let expired = |hash: &HashValue| hash.expired(now_ms).cloned().collect::<Vec<_>>();
+        if self.behaviour.has(Change::FieldsExpire) && self.is_there(key) {
+            self.drop_expired_fields(key, &self.keyspace.hash(key).map(expired).unwrap_or_default());
+        }
+        let live_len = |hash: &HashValue| hash.len() - hash.expired(now_ms).count();
+        let Some(choice) = self.choose::<HashValue>(command, "withvalues", live_len)? else {
             return Ok(Reply::Null);
         };
-        let hash = self.collection::<HashValue>(word(command, 1))?;
-        let chosen: Vec<(Reply, Reply)> = hash
-            .into_iter()
-            .flat_map(|hash| choice.places.iter().filter_map(|place| hash.nth(*place)))
-            .map(|(field, value)| (Reply::bulk(field), Reply::bulk(value)))
-            .collect();
+        let shown = |(field, value): (&Bytes, &Bytes)| (Reply::bulk(field), Reply::bulk(value));
+        let chosen: Vec<(Reply, Reply)> = match self.collection::<HashValue>(key)? {
+            Some(hash) if hash.expired(now_ms).next().is_some() => {
+                let live: Vec<_> = hash.live(now_ms).collect();
+                choice.places.iter().map(|place| shown(live[*place])).collect()
+            }
+            hash => choice.places.iter().filter_map(|place| hash?.nth(*place)).map(shown).collect(),
+        };
         Ok(choice.reply(self, chosen))
     }
 }

@@ -80,9 +80,13 @@ pub(crate) fn self_test() -> ReplyResult {
         (added..count).for_each(|element| _ = registers.add(&element.to_le_bytes()));
         added = count;
         let estimate = registers.count();
-        let survives = |longest| Registers::read(&registers.clone().write(longest)).is_ok_and(|read| read.count() == estimate);
+        let survives = |longest| {
+            Registers::read(&registers.clone().write(longest)).is_ok_and(|read| read.count() == estimate)
+        };
         if !survives(0) || !survives(usize::MAX) {
-            return Err(Reply::error(format!("TESTFAILED an encoding changes the estimate for {count} elements")));
+            return Err(Reply::error(format!(
+                "TESTFAILED an encoding changes the estimate for {count} elements"
+            )));
         }
         if estimate.abs_diff(count) > count.div_ceil(25) {
             return Err(Reply::error(format!("TESTFAILED {count} elements are estimated as {estimate}")));

@@ -78,6 +78,7 @@ impl Data {
         let encoding = self.peek(key).map(|entry| match &entry.value {
             Value::List(list) if packs_lists && is_short(list, limits) => "listpack",
             Value::List(_) => "quicklist",
+            Value::Hash(hash) if hash.is_packed() && hash.has_room_for_times() => "listpackex",
             Value::Hash(hash) if hash.is_packed() => "listpack",
             Value::Hash(_) => "hashtable",
             Value::Set(set) => match set.form() {

@@ -1,22 +1,21 @@
 //! The commands that make a key what it is: for an append-only file without a snapshot, and for slots that move whole.
 
-use rcsim_protocol::Command;
+use rcsim_protocol::version::ServerFamily;
+use rcsim_protocol::{Change, Command, Version};
 
-use crate::data::keyspace::{Bytes, ConsumerGroup, EntryId, KeyEntry, StreamValue, Value};
+use crate::data::keyspace::{Bytes, ConsumerGroup, EntryId, HashValue, KeyEntry, StreamValue, Value};
 use crate::text::numbers::seventeen_digits;
 
 /// How many elements one command has at most.
 const ELEMENTS: usize = 64;
 
 /// The commands for the value, and one for the time at which the key expires, if it does.
-pub(in crate::data) fn rebuilding(key: &[u8], entry: &KeyEntry) -> Vec<Command> {
+pub(in crate::data) fn rebuilding(key: &[u8], entry: &KeyEntry, version: Version) -> Vec<Command> {
     let mut commands = match &entry.value {
         Value::String(value) => vec![Command::new([&b"SET"[..], key, value])],
         Value::List(list) => adding("RPUSH", key, list.iter().map(|element| [element.clone()])),
         Value::Set(set) => adding("SADD", key, set.iter().map(|member| [member.clone()])),
-        Value::Hash(hash) => {
-            adding("HMSET", key, hash.iter().map(|(field, value)| [field.clone(), value.clone()]))
-        }
+        Value::Hash(hash) => rebuilding_hash(key, hash, version),
         Value::SortedSet(set) => {
             let pair = |(member, score): (&Bytes, f64)| {
                 [Bytes::from(seventeen_digits(score).into_bytes()), member.clone()]
@@ -30,6 +29,38 @@ pub(in crate::data) fn rebuilding(key: &[u8], entry: &KeyEntry) -> Vec<Command> 
         Command::new([&b"PEXPIREAT"[..], key, at_ms.as_bytes()])
     }));
     commands
+}
+
+/// The commands that set a field with its expiry (DV-82). Redis needs two, the first of which is `set`.
+pub(super) fn timed_field(
+    key: &[u8],
+    (field, value): (&[u8], &[u8]),
+    at_ms: i64,
+    (set, version): (&str, Version),
+) -> Vec<Command> {
+    let time = at_ms.to_string().into_bytes();
+    match version.family() {
+        ServerFamily::Valkey => {
+            vec![Command::new([b"HSETEX", key, b"PXAT", &time, b"FIELDS", b"1", field, value])]
+        }
+        ServerFamily::Redis => vec![
+            Command::new([set.as_bytes(), key, field, value]),
+            Command::new([b"HPEXPIREAT", key, &time, b"FIELDS", b"1", field]),
+        ],
+    }
+}
+
+/// The fields that expire come first. A version without them keeps them for ever.
+fn rebuilding_hash(key: &[u8], hash: &HashValue, version: Version) -> Vec<Command> {
+    let expiry = |field: &[u8]| hash.expiry(field).filter(|_| version.has(Change::FieldsExpire));
+    let timed = hash.iter().filter_map(|(field, value)| {
+        Some(timed_field(key, (field, value), expiry(field)?, ("HMSET", version)))
+    });
+    let lasting = hash.iter().filter(|(field, _)| expiry(field).is_none());
+    timed
+        .flatten()
+        .chain(adding("HMSET", key, lasting.map(|(field, value)| [field.clone(), value.clone()])))
+        .collect()
 }
 
 /// Commands that add elements of `N` words each.

@@ -13,11 +13,12 @@ use crate::text::numbers::{float_text, seventeen_digits};
 
 impl Data {
     pub(crate) fn hscan_command(&mut self, command: &Command) -> ReplyResult {
+        let now_ms = self.field_clock();
         self.scan_elements(
             command,
             |hash: &HashValue| (hash.len(), hash.is_packed()),
             |hash, place, _| {
-                let (field, value) = hash.nth(place)?;
+                let (field, value) = hash.nth(place).filter(|(field, _)| !hash.is_expired(field, now_ms))?;
                 Some((field.clone(), Some(Reply::bulk(value))))
             },
         )

@@ -8,9 +8,8 @@ use rcsim_protocol::{Command, Reply};
 use super::expiry::Expiry;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, KeyChange, KeyEntry, StringForm, Value};
-use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word, wrong_arity};
+use crate::text::arguments::{ReplyResult, integer, required_integer, syntax_error, word, wrong_arity};
 use crate::text::long_double::LongDouble;
-
 
 /// The options of SET.
 #[derive(Default)]
@@ -38,7 +37,7 @@ impl Data {
     }
 
     pub(crate) fn set_command(&mut self, command: &Command) -> ReplyResult {
-        let options = set_options(command)?;
+        let options = set_options(command, 3)?;
         let (key, value) = (word(command, 1), word(command, 2));
         let until = options.expiry.map(|expiry| expiry.time(command, self.clock.cached_ms)).transpose()?;
         let old = if options.get { Some(bulk(self.old_string_at(key)?)) } else { None };
@@ -161,6 +160,51 @@ impl Data {
         Ok(Reply::Integer(i64::from(!exists)))
     }
 
+    /// `MSETEX count key value … [NX|XX] [expiry|KEEPTTL]` (DV-82).
+    pub(crate) fn msetex_command(&mut self, command: &Command) -> ReplyResult {
+        let is_valkey = self.is_valkey();
+        let invalid =
+            if is_valkey { "invalid numkeys value or out of range" } else { "invalid numkeys value" };
+        let count = integer(command, 1).filter(|count| (1..=i32::MAX.into()).contains(count));
+        let end = (count.ok_or_else(|| Reply::err(invalid))? as usize).saturating_mul(2).saturating_add(2);
+        if end > command.len() {
+            return Err(if is_valkey {
+                syntax_error()
+            } else {
+                Reply::err("wrong number of key-value pairs")
+            });
+        }
+        let options =
+            Some(set_options(command, end)?).filter(|options| !options.get).ok_or_else(syntax_error)?;
+        let until = options.expiry.map(|expiry| expiry.time(command, self.clock.cached_ms)).transpose()?;
+        let places = (2..end).step_by(2);
+        let is_conditional = options.only_new || options.only_old;
+        if is_conditional
+            && places.clone().any(|index| self.look_up(word(command, index)).is_some() != options.only_old)
+        {
+            return Ok(Reply::Integer(0));
+        }
+        for index in places {
+            let (key, value) = (word(command, index), Value::String(word(command, index + 1).into()));
+            let kept = self.look_up(key).and_then(|entry| entry.expires_at_ms).filter(|_| options.keep_ttl);
+            // Redis tells subscribers of the expiry before the value, Valkey after it.
+            if until.is_some() && !is_valkey {
+                self.keyspace.note(KeyChange::Expires, key);
+            }
+            self.keyspace.insert(key, KeyEntry { value, expires_at_ms: until.or(kept) });
+            if until.is_some() && is_valkey {
+                self.keyspace.note(KeyChange::Expires, key);
+            }
+            self.changed(1);
+        }
+        if let Some((expiry, until)) =
+            options.expiry.zip(until).filter(|(expiry, _)| expiry.relative || is_valkey)
+        {
+            self.replicate_all(vec![Command::new(expiry.made_absolute(command, until))]);
+        }
+        Ok(Reply::Integer(1))
+    }
+
     fn put_all(&mut self, command: &Command) {
         (1..command.len())
             .step_by(2)
@@ -278,12 +322,13 @@ fn range(start: i64, end: i64, len: usize) -> std::ops::Range<usize> {
     if start > end || len == 0 { 0..0 } else { start as usize..end as usize + 1 }
 }
 
-fn set_options(command: &Command) -> Result<SetOptions, Reply> {
+/// From the word at `first` on.
+fn set_options(command: &Command, first: usize) -> Result<SetOptions, Reply> {
     let mut options = SetOptions::default();
-    let mut index = 3;
+    let mut index = first;
     while index < command.len() {
         let expiry = Expiry::option(command, index);
-        let ends = options.expiry.is_some() || options.keep_ttl;
+        let ends = options.expiry.zip(expiry).is_some_and(|(old, new)| !old.is_like(new)) || options.keep_ttl;
         if command.is(index, "nx") && !options.only_old {
             options.only_new = true;
         } else if command.is(index, "xx") && !options.only_new {

@@ -1,13 +1,15 @@
-//! A hash: fields with their values.
+//! A hash: fields with their values, and in later versions the times at which fields expire (DV-82).
 //!
 //! While it is small Redis keeps it in one piece of memory, in the order in which the fields came; that order is kept
-//! here, too. A large hash has the order of a hash table there, and here still that in which the fields came, as long as
-//! none goes.
+//! here, too. Fields that expire stand in front there, the earliest first. A large hash has the order of a hash table
+//! there, and here still that in which the fields came, as long as none goes. Never: hides or deletes an expired field by
+//! itself.
 
 use indexmap::IndexMap;
 use rcsim_protocol::key_hash::KeyHash;
 
 use super::Bytes;
+use super::deadlines::Deadlines;
 use super::digest::Totals;
 
 /// Up to where a collection is kept in one piece of memory.
@@ -19,83 +21,236 @@ pub struct PackLimits {
     pub value: usize,
 }
 
+type FieldMap = IndexMap<Bytes, Bytes, KeyHash>;
+
 /// Fields with their values.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct HashValue {
-    fields: IndexMap<Bytes, Bytes, KeyHash>,
-    /// It was too large for one piece of memory once.
-    is_large: bool,
+    form: HashForm,
     pub(super) totals: Totals,
 }
 
+/// An enum, so that a hash without expiry pays no byte for it.
+#[derive(Clone, Debug)]
+enum HashForm {
+    Packed(FieldMap),
+    /// It was too large for one piece of memory once.
+    Table(FieldMap),
+    /// It has room for times, even if no field has one now.
+    Timed(Box<TimedFields>),
+}
+
+#[derive(Clone, Debug)]
+struct TimedFields {
+    fields: FieldMap,
+    is_packed: bool,
+    times: Deadlines,
+}
+
 impl HashValue {
-    /// What a field holds.
+    /// What a field holds, whether it has expired or not.
     pub fn get(&self, field: &[u8]) -> Option<&Bytes> {
-        self.fields.get(field)
+        self.fields().get(field)
     }
 
-    /// How many fields there are.
+    /// How many fields there are, expired ones included.
     pub fn len(&self) -> usize {
-        self.fields.len()
+        self.fields().len()
     }
 
     /// Whether there is no field.
     pub fn is_empty(&self) -> bool {
-        self.fields.is_empty()
+        self.fields().is_empty()
     }
 
-    /// All fields with their values.
+    /// All fields with their values, expired ones included.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&Bytes, &Bytes)> + Clone {
-        self.fields.iter()
+        self.fields().iter()
     }
 
     /// The field at this place.
     pub fn nth(&self, place: usize) -> Option<(&Bytes, &Bytes)> {
-        self.fields.get_index(place)
+        self.fields().get_index(place)
     }
 
     /// Whether Redis keeps it in one piece of memory.
     pub fn is_packed(&self) -> bool {
-        !self.is_large
+        match &self.form {
+            HashForm::Packed(_) => true,
+            HashForm::Table(_) => false,
+            HashForm::Timed(timed) => timed.is_packed,
+        }
     }
 
-    /// Gives a field a value; says whether the field is new.
+    /// Gives a field a value, and takes its expiry away; says whether the field is new.
     pub fn set(&mut self, field: &[u8], value: Bytes, limits: PackLimits) -> bool {
+        if self.expiry(field).is_some() {
+            self.set_expiry(field, None);
+        }
+        self.set_keeping_expiry(field, value, limits)
+    }
+
+    /// The same, but the expiry stays.
+    pub fn set_keeping_expiry(&mut self, field: &[u8], value: Bytes, limits: PackLimits) -> bool {
         self.totals.add(Totals::of_parts([field, &value]));
-        self.is_large |= field.len().max(value.len()) > limits.value;
-        let is_new = match self.fields.get_mut(field) {
+        let is_long = field.len().max(value.len()) > limits.value;
+        let is_new = match self.fields_mut().get_mut(field) {
             Some(old) => {
                 let old = std::mem::replace(old, value);
                 self.totals.take(Totals::of_parts([field, &old]));
                 false
             }
-            None => self.fields.insert(Bytes::from(field), value).is_none(),
+            None => self.fields_mut().insert(Bytes::from(field), value).is_none(),
         };
-        self.is_large |= self.fields.len() > limits.entries;
+        if self.is_packed() && (is_long || self.len() > limits.entries) {
+            self.set_packed(false);
+        }
         is_new
     }
 
     /// Decides anew how Redis keeps it.
     pub fn pack(&mut self, limits: PackLimits) {
         let fits = |(field, value): (&Bytes, &Bytes)| field.len().max(value.len()) <= limits.value;
-        self.is_large = self.fields.len() > limits.entries || !self.fields.iter().all(fits);
+        self.set_packed(self.len() <= limits.entries && self.iter().all(fits));
+        if let HashForm::Timed(timed) = &mut self.form
+            && let TimedFields { fields, is_packed: true, times } = &mut **timed
+        {
+            fields.sort_by_cached_key(|field, _| times.get(field).unwrap_or(i64::MAX));
+        }
     }
 
     /// Removes a field; says whether it was there.
     pub fn remove(&mut self, field: &[u8]) -> bool {
-        let removed =
-            if self.is_large { self.fields.swap_remove(field) } else { self.fields.shift_remove(field) };
+        let removed = match self.is_packed() {
+            true => self.fields_mut().shift_remove(field),
+            false => self.fields_mut().swap_remove(field),
+        };
         if let Some(value) = &removed {
             self.totals.take(Totals::of_parts([field, value]));
+            self.replace_time(field, None);
         }
         removed.is_some()
+    }
+
+    /// When a field expires, as Unix time in ms. It is still there at this very millisecond.
+    pub fn expiry(&self, field: &[u8]) -> Option<i64> {
+        self.times()?.get(field)
+    }
+
+    /// When the first field expires.
+    pub fn next_expiry(&self) -> Option<i64> {
+        self.times()?.iter().next().map(|(at_ms, _)| *at_ms)
+    }
+
+    /// Whether a field is there and its time is over.
+    pub fn is_expired(&self, field: &[u8], now_ms: i64) -> bool {
+        self.expiry(field).is_some_and(|at_ms| at_ms < now_ms)
+    }
+
+    /// The fields whose time is over, the earliest first.
+    pub fn expired(&self, now_ms: i64) -> impl Iterator<Item = &Bytes> {
+        self.times().into_iter().flat_map(move |times| times.due(now_ms))
+    }
+
+    /// What a field holds, unless it has expired.
+    pub fn get_live(&self, field: &[u8], now_ms: i64) -> Option<&Bytes> {
+        self.get(field).filter(|_| !self.is_expired(field, now_ms))
+    }
+
+    /// The fields that have not expired, with their values.
+    pub fn live(&self, now_ms: i64) -> impl Iterator<Item = (&Bytes, &Bytes)> {
+        self.iter().filter(move |(field, _)| !self.is_expired(field, now_ms))
+    }
+
+    /// Changes when a field expires; does nothing if the field is not there.
+    pub fn set_expiry(&mut self, field: &[u8], at_ms: Option<i64>) {
+        let Some(from) = self.fields().get_index_of(field).filter(|_| self.expiry(field) != at_ms) else {
+            return;
+        };
+        self.make_room_for_times();
+        self.replace_time(field, at_ms);
+        if self.is_packed() {
+            let is_earlier = |other: &&Bytes| match at_ms {
+                Some(at_ms) => self.expiry(other).is_some_and(|other| other < at_ms),
+                None => ***other != *field,
+            };
+            let to = self.fields().keys().filter(is_earlier).count();
+            self.fields_mut().move_index(from, to);
+        }
+    }
+
+    /// Whether it has room for times: a packed one is then a `listpackex`.
+    pub fn has_room_for_times(&self) -> bool {
+        self.times().is_some()
+    }
+
+    /// Redis does this for good, as soon as a command might give a field a time.
+    pub fn make_room_for_times(&mut self) {
+        if !self.has_room_for_times() {
+            let (is_packed, fields) = (self.is_packed(), std::mem::take(self.fields_mut()));
+            self.form =
+                HashForm::Timed(Box::new(TimedFields { fields, is_packed, times: Deadlines::default() }));
+        }
+    }
+
+    /// Says whether it is kept in one piece of memory, whatever its size.
+    pub fn set_packed(&mut self, is_packed: bool) {
+        match &mut self.form {
+            HashForm::Timed(timed) => timed.is_packed = is_packed,
+            HashForm::Packed(fields) | HashForm::Table(fields) => {
+                let fields = std::mem::take(fields);
+                self.form = if is_packed { HashForm::Packed(fields) } else { HashForm::Table(fields) };
+            }
+        }
+    }
+
+    fn replace_time(&mut self, field: &[u8], at_ms: Option<i64>) {
+        let HashForm::Timed(timed) = &mut self.form else { return };
+        // Three parts, so that a time never counts like a value. It adds no bytes.
+        let totals = |at_ms: i64| Totals { bytes: 0, ..Totals::of_parts([field, &at_ms.to_le_bytes(), b""]) };
+        if let Some(old) = timed.times.set(field, at_ms) {
+            self.totals.take(totals(old));
+        }
+        if let Some(new) = at_ms {
+            self.totals.add(totals(new));
+        }
+    }
+
+    fn times(&self) -> Option<&Deadlines> {
+        if let HashForm::Timed(timed) = &self.form { Some(&timed.times) } else { None }
+    }
+
+    fn fields(&self) -> &FieldMap {
+        match &self.form {
+            HashForm::Packed(fields) | HashForm::Table(fields) => fields,
+            HashForm::Timed(timed) => &timed.fields,
+        }
+    }
+
+    fn fields_mut(&mut self) -> &mut FieldMap {
+        match &mut self.form {
+            HashForm::Packed(fields) | HashForm::Table(fields) => fields,
+            HashForm::Timed(timed) => &mut timed.fields,
+        }
+    }
+}
+
+impl Default for HashValue {
+    fn default() -> HashValue {
+        HashValue { form: HashForm::Packed(FieldMap::default()), totals: Totals::default() }
     }
 }
 
 impl PartialEq for HashValue {
     fn eq(&self, other: &HashValue) -> bool {
-        self.fields == other.fields
+        let [mine, others] = [self, other].map(|hash| hash.times().into_iter().flat_map(Deadlines::iter));
+        self.fields() == other.fields() && mine.eq(others)
     }
 }
 
 impl Eq for HashValue {}
+
+const _: () = assert!(
+    size_of::<HashValue>() <= size_of::<(FieldMap, bool, Totals)>(),
+    "expiry costs a plain hash nothing"
+);

@@ -17,6 +17,10 @@ pub(crate) enum KeyChange {
     Trimmed,
     /// A stream got a consumer that no command had created.
     ConsumerCreated,
+    /// Fields of the hash at it changed, by the event with this name.
+    Fields(&'static str),
+    /// Subscribers are told of an event of this class and name, although nothing changed by it.
+    Announced(char, &'static str),
     /// It was deleted.
     Deleted,
     /// It was deleted because its time was over.

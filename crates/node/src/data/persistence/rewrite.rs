@@ -283,7 +283,8 @@ impl Data {
         if !self.keyspace.is_empty() {
             Command::new(["SELECT", "0"]).write_resp(&mut bytes);
         }
-        let commands = self.keyspace.entries().flat_map(|(key, entry)| rebuilding(key, entry));
+        let commands =
+            self.keyspace.entries().flat_map(|(key, entry)| rebuilding(key, entry, self.behaviour.version));
         commands.for_each(|command| command.write_resp(&mut bytes));
         bytes
     }

@@ -11,7 +11,7 @@ use crate::data::listpack;
 use crate::text::numbers::{canonical_number, float_text, lenient_float};
 
 /// What is read is packed by the settings of the node, later.
-const ANY_SIZE: PackLimits = PackLimits { entries: usize::MAX, value: usize::MAX };
+pub(super) const ANY_SIZE: PackLimits = PackLimits { entries: usize::MAX, value: usize::MAX };
 
 pub(super) fn write_hash(writer: &mut RdbWriter, hash: &HashValue) {
     if hash.is_packed() {
@@ -51,7 +51,7 @@ pub(super) fn write_sorted_set(writer: &mut RdbWriter, set: &SortedSetValue) {
     }
 }
 
-fn write_packed<'a>(writer: &mut RdbWriter, elements: impl Iterator<Item = &'a [u8]>) {
+pub(super) fn write_packed<'a>(writer: &mut RdbWriter, elements: impl Iterator<Item = &'a [u8]>) {
     let (mut body, mut count) = (Vec::new(), 0);
     for element in elements {
         listpack::push(&mut body, element);

@@ -34,8 +34,8 @@ pub enum RdbFault {
     /// A value of a type that Redis 7.0 does not know.
     #[error("value type {0} is unknown")]
     UnknownType(u8),
-    /// A value of a type that the server knows and rcsim does not: of a module, or with fields that expire.
-    #[error("value type {0} is not modelled: it is that of a module, or of a hash whose fields expire")]
+    /// A value of a type that the server knows and rcsim does not: of a module, or one that a later version added.
+    #[error("value type {0} is not modelled: it is that of a module, or one that a later version added")]
     UnmodelledType(u8),
     /// A section that rcsim does not model: data of modules.
     #[error("section {0:#04x} is not modelled")]

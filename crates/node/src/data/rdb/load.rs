@@ -9,7 +9,7 @@ use super::aux_fields::{Aux, AuxReader};
 use super::checksum::checksum;
 use super::error::{RdbError, RdbFault};
 use super::reader::RdbReader;
-use super::{collections, list, opcode, stream};
+use super::{collections, list, opcode, stream, timed_hash};
 use crate::data::keyspace::{Bytes, Functions, Value};
 
 /// What was in a snapshot.
@@ -145,6 +145,7 @@ pub(super) fn value(reader: &mut RdbReader<'_>, kind: u8, server: Version) -> Re
         opcode::STREAM | opcode::STREAM_2 => stream::read(reader, kind)?.into(),
         opcode::SET_LISTPACK if knows_later => collections::read_set(reader, kind)?.into(),
         opcode::STREAM_3 if knows_later => stream::read(reader, kind)?.into(),
+        _ if timed_hash::is_read_by(kind, server) => timed_hash::read(reader, kind)?.into(),
         _ if opcode::MODULE.contains(&kind) || knows_later && kind > opcode::STREAM_3 => {
             return Err(reader.fault(RdbFault::UnmodelledType(kind)));
         }

@@ -57,6 +57,12 @@ pub(super) const STREAM_2: u8 = 19;
 pub(super) const SET_LISTPACK: u8 = 20;
 /// A stream that knows when consumers were active: since Redis 7.2 and Valkey 8.0.
 pub(super) const STREAM_3: u8 = 21;
+/// A hash with a time behind each value: Valkey since 9.0. Release candidates of Redis 7.4 used the number otherwise.
+pub(super) const TIMED_HASH_OF_VALKEY: u8 = 22;
+/// A hash with a time before each field: Redis since 7.4.
+pub(super) const TIMED_HASH: u8 = 24;
+/// A hash as one listpack of fields, values and times: Redis since 7.4.
+pub(super) const TIMED_HASH_LISTPACK: u8 = 25;
 
 /// A node of a chain that is one element.
 pub(super) const PLAIN: u64 = 1;

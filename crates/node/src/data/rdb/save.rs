@@ -5,7 +5,7 @@ use rcsim_protocol::{Change, Version};
 use super::aux_fields::Aux;
 use super::checksum::checksum;
 use super::writer::{RdbOptions, RdbWriter};
-use super::{collections, list, opcode, stream};
+use super::{collections, list, opcode, stream, timed_hash};
 use crate::data::keyspace::{Functions, SetForm, Value};
 
 /// A key with what it holds.
@@ -109,8 +109,10 @@ pub(super) fn type_of(value: &Value, server: Version) -> u8 {
     match value {
         Value::String(_) => opcode::STRING,
         Value::List(_) => opcode::LIST_QUICKLIST_2,
-        Value::Hash(hash) if hash.is_packed() => opcode::HASH_LISTPACK,
-        Value::Hash(_) => opcode::HASH,
+        Value::Hash(hash) => {
+            let plain = if hash.is_packed() { opcode::HASH_LISTPACK } else { opcode::HASH };
+            timed_hash::type_of(hash, server).unwrap_or(plain)
+        }
         Value::Set(set) => match set.form() {
             SetForm::Numbers => opcode::SET_INTSET,
             SetForm::Packed => opcode::SET_LISTPACK,
@@ -127,7 +129,10 @@ pub(super) fn write_value(writer: &mut RdbWriter, value: &Value) {
     match value {
         Value::String(bytes) => writer.string(bytes),
         Value::List(elements) => list::write(writer, elements),
-        Value::Hash(hash) => collections::write_hash(writer, hash),
+        Value::Hash(hash) => match timed_hash::type_of(hash, writer.server) {
+            Some(kind) => timed_hash::write(writer, hash, kind),
+            None => collections::write_hash(writer, hash),
+        },
         Value::Set(set) => collections::write_set(writer, set),
         Value::SortedSet(set) => collections::write_sorted_set(writer, set),
         Value::Stream(entries) => stream::write(writer, entries),

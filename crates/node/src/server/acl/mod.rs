@@ -28,6 +28,7 @@ use rcsim_protocol::{Command, Reply, Settings};
 use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
 use crate::data::keyspace::Bytes;
+use crate::text::arguments::shown;
 use denial::Denial;
 use log::AclLog;
 use selector::{Selector, all_commands, is_in};
@@ -103,7 +104,7 @@ impl Acl {
         });
         for rule in &rules {
             user.apply(rule, opens_channels).map_err(|error| {
-                format!("Error in ACL SETUSER modifier '{}': {error}", String::from_utf8_lossy(rule))
+                format!("Error in ACL SETUSER modifier '{}': {error}", shown(rule, usize::MAX))
             })?;
         }
         self.users.insert(name.into(), user);

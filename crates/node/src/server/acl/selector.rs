@@ -10,7 +10,7 @@ use rcsim_protocol::Command;
 use super::denial::{Denial, DenialReason, needed_access};
 use super::rule_error::RuleError;
 use crate::command_table::flags::Flags;
-use crate::command_table::{COMMANDS, Declaration, find};
+use crate::command_table::{COMMANDS, Declaration, LATER_COMMANDS, find};
 use crate::data::keyspace::Bytes;
 use crate::text::pattern::matches;
 
@@ -49,6 +49,11 @@ pub(super) struct Selector {
 /// All commands, each before its subcommands.
 pub(super) fn all_commands() -> impl Iterator<Item = &'static Declaration> {
     COMMANDS.iter().flat_map(|command| std::iter::once(command).chain(command.subcommands))
+}
+
+/// The same with the commands on keys of later versions: categories cover them, but no rule can name them.
+fn with_later_commands() -> impl Iterator<Item = &'static Declaration> {
+    all_commands().chain(LATER_COMMANDS.iter().map(|(_, command)| command))
 }
 
 /// Whether a command is in a category, which is named without `@`.
@@ -114,7 +119,7 @@ impl Selector {
         if !Flags::all_groups().any(|group| group[1..] == *category) {
             return Err(RuleError::Unknown);
         }
-        for command in all_commands().filter(|command| is_in(command, &category)) {
+        for command in with_later_commands().filter(|command| is_in(command, &category)) {
             self.set_command(command, is_allowed);
         }
         Ok(())
@@ -129,7 +134,7 @@ impl Selector {
                 (true, false) => _ = self.commands.insert(command.name),
                 (false, is_all) => {
                     if is_all {
-                        self.commands.extend(all_commands().map(|command| command.name));
+                        self.commands.extend(with_later_commands().map(|command| command.name));
                         self.has_all_commands = false;
                     }
                     self.commands.remove(command.name);

@@ -4,10 +4,10 @@
 //! table. Of DOCS there are summary, group and age; the syntax of arguments is left out. Rules: CM-1, RD-2.
 
 use rcsim_protocol::version::ServerFamily;
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 
 use crate::command_table::docs::documented;
-use crate::command_table::find::{find, find_subcommand, fits, look_up_name};
+use crate::command_table::find::{find, find_subcommand, fits, later_commands, look_up_name};
 use crate::command_table::flags::Flags;
 use crate::command_table::key_places::{KeyBegin, KeyExtent, KeyPlaces, KeySpec};
 use crate::command_table::{COMMANDS, Declaration, server};
@@ -81,18 +81,19 @@ type CommandFilter = Box<dyn Fn(&Declaration) -> bool>;
 
 impl Node {
     pub(crate) fn command_command(&mut self, _: &Command, _: &mut Context<'_>) -> ReplyResult {
-        Ok(Reply::Array(COMMANDS.iter().map(described).collect()))
+        Ok(Reply::Array(listed(self.version()).map(described).collect()))
     }
 
     pub(super) fn command_count(&mut self, _: &Command, _: &mut Context<'_>) -> ReplyResult {
-        Ok(Reply::Integer(COMMANDS.len() as i64))
+        Ok(Reply::Integer(listed(self.version()).count() as i64))
     }
 
     pub(super) fn command_info(&mut self, command: &Command, out: &mut Context<'_>) -> ReplyResult {
         if command.len() == 2 {
             return self.command_command(command, out);
         }
-        let named = command.words().skip(2).map(|name| named(name).map_or(Reply::Null, described));
+        let named =
+            command.words().skip(2).map(|name| named(name, self.version()).map_or(Reply::Null, described));
         Ok(Reply::Array(named.collect()))
     }
 
@@ -102,26 +103,26 @@ impl Node {
             5 if command.is(2, "filterby") => filter(command)?,
             _ => return Err(syntax_error()),
         };
-        let all = COMMANDS.iter().flat_map(|known| std::iter::once(known).chain(known.subcommands));
+        let all = listed(self.version()).flat_map(|known| std::iter::once(known).chain(known.subcommands));
         Ok(Reply::Array(all.filter(|known| wanted(known)).map(|known| Reply::bulk(known.name)).collect()))
     }
 
     pub(super) fn command_docs(&mut self, command: &Command, _: &mut Context<'_>) -> ReplyResult {
         let shown: Vec<&'static Declaration> = match command.len() {
-            2 => COMMANDS.iter().collect(),
-            _ => command.words().skip(2).filter_map(named).collect(),
+            2 => listed(self.version()).collect(),
+            _ => command.words().skip(2).filter_map(|name| named(name, self.version())).collect(),
         };
         let documented = |known: &'static Declaration| (Reply::bulk(known.name), documentation(known));
         Ok(Reply::Map(shown.into_iter().map(documented).collect()))
     }
 
     pub(super) fn command_getkeys(&mut self, command: &Command, _: &mut Context<'_>) -> ReplyResult {
-        let (inner, known) = examined(command)?;
+        let (inner, known) = examined(command, self.version())?;
         Ok(Reply::Array(known.keys.of(&inner).map(Reply::bulk).collect()))
     }
 
     pub(super) fn command_getkeysandflags(&mut self, command: &Command, _: &mut Context<'_>) -> ReplyResult {
-        let (inner, known) = examined(command)?;
+        let (inner, known) = examined(command, self.version())?;
         let gets = (3..inner.len()).any(|index| inner.is(index, "get"));
         let words = |uses: &'static str| {
             // What the options decide is known here.
@@ -145,18 +146,25 @@ fn status(word: &'static str) -> Reply {
     Reply::simple(word)
 }
 
+/// The commands that COMMAND tells of. Cluster clients route only those.
+fn listed(version: Version) -> impl Iterator<Item = &'static Declaration> {
+    COMMANDS.iter().chain(later_commands(version))
+}
+
 /// What is declared for a name, `config|get` included.
-fn named(name: &[u8]) -> Option<&'static Declaration> {
+fn named(name: &[u8], version: Version) -> Option<&'static Declaration> {
     match name.iter().position(|letter| *letter == b'|') {
-        None => find(name),
+        None => find(name)
+            .or_else(|| later_commands(version).find(|it| name.eq_ignore_ascii_case(it.name.as_bytes()))),
         Some(bar) => find_subcommand(find(&name[..bar])?, &name[bar + 1..]),
     }
 }
 
 /// The command that stands behind the words of this one, if it has keys.
-fn examined(command: &Command) -> Result<(Command, &'static Declaration), Reply> {
+fn examined(command: &Command, version: Version) -> Result<(Command, &'static Declaration), Reply> {
     let inner = Command::new(command.words().skip(2));
-    let known = look_up_name(&inner).map_err(|_| Reply::err("Invalid command specified"))?;
+    let known = look_up_name(&inner).ok().or_else(|| later_commands(version).find(|it| inner.is(0, it.name)));
+    let known = known.ok_or_else(|| Reply::err("Invalid command specified"))?;
     if known.keys.specs().all(|spec| spec.uses == "not_key") {
         return Err(Reply::err("The command has no key arguments"));
     }
@@ -221,8 +229,8 @@ fn key_specifications(known: &Declaration) -> Vec<Reply> {
                 let range = map(range.map(|(name, value)| (name, number(value))).into());
                 vec![("type", text("range")), ("spec", range)]
             }
-            KeyExtent::Counted => {
-                let count = [("keynumidx", 0), ("firstkey", 1), ("keystep", 1)];
+            KeyExtent::Counted { step } => {
+                let count = [("keynumidx", 0), ("firstkey", 1), ("keystep", step)];
                 let count = map(count.map(|(name, value)| (name, number(value))).into());
                 vec![("type", text("keynum")), ("spec", count)]
             }

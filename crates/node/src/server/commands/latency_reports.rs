@@ -7,7 +7,7 @@ use rcsim_protocol::{Command, Reply};
 use crate::context::Context;
 use crate::node::Node;
 use crate::server::latency::EventSamples;
-use crate::text::arguments::{ReplyResult, text};
+use crate::text::arguments::{ReplyResult, shown_word, text};
 
 /// The length of the bar of the longest sample, in characters.
 const WIDEST_BAR: i64 = 60;
@@ -16,7 +16,8 @@ impl Node {
     pub(super) fn latency_doctor(&mut self, _: &Command, _: &mut Context<'_>) -> ReplyResult {
         let threshold_ms = self.settings.latency_monitor_threshold;
         let mut report = match threshold_ms {
-            0 => "The latency monitor is off. CONFIG SET latency-monitor-threshold <ms> turns it on.\n".to_owned(),
+            0 => "The latency monitor is off. CONFIG SET latency-monitor-threshold <ms> turns it on.\n"
+                .to_owned(),
             _ => format!("The latency monitor records events of {threshold_ms} ms and more.\n"),
         };
         for (event, samples) in &self.server.latencies {
@@ -24,7 +25,9 @@ impl Node {
         }
         report += match self.server.latencies.is_empty() {
             true => "No event was recorded.\n",
-            false => "In a simulation only DEBUG SLEEP takes time. SLOWLOG GET shows the client that sent it.\n",
+            false => {
+                "In a simulation only DEBUG SLEEP takes time. SLOWLOG GET shows the client that sent it.\n"
+            }
         };
         Ok(Reply::verbatim(report))
     }
@@ -33,7 +36,10 @@ impl Node {
     pub(super) fn latency_graph(&mut self, command: &Command, _: &mut Context<'_>) -> ReplyResult {
         let (event, now_s) = (text(command, 2), self.clock().cached_s());
         let Some(samples) = self.server.latencies.get(event.as_str()) else {
-            return Err(Reply::err(format_args!("No samples available for event '{event}'")));
+            return Err(Reply::err(format_args!(
+                "No samples available for event '{}'",
+                shown_word(command, 2)
+            )));
         };
         let longest_ms = samples.samples.iter().map(|(_, ms)| *ms).fold(1, i64::max);
         let mut graph = summary(&event, samples);

@@ -316,6 +316,9 @@ impl Node {
 
     fn script_debug(&mut self, command: &Command, _: &mut Context<'_>) -> ReplyResult {
         match () {
+            () if self.server.must_answer_now() => {
+                Err(Reply::err("SCRIPT DEBUG must be called outside a pipeline"))
+            }
             () if command.is(2, "NO") => Ok(Reply::ok()),
             () if command.is(2, "YES") || command.is(2, "SYNC") => {
                 Err(Reply::err("the debugger of scripts is not simulated: start a real server for it"))

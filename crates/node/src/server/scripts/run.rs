@@ -7,7 +7,9 @@ use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::calls::Caller;
 pub(crate) use super::interpreter::Compiled;
-use super::interpreter::{CodeKind, CommandErrorReply, Interpreter, Limit, SCRIPT, ScriptFailure, check_room, strings, text_of};
+use super::interpreter::{
+    CodeKind, CommandErrorReply, Interpreter, Limit, SCRIPT, ScriptFailure, check_room, strings, text_of,
+};
 use super::reuse::with_interpreter;
 use super::values::{from_reply, one_line, to_reply};
 use super::{LoadedScript, ScriptArguments, libraries, wording};
@@ -69,15 +71,19 @@ fn add_calls<'scope, 'env>(
     redis: &Table,
     caller: &'env RefCell<&mut Caller<'_, '_>>,
 ) -> mlua::Result<()> {
-    let call = scope.create_function(|lua, words| match check_room(lua).map(|()| call_or_error(caller, words))? {
-        _ if caller.borrow().is_interrupted() => Err(interrupted()),
-        Reply::Error(error) => Err(Error::external(CommandErrorReply(error.into_owned()))),
-        reply => from_reply(lua, reply, caller.borrow().speaks_resp3()),
+    let call = scope.create_function(|lua, words| {
+        match check_room(lua).map(|()| call_or_error(caller, words))? {
+            _ if caller.borrow().is_interrupted() => Err(interrupted()),
+            Reply::Error(error) => Err(Error::external(CommandErrorReply(error.into_owned()))),
+            reply => from_reply(lua, reply, caller.borrow().speaks_resp3()),
+        }
     })?;
     redis.raw_set("call", call)?;
-    let pcall = scope.create_function(|lua, words| match check_room(lua).map(|()| call_or_error(caller, words))? {
-        _ if caller.borrow().is_interrupted() => Err(interrupted()),
-        reply => from_reply(lua, reply, caller.borrow().speaks_resp3()),
+    let pcall = scope.create_function(|lua, words| {
+        match check_room(lua).map(|()| call_or_error(caller, words))? {
+            _ if caller.borrow().is_interrupted() => Err(interrupted()),
+            reply => from_reply(lua, reply, caller.borrow().speaks_resp3()),
+        }
     })?;
     redis.raw_set("pcall", pcall)
 }

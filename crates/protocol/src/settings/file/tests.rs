@@ -172,7 +172,10 @@ fn another_file_and_a_directive_without_a_field_are_handed_back() {
         ConfigReader::default().take(&words, &mut Settings::default())
     };
     assert_eq!(take("include /etc/a.conf"), Ok(LineMeaning::Include("/etc/a.conf".to_owned())));
-    assert_eq!(take("Lua-Replicate-Commands yes"), Ok(LineMeaning::Foreign("lua-replicate-commands".to_owned())));
+    assert_eq!(
+        take("Lua-Replicate-Commands yes"),
+        Ok(LineMeaning::Foreign("lua-replicate-commands".to_owned()))
+    );
     assert_eq!(take("Lua-Time-Limit 5"), Ok(LineMeaning::Set("busy-reply-threshold")));
     assert_eq!(take("oom-score-adj-values 0 200 800"), Ok(LineMeaning::Set("oom-score-adj-values")));
     assert_eq!(take("slaveof 127.0.0.1 7000"), Ok(LineMeaning::Foreign("slaveof".to_owned())));

@@ -5,7 +5,7 @@ use rcsim_protocol::{Command, Reply};
 use crate::context::Context;
 use crate::node::{ConnectionId, Node};
 use crate::server::clients::{AckPurpose, Blocked};
-use crate::text::arguments::{ReplyResult, required_integer};
+use crate::text::arguments::{ReplyResult, required_integer, unknown_form};
 
 impl Node {
     pub(super) fn client_unblock(&mut self, command: &Command, out: &mut Context<'_>) -> ReplyResult {
@@ -13,7 +13,8 @@ impl Node {
             3 => false,
             4 if command.is(3, "timeout") => false,
             4 if command.is(3, "error") => true,
-            _ => return Err(Reply::err("CLIENT UNBLOCK reason should be TIMEOUT or ERROR")),
+            4 => return Err(Reply::err("CLIENT UNBLOCK reason should be TIMEOUT or ERROR")),
+            _ => return Err(unknown_form(command, "CLIENT")),
         };
         let id = required_integer(command, 2)?;
         let found = self.server.clients.sessions().find(|(_, session)| session.id as i64 == id);

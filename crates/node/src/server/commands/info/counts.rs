@@ -79,7 +79,11 @@ impl Node {
         let mut text = String::new();
         let calls = self.server.stats.calls().into_iter().filter(|(_, calls)| calls.calls > 0);
         for (name, calls) in calls.filter(|_| self.settings.latency_tracking) {
-            let percentiles = self.server.stats.durations(name).percentiles(calls.calls, &self.settings.latency_tracking_info_percentiles);
+            let percentiles = self
+                .server
+                .stats
+                .durations(name)
+                .percentiles(calls.calls, &self.settings.latency_tracking_info_percentiles);
             write!(text, "latency_percentiles_usec_{name}:{percentiles}\r\n").expect("a string takes all");
         }
         text

@@ -108,14 +108,10 @@ fn add_settings(lua: &Lua, json: &Table, settings: &SharedJsonSettings) -> Resul
     ];
     for (name, most, field) in numbers {
         let settings = settings.clone();
-        add(lua, json, name, move |given| {
-            set_number(given, 1, (1, most), field(&mut settings.lock()))
-        })?;
+        add(lua, json, name, move |given| set_number(given, 1, (1, most), field(&mut settings.lock())))?;
     }
     let shared = settings.clone();
-    add(lua, json, "encode_keep_buffer", move |given| {
-        set_truth(given, 1, &mut shared.lock().keeps_buffer)
-    })?;
+    add(lua, json, "encode_keep_buffer", move |given| set_truth(given, 1, &mut shared.lock().keeps_buffer))?;
     let shared = settings.clone();
     add(lua, json, "decode_invalid_numbers", move |given| {
         set_truth(given, 1, &mut shared.lock().decodes_unknown)

@@ -1,0 +1,274 @@
+//! The arguments of the commands that name fields behind `FIELDS count`. Rules: DV-82.
+//!
+//! Redis 7.4, Redis 8 and Valkey each have a grammar and error texts of their own; all were compared with running servers.
+
+use std::ops::Range;
+
+use rcsim_protocol::version::ServerFamily;
+use rcsim_protocol::{Command, Reply, Version};
+
+use super::expiry::{Conditions, Expiry, invalid};
+use crate::text::arguments::{integer, required_integer, shown_word, syntax_error, word, wrong_arity};
+
+/// The latest time at which a field of Redis can expire, in Unix ms.
+const LATEST_IN_REDIS: i64 = (1 << 46) - 1;
+
+const CONDITIONS: [&str; 4] = ["nx", "xx", "gt", "lt"];
+const TIME_OPTIONS: [&str; 4] = ["ex", "px", "exat", "pxat"];
+
+const MISPLACED: &str = "Mandatory argument FIELDS is missing or not at the right position";
+const MISCOUNTED: &str = "The `numfields` parameter must match the number of arguments";
+const NOT_POSITIVE: &str = "Parameter `numFields` should be greater than 0";
+const REPEATED: &str = "FIELDS keyword specified multiple times";
+const MISSING: &str = "missing FIELDS argument";
+const MISCOUNTED_IN_VALKEY: &str =
+    "numfields should be greater than 0 and match the provided number of fields";
+
+/// The indexes of the words behind `FIELDS count`.
+pub(super) type FieldWords = Range<usize>;
+
+/// The time at which fields are to expire, in Unix ms. Unlike that of a key it may be 0, and never negative.
+pub(super) fn field_time(
+    command: &Command,
+    expiry: Expiry,
+    now_ms: i64,
+    version: Version,
+) -> Result<i64, Reply> {
+    let (number, is_redis) =
+        (required_integer(command, expiry.index)?, version.family() == ServerFamily::Redis);
+    if number < 0 && is_redis {
+        return Err(Reply::err("invalid expire time, must be >= 0"));
+    }
+    let at_ms = expiry
+        .absolute(number, now_ms)
+        .filter(|at_ms| number >= 0 && (!is_redis || *at_ms <= LATEST_IN_REDIS));
+    at_ms.ok_or_else(|| invalid(command))
+}
+
+/// `key FIELDS count field…`. Valkey does not look at the word FIELDS.
+pub(super) fn plain_fields(
+    command: &Command,
+    version: Version,
+    only_reads: bool,
+) -> Result<FieldWords, Reply> {
+    match version.family() {
+        ServerFamily::Redis => last_fields(command, 2, "Number of fields must be a positive integer"),
+        ServerFamily::Valkey if required_integer(command, 3)? == command.len() as i64 - 4 => {
+            Ok(4..command.len())
+        }
+        ServerFamily::Valkey if only_reads => Err(syntax_error()),
+        ServerFamily::Valkey => Err(Reply::err(MISCOUNTED_IN_VALKEY)),
+    }
+}
+
+/// Redis: FIELDS stands at `keyword`, and the fields are the last words.
+fn last_fields(command: &Command, keyword: usize, not_positive: &str) -> Result<FieldWords, Reply> {
+    if !command.is(keyword, "fields") {
+        return Err(Reply::err(MISPLACED));
+    }
+    let fields = counted(command, keyword, 1).ok_or_else(|| Reply::err(not_positive))?;
+    if fields.end == command.len() { Ok(fields) } else { Err(Reply::err(MISCOUNTED)) }
+}
+
+/// The words that the count behind `keyword` claims, `width` for each field; `None` if it is no positive number.
+fn counted(command: &Command, keyword: usize, width: usize) -> Option<FieldWords> {
+    let count = integer(command, keyword + 1).filter(|count| *count > 0)?;
+    let words = usize::try_from(count).unwrap_or(usize::MAX).saturating_mul(width);
+    Some(keyword + 2..words.saturating_add(keyword + 2))
+}
+
+/// Valkey: the options are the words from `first` up to FIELDS, and the fields are the last words.
+fn options_then_fields<T>(
+    command: &Command,
+    (first, width): (usize, usize),
+    options: impl FnOnce(Range<usize>) -> Result<T, Reply>,
+) -> Result<(T, FieldWords), Reply> {
+    let miscounted = || Reply::err(MISCOUNTED_IN_VALKEY);
+    let keyword =
+        (first..command.len() - 1).find(|index| command.is(*index, "fields")).ok_or_else(miscounted)?;
+    let options = options(first..keyword)?;
+    required_integer(command, keyword + 1)?;
+    let fields = counted(command, keyword, width).filter(|fields| fields.end == command.len());
+    Ok((options, fields.ok_or_else(miscounted)?))
+}
+
+fn is_any(command: &Command, index: usize, words: &[&str]) -> bool {
+    words.iter().any(|word| command.is(index, word))
+}
+
+fn unknown(command: &Command, index: usize) -> Reply {
+    Reply::err(format_args!("unknown argument: {}", shown_word(command, index)))
+}
+
+/// What follows the time in HEXPIRE and its like.
+pub(super) fn conditions_and_fields(
+    command: &Command,
+    version: Version,
+) -> Result<(Conditions, FieldWords), Reply> {
+    if version.family() == ServerFamily::Valkey {
+        return options_then_fields(command, (3, 1), |options| Conditions::read(command, options));
+    }
+    if version == Version::Redis74 {
+        let keyword = 3 + usize::from(is_any(command, 3, &CONDITIONS));
+        return Ok((Conditions::read(command, 3..keyword)?, last_fields(command, keyword, NOT_POSITIVE)?));
+    }
+    let (mut index, mut fields, mut conditions) = (3, None, Vec::new());
+    while index < command.len() {
+        if is_any(command, index, &CONDITIONS) {
+            conditions.push(index);
+            index += 1;
+            continue;
+        }
+        match () {
+            () if !command.is(index, "fields") => return Err(unknown(command, index)),
+            () if fields.is_some() => return Err(Reply::err(REPEATED)),
+            () if index + 2 >= command.len() => {
+                return Err(Reply::err("FIELDS requires at least numfields and one field argument"));
+            }
+            () => index = fields.insert(fields_anywhere(command, index, 1, NOT_POSITIVE)?).end,
+        }
+    }
+    let fields = fields.ok_or_else(|| Reply::err(MISSING))?;
+    if conditions
+        .iter()
+        .any(|index| !word(command, *index).eq_ignore_ascii_case(word(command, conditions[0])))
+    {
+        return Err(Reply::err("Multiple condition flags specified"));
+    }
+    Ok((Conditions::read(command, conditions)?, fields))
+}
+
+/// Redis 8: options may follow the fields.
+fn fields_anywhere(
+    command: &Command,
+    keyword: usize,
+    width: usize,
+    not_positive: &str,
+) -> Result<FieldWords, Reply> {
+    let fields = counted(command, keyword, width).filter(|fields| fields.len() / width <= i32::MAX as usize);
+    let fields = fields.ok_or_else(|| Reply::err(not_positive))?;
+    if fields.end <= command.len() { Ok(fields) } else { Err(Reply::err("wrong number of arguments")) }
+}
+
+/// The options of HGETEX and HSETEX.
+#[derive(Default)]
+pub(super) struct FieldOptions {
+    pub(super) expiry: Option<Expiry>,
+    /// PERSIST of HGETEX, or KEEPTTL of HSETEX.
+    pub(super) persists_or_keeps: bool,
+    /// FXX or FNX: all fields must be there, or none.
+    pub(super) fields_exist: Option<bool>,
+    /// XX or NX of Valkey 9.1: the key must be there, or not.
+    pub(super) key_exists: Option<bool>,
+}
+
+/// The two commands that have these options.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum FieldAccess {
+    Get,
+    Set,
+}
+
+impl FieldAccess {
+    /// Its name, its option that excludes a time, and its words for each field.
+    fn grammar(self) -> (&'static str, &'static str, usize) {
+        match self {
+            FieldAccess::Get => ("hgetex", "PERSIST", 1),
+            FieldAccess::Set => ("hsetex", "KEEPTTL", 2),
+        }
+    }
+
+    /// Redis checks a time where it stands, Valkey leaves that to the caller.
+    pub(super) fn read(
+        self,
+        command: &Command,
+        now_ms: i64,
+        version: Version,
+    ) -> Result<(FieldOptions, FieldWords), Reply> {
+        match version.family() {
+            ServerFamily::Redis => self.read_as_redis(command, now_ms, version),
+            ServerFamily::Valkey => {
+                let options =
+                    |words| self.options_of_valkey(command, words, version).ok_or_else(syntax_error);
+                options_then_fields(command, (2, self.grammar().2), options)
+            }
+        }
+    }
+
+    fn read_as_redis(
+        self,
+        command: &Command,
+        now_ms: i64,
+        version: Version,
+    ) -> Result<(FieldOptions, FieldWords), Reply> {
+        let (name, flag, width) = self.grammar();
+        let only_one =
+            |options: &str| Reply::err(format_args!("Only one of {options} arguments can be specified"));
+        let (mut index, mut fields, mut options) = (2, None, FieldOptions::default());
+        while index < command.len() {
+            if command.is(index, "fields") {
+                match () {
+                    () if fields.is_some() => return Err(Reply::err(REPEATED)),
+                    () if index + 1 == command.len() => return Err(wrong_arity(name)),
+                    () => {
+                        index = fields
+                            .insert(fields_anywhere(command, index, width, "invalid number of fields")?)
+                            .end
+                    }
+                }
+                continue;
+            }
+            let is_time = is_any(command, index, &TIME_OPTIONS);
+            if (is_time || command.is(index, flag)) && (options.expiry.is_some() || options.persists_or_keeps)
+            {
+                return Err(only_one(&format!("EX, PX, EXAT, PXAT or {flag}")));
+            } else if is_time {
+                let expiry =
+                    Expiry::option(command, index).ok_or_else(|| Reply::err("missing expire time"))?;
+                field_time(command, expiry, now_ms, version)?;
+                (options.expiry, index) = (Some(expiry), index + 1);
+            } else if command.is(index, flag) {
+                options.persists_or_keeps = true;
+            } else if self == FieldAccess::Get || !is_any(command, index, &["fxx", "fnx"]) {
+                return Err(unknown(command, index));
+            } else if options.fields_exist.replace(command.is(index, "fxx")).is_some() {
+                return Err(only_one("FXX or FNX"));
+            }
+            index += 1;
+        }
+        Ok((options, fields.ok_or_else(|| Reply::err(MISSING))?))
+    }
+
+    /// An option may be repeated, but not contradicted.
+    fn options_of_valkey(
+        self,
+        command: &Command,
+        mut words: Range<usize>,
+        version: Version,
+    ) -> Option<FieldOptions> {
+        let mut options = FieldOptions::default();
+        let agrees = |known: &mut Option<bool>, wanted| known.replace(wanted) != Some(!wanted);
+        while let Some(index) = words.next() {
+            let is_allowed = if let Some(expiry) = Expiry::option(command, index) {
+                let old = options.expiry.replace(expiry);
+                words.next().is_some() && old.is_none_or(|old| old.is_like(expiry))
+            } else if command.is(index, self.grammar().1) {
+                options.persists_or_keeps = true;
+                true
+            } else if self == FieldAccess::Set && is_any(command, index, &["fxx", "fnx"]) {
+                agrees(&mut options.fields_exist, command.is(index, "fxx"))
+            } else if self == FieldAccess::Set
+                && version == Version::Valkey91
+                && is_any(command, index, &["xx", "nx"])
+            {
+                agrees(&mut options.key_exists, command.is(index, "xx"))
+            } else {
+                false
+            };
+            if !is_allowed || options.expiry.is_some() && options.persists_or_keeps {
+                return None;
+            }
+        }
+        Some(options)
+    }
+}

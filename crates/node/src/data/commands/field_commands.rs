@@ -1,0 +1,369 @@
+//! Commands on the time at which hash fields expire: HEXPIRE and its family, HGETEX, HSETEX, HGETDEL. Rules: DV-82.
+//!
+//! The stream has absolute times only, and HDEL for a time that is over already. Redis mostly looks at the key before the
+//! arguments, and Valkey after them.
+
+use rcsim_protocol::{Command, Reply};
+
+use super::expiry::Expiry;
+use super::field_arguments::{
+    FieldAccess, FieldOptions, FieldWords, conditions_and_fields, field_time, plain_fields,
+};
+use crate::data::Data;
+use crate::data::keyspace::{Bytes, HashValue, KeyChange};
+use crate::text::arguments::{ReplyResult, word};
+
+/// What is answered for one field.
+const NO_FIELD: i64 = -2;
+const NO_EXPIRY: i64 = -1;
+const CONDITION_FAILED: i64 = 0;
+const CHANGED: i64 = 1;
+const DELETED: i64 = 2;
+
+fn words<'a>(command: &'a Command, at: &FieldWords) -> impl Iterator<Item = &'a [u8]> + use<'a> {
+    command.words().skip(at.start).take(at.len())
+}
+
+fn integers(numbers: impl IntoIterator<Item = i64>) -> Reply {
+    Reply::Array(numbers.into_iter().map(Reply::Integer).collect())
+}
+
+/// `head FIELDS count fields tail`.
+fn with_fields(head: &[&[u8]], fields: &[&[u8]], tail: &[&[u8]]) -> Command {
+    Command::new([head, &[b"FIELDS", fields.len().to_string().as_bytes()], fields, tail].concat())
+}
+
+/// Valkey has no packed form with times.
+fn give_time(hash: &mut HashValue, field: &[u8], at_ms: i64, is_valkey: bool) {
+    if is_valkey {
+        hash.set_packed(false);
+    }
+    hash.set_expiry(field, Some(at_ms));
+}
+
+impl Data {
+    pub(crate) fn hexpire_command(&mut self, command: &Command) -> ReplyResult {
+        self.expire_fields(command, Expiry { index: 2, seconds: true, relative: true })
+    }
+
+    pub(crate) fn hpexpire_command(&mut self, command: &Command) -> ReplyResult {
+        self.expire_fields(command, Expiry { index: 2, seconds: false, relative: true })
+    }
+
+    pub(crate) fn hexpireat_command(&mut self, command: &Command) -> ReplyResult {
+        self.expire_fields(command, Expiry { index: 2, seconds: true, relative: false })
+    }
+
+    pub(crate) fn hpexpireat_command(&mut self, command: &Command) -> ReplyResult {
+        self.expire_fields(command, Expiry { index: 2, seconds: false, relative: false })
+    }
+
+    fn expire_fields(&mut self, command: &Command, expiry: Expiry) -> ReplyResult {
+        let (key, version, is_valkey) = (word(command, 1), self.behaviour.version, self.is_valkey());
+        let time = field_time(command, expiry, self.clock.cached_ms, version);
+        let rest = conditions_and_fields(command, version);
+        let parsed = if is_valkey {
+            rest.and_then(|rest| Ok((time?, rest)))
+        } else {
+            time.and_then(|time| Ok((time, rest?)))
+        };
+        let ((at_ms, (conditions, fields)), exists) = self.arguments_and_hash(key, parsed)?;
+        if !exists {
+            return Ok(integers(fields.map(|_| NO_FIELD)));
+        }
+        self.prepare_for_times(key);
+        // Redis gives an expired field that is still there a new life.
+        let (now_ms, is_over) =
+            (if is_valkey { self.field_clock() } else { i64::MIN }, self.ends_at_once(at_ms));
+        let (mut replies, mut changed) = (Vec::new(), Vec::new());
+        let event = if is_over { self.event_of_past_time() } else { "hexpire" };
+        self.keyspace.edit_fields(key, &[event], |hash| {
+            for field in words(command, &fields) {
+                replies.push(match () {
+                    () if hash.get_live(field, now_ms).is_none() => NO_FIELD,
+                    () if !conditions.hold(hash.expiry(field), at_ms) => CONDITION_FAILED,
+                    () if is_over => {
+                        changed.push(field);
+                        hash.remove(field);
+                        DELETED
+                    }
+                    () => {
+                        changed.push(field);
+                        give_time(hash, field, at_ms, is_valkey);
+                        CHANGED
+                    }
+                });
+            }
+            changed.len()
+        });
+        self.changed(changed.len());
+        let (time, mut all) = (at_ms.to_string(), command.words().collect::<Vec<_>>());
+        (all[0], all[2]) = (b"HPEXPIREAT", time.as_bytes());
+        self.replicate_all(match () {
+            () if is_over => self.deletions(key, &changed),
+            () if is_valkey => vec![Command::new(all)],
+            () => vec![with_fields(&all[..fields.start - 2], &changed, &all[fields.end..])],
+        });
+        Ok(integers(replies))
+    }
+
+    pub(crate) fn httl_command(&mut self, command: &Command) -> ReplyResult {
+        let (now_ms, rounding) = (self.clock.cached_ms, self.rounding_ms());
+        self.field_times(command, |at_ms| (at_ms - now_ms + rounding) / 1000)
+    }
+
+    pub(crate) fn hpttl_command(&mut self, command: &Command) -> ReplyResult {
+        let now_ms = self.clock.cached_ms;
+        self.field_times(command, |at_ms| at_ms - now_ms)
+    }
+
+    pub(crate) fn hexpiretime_command(&mut self, command: &Command) -> ReplyResult {
+        let rounding = self.rounding_ms();
+        self.field_times(command, |at_ms| at_ms / 1000 + (at_ms % 1000 + rounding) / 1000)
+    }
+
+    pub(crate) fn hpexpiretime_command(&mut self, command: &Command) -> ReplyResult {
+        self.field_times(command, |at_ms| at_ms)
+    }
+
+    /// Redis rounds seconds up, Valkey to the nearest.
+    fn rounding_ms(&self) -> i64 {
+        if self.is_valkey() { 500 } else { 999 }
+    }
+
+    fn field_times(&mut self, command: &Command, form: impl Fn(i64) -> i64) -> ReplyResult {
+        let (key, now_ms) = (word(command, 1), self.clock.cached_ms);
+        let (fields, exists) =
+            self.arguments_and_hash(key, plain_fields(command, self.behaviour.version, true))?;
+        let hash = self.keyspace.hash(key).filter(|_| exists);
+        Ok(integers(words(command, &fields).map(|field| match hash {
+            Some(hash) if hash.get_live(field, now_ms).is_some() => {
+                hash.expiry(field).map_or(NO_EXPIRY, &form)
+            }
+            _ => NO_FIELD,
+        })))
+    }
+
+    pub(crate) fn hpersist_command(&mut self, command: &Command) -> ReplyResult {
+        let (key, now_ms) = (word(command, 1), self.field_clock());
+        let (fields, exists) =
+            self.arguments_and_hash(key, plain_fields(command, self.behaviour.version, false))?;
+        if !exists {
+            return Ok(integers(fields.map(|_| NO_FIELD)));
+        }
+        let mut replies = Vec::new();
+        let changes = self.keyspace.edit_fields(key, &["hpersist"], |hash| {
+            replies.extend(words(command, &fields).map(|field| match () {
+                () if hash.get_live(field, now_ms).is_none() => NO_FIELD,
+                () if hash.expiry(field).is_none() => NO_EXPIRY,
+                () => {
+                    hash.set_expiry(field, None);
+                    CHANGED
+                }
+            }));
+            replies.iter().filter(|reply| **reply == CHANGED).count()
+        });
+        self.changed(changes);
+        Ok(integers(replies))
+    }
+
+    pub(crate) fn hgetdel_command(&mut self, command: &Command) -> ReplyResult {
+        let key = word(command, 1);
+        let (fields, exists) =
+            self.arguments_and_hash(key, plain_fields(command, self.behaviour.version, false))?;
+        let named: Vec<&[u8]> = words(command, &fields).collect();
+        let (values, _) = self.read_and_change(key, exists, &named, "hdel", HashValue::remove);
+        if !self.is_valkey() {
+            self.replicate_as(&[&[b"HDEL", key], &named[..]].concat());
+        }
+        Ok(values)
+    }
+
+    pub(crate) fn hgetex_command(&mut self, command: &Command) -> ReplyResult {
+        let (key, version, is_valkey) = (word(command, 1), self.behaviour.version, self.is_valkey());
+        let parsed = FieldAccess::Get.read(command, self.clock.cached_ms, version);
+        let ((options, fields), exists) = self.arguments_and_hash(key, parsed)?;
+        let (at_ms, named) = (self.time_in(command, &options)?, words(command, &fields).collect::<Vec<_>>());
+        if exists && (at_ms.is_some() || options.persists_or_keeps) {
+            self.prepare_for_times(key);
+        }
+        let is_over = at_ms.is_some_and(|at_ms| self.ends_at_once(at_ms));
+        let event = if is_over { self.event_of_past_time() } else { at_ms.map_or("hpersist", |_| "hexpire") };
+        let (values, changed) = self.read_and_change(key, exists, &named, event, |hash, field| {
+            match at_ms {
+                Some(_) if is_over => _ = hash.remove(field),
+                Some(at_ms) => give_time(hash, field, at_ms, is_valkey),
+                None if options.persists_or_keeps && hash.expiry(field).is_some() => {
+                    hash.set_expiry(field, None)
+                }
+                None => return false,
+            }
+            true
+        });
+        let told = if is_valkey { &changed } else { &named };
+        self.replicate_all(match at_ms {
+            Some(_) if is_over => self.deletions(key, &changed),
+            Some(at_ms) => vec![with_fields(&[b"HPEXPIREAT", key, at_ms.to_string().as_bytes()], told, &[])],
+            None => vec![with_fields(&[b"HPERSIST", key], told, &[])],
+        });
+        Ok(values)
+    }
+
+    /// Reads each field and then lets `change` at it, if it is there. Returns the values, and the fields that changed.
+    fn read_and_change<'a>(
+        &mut self,
+        key: &[u8],
+        exists: bool,
+        fields: &[&'a [u8]],
+        event: &'static str,
+        change: impl Fn(&mut HashValue, &[u8]) -> bool,
+    ) -> (Reply, Vec<&'a [u8]>) {
+        let (now_ms, mut values, mut changed) =
+            (self.field_clock(), vec![Reply::Null; fields.len()], Vec::new());
+        if exists {
+            self.drop_expired_fields(key, &self.expired_among(key, fields.iter().copied()));
+            self.keyspace.edit_fields(key, &[event], |hash| {
+                for (field, value) in fields.iter().zip(&mut values) {
+                    let Some(bytes) = hash.get_live(field, now_ms) else { continue };
+                    *value = Reply::bulk(bytes);
+                    changed.extend(change(hash, field).then_some(*field));
+                }
+                changed.len()
+            });
+            self.changed(changed.len());
+        }
+        (Reply::Array(values), changed)
+    }
+
+    pub(crate) fn hsetex_command(&mut self, command: &Command) -> ReplyResult {
+        let (key, is_valkey, limits) = (word(command, 1), self.is_valkey(), self.hash_limits());
+        let (options, pairs) =
+            FieldAccess::Set.read(command, self.clock.cached_ms, self.behaviour.version)?;
+        let exists = self.collection::<HashValue>(key)?.is_some();
+        if options.key_exists == Some(!exists) {
+            return Ok(Reply::Integer(0));
+        }
+        let at_ms = self.time_in(command, &options)?;
+        let fields: Vec<&[u8]> = words(command, &pairs).step_by(2).collect();
+        if !self.fields_are_as_wanted(key, exists, &fields, options.fields_exist) {
+            return Ok(Reply::Integer(0));
+        }
+        let is_over = at_ms.is_some_and(|at_ms| self.ends_at_once(at_ms));
+        if is_over && is_valkey {
+            self.set_and_expire_in_valkey(key, exists, &fields);
+            return Ok(Reply::Integer(1));
+        }
+        let expired = self.note_overwritten(key, fields.iter().copied());
+        let events: &[&str] = if at_ms.is_some() && !is_over { &["hset", "hexpire"] } else { &["hset"] };
+        let keeps = |field: &[u8]| {
+            (options.persists_or_keeps || at_ms.is_some()) && !expired.iter().any(|it| **it == *field)
+        };
+        self.keyspace.edit_fields(key, events, |hash| {
+            for (field, value) in fields.iter().zip(words(command, &pairs).skip(1).step_by(2)) {
+                let set = if keeps(field) { HashValue::set_keeping_expiry } else { HashValue::set };
+                set(hash, field, value.into(), limits);
+                at_ms.into_iter().for_each(|at_ms| give_time(hash, field, at_ms, is_valkey));
+            }
+            fields.len()
+        });
+        self.changed(fields.len());
+        let written = if is_over {
+            let named: Vec<Bytes> = fields.iter().map(|field| Bytes::from(*field)).collect();
+            self.remove_fields(key, &named, "hdel");
+            // Also for a field that is named twice.
+            self.deletions(key, &fields)
+        } else {
+            // A replica would keep the old time of an expired field.
+            let expired: Vec<&[u8]> =
+                expired.iter().map(|field| &**field).filter(|_| options.persists_or_keeps).collect();
+            [
+                self.deletions(key, &expired),
+                vec![self.hsetex_for_stream(command, &pairs, options.expiry.zip(at_ms))],
+            ]
+            .concat()
+        };
+        self.replicate_all(written);
+        Ok(Reply::Integer(1))
+    }
+
+    /// FXX and FNX: whether all fields are there, or none, as wanted.
+    fn fields_are_as_wanted(
+        &mut self,
+        key: &[u8],
+        exists: bool,
+        fields: &[&[u8]],
+        wanted: Option<bool>,
+    ) -> bool {
+        let Some(wanted) = wanted else { return true };
+        if !exists {
+            return !wanted;
+        }
+        self.drop_expired_fields(key, &self.expired_among(key, fields.iter().copied()));
+        let (hash, now_ms) = (self.keyspace.hash(key), self.field_clock());
+        fields.iter().all(|field| hash.is_some_and(|hash| hash.get_live(field, now_ms).is_some()) == wanted)
+    }
+
+    /// HSETEX with a time that is over: Valkey writes nothing, and tells subscribers all the same.
+    fn set_and_expire_in_valkey(&mut self, key: &[u8], exists: bool, fields: &[&[u8]]) {
+        ["hset", "hexpire"]
+            .into_iter()
+            .for_each(|event| self.keyspace.note(KeyChange::Announced('h', event), key));
+        let fields: Vec<Bytes> = fields.iter().map(|field| Bytes::from(*field)).collect();
+        let deletions = if exists { self.remove_fields(key, &fields, "hexpired") } else { Vec::new() };
+        if deletions.is_empty() {
+            self.keyspace.note(KeyChange::Announced('h', "hexpired"), key);
+        }
+        if !exists {
+            self.keyspace.note(KeyChange::Announced('g', "del"), key);
+        }
+        self.changed(deletions.len());
+        self.replicate_all(deletions);
+    }
+
+    /// With an absolute time; Valkey leaves the conditions out.
+    fn hsetex_for_stream(
+        &self,
+        command: &Command,
+        pairs: &FieldWords,
+        time: Option<(Expiry, i64)>,
+    ) -> Command {
+        let all = match time {
+            Some((expiry, at_ms)) => expiry.made_absolute(command, at_ms),
+            None => command.words().map(<[u8]>::to_vec).collect(),
+        };
+        let is_condition = |index: usize| {
+            (2..pairs.start).contains(&index)
+                && ["fnx", "fxx", "nx", "xx"].iter().any(|it| command.is(index, it))
+        };
+        let kept = all.iter().enumerate().filter(|(index, _)| !(self.is_valkey() && is_condition(*index)));
+        Command::new(kept.map(|(_, word)| word))
+    }
+
+    /// The arguments, and whether the hash exists; or the error that this family finds first.
+    fn arguments_and_hash<T>(&mut self, key: &[u8], parsed: Result<T, Reply>) -> Result<(T, bool), Reply> {
+        let parsed = if self.is_valkey() { Ok(parsed?) } else { parsed };
+        let exists = self.collection::<HashValue>(key)?.is_some();
+        Ok((parsed?, exists))
+    }
+
+    fn time_in(&self, command: &Command, options: &FieldOptions) -> Result<Option<i64>, Reply> {
+        options
+            .expiry
+            .map(|expiry| field_time(command, expiry, self.clock.cached_ms, self.behaviour.version))
+            .transpose()
+    }
+
+    /// Redis changes the encoding of a hash that exists, even if no field gets a time.
+    fn prepare_for_times(&mut self, key: &[u8]) {
+        if !self.is_valkey() {
+            self.keyspace.edit_fields(key, &[], |hash| {
+                hash.make_room_for_times();
+                0
+            });
+        }
+    }
+
+    fn event_of_past_time(&self) -> &'static str {
+        if self.is_valkey() { "hexpired" } else { "hdel" }
+    }
+}

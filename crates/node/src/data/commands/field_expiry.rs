@@ -1,0 +1,100 @@
+//! What becomes of hash fields whose time is over. Rules: DV-82, RP-32.
+//!
+//! As with keys, only a master deletes them, and nothing has expired for the replication stream. Both families delete them
+//! with the timer. Redis also deletes one that a command comes upon; Valkey only hides it.
+
+use rcsim_protocol::Command;
+use rcsim_protocol::version::ServerFamily;
+
+use crate::context::Context;
+use crate::data::Data;
+use crate::data::keyspace::{Bytes, KeyChange};
+
+impl Data {
+    pub(in crate::data) fn is_valkey(&self) -> bool {
+        self.behaviour.version.family() == ServerFamily::Valkey
+    }
+
+    /// The time before which fields have expired for the running command, in Unix ms.
+    pub(super) fn field_clock(&self) -> i64 {
+        if self.is_replayed() { i64::MIN } else { self.clock.cached_ms }
+    }
+
+    /// Those of these fields that have expired and are still there.
+    pub(super) fn expired_among<'a>(&self, key: &[u8], fields: impl Iterator<Item = &'a [u8]>) -> Vec<Bytes> {
+        let Some(hash) = self.keyspace.hash(key) else { return Vec::new() };
+        fields.filter(|field| hash.is_expired(field, self.field_clock())).map(Bytes::from).collect()
+    }
+
+    /// A Redis master deletes these expired fields, and propagates that before the running command.
+    pub(super) fn drop_expired_fields(&mut self, key: &[u8], fields: &[Bytes]) {
+        if !fields.is_empty() && !self.is_valkey() && self.deletes_expired() && !self.follows() {
+            for deletion in self.remove_fields(key, fields, "hexpired") {
+                self.changed(1);
+                self.leave_to_replicas(deletion);
+            }
+        }
+    }
+
+    /// Valkey is about to overwrite these fields: those that have expired count as new, and subscribers hear of them.
+    pub(super) fn note_overwritten<'a>(
+        &mut self,
+        key: &[u8],
+        fields: impl Iterator<Item = &'a [u8]>,
+    ) -> Vec<Bytes> {
+        let mut expired = if self.is_valkey() { self.expired_among(key, fields) } else { Vec::new() };
+        if !expired.is_empty() {
+            expired.sort_unstable();
+            expired.dedup();
+            self.keyspace.note(KeyChange::Fields("hexpired"), key);
+        }
+        expired
+    }
+
+    /// Removes fields, without counting that as a change. Returns what tells a replica.
+    pub(super) fn remove_fields(
+        &mut self,
+        key: &[u8],
+        fields: &[Bytes],
+        event: &'static str,
+    ) -> Vec<Command> {
+        let mut removed: Vec<&[u8]> = Vec::new();
+        self.keyspace.edit_fields(key, &[event], |hash| {
+            removed.extend(fields.iter().map(|field| &**field).filter(|field| hash.remove(field)));
+            removed.len()
+        });
+        self.deletions(key, &removed)
+    }
+
+    /// Redis propagates an HDEL for each field that expires, Valkey one for all.
+    pub(super) fn deletions(&self, key: &[u8], fields: &[&[u8]]) -> Vec<Command> {
+        let at_once = if self.is_valkey() { usize::MAX } else { 1 };
+        fields.chunks(at_once).map(|fields| Command::new([&[b"HDEL", key], fields].concat())).collect()
+    }
+
+    /// The timer of a master: all fields that are due go, as keys do.
+    pub(crate) fn delete_expired_fields(&mut self, out: &mut Context<'_>) {
+        let now_ms = self.clock.cached_ms;
+        if !self.deletes_expired() || self.only_expires_on_access {
+            return;
+        }
+        let due = self.keyspace.keys_with_due_fields(now_ms).filter(|key| !self.is_foreign(key));
+        for key in due.cloned().collect::<Vec<_>>() {
+            let hash = self.keyspace.hash(&key).expect("the index has hashes only");
+            let fields: Vec<Bytes> = hash.expired(now_ms).cloned().collect();
+            let mut deletions = self.remove_fields(&key, &fields, "hexpired");
+            self.changed(fields.len());
+            if self.follows() {
+                // Without ReplicasDoNotExpire: nothing is propagated.
+                continue;
+            }
+            if self.is_valkey() && self.keyspace.get(&key).is_none() {
+                deletions.push(Command::new([self.deletion_by_expiry(), &key]));
+                deletions.into_iter().for_each(|deletion| self.leave_to_replicas(deletion));
+                self.end_execution(out);
+            } else {
+                deletions.into_iter().for_each(|deletion| self.propagate(deletion, out));
+            }
+        }
+    }
+}
