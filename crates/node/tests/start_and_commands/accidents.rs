@@ -139,3 +139,16 @@ fn cm_8_a_node_without_an_address_is_shown_without_a_port() {
     let entry = format!("id={} ip= endpoint= role=master replication-offset=0 health=online", IDS[1]);
     assert!(shown.contains(&entry), "{shown}");
 }
+
+/// Found by the differential.
+#[test]
+fn a_waiting_reader_takes_the_id_of_xsetid_for_a_new_entry_when_a_group_is_destroyed() {
+    let mut node = super::data::master();
+    let reader = node.connect(5);
+    node.ask("XGROUP CREATE s g $ MKSTREAM");
+    assert_eq!(node.try_ask_as(reader, "XREAD BLOCK 0 STREAMS s $"), None);
+    node.ask("XSETID s 500");
+    assert_eq!(node.replies_to(reader), []);
+    node.ask("XGROUP DESTROY s g");
+    assert_eq!(node.replies_to(reader).iter().map(ToString::to_string).collect::<Vec<_>>(), ["[[s []]]"]);
+}

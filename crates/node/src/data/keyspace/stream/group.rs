@@ -127,6 +127,8 @@ impl StreamValue {
     /// Removes a group with all that it knows; says whether it was there.
     pub fn destroy_group(&mut self, name: &[u8]) -> bool {
         let Some(group) = self.groups.remove(name) else { return false };
+        // 7.0 looks at waiting readers now, and takes an id from XSETID for that of a new entry.
+        self.is_last_id_given = false;
         self.totals.take(group_totals(name, group.last_id));
         group.consumers.keys().for_each(|consumer| self.totals.take(consumer_totals(name, consumer)));
         group
