@@ -83,8 +83,7 @@ impl Node {
         _: &mut Context<'_>,
     ) -> Option<Reply> {
         let tracking = self.server.clients.session_mut(connection)?.tracking.as_mut();
-        let chosen = tracking.filter(|tracking| tracking.mode.opts_in || tracking.mode.opts_out);
-        let Some(tracking) = chosen else {
+        let Some(tracking) = tracking else {
             return Some(Reply::err(
                 "CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled",
             ));
