@@ -182,6 +182,7 @@ impl Sequence {
                 && !is_astray(&command)
                 && !pops_by_chance(&command)
                 && !has_stray_key(&command)
+                && !names_a_client(&command)
             {
                 return (connection, command);
             }
@@ -365,6 +366,13 @@ fn has_stray_key(command: &Command) -> bool {
     let is_stray = |key: &[u8]| !key.starts_with(b"{t}");
     command.is(0, "msetex") && keys.any(is_stray)
         || (command.is(0, "hgetex") || command.is(0, "hsetex")) && command.word(1).is_some_and(is_stray)
+}
+
+/// Whether it may name a client that exists: the two sides have their own ids.
+fn names_a_client(command: &Command) -> bool {
+    let is_small = |word: &[u8]| (1..6).contains(&word.len()) && word.iter().all(u8::is_ascii_digit);
+    let takes_an_id = command.is(0, "client") && (command.is(1, "tracking") || command.is(1, "unblock"));
+    takes_an_id && command.words().any(is_small)
 }
 
 /// Whether it may take slots away, or change an epoch: the server keeps that for all sequences.
