@@ -1,8 +1,8 @@
 //! What each command is for, in a few words: what COMMAND DOCS tells.
 //!
-//! Summaries are our own; since when a command is there, and its group, are as in 7.0.15.
+//! Summaries are our own; since when a command is there, and its group, are as in Redis.
 
-use crate::command_table::{COMMANDS, CommandHandler, Declaration};
+use crate::command_table::{COMMANDS, CommandHandler, Declaration, LATER_COMMANDS};
 
 /// The documentation of one command.
 #[derive(Clone, Copy, Debug)]
@@ -39,7 +39,10 @@ const fn running(commands: &[Declaration]) -> usize {
     count
 }
 
-const _: () = assert!(DOCUMENTED.len() == running(COMMANDS), "what runs is documented, and nothing else");
+const _: () = assert!(
+    DOCUMENTED.len() == running(COMMANDS) + LATER_COMMANDS.len(),
+    "what runs is documented, and nothing else"
+);
 
 #[rustfmt::skip]
 const DOCUMENTED: &[Documentation] = &[
@@ -201,6 +204,8 @@ const DOCUMENTED: &[Documentation] = &[
     row("info", "1.0.0", "server", "Describes the server"),
     row("keys", "1.0.0", "generic", "Lists the keys that a pattern matches"),
     row("lastsave", "1.0.0", "server", "Reports when the last snapshot was saved"),
+    row("latency|doctor", "2.8.13", "server", "Sums up the recorded events in words"),
+    row("latency|graph", "2.8.13", "server", "Draws the samples of an event"),
     row("latency|help", "2.8.13", "server", "Lists the subcommands of LATENCY"),
     row("latency|histogram", "7.0.0", "server", "Reports how long commands took"),
     row("latency|history", "2.8.13", "server", "Shows the latest samples of an event"),
@@ -212,6 +217,7 @@ const DOCUMENTED: &[Documentation] = &[
     row("llen", "1.0.0", "list", "Counts the elements of a list"),
     row("lmove", "6.2.0", "list", "Moves an element from an end of a list to an end of a list"),
     row("lmpop", "7.0.0", "list", "Takes elements from the first list that has some"),
+    row("lolwut", "5.0.0", "server", "Shows the version of the server"),
     row("lpop", "1.0.0", "list", "Takes elements from the head of a list"),
     row("lpos", "6.0.6", "list", "Reports where an element is in a list"),
     row("lpush", "1.0.0", "list", "Puts elements before the head of a list"),
@@ -250,6 +256,7 @@ const DOCUMENTED: &[Documentation] = &[
     row("pfadd", "2.8.9", "hyperloglog", "Adds elements to a HyperLogLog"),
     row("pfcount", "2.8.9", "hyperloglog", "Estimates the distinct elements in HyperLogLogs"),
     row("pfmerge", "2.8.9", "hyperloglog", "Merges HyperLogLogs"),
+    row("pfselftest", "2.8.9", "hyperloglog", "Checks the encodings and the estimates of HyperLogLogs"),
     row("ping", "1.0.0", "connection", "Checks that the server answers"),
     row("psetex", "2.6.0", "string", "Writes a string with a time to live in milliseconds"),
     row("psubscribe", "2.0.0", "pubsub", "Subscribes to the channels that patterns match"),
@@ -390,4 +397,18 @@ const DOCUMENTED: &[Documentation] = &[
     row("zscore", "1.2.0", "sorted-set", "Returns the score of a member"),
     row("zunion", "6.2.0", "sorted-set", "Finds the members of several sorted sets together"),
     row("zunionstore", "2.0.0", "sorted-set", "Stores the members of several sorted sets together"),
+    // Those of later versions.
+    row("hexpire", "7.4.0", "hash", "Lets fields expire after seconds"),
+    row("hexpireat", "7.4.0", "hash", "Lets fields expire at a time in seconds"),
+    row("hexpiretime", "7.4.0", "hash", "Reports when fields expire, in seconds"),
+    row("hgetdel", "8.0.0", "hash", "Returns the values of fields and deletes them"),
+    row("hgetex", "8.0.0", "hash", "Returns the values of fields and sets their expiry"),
+    row("hpersist", "7.4.0", "hash", "Takes the expiry of fields away"),
+    row("hpexpire", "7.4.0", "hash", "Lets fields expire after milliseconds"),
+    row("hpexpireat", "7.4.0", "hash", "Lets fields expire at a time in milliseconds"),
+    row("hpexpiretime", "7.4.0", "hash", "Reports when fields expire, in milliseconds"),
+    row("hpttl", "7.4.0", "hash", "Reports how many milliseconds fields have left"),
+    row("hsetex", "8.0.0", "hash", "Sets fields and their expiry"),
+    row("httl", "7.4.0", "hash", "Reports how many seconds fields have left"),
+    row("msetex", "8.4.0", "string", "Sets several keys with one expiry"),
 ];

@@ -19,6 +19,7 @@ mod opcode;
 mod reader;
 mod save;
 mod stream;
+mod timed_hash;
 mod writer;
 mod ziplist;
 
@@ -27,3 +28,4 @@ pub use dump::{RestoreError, dump, dump_functions, restore, restore_functions};
 pub use error::{RdbError, RdbFault};
 pub use load::{Loaded, LoadedKey, load};
 pub use save::{RecordRef, encoded_len, save};
+pub use writer::RdbOptions;

@@ -3,7 +3,7 @@
 //! No reply depends on the speed of the two sides: there are no keys that expire during the comparison, for example.
 
 use rcsim_engine::{Stream, Streams};
-use rcsim_protocol::Command;
+use rcsim_protocol::{Change, Command, Version};
 
 use super::forms;
 
@@ -125,8 +125,8 @@ pub(super) struct Sequence {
 }
 
 impl Sequence {
-    pub(super) fn new(streams: &Streams) -> Sequence {
-        let lines = |text: &'static str| text.lines().filter(|line| !line.is_empty()).collect();
+    pub(super) fn new(streams: &Streams, version: Version, only_fields: bool) -> Sequence {
+        let lines = |text: &'static str| text.lines().filter(|line| !line.is_empty()).collect::<Vec<_>>();
         let mut groups: [Vec<&str>; 6] = [
             forms::DATA,
             forms::SERVICE,
@@ -136,7 +136,15 @@ impl Sequence {
             forms::SCRIPTS,
         ]
         .map(lines);
+        groups[1].extend(lines(forms::ADMINISTRATION));
+        if version != Version::Redis70 {
+            groups[1].extend(lines(forms::LATER));
+        }
         let mut dice = streams.stream("differential", &[]);
+        if only_fields || version.has(Change::FieldsExpire) && dice.chance(1, 3) {
+            groups.fill(lines(forms::EXPIRING_FIELDS));
+            return Sequence { dice, groups, entries: 0 };
+        }
         // Half of the sequences are about one type, so that their commands meet the same keys more often.
         if let Some(theme) = dice.pick(THEMES).filter(|theme| !theme.is_empty()) {
             groups[4].retain(|form: &&str| form.split(' ').any(|word| word == *theme));
@@ -169,7 +177,13 @@ impl Sequence {
                 self.bend(&mut words);
             }
             let command = Command::new(words);
-            if !is_hasty(&command) && !is_harmful(&command) && !is_astray(&command) {
+            if !is_hasty(&command)
+                && !is_harmful(&command)
+                && !is_astray(&command)
+                && !pops_by_chance(&command)
+                && !has_stray_key(&command)
+                && !names_a_client(&command)
+            {
                 return (connection, command);
             }
         }
@@ -244,6 +258,10 @@ impl Sequence {
             "bit-offset" => BIT_OFFSETS,
             "channel" => CHANNELS,
             "id" => IDS,
+            "condition" => &["NX", "XX", "GT", "LT"],
+            "user" => forms::USERS,
+            "rule" => forms::RULES,
+            "digest" => forms::DIGESTS,
             "script" => forms::TEXTS,
             "library" => forms::LIBRARIES,
             "library-name" => forms::LIBRARY_NAMES,
@@ -272,6 +290,11 @@ impl Sequence {
 fn is_container(name: &[u8]) -> bool {
     [
         &b"CLIENT"[..],
+        b"ACL",
+        b"LATENCY",
+        b"MEMORY",
+        b"MODULE",
+        b"SLOWLOG",
         b"CLUSTER",
         b"CONFIG",
         b"COMMAND",
@@ -293,9 +316,24 @@ fn is_hasty(command: &Command) -> bool {
     let any = |range: std::ops::RangeInclusive<i64>| {
         command.words().skip(2).filter_map(number).any(|number| range.contains(&number))
     };
-    let in_ms = ["pexpire", "psetex", "restore"].iter().any(|name| command.is(0, name));
+    let in_ms = ["pexpire", "psetex", "restore", "restore-asking"].iter().any(|name| command.is(0, name));
     let in_seconds = ["expire", "setex"].iter().any(|name| command.is(0, name));
     let optional = ["set", "getex"].iter().any(|name| command.is(0, name));
+    // These have other small numbers too.
+    let soon = |index: usize, most: i64| {
+        command.word(index).and_then(number).is_some_and(|it| (1..=most).contains(&it))
+    };
+    let option_is_soon = |index| {
+        command.is(index, "ex") && soon(index + 1, 60) || command.is(index, "px") && soon(index + 1, 60_000)
+    };
+    if ["hgetex", "hsetex", "msetex"].iter().any(|name| command.is(0, name)) {
+        return (2..command.len()).any(option_is_soon)
+            || command.is(0, "msetex")
+                && (2..command.len()).any(|index| command.is(index, "exat") && soon(index + 1, 1 << 31));
+    }
+    if command.is(0, "hexpire") && soon(2, 60) || command.is(0, "hpexpire") && soon(2, 60_000) {
+        return true;
+    }
     let says = |option: &str| (2..command.len()).any(|index| command.is(index, option));
     (in_ms && any(1..=60_000))
         || (in_seconds && any(1..=60))
@@ -308,6 +346,33 @@ fn is_hasty(command: &Command) -> bool {
 fn is_astray(command: &Command) -> bool {
     let cursor = command.words().nth(1).and_then(|word| std::str::from_utf8(word).ok()?.parse::<i128>().ok());
     command.is(0, "scan") && cursor.is_some_and(|cursor| cursor != 0)
+}
+
+/// Whether the two sides may take different members from a set. SPOP is compared where it takes none or all, and on a
+/// set that never has more than one member.
+fn pops_by_chance(command: &Command) -> bool {
+    let count = command.word(2).and_then(|word| std::str::from_utf8(word).ok()?.parse::<i64>().ok());
+    match command.is(1, "{t}single") {
+        true => command.is(0, "sadd") && command.words().skip(2).any(|member| member != b"a"),
+        false => command.is(0, "spop") && (command.len() == 2 || matches!(count, Some(1..100))),
+    }
+}
+
+/// Whether it meets one of two accidents of Valkey 9 that a node does not have: 9.1.0 runs an MSETEX across slots, and
+/// HGETEX and HSETEX take a key that is named like an option for that option.
+fn has_stray_key(command: &Command) -> bool {
+    let count = command.word(1).and_then(|word| std::str::from_utf8(word).ok()?.parse::<usize>().ok());
+    let mut keys = command.words().skip(2).step_by(2).take(count.unwrap_or(0));
+    let is_stray = |key: &[u8]| !key.starts_with(b"{t}");
+    command.is(0, "msetex") && keys.any(is_stray)
+        || (command.is(0, "hgetex") || command.is(0, "hsetex")) && command.word(1).is_some_and(is_stray)
+}
+
+/// Whether it may name a client that exists: the two sides have their own ids.
+fn names_a_client(command: &Command) -> bool {
+    let is_small = |word: &[u8]| (1..6).contains(&word.len()) && word.iter().all(u8::is_ascii_digit);
+    let takes_an_id = command.is(0, "client") && (command.is(1, "tracking") || command.is(1, "unblock"));
+    takes_an_id && command.words().any(is_small)
 }
 
 /// Whether it may take slots away, or change an epoch: the server keeps that for all sequences.
@@ -324,7 +389,8 @@ fn changes_cluster(command: &Command) -> bool {
 
 /// Whether it may change what the comparison rests on, or wait.
 fn is_harmful(command: &Command) -> bool {
-    let waits = command.is(0, "wait") && !command.is(1, "0");
+    let waits =
+        command.is(0, "wait") && !command.is(1, "0") || command.is(0, "waitaof") && !command.is(2, "0");
     let kills = command.is(0, "client")
         && command.is(1, "kill")
         && (2..command.len()).any(|at| command.is(at, "replica"));
@@ -333,5 +399,7 @@ fn is_harmful(command: &Command) -> bool {
     let saves =
         ["bgsave", "bgrewriteaof", "shutdown"].iter().any(|name| command.is(0, name)) && command.len() == 1;
     let limits = command.is(0, "config") && command.is(1, "set") && command.is(2, "maxmemory");
-    waits || kills || pauses || limits || saves || changes_cluster(command)
+    // It takes a real server seconds.
+    let tests_itself = command.is(0, "pfselftest") && command.len() == 1;
+    waits || tests_itself || kills || pauses || limits || saves || changes_cluster(command)
 }
