@@ -1,6 +1,6 @@
 //! The candidate: when a replica starts an election, and when it has won.
 //!
-//! Rules: EL-1 … EL-5, EL-8 … EL-13, EL-21 … EL-24, PK-22, DV-19, DV-20, DV-38; the date of an election is in
+//! Rules: EL-1 … EL-5, EL-8 … EL-13, EL-21 … EL-24, PK-22, DV-19, DV-20, DV-38, DV-48; the date of an election is in
 //! `election_date`. Keeps: in Redis the state of a candidacy is not reset by winning, demotion or re-pointing (EL-21). Never: tracks the voters (votes are not de-duplicated, PK-22).
 
 use rcsim_observe::Event;
@@ -46,7 +46,9 @@ impl Node {
         let mut auth_age = out.now_ms - self.cluster.candidacy.time;
         if auth_age > self.cluster.retry_time() {
             self.cluster.schedule_election(master, &self.data, out);
-            if !self.cluster.candidacy.at_once {
+            let is_prompt =
+                self.cluster.manual_failover.in_progress() && self.has(Change::ManualElectionIsPrompt);
+            if !self.cluster.candidacy.at_once && !is_prompt {
                 return;
             }
             auth_age = 0;

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use rcsim_node::{BusInput, Effect, Input};
+use rcsim_observe::Event;
 use rcsim_protocol::bus::{Body, Extensions, Header, Heartbeat, Message};
 use rcsim_protocol::{Epoch, NodeFlags, NodeId, Reply, Slot, SlotSet, Version};
 
@@ -209,4 +210,37 @@ fn dv_22_a_replica_that_owns_a_slot_does_not_follow_an_empty_master_of_its_shard
         assert!(!node.effects.iter().any(|effect| matches!(effect, Effect::Exit(_))));
     }
     assert_eq!(believed(&mut node, 3), "myself,slave 1 0");
+}
+
+#[test]
+fn dv_2_a_stranger_gets_no_extensions_from_redis() {
+    for version in [Version::Redis74, Version::Redis8] {
+        let mut node = Bench::formed_as(0, version);
+        let link = node.node.accept_link(LOCALHOST, LOCALHOST, node.now_ms);
+        let sender = node.registry.node(NodeId::from_bytes([b'z'; 40]));
+        let header = Header { sender, ..plain_header(&node) };
+        let message = Message { header, body: Body::Ping(Heartbeat::default()) };
+        node.input(Input::Bus(link, BusInput::Received(Arc::new(message))));
+        assert_eq!(node.sent()[0].1.heartbeat().expect("a PONG").extensions, None, "{version}");
+    }
+}
+
+#[test]
+fn dv_48_valkey_asks_for_the_votes_of_a_manual_failover_in_the_turn_that_schedules_it() {
+    for (version, is_prompt) in [(Version::Redis8, false), (Version::Valkey81, true)] {
+        let mut node = Bench::formed_as(3, version);
+        node.ask("CLUSTER FAILOVER");
+        // One packet brings the offset of the paused master, and an epoch that is saved at the end of this turn.
+        let header =
+            Header { paused: true, config_epoch: Epoch(7), slots: slots(5461, 10922), ..plain_header(&node) };
+        node.receive(1, Message { header, body: Body::Ping(Heartbeat::default()) });
+        let steps = node.effects.iter().filter_map(|effect| match effect {
+            Effect::Event(Event::ElectionScheduled { .. }) => Some("scheduled"),
+            Effect::Event(Event::ElectionStarted { .. }) => Some("asked"),
+            Effect::Event(Event::ConfigSaved { .. }) => Some("saved"),
+            _ => None,
+        });
+        let expected = ["scheduled", if is_prompt { "asked" } else { "saved" }];
+        assert_eq!(steps.take(2).collect::<Vec<_>>(), expected, "{version}");
+    }
 }

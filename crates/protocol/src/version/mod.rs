@@ -99,7 +99,7 @@ impl Version {
     pub const fn numbers(self) -> (&'static str, &'static str) {
         match self {
             Version::Redis70 => ("7.0.15", "7.0.15"),
-            Version::Redis74 => ("7.4.1", "7.4.1"),
+            Version::Redis74 => ("7.4.7", "7.4.7"),
             Version::Redis8 => ("8.6.3", "8.6.3"),
             Version::Valkey81 => ("8.1.1", "7.2.4"),
             Version::Valkey90 => ("9.0.3", "7.2.4"),

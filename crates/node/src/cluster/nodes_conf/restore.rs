@@ -30,9 +30,9 @@ impl Cluster {
                 None => self.found_shard(out),
             }
         }
-        // My flags are others than in the file, which has no word for what I understand; Redis 8 does it as a replica (DV-73).
-        let is_replica_of_8 = self.has(Change::ClustersShareSecret) && !self.am_master();
-        if self.has(Change::PublishIsShort) || is_replica_of_8 {
+        // My flags are others than in the file, which has no word for what I understand; Redis does it as a replica (DV-73).
+        let is_later_replica = self.has(Change::ExtensionsAreAskedFor) && !self.am_master();
+        if self.has(Change::PublishIsShort) || is_later_replica {
             self.deferred.save();
             self.deferred.update_state = true;
         }
@@ -95,10 +95,6 @@ impl Cluster {
         let shard = fields.split(',').find_map(|field| field.strip_prefix("shard-id="));
         if let Some(shard) = shard.and_then(|shard| shard.parse().ok()) {
             self.shards.set(node, shard);
-        }
-        let told = fields.split(',').find_map(|field| field.strip_prefix("client-ipv4="));
-        if let Some(told) = told.and_then(|told| told.parse().ok()) {
-            self.view.peer_mut(node).rest_mut().client_ip = Some(told);
         }
         Some(hostname).filter(|hostname| !hostname.is_empty())
     }
