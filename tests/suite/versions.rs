@@ -125,6 +125,18 @@ fn dv_63_dv_68_another_version_reads_nodes_conf_but_not_every_snapshot() {
 }
 
 #[test]
+fn dv_82_valkey_in_a_formed_cluster_of_redis_8_cannot_restart_and_that_is_named() {
+    let nodes = r#""nodes": [ { "name": "n4", "version": "valkey-9.1" } ],"#;
+    let rest =
+        r#""timeline": [ { "at": "1s", "crash": "n4" }, { "at": "2s", "restart": "n4" } ], "until": "3s""#;
+    for (others, expected) in [(Version::Redis8, &[Some("X-24")][..]), (Version::Redis74, &[])] {
+        let summary = run(others, nodes, rest);
+        let found = summary.findings.iter().filter(|finding| finding.id == "S15");
+        assert_eq!(found.map(|finding| finding.known_as).collect::<Vec<_>>(), expected, "{others}");
+    }
+}
+
+#[test]
 fn a_failover_takes_as_long_as_the_delays_of_the_version_say() {
     let delay = |version| {
         let timeline = r#""timeline": [ { "at": "2s", "crash": "n1" } ], "until": "8s""#;

@@ -7,6 +7,7 @@
 //! with a time to live, writes of replicas, and disks that reported false fsyncs. If the disk had errors, only the
 //! order is checked, not the age (W-AO-01).
 
+mod base_versions;
 mod write_history;
 
 use std::collections::BTreeSet;
@@ -19,6 +20,7 @@ use rcsim_protocol::{NodeFlags, Slot, key_slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::known;
+use base_versions::BaseVersions;
 use write_history::{LoadResult, WriteHistory};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -28,7 +30,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A load yields a prefix of what the node did, cut between transactions; nothing is missing with `always`, and \
                with `everysec` and a healthy disk at most the last 2 s; the files are whole.",
     rules: &["AO-2", "AO-5", "AO-6", "AO-10", "AO-13", "AO-15"],
-    weaknesses: &[known::SWALLOWED_LOG, known::TORN_BEHIND, known::CLOCK_JUMP],
+    weaknesses: &[known::SWALLOWED_LOG, known::TORN_BEHIND, known::CLOCK_JUMP, known::FOREIGN_BASE],
     cost: Cost::PerChange,
     events: &[
         EventKind::Started,
@@ -69,6 +71,7 @@ pub struct Recovery {
     set_back: BTreeSet<Place>,
     /// Slots with a key that was evicted, or that got a time to live from an operator or a program.
     ending: BTreeSet<Slot>,
+    bases: BaseVersions,
     found: Vec<Finding>,
 }
 
@@ -77,6 +80,7 @@ impl Recovery {
     pub fn start(&mut self, world: &dyn WorldView) {
         for place in (0..world.place_count()).map(Place) {
             self.note_log(place, world);
+            self.bases.note_start(place, world);
             self.begin(place, 0, world);
         }
     }
@@ -87,6 +91,9 @@ impl Recovery {
         self.note_log(place, world);
         if let Some(history) = self.histories.get_mut(&place) {
             history.note_settings(place, world);
+        }
+        if let Event::Started { .. } = record.event {
+            self.bases.note_start(place, world);
         }
         if let Event::KeysChanged { slot: Some(slot), ends: true, .. } = record.event {
             self.ending.insert(slot);
@@ -110,6 +117,7 @@ impl Recovery {
             Event::ReplicationUp { full: true, .. } => _ = self.unlogged.insert(place),
             Event::AofRewritten { .. } => {
                 self.cut.remove(&place);
+                self.bases.note_rewrite(place);
                 if self.unlogged.remove(&place) {
                     self.begin(place, record.at_ns, world);
                 }
@@ -196,12 +204,13 @@ impl Recovery {
             return;
         }
         let is_torn_behind = why == DamageCause::EndsEarlyBeforeOthers && self.without_power.contains(&place);
-        let known_as = is_torn_behind.then_some(known::TORN_BEHIND);
-        let text = format!(
-            "{place} cannot load its append-only file: {}.",
-            damage(why),
-            place = world.place_name(place)
-        );
+        let (reason, known_as) = match self.bases.foreign(place).filter(|_| why == DamageCause::Snapshot) {
+            Some((writer, reader)) => {
+                (format!("{reader} does not read a base that {writer} wrote"), Some(known::FOREIGN_BASE))
+            }
+            None => (damage(why).to_owned(), is_torn_behind.then_some(known::TORN_BEHIND)),
+        };
+        let text = format!("{} cannot load its append-only file: {reason}.", world.place_name(place));
         self.report(place, at_ns, text, known_as);
     }
 

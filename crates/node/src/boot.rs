@@ -12,7 +12,7 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
 use rcsim_protocol::{Behaviour, NodeFlags, NodeId, Offset, ReplicationId, Rule, Settings};
 
-use crate::cluster::nodes_conf::{CorruptConfig, Damage, SavedConfig, parse};
+use crate::cluster::nodes_conf::{CorruptConfig, Damage, SavedConfig, check_fields, parse};
 use crate::context::Context;
 use crate::data::persistence::{DataDamage, Files, Source};
 use crate::node::Node;
@@ -205,6 +205,7 @@ fn read(text: &[u8], behaviour: Behaviour) -> Result<SavedConfig, CorruptConfig>
             return Err(CorruptConfig { line: Some(index as u32 + 1), damage: Damage::Blanks });
         }
     }
+    check_fields(text, behaviour.version)?;
     parse(text)
 }
 

@@ -303,6 +303,17 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         lasts: Lasts::Until("the dead master returns, or a command names another one"),
     },
     WeaknessConditions {
+        name: FOREIGN_BASE,
+        happened: "since its last rewrite the append-only file was kept by a version whose snapshots the starting one \
+                   does not read",
+        lasts: Lasts::Until("a version starts that reads it, or the disk is emptied"),
+    },
+    WeaknessConditions {
+        name: SAVED_SECRET,
+        happened: "Valkey saved this nodes.conf after a node of Redis 8 had run in the cluster",
+        lasts: Lasts::Until("an operator repairs the file"),
+    },
+    WeaknessConditions {
         name: SUB_REPLICA,
         happened: "the replica's master became a replica, and no change of the slot map has reached the replica \
                    since",

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use rcsim_observe::reason::PromotionCause;
 use rcsim_observe::{OperationKind, OperationOutcome, Part, Process};
+use rcsim_protocol::Version;
 
 use super::*;
 use crate::testing::{FakeWorld, SECOND, node, promoted};
@@ -225,5 +226,24 @@ fn ao_15_a_file_that_is_torn_behind_the_next_one_is_a_weakness_only_if_power_was
         desk.event(10 * SECOND, 0, ended);
         desk.event(11 * SECOND, 0, Event::DataDamaged { why: DamageCause::EndsEarlyBeforeOthers });
         assert_eq!(desk.recovery.findings()[0].known_as, expected);
+    }
+}
+
+#[test]
+fn dv_68_an_unreadable_base_is_a_weakness_only_if_another_version_may_have_written_it() {
+    let (old, new) = (Version::Redis70, Version::Valkey81);
+    // Each version in turn rewrites the file, but the last one fails to load it.
+    for (versions, expected) in
+        [(&[new, old][..], Some(known::FOREIGN_BASE)), (&[old, new], None), (&[new, old, old], None)]
+    {
+        let mut desk = RecoveryBench::new(AppendFsync::EverySec);
+        for version in versions {
+            desk.event(SECOND, 0, Event::AofRewritten { size: 1 });
+            desk.event(SECOND, 0, Event::Crashed);
+            desk.world.places[0].node.version = *version;
+            desk.event(SECOND, 0, Event::Started { node: node(0), fresh: false });
+        }
+        desk.event(SECOND, 0, Event::DataDamaged { why: DamageCause::Snapshot });
+        assert_eq!(desk.recovery.findings()[0].known_as, expected, "{versions:?}");
     }
 }

@@ -3,14 +3,14 @@
 //! Each start is compared with the id that was last durable in nodes.conf, with all votes that were sent, and with
 //! all epochs under which the node saved that it is a master. A file that is unreadable or lacks data is a known
 //! weakness after a power loss with unsynced changes, because the file is overwritten in place (W-NC-12, W-X-6,
-//! W-NC-02). After an emptied disk or RESET HARD the comparison starts again.
+//! W-NC-02), and after Valkey has met Redis 8 (W-X-24). After an emptied disk or RESET HARD the comparison starts again.
 
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
-use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
+use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::findings::{Findings, Violation};
@@ -24,7 +24,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "After a crash at any instant nodes.conf loads, names the same id, and its epochs are at least as high as \
                every vote that the node gave and every epoch that it won.",
     rules: &["NC-4", "NC-5", "NC-7", "NC-9", "LP-4"],
-    weaknesses: &[known::UNREADABLE_FILE, known::EMPTY_FILE, known::TORN_FILE, known::UNSAVED_VOTE],
+    weaknesses: &[
+        known::UNREADABLE_FILE,
+        known::EMPTY_FILE,
+        known::TORN_FILE,
+        known::UNSAVED_VOTE,
+        known::SAVED_SECRET,
+    ],
     cost: Cost::PerEvent,
     events: &[
         EventKind::ConfigSaved,
@@ -54,6 +60,10 @@ pub(crate) struct Restartability {
     promises: LiteMap<Place, Promise>,
     /// Hosts that lost power with unsynced changes of nodes.conf since their process last started.
     may_be_torn: BTreeSet<Place>,
+    /// Whether a node has run that sends the secret of its cluster (DV-2).
+    is_secret_sent: bool,
+    /// Hosts whose nodes.conf may have that secret as an address (DV-82).
+    may_have_secret: BTreeSet<Place>,
 }
 
 impl Invariant for Restartability {
@@ -61,8 +71,16 @@ impl Invariant for Restartability {
         &DESCRIPTION
     }
 
+    fn begin(&mut self, scene: Scene<'_>) {
+        self.is_secret_sent = scene.all_running().any(|(_, node)| sends_secret(node));
+        // The members of a formed cluster have heard from each other, and saved that.
+        let savers = scene.all_running().filter(|(_, node)| self.saves_secret(*node));
+        self.may_have_secret = savers.map(|(place, _)| place).collect();
+    }
+
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
         let Some(place) = record.place else { return };
+        self.follow_secret(place, &record.event, scene);
         match record.event {
             Event::VoteSent { epoch } => {
                 let promise = self.promises.entry(place).or_default();
@@ -81,7 +99,8 @@ impl Invariant for Restartability {
                 self.may_be_torn.extend(scene.world.config_was_unsynced(place).then_some(place));
             }
             Event::Exited { why: ExitCause::ConfigCorrupt } => {
-                let known_as = self.may_be_torn.contains(&place).then_some(known::UNREADABLE_FILE);
+                let known_as = (self.may_have_secret.contains(&place).then_some(known::SAVED_SECRET))
+                    .or(self.may_be_torn.contains(&place).then_some(known::UNREADABLE_FILE));
                 let text = format!(
                     "{place} cannot read its nodes.conf and does not come up.",
                     place = scene.place_name(place)
@@ -95,6 +114,25 @@ impl Invariant for Restartability {
 }
 
 impl Restartability {
+    fn follow_secret(&mut self, place: Place, event: &Event, scene: Scene<'_>) {
+        let Some(node) = scene.world.node(place) else { return };
+        match event {
+            Event::ConfigSaved { .. } if self.saves_secret(node) => {
+                self.may_have_secret.insert(place);
+            }
+            // Redis 7.0 proves nothing by its start: it keeps the field as a part of the host name (DV-63).
+            Event::Started { .. } if node.version().has(Change::ShardIds) => {
+                self.is_secret_sent |= sends_secret(node);
+                self.may_have_secret.remove(&place);
+            }
+            _ => (),
+        }
+    }
+
+    fn saves_secret(&self, node: &dyn NodeView) -> bool {
+        self.is_secret_sent && node.version().has(Change::ClientsHaveAddress)
+    }
+
     fn note_saved(&mut self, place: Place, scene: Scene<'_>) {
         let Some(node) = scene.world.node(place) else { return };
         let emptied = scene.world.disk_emptied(place);
@@ -154,6 +192,10 @@ impl Promise {
     }
 }
 
+fn sends_secret(node: &dyn NodeView) -> bool {
+    node.version().has(Change::ClustersShareSecret)
+}
+
 fn is_master(node: &dyn NodeView) -> bool {
     node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::MASTER))
 }
@@ -170,6 +212,8 @@ fn report(
 
 #[cfg(test)]
 mod tests {
+    use rcsim_protocol::Version;
+
     use super::*;
     use crate::testing::CheckBench;
 
@@ -238,6 +282,24 @@ mod tests {
             bench.event(0, ended);
             bench.event(0, Event::Exited { why: ExitCause::ConfigCorrupt });
             assert_eq!(bench.known("S15"), [expected]);
+        }
+    }
+
+    #[test]
+    fn dv_82_an_unreadable_file_is_known_if_valkey_saved_it_beside_redis_8() {
+        for (own, other, expected) in [
+            (Version::Valkey91, Version::Redis8, Some(known::SAVED_SECRET)),
+            (Version::Valkey91, Version::Redis74, None),
+            (Version::Redis74, Version::Redis8, None),
+        ] {
+            let mut bench = CheckBench::new(3, 1);
+            bench.world.places[0].node.version = own;
+            bench.crash(1);
+            bench.world.places[1].node.version = other;
+            bench.restart(1);
+            bench.event(0, SAVED);
+            bench.event(0, Event::Exited { why: ExitCause::ConfigCorrupt });
+            assert_eq!(bench.known("S15"), [expected], "{own} beside {other}");
         }
     }
 

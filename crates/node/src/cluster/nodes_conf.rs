@@ -5,6 +5,7 @@
 //! file.
 
 mod corrupt;
+mod fields;
 mod formed;
 mod parse;
 mod restore;
@@ -15,6 +16,7 @@ use std::fmt;
 use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx, Registry, Rule, Slot};
 
 pub use corrupt::{CorruptConfig, Damage};
+pub(crate) use fields::check_fields;
 pub use formed::{FormedFile, FormedLines};
 pub use parse::{SavedConfig, SavedNode, parse};
 

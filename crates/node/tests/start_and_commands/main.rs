@@ -18,6 +18,7 @@ mod key_events;
 mod keys;
 mod later;
 mod later_bus;
+mod later_files;
 mod loading;
 mod log;
 mod migrate;

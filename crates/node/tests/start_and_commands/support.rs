@@ -103,9 +103,19 @@ impl Bench {
 
     /// A process of this version that starts without any file.
     pub(crate) fn boot_as(version: Version, settings: Settings) -> Bench {
-        let behaviour = Behaviour { version, ..Behaviour::default() };
-        let boot = Boot { settings, port: 6379, cport: 16379, config: None, files: Files::new(), behaviour };
-        Bench::build(Dice(1), Registry::new(), |out| Node::boot(boot, out)).expect("a new node")
+        Bench::restart_as(version, settings, None, Files::new()).expect("a new node")
+    }
+
+    /// A process of this version that starts with these files, and has not loaded its data yet.
+    pub(crate) fn restart_as(
+        version: Version,
+        settings: Settings,
+        config: Option<&str>,
+        files: Files,
+    ) -> Result<Bench, BootError> {
+        let (config, behaviour) = (config.map(Vec::from), Behaviour { version, ..Behaviour::default() });
+        let boot = Boot { settings, port: 6379, cport: 16379, config, files, behaviour };
+        Bench::build(Dice(1), Registry::new(), |out| Node::boot(boot, out))
     }
 
     /// A process that starts with these files and still loads them.

@@ -17,6 +17,8 @@ pub enum DataDamage {
     MissingFile(String),
     /// The file has something that is no command.
     BadFormat(String),
+    /// The file begins with a snapshot of Valkey 9, which this version takes for a broken command (DV-68).
+    ForeignSnapshot(String),
     /// The file ends in the middle of a command, and `aof-load-truncated` is off.
     EndsEarly(String),
     /// A file ended in the middle of a command and was cut, and it is not the last one.
@@ -47,7 +49,9 @@ impl DataDamage {
             DataDamage::EndsEarlyBeforeOthers => DamageCause::EndsEarlyBeforeOthers,
             DataDamage::UnknownCommand { .. } => DamageCause::UnknownCommand,
             DataDamage::Crash(_) => DamageCause::Crash,
-            DataDamage::Snapshot(_) | DataDamage::Library(_) => DamageCause::Snapshot,
+            DataDamage::Snapshot(_) | DataDamage::ForeignSnapshot(_) | DataDamage::Library(_) => {
+                DamageCause::Snapshot
+            }
         }
     }
 }
@@ -59,7 +63,7 @@ impl fmt::Display for DataDamage {
             DataDamage::MissingFile(file) => {
                 write!(f, "Unable to obtain the AOF file {file} length. stat: No such file or directory")
             }
-            DataDamage::BadFormat(file) => {
+            DataDamage::BadFormat(file) | DataDamage::ForeignSnapshot(file) => {
                 write!(f, "Bad file format reading the append only file {file}")
             }
             DataDamage::EndsEarly(file) => {

@@ -82,6 +82,9 @@ fn read_file(name: &str, bytes: &[u8], server: Version) -> LogSource {
     if !SNAPSHOTS.iter().any(|name| bytes.starts_with(name)) {
         return file(Default::default(), read_log(bytes, 0, name));
     }
+    if bytes.starts_with(b"VALKEY") && !server.reads_snapshots(Version::Valkey90.snapshots()) {
+        return file(Default::default(), Err(DataDamage::ForeignSnapshot(name.to_owned())));
+    }
     match rdb::load(bytes, None, server) {
         Ok(loaded) => file((loaded.functions, loaded.records), read_log(bytes, loaded.length, name)),
         Err(error) => file(Default::default(), Err(DataDamage::Snapshot(error))),
