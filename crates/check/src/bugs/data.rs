@@ -161,7 +161,7 @@ pub(super) const ALL: &[Bug] = &[
         id: "BT-7",
         title: "Keys of a slot that was given away come back at a start",
         presence: Presence::Yes,
-        cured: "none is known",
+        cured: "Valkey 8.0 and Redis 8.4: such keys are deleted at the start",
         upstream: "",
         breaks: &["L11"],
         finds: &["BT-7", "L11"],

@@ -47,7 +47,7 @@ pub(super) const ALL: &[Bug] = &[
         id: "EL-05",
         title: "A replica that missed its dead master's last epoch can never be elected",
         presence: Presence::Yes,
-        cured: "Valkey in 2025, after 8.1.1",
+        cured: "Valkey 9.0",
         upstream: "valkey #2169, #2178, #1813",
         breaks: &["L4"],
         finds: &["EL-05", "L4"],
