@@ -38,7 +38,8 @@ pub(crate) fn table(lines: &[FigureComparison]) -> String {
     text.push_str(
         "Median [5th..95th percentile]; ms since the fault or the command, h_* since the heal.\n\
          ratio: of the medians, for traffic of the means; KS: Kolmogorov-Smirnov distance.\n\
-         Pass marks: medians within 10 %, traffic within 5 %, KS at most 0.25 for first PFAIL, first FAIL and promotion.\n",
+         Pass marks: medians within 10 %, traffic within 5 %, KS at most 0.25 for first PFAIL, first FAIL and promotion;\n\
+         with fewer than 35 measured runs, at most what such samples exceed by chance once in twenty cases (0.38 with 14).\n",
     );
     text
 }
