@@ -137,6 +137,18 @@ fn dv_82_valkey_in_a_formed_cluster_of_redis_8_cannot_restart_and_that_is_named(
 }
 
 #[test]
+fn the_library_chooses_a_version_and_upgrades_one_node() {
+    let mut cluster = rcsim::Simulation::builder().version(Version::Valkey81).build().expect("it is right");
+    cluster.crash("n4").expect("it is there");
+    cluster.restart_as("n4", rcsim::prelude::Version::Valkey91).expect("it is there");
+    cluster.run_for(rcsim::prelude::Span::from_secs(1));
+    for (node, number) in [("n1", "8.1.1"), ("n4", "9.1.2")] {
+        let info = cluster.command(node, ["INFO", "server"]).expect("it is there").expect("it answers");
+        assert!(info.to_string().contains(&format!("valkey_version:{number}")), "{node}: {info}");
+    }
+}
+
+#[test]
 fn a_failover_takes_as_long_as_the_delays_of_the_version_say() {
     let delay = |version| {
         let timeline = r#""timeline": [ { "at": "2s", "crash": "n1" } ], "until": "8s""#;

@@ -1,6 +1,6 @@
 //! The builder of a [`Simulation`].
 
-use rcsim_protocol::{Rule, Settings};
+use rcsim_protocol::{Rule, Settings, Version};
 use rcsim_scenario::{ClientSpec, Diagnostics, Distribution, NodeOverride, Scenario, Wire, setting_value};
 
 use crate::{Error, Simulation};
@@ -27,6 +27,12 @@ impl Builder {
     /// replicates `n1` in a cluster of three masters.
     pub fn replicas(mut self, replicas: u16) -> Builder {
         self.scenario.cluster.replicas = replicas;
+        self
+    }
+
+    /// The server version of all nodes; by default Redis 7.0.15. [`Simulation::restart_as`] changes that of one node.
+    pub fn version(mut self, version: Version) -> Builder {
+        self.scenario.cluster.version = version;
         self
     }
 

@@ -1,5 +1,6 @@
 //! Injects faults by the name of the node. [`Simulation::act`] executes every other action of a timeline.
 
+use rcsim_protocol::Version;
 use rcsim_scenario::{Action, Address, DiskContents, Target};
 
 use crate::{Error, Simulation};
@@ -51,6 +52,16 @@ impl Simulation {
     pub fn restart(&mut self, node: &str) -> Result<(), Error> {
         let who = self.target(node)?;
         self.act(Action::Restart { who, disk: DiskContents::Kept, address: Address::Same });
+        Ok(())
+    }
+
+    /// Like [`Simulation::restart`], but as another version of the server: an upgrade or a downgrade.
+    ///
+    /// # Errors
+    /// [`Error::UnknownNode`]
+    pub fn restart_as(&mut self, node: &str, version: Version) -> Result<(), Error> {
+        let who = self.target(node)?;
+        self.act(Action::Upgrade { who, disk: DiskContents::Kept, address: Address::Same, version });
         Ok(())
     }
 

@@ -85,7 +85,7 @@ pub mod prelude {
         Ending, Event, Finding, Loss, NodeView, Operation, OperationOutcome, Place, Process, Record,
         WorldView,
     };
-    pub use rcsim_protocol::{Command, Epoch, Reply, Rule, Slot, key_slot};
+    pub use rcsim_protocol::{Command, Epoch, Reply, Rule, Slot, Version, key_slot};
     pub use rcsim_scenario::{
         Action, Address, ClientSpec, CommandLine, Count, DiskContents, Distribution, Entry, EventFilter,
         Expectation, Pacing, Profile, Rate, Ratio, ReadsFrom, Scenario, Span, Spread, State, Target, Traffic,
