@@ -438,6 +438,18 @@ fn dv_48_a_manual_failover_of_valkey_does_not_wait_for_the_retry_of_an_election(
 }
 
 #[test]
+fn dv_48_valkey_asks_for_votes_in_the_turn_of_a_forced_failover() {
+    let force = ask("2s", "n4", "CLUSTER FAILOVER FORCE", OK);
+    let rest = format!(
+        r#""timeline": [ {force}, {{ "at": "2001ms", "check": [ {{ "event": "election-started" }} ] }} ], "until": "3s""#
+    );
+    for version in all() {
+        let is_late = finds(&run(version, "", &rest), "check-1-1-unseen");
+        assert_eq!(is_late, REDIS.contains(&version), "{version}");
+    }
+}
+
+#[test]
 fn dv_8_dv_10_a_late_ping_sends_a_replica_back_only_in_valkey_before_9_1() {
     for version in all() {
         let summary = regression("X-22-a-replica-returns-to-its-dead-master", version, "12s");

@@ -62,7 +62,7 @@ changes! {
     BestReplicaStandsNow   "DV-18" -       Valkey91 "The best replica does not wait once all replicas see the master failed."
     FailStartsElection     "DV-39" -       Valkey90 "An election is scheduled in the turn in which the master fails."
     StaleElectionsEnd      "DV-19" -       Valkey81 "An election ends when the replica wins, follows another master, or a newer epoch is claimed."
-    ManualElectionIsPrompt "DV-48" -       Valkey81 "A manual failover asks for votes in the turn that schedules its election."
+    ManualElectionIsPrompt "DV-48" -       Valkey81 "A manual failover asks for votes in the turn in which it is ready."
     SlotlessMasterReplaced "DV-20" -       Valkey81 "A master without slots can be replaced, too."
     ShardsVoteAnyTime      "DV-41" -       Valkey81 "A voter need not wait between two votes for the same shard."
     StartingMasterIsSilent "DV-42" -       Valkey91 "A master does not vote while it waits after its start."

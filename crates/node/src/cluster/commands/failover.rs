@@ -37,7 +37,10 @@ impl Node {
             ManualFailoverKind::Default => {
                 self.cluster.send_to(master, Body::MfStart, &self.data, out);
             }
-            ManualFailoverKind::Force | ManualFailoverKind::HandOver => {}
+            ManualFailoverKind::Force | ManualFailoverKind::HandOver => {
+                // Redis waits for the next cron (DV-48).
+                self.cluster.deferred.handle_failover |= self.has(Change::ManualElectionIsPrompt);
+            }
             ManualFailoverKind::Takeover => {
                 self.cluster.bump_config_epoch(out);
                 self.promote(PromotionCause::Takeover, out);
