@@ -125,6 +125,30 @@ fn dv_63_dv_68_another_version_reads_nodes_conf_but_not_every_snapshot() {
 }
 
 #[test]
+fn dv_82_valkey_in_a_formed_cluster_of_redis_8_cannot_restart_and_that_is_named() {
+    let nodes = r#""nodes": [ { "name": "n4", "version": "valkey-9.1" } ],"#;
+    let rest =
+        r#""timeline": [ { "at": "1s", "crash": "n4" }, { "at": "2s", "restart": "n4" } ], "until": "3s""#;
+    for (others, expected) in [(Version::Redis8, &[Some("X-24")][..]), (Version::Redis74, &[])] {
+        let summary = run(others, nodes, rest);
+        let found = summary.findings.iter().filter(|finding| finding.id == "S15");
+        assert_eq!(found.map(|finding| finding.known_as).collect::<Vec<_>>(), expected, "{others}");
+    }
+}
+
+#[test]
+fn the_library_chooses_a_version_and_upgrades_one_node() {
+    let mut cluster = rcsim::Simulation::builder().version(Version::Valkey81).build().expect("it is right");
+    cluster.crash("n4").expect("it is there");
+    cluster.restart_as("n4", rcsim::prelude::Version::Valkey91).expect("it is there");
+    cluster.run_for(rcsim::prelude::Span::from_secs(1));
+    for (node, number) in [("n1", "8.1.1"), ("n4", "9.1.2")] {
+        let info = cluster.command(node, ["INFO", "server"]).expect("it is there").expect("it answers");
+        assert!(info.to_string().contains(&format!("valkey_version:{number}")), "{node}: {info}");
+    }
+}
+
+#[test]
 fn a_failover_takes_as_long_as_the_delays_of_the_version_say() {
     let delay = |version| {
         let timeline = r#""timeline": [ { "at": "2s", "crash": "n1" } ], "until": "8s""#;
@@ -410,6 +434,18 @@ fn dv_48_a_manual_failover_of_valkey_does_not_wait_for_the_retry_of_an_election(
     );
     for version in all() {
         assert_eq!(holds(version, "", &rest), VALKEY.contains(&version), "{version}");
+    }
+}
+
+#[test]
+fn dv_48_valkey_asks_for_votes_in_the_turn_of_a_forced_failover() {
+    let force = ask("2s", "n4", "CLUSTER FAILOVER FORCE", OK);
+    let rest = format!(
+        r#""timeline": [ {force}, {{ "at": "2001ms", "check": [ {{ "event": "election-started" }} ] }} ], "until": "3s""#
+    );
+    for version in all() {
+        let is_late = finds(&run(version, "", &rest), "check-1-1-unseen");
+        assert_eq!(is_late, REDIS.contains(&version), "{version}");
     }
 }
 
