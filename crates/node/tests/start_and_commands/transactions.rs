@@ -1,7 +1,7 @@
 //! Transactions: what is queued, what runs, and what ends one early.
 
 use rcsim_observe::NodeView;
-use rcsim_protocol::Reply;
+use rcsim_protocol::{Reply, Version};
 
 use super::commands::error;
 use super::support::Bench;
@@ -134,4 +134,13 @@ fn children_begin_behind_a_transaction() {
     let replies = told(&mut node, &["MULTI", "SET bar 1", "BGREWRITEAOF", "EXEC"]);
     assert_eq!(replies[3], "[OK Background append only file rewriting scheduled]");
     assert!(!node.effects.iter().any(|effect| matches!(effect, rcsim_node::Effect::Fork { .. })));
+}
+
+#[test]
+fn dv_74_valkey_9_names_the_command_that_a_transaction_refuses() {
+    for version in [Version::Valkey90, Version::Valkey91] {
+        let mut node = Bench::formed_as(0, version);
+        node.ask("MULTI");
+        assert_eq!(node.ask("WATCH a"), error("ERR Command 'watch' not allowed inside a transaction"));
+    }
 }

@@ -92,7 +92,7 @@ changes! {
     ExportsTellTheirRest   "DV-59" -       Valkey91 "CLUSTER GETSLOTMIGRATIONS tells how much is not sent yet."
     FreshShardsArePinged   "DV-37" -       Valkey91 "A master whose stream is empty sends its first replicas a PING within a second."
     NestedMultiAborts      "DV-74" -       Valkey81 "MULTI and WATCH inside of a transaction are errors that end it."
-    RefusalNamesCommand    "DV-74" -       Valkey91 "A command that no transaction takes is named in the error."
+    RefusalNamesCommand    "DV-74" -       Valkey90 "A command that no transaction takes is named in the error."
     TypesAreChecked        "DV-74" -       Valkey81 "SCAN refuses a type that does not exist."
     PortsAreChecked        "DV-74" -       Valkey81 "CLUSTER MEET says which port is out of range."
     BusBytesAreCounted     "DV-65" -       Valkey91 "CLUSTER INFO counts the bytes of the bus."
