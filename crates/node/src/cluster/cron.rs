@@ -65,7 +65,7 @@ impl Cluster {
                 continue;
             }
             self.pfail_count += u32::from(flags.any(NodeFlags::PFAIL));
-            let age = out.now_ms - self.view.peer(node).rest().ctime;
+            let age = out.now_ms - self.view.peer(node).details().ctime;
             let too_old = age > self.handshake_timeout() && self.keeps(Rule::HandshakesEnd);
             if flags.any(NodeFlags::HANDSHAKE) && too_old {
                 self.delete_node(node, Departure::HandshakeTimeout, out);

@@ -108,7 +108,7 @@ impl Cluster {
                 && !self.view.flags(**replica).any(NodeFlags::NOFAILOVER)
                 && (ties || if best_first { theirs > mine } else { theirs < mine })
         };
-        self.view.peer(master).rest().replicas.iter().filter(ahead).count() as u32
+        self.view.peer(master).details().replicas.iter().filter(ahead).count() as u32
     }
 
     /// How many masters failed beside mine whose replicas go first, by the ids of their shards (DV-17).
@@ -119,7 +119,7 @@ impl Cluster {
         let factor = i64::from(self.settings.cluster_replica_validity_factor);
         let oldest = self.clock.now_ms - self.node_timeout() * factor;
         let goes_first = |node: &&NodeIx| {
-            let rest = self.view.peer(**node).rest();
+            let rest = self.view.peer(**node).details();
             self.is_master(**node)
                 && self.has_failed(**node)
                 && self.view.has_slots(**node)
@@ -140,6 +140,6 @@ impl Cluster {
             && self.has_failed(master)
             && data.replica_offset() != Offset::ZERO
             && ranks == Ranks { own: 0, failed_masters: 0 }
-            && self.view.peer(master).rest().replicas.iter().all(knows)
+            && self.view.peer(master).details().replicas.iter().all(knows)
     }
 }

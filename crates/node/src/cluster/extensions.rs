@@ -73,15 +73,16 @@ impl Cluster {
     pub(super) fn learn_secret(&mut self, sender: NodeIx, secret: Option<NodeId>) {
         if self.has(Change::ClustersShareSecret) {
             self.secret = self.secret.into_iter().chain(secret).min();
-        } else if self.has(Change::ClientsHaveAddress) && self.view.peer(sender).rest().client_ip != secret {
-            self.view.peer_mut(sender).rest_mut().client_ip = secret;
+        } else if self.has(Change::ClientsHaveAddress) && self.view.peer(sender).details().client_ip != secret
+        {
+            self.view.peer_mut(sender).details_mut().client_ip = secret;
             self.deferred.save();
         }
     }
 
     /// The IP, or what a node takes for it, that clients are told for a node.
     pub(crate) fn client_ip(&self, node: NodeIx, registry: &Registry) -> String {
-        match self.view.peer(node).rest().client_ip {
+        match self.view.peer(node).details().client_ip {
             Some(told) => told.to_string(),
             None => registry.address_of(self.view.address(node)).ip_text(),
         }

@@ -131,7 +131,7 @@ impl Cluster {
         }
         self.view.set_flags(subject, NodeFlags::PFAIL, false);
         self.view.set_flags(subject, NodeFlags::FAIL, true);
-        self.view.peer_mut(subject).rest_mut().fail_time = out.now_ms;
+        self.view.peer_mut(subject).details_mut().fail_time = out.now_ms;
         self.deferred.save();
         self.deferred.update_state = true;
     }
@@ -155,7 +155,7 @@ impl Cluster {
 
     /// A failed node answered: is the FAIL over (FD-14)?
     pub(super) fn consider_clearing_fail(&mut self, node: NodeIx, out: &mut Context<'_>) {
-        let age = out.now_ms - self.view.peer(node).rest().fail_time;
+        let age = out.now_ms - self.view.peer(node).details().fail_time;
         let why = if !self.keeps(Rule::FailEnds) {
             return;
         } else if !self.is_master(node) {

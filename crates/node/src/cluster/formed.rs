@@ -184,7 +184,7 @@ impl Cluster {
         for member in members {
             self.view.peer_mut(member.id).master = member.master;
             self.view.set_slots(member.id, member.slots.clone());
-            let followed = !self.view.peer(member.id).rest().replicas.is_empty();
+            let followed = !self.view.peer(member.id).details().replicas.is_empty();
             self.view.set_flags(member.id, NodeFlags::MIGRATE_TO, followed);
             if self.is_in_stream(member.id) && member.id != self.me() {
                 self.view.peer_mut(member.id).repl_offset = offset;
@@ -208,6 +208,6 @@ impl Cluster {
     /// Whether a node produces or applies a stream: a master does from its first replica on (RP-2).
     pub(crate) fn is_in_stream(&self, node: NodeIx) -> bool {
         let peer = self.view.peer(node);
-        peer.master.is_some() || !peer.rest().replicas.is_empty()
+        peer.master.is_some() || !peer.details().replicas.is_empty()
     }
 }

@@ -210,7 +210,7 @@ impl Cluster {
                 self.view.edit_reports(other, |reports| reports.retain(|report| report.reporter != node));
             }
         }
-        for replica in std::mem::take(&mut self.view.peer_mut(node).rest_mut().replicas) {
+        for replica in std::mem::take(&mut self.view.peer_mut(node).details_mut().replicas) {
             self.view.peer_mut(replica).master = None;
         }
         if let Some(master) = self.view.peer_mut(node).master.take() {

@@ -128,7 +128,7 @@ impl fmt::Display for NodesConfLine<'_> {
         let hostname = self.cluster.hostname_of(subject);
         if self.is_saved && self.cluster.has(Change::ShardIds) {
             write!(f, ",{}", hostname.unwrap_or_default())?;
-            if let Some(told) = peer.rest().client_ip {
+            if let Some(told) = peer.details().client_ip {
                 write!(f, ",client-ipv4={told}")?;
             }
             write!(f, ",tls-port=0")?;

@@ -122,7 +122,7 @@ impl Cluster {
     /// Notes that a node replicates a master (RM-3).
     pub(super) fn attach(&mut self, replica: NodeIx, master: NodeIx) {
         self.view.peer_mut(replica).master = Some(master);
-        let replicas = &mut self.view.peer_mut(master).rest_mut().replicas;
+        let replicas = &mut self.view.peer_mut(master).details_mut().replicas;
         if !replicas.contains(&replica) {
             replicas.push(replica);
         }
@@ -133,12 +133,12 @@ impl Cluster {
     /// Notes that a node no longer replicates a master. One that loses its last replica so is no target (RM-3).
     pub(super) fn detach(&mut self, replica: NodeIx, master: NodeIx) {
         self.view.peer_mut(replica).master = None;
-        let Some(record) = self.view.get(master).map(|peer| peer.rest().replicas.len()) else {
+        let Some(record) = self.view.get(master).map(|peer| peer.details().replicas.len()) else {
             return;
         };
-        self.view.peer_mut(master).rest_mut().replicas.retain(|node| *node != replica);
+        self.view.peer_mut(master).details_mut().replicas.retain(|node| *node != replica);
         self.view.touch();
-        if record > 0 && self.view.peer(master).rest().replicas.is_empty() {
+        if record > 0 && self.view.peer(master).details().replicas.is_empty() {
             self.view.set_flags(master, NodeFlags::MIGRATE_TO, false);
         }
     }

@@ -37,14 +37,14 @@ impl Node {
         let Some(master) = self.cluster.my_master() else { return };
         let barrier = self.settings.cluster_migration_barrier;
         let healthy = |node: &&NodeIx| !self.cluster.view.flags(**node).any(SILENT);
-        let working = self.cluster.view.peer(master).rest().replicas.iter().filter(healthy).count() as u32;
+        let working = self.cluster.view.peer(master).details().replicas.iter().filter(healthy).count() as u32;
         let needed_here = i64::from(working) <= i64::from(barrier);
         if needed_here && self.keeps(Rule::BarrierIsKept) {
             return self.cluster.decline_migration(None, NoMigration::Barrier { working, barrier }, out);
         }
         let (target, candidate) = self.cluster.target_and_candidate(richest, out);
         let Some(target) = target else { return };
-        let orphaned_for = out.now_ms - self.cluster.view.peer(target).rest().orphaned_time;
+        let orphaned_for = out.now_ms - self.cluster.view.peer(target).details().orphaned_time;
         if candidate != self.me() && self.keeps(Rule::SmallestIdMoves) {
             self.cluster.decline_migration(Some(target), NoMigration::NotTheCandidate, out);
         } else if orphaned_for <= ORPHANED_FOR_MS && self.keeps(Rule::OrphansWait) {
@@ -81,7 +81,7 @@ impl Cluster {
     }
 
     fn replicas_without_fail(&self, master: NodeIx) -> u32 {
-        let replicas = &self.view.peer(master).rest().replicas;
+        let replicas = &self.view.peer(master).details().replicas;
         replicas.iter().filter(|replica| !self.has_failed(**replica)).count() as u32
     }
 
@@ -97,16 +97,16 @@ impl Cluster {
             let deserted = flags.any(NodeFlags::MIGRATE_TO) && working == 0;
             let orphan = is_master && !flags.any(NodeFlags::FAIL) && deserted;
             let peer = self.view.peer_mut(node);
-            if !orphan && peer.rest().orphaned_time != 0 {
-                peer.rest_mut().orphaned_time = 0;
-            } else if orphan && peer.rest().orphaned_time == 0 {
-                peer.rest_mut().orphaned_time = out.now_ms;
+            if !orphan && peer.details().orphaned_time != 0 {
+                peer.details_mut().orphaned_time = 0;
+            } else if orphan && peer.details().orphaned_time == 0 {
+                peer.details_mut().orphaned_time = out.now_ms;
             }
             if orphan && target.is_none() && self.slot_count(node) > 0 {
                 target = Some(node);
             }
             if is_master && working == richest {
-                let replicas = self.view.peer(node).rest().replicas.iter().copied();
+                let replicas = self.view.peer(node).details().replicas.iter().copied();
                 candidate = replicas
                     .chain([candidate])
                     .min_by_key(|replica| out.registry.id(*replica))

@@ -119,7 +119,7 @@ impl Cluster {
 
     /// The replicas of a master get its new shard.
     fn take_replicas_along(&mut self, master: NodeIx, shard: NodeId) {
-        for replica in self.view.peer(master).rest().replicas.clone() {
+        for replica in self.view.peer(master).details().replicas.clone() {
             if self.shards.set(replica, shard) {
                 self.deferred.save_durably();
             }

@@ -185,7 +185,7 @@ impl Cluster {
         self.view
             .order()
             .iter()
-            .any(|node| self.is_master(*node) && !self.view.peer(*node).rest().replicas.is_empty())
+            .any(|node| self.is_master(*node) && !self.view.peer(*node).details().replicas.is_empty())
     }
 
     /// Gives slots to a node, or makes them unassigned, and emits events.

@@ -314,14 +314,14 @@ impl View {
     /// Notes the hostname that a node told, or that it told none (PK-18).
     pub(crate) fn set_hostname(&mut self, node: NodeIx, hostname: &Option<Arc<str>>) {
         self.has_hostnames |= hostname.is_some();
-        if self.has_hostnames && self.peer(node).rest().hostname != *hostname {
-            self.peer_mut(node).rest_mut().hostname.clone_from(hostname);
+        if self.has_hostnames && self.peer(node).details().hostname != *hostname {
+            self.peer_mut(node).details_mut().hostname.clone_from(hostname);
         }
     }
 
     /// Lets `change` edit the failure reports about a node.
     pub(crate) fn edit_reports<T>(&mut self, node: NodeIx, change: impl FnOnce(&mut Vec<Report>) -> T) -> T {
-        let result = change(&mut self.peer_mut(node).rest_mut().reports);
+        let result = change(&mut self.peer_mut(node).details_mut().reports);
         self.rewatch(node);
         result
     }
@@ -338,7 +338,7 @@ impl View {
         self.rows[node.index()] = NodeRow { address, flags, marks: 0, card: None };
         self.peers[node.index()] = Some(Peer::new());
         if flags.any(NodeFlags::HANDSHAKE) {
-            self.peer_mut(node).rest_mut().ctime = now_ms;
+            self.peer_mut(node).details_mut().ctime = now_ms;
         }
         self.order.push(node);
         self.touch();
@@ -376,8 +376,8 @@ impl View {
             if peer.master == Some(from) {
                 peer.master = Some(to);
             }
-            if peer.rest().replicas.contains(&from) {
-                let replicas = peer.rest_mut().replicas.iter_mut();
+            if peer.details().replicas.contains(&from) {
+                let replicas = peer.details_mut().replicas.iter_mut();
                 replicas.filter(|replica| **replica == from).for_each(|replica| *replica = to);
             }
         }

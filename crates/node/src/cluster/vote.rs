@@ -82,7 +82,7 @@ impl Cluster {
     /// 5: one vote per shard in twice the node timeout, also for manual failovers; not in every version (DV-41).
     fn no_recent_vote_for(&self, master: NodeIx) -> Result<(), VoteDenied> {
         let throttle = 2 * self.node_timeout();
-        let age = self.clock.now_ms - self.view.peer(master).rest().voted_time;
+        let age = self.clock.now_ms - self.view.peer(master).details().voted_time;
         let is_paced = self.keeps(Rule::OneVotePerShard) && !self.has(Change::ShardsVoteAnyTime);
         let too_soon = is_paced && age < throttle;
         if too_soon { Err(VoteDenied::TooSoon { wait_ms: throttle - age }) } else { Ok(()) }
@@ -112,7 +112,7 @@ impl Cluster {
         out: &mut Context<'_>,
     ) {
         self.last_vote_epoch = self.current_epoch;
-        self.view.peer_mut(master).rest_mut().voted_time = out.now_ms;
+        self.view.peer_mut(master).details_mut().voted_time = out.now_ms;
         let answered = self.send_to(candidate, Body::AuthAck, data, out);
         if self.keeps(Rule::VoteIsDurable) {
             self.deferred.save_durably();

@@ -26,7 +26,7 @@ impl Node {
         if self.cluster.view.flags(master).any(NodeFlags::SLAVE) {
             return Err(Reply::err("The specified node is not a master"));
         }
-        let replicas = self.cluster.view.peer(master).rest().replicas.iter();
+        let replicas = self.cluster.view.peer(master).details().replicas.iter();
         Ok(Reply::Array(
             replicas.map(|node| Reply::bulk(self.cluster.describe(*node, out.registry))).collect(),
         ))

@@ -20,7 +20,7 @@ impl Node {
                 .cluster
                 .view
                 .peer(*owner)
-                .rest()
+                .details()
                 .replicas
                 .iter()
                 .filter(|node| self.cluster.is_usable_replica(**node, &self.data));
@@ -59,7 +59,7 @@ impl Cluster {
         let order = self.view.order().iter().copied();
         if !self.has(Change::ShardIds) {
             let with_replicas = |master| {
-                let replicas = &self.view.peer(master).rest().replicas;
+                let replicas = &self.view.peer(master).details().replicas;
                 [master].into_iter().chain(replicas.iter().copied()).collect()
             };
             return order.filter(|node| self.is_master(*node)).map(with_replicas).collect();

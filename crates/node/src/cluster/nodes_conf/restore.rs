@@ -56,10 +56,10 @@ impl Cluster {
         self.view.set_hostname(node, &hostname.map(Arc::from));
         self.view.set_flags(node, line.flags, true);
         if line.flags.any(NodeFlags::HANDSHAKE) {
-            self.view.peer_mut(node).rest_mut().ctime = now;
+            self.view.peer_mut(node).details_mut().ctime = now;
         }
         if line.flags.any(NodeFlags::FAIL) {
-            self.view.peer_mut(node).rest_mut().fail_time = now;
+            self.view.peer_mut(node).details_mut().fail_time = now;
         }
         if let Some(master) = line.master {
             let master = self.placeholder(master, out);

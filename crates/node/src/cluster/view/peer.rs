@@ -29,10 +29,10 @@ pub struct Peer {
     pub(crate) master: Option<NodeIx>,
     /// What is seldom touched; nothing while it is as on the first day, as it is for most nodes of a large cluster.
     /// The members of a formed cluster share it until one of them changes it.
-    pub(super) rest: Option<Arc<PeerDetails>>,
+    pub(super) details: Option<Arc<PeerDetails>>,
 }
 
-/// The rest of a record.
+/// The parts of a record that are seldom touched.
 #[derive(Clone, Debug)]
 pub struct PeerDetails {
     /// When the record was made; kept for handshakes only (ND-1).
@@ -52,7 +52,7 @@ pub struct PeerDetails {
     pub(super) reports: Vec<Report>,
 }
 
-/// The rest of a record on its first day.
+/// The details of a record on its first day.
 static NEW: PeerDetails = PeerDetails {
     ctime: 0,
     fail_time: 0,
@@ -90,23 +90,23 @@ impl Peer {
     }
 
     /// What is seldom touched.
-    pub(crate) fn rest(&self) -> &PeerDetails {
-        self.rest.as_deref().unwrap_or(&NEW)
+    pub(crate) fn details(&self) -> &PeerDetails {
+        self.details.as_deref().unwrap_or(&NEW)
     }
 
     /// What is seldom touched, to change it.
-    pub(crate) fn rest_mut(&mut self) -> &mut PeerDetails {
-        Arc::make_mut(self.rest.get_or_insert_with(|| Arc::new(NEW.clone())))
+    pub(crate) fn details_mut(&mut self) -> &mut PeerDetails {
+        Arc::make_mut(self.details.get_or_insert_with(|| Arc::new(NEW.clone())))
     }
 
     /// Replaces what is seldom touched by details that other nodes hold, too.
     pub(crate) fn share_details(&mut self, details: &Arc<PeerDetails>) {
-        self.rest = Some(Arc::clone(details));
+        self.details = Some(Arc::clone(details));
     }
 
     /// The masters that say that the node does not answer.
     pub(crate) fn reports(&self) -> &[Report] {
-        &self.rest().reports
+        &self.details().reports
     }
 
     /// The record of a node that nothing is known of yet.
@@ -119,7 +119,7 @@ impl Peer {
             slots: SlotSet::empty(),
             link: None,
             master: None,
-            rest: None,
+            details: None,
         }
     }
 }
