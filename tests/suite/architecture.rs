@@ -363,6 +363,16 @@ fn citations(line: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
+fn no_two_rules_have_one_id() {
+    let mut seen = BTreeSet::new();
+    for path in files("docs/rules", ".md") {
+        for id in read(&path).lines().flat_map(anchors) {
+            assert!(seen.insert(id.clone()), "{path} has {id} a second time: take the next free number");
+        }
+    }
+}
+
+#[test]
 fn every_cited_rule_and_weakness_exists() {
     let rules: BTreeSet<String> = files("docs/rules", ".md")
         .iter()

@@ -125,7 +125,7 @@ fn dv_63_dv_68_another_version_reads_nodes_conf_but_not_every_snapshot() {
 }
 
 #[test]
-fn dv_82_valkey_in_a_formed_cluster_of_redis_8_cannot_restart_and_that_is_named() {
+fn dv_83_valkey_in_a_formed_cluster_of_redis_8_cannot_restart_and_that_is_named() {
     let nodes = r#""nodes": [ { "name": "n4", "version": "valkey-9.1" } ],"#;
     let rest =
         r#""timeline": [ { "at": "1s", "crash": "n4" }, { "at": "2s", "restart": "n4" } ], "until": "3s""#;

@@ -117,7 +117,7 @@ pub const RANK_ONLY_DELAYS: &str = "X-21";
 pub const BACK_TO_THE_DEAD: &str = "X-22";
 /// After a change of the version a node cannot read the base of its append-only file (DV-68).
 pub const FOREIGN_BASE: &str = "X-23";
-/// Valkey saves the secret of Redis 8 as an address, and no version after 7.0 starts with that nodes.conf (DV-82).
+/// Valkey saves the secret of Redis 8 as an address, and no version after 7.0 starts with that nodes.conf (DV-83).
 pub const SAVED_SECRET: &str = "X-24";
 
 /// All names, in the order of [`CONDITIONS`].

@@ -62,7 +62,7 @@ pub(crate) struct Restartability {
     may_be_torn: BTreeSet<Place>,
     /// Whether a node has run that sends the secret of its cluster (DV-2).
     is_secret_sent: bool,
-    /// Hosts whose nodes.conf may have that secret as an address (DV-82).
+    /// Hosts whose nodes.conf may have that secret as an address (DV-83).
     may_have_secret: BTreeSet<Place>,
 }
 
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn dv_82_an_unreadable_file_is_known_if_valkey_saved_it_beside_redis_8() {
+    fn dv_83_an_unreadable_file_is_known_if_valkey_saved_it_beside_redis_8() {
         for (own, other, expected) in [
             (Version::Valkey91, Version::Redis8, Some(known::SAVED_SECRET)),
             (Version::Valkey91, Version::Redis74, None),

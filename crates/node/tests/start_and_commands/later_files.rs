@@ -19,7 +19,7 @@ fn start_with_field(version: Version, field: &str) -> Result<Bench, BootError> {
 }
 
 #[test]
-fn dv_82_a_version_refuses_fields_of_nodes_conf_that_it_does_not_understand() {
+fn dv_83_a_version_refuses_fields_of_nodes_conf_that_it_does_not_understand() {
     let secret = format!("client-ipv4={}", IDS[5]);
     for (field, readers) in [
         (

@@ -28,7 +28,7 @@ pub enum Damage {
     /// An address without `:` (NC-7).
     #[error("'{0}' is no address, that is ip:port@cport")]
     Address(String),
-    /// A field behind the address that the version does not know, or whose value it refuses (DV-82).
+    /// A field behind the address that the version does not know, or whose value it refuses (DV-83).
     #[error("this version does not accept the field '{0}'")]
     Field(String),
     /// A slot outside 0 to 16383 (NC-7).

@@ -1,6 +1,6 @@
 //! The `name=value` fields behind the address in nodes.conf: which ones a version accepts.
 //!
-//! Rules: DV-63, DV-82. Never: refuses a file for 7.0, which takes all fields for the host name.
+//! Rules: DV-63, DV-83. Never: refuses a file for 7.0, which takes all fields for the host name.
 
 use std::net::Ipv4Addr;
 
@@ -12,7 +12,7 @@ use super::{CorruptConfig, Damage};
 ///
 /// # Errors
 ///
-/// The first field that this version does not know, or whose value it refuses (DV-82).
+/// The first field that this version does not know, or whose value it refuses (DV-83).
 pub(crate) fn check_fields(text: &[u8], version: Version) -> Result<(), CorruptConfig> {
     if !version.has(Change::ShardIds) {
         return Ok(());
