@@ -3,6 +3,8 @@
 #
 #   scripts/python-package.sh           the wheel is then in target/wheels
 #   scripts/python-package.sh -k time   the words go to pytest
+#
+# SDIST_RUST names a folder with another cargo and rustc, which then check the source distribution.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -38,4 +40,4 @@ user/bin/pytest tests "$@"
 tar -xzf "$root"/target/wheels/rcsim-*.tar.gz
 cd rcsim-*/
 find . -name '*.rs' -exec touch {} +
-CARGO_TARGET_DIR="$root/target/sdist" cargo check --quiet
+PATH="${SDIST_RUST:+$SDIST_RUST:}$PATH" CARGO_TARGET_DIR="$root/target/sdist" cargo check --quiet
