@@ -35,6 +35,7 @@ const HOUSE: &[Arrows] = &[
         &[
             "crc",
             "indexmap",
+            "itoa",
             "libm",
             "litemap",
             "mlua",
@@ -53,7 +54,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "world",
         &["shell", "engine", "protocol", "observe", "devices", "node", "client", "scenario"],
-        &["litemap", "petgraph", "prefetch-index"],
+        &["litemap", "petgraph"],
     ),
     arrows("check", &["protocol", "observe"], &["indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["petgraph", "serde_json", "textwrap"]),

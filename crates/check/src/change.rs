@@ -134,6 +134,7 @@ impl Contents {
     }
 
     /// The value of the key, or of a field.
+    #[inline]
     pub(crate) fn number_of(&self, field: Option<&str>) -> Option<u64> {
         let Some(field) = field else { return self.number };
         let index = self.fields.binary_search_by(|(it, _)| it.as_slice().cmp(field.as_bytes())).ok()?;
@@ -141,6 +142,7 @@ impl Contents {
     }
 
     /// Whether the copy has this change, or a later one that replaced it.
+    #[inline]
     pub(crate) fn has(&self, change: &ValueChange) -> bool {
         let is_element = || self.elements.binary_search(&change.value).is_ok();
         match change.kind {

@@ -28,11 +28,11 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use rcsim_observe::reason::{BindCause, EpochCause};
 use rcsim_observe::{
-    Event, EventKind, Finding, FindingKind, Loss, LossCause, Operation, OperationKind, Place, Process,
-    Record, Unreachable, WorldView,
+    Event, EventKind, Finding, FindingKind, Loss, LossCause, NodeView, Operation, OperationKind, Place,
+    Process, Record, Unreachable, WorldView,
 };
 use rcsim_protocol::key_hash::KeyHash;
-use rcsim_protocol::{Epoch, Slot, key_slot};
+use rcsim_protocol::{NodeIx, Slot, key_slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::claims::Claims;
@@ -123,11 +123,11 @@ impl WriteLedger {
             }
             Event::SlotsMoved { cause: BindCause::Command | BindCause::Migration, ref slots, .. } => {
                 self.take_in(operations);
-                slots.iter().for_each(|slot| self.look_at_slot(slot, world));
+                self.look_at_slots(slots.iter(), world);
             }
             Event::KeysMigrated { slot, .. } | Event::KeysChanged { slot: Some(slot), .. } => {
                 self.take_in(operations);
-                self.look_at_slot(slot, world);
+                self.look_at_slots([slot], world);
             }
             _ => {}
         }
@@ -160,9 +160,7 @@ impl WriteLedger {
     fn look_at_all(&mut self, operations: &[Operation], world: &dyn WorldView) {
         self.take_in(operations);
         self.past.read_clocks(world);
-        for slot in self.by_slot.keys().copied().collect::<Vec<_>>() {
-            self.look_at_slot(slot, world);
-        }
+        self.look_at_slots(self.by_slot.keys().copied().collect::<Vec<_>>(), world);
     }
 
     /// Adds the operations that ended since the last call.
@@ -186,10 +184,19 @@ impl WriteLedger {
         &mut self.keys[index]
     }
 
+    fn look_at_slots(&mut self, slots: impl IntoIterator<Item = Slot>, world: &dyn WorldView) {
+        let mut servers = None;
+        for slot in slots {
+            if self.by_slot.contains_key(&slot) {
+                self.look_at_slot(slot, servers.get_or_insert_with(|| Server::all(world)), world);
+            }
+        }
+    }
+
     /// Compares the keys of a slot with its owner. If no node serves the slot, nothing is counted as lost yet.
-    fn look_at_slot(&mut self, slot: Slot, world: &dyn WorldView) {
+    fn look_at_slot(&mut self, slot: Slot, servers: &[Server<'_>], world: &dyn WorldView) {
         let Some(keys) = self.by_slot.get(&slot) else { return };
-        let Some(owner) = owner(slot, &self.claims, world) else { return };
+        let Some(owner) = owner(slot, &self.claims, servers) else { return };
         let open = open_towards(slot, owner, world);
         let serving = |place| Owner { place, since_ns: self.past.serves_since(slot, place) };
         let present = serving(owner);
@@ -289,15 +296,29 @@ fn open_towards(slot: Slot, owner: Place, world: &dyn WorldView) -> Option<Optio
     Some(place.filter(imports))
 }
 
+/// A running node that has loaded its data.
+struct Server<'a> {
+    place: Place,
+    node: &'a dyn NodeView,
+    me: NodeIx,
+}
+
+impl Server<'_> {
+    fn all(world: &dyn WorldView) -> Vec<Server<'_>> {
+        let server = |place: Place| {
+            let node = world.node(place).filter(|_| world.process(place) == Process::Running)?;
+            (!node.is_loading()).then(|| Server { place, node, me: node.me() })
+        };
+        (0..world.place_count()).map(Place).filter_map(server).collect()
+    }
+}
+
 /// The running node that owns a slot and has loaded its data. If there are several, the one with the greatest config
 /// epoch. `None` if two have the same epoch, because they settle the owner when they meet (EP-6), or if a node that
 /// does not respond claims the slot with a greater epoch.
-fn owner(slot: Slot, claims: &Claims, world: &dyn WorldView) -> Option<Place> {
-    let serving = |place: &Place| -> Option<Epoch> {
-        let node = world.node(*place).filter(|_| world.process(*place) == Process::Running)?;
-        (node.owner(slot) == Some(node.me()) && !node.is_loading()).then(|| node.config_epoch())
-    };
-    let mut servers = (0..world.place_count()).map(Place).filter_map(|place| Some((place, serving(&place)?)));
+fn owner(slot: Slot, claims: &Claims, servers: &[Server<'_>]) -> Option<Place> {
+    let claiming = servers.iter().filter(|server| server.node.owner(slot) == Some(server.me));
+    let mut servers = claiming.map(|server| (server.place, server.node.config_epoch()));
     let ((mut owner, mut epoch), mut is_tie) = (servers.next()?, false);
     for (place, other) in servers {
         if other >= epoch {

@@ -66,6 +66,12 @@ pub fn stale_reads(operations: &[Operation], losses: &[Loss], evictions: &Evicti
                 ..AcknowledgedWrites::default()
             });
             let saw = match (kind, outcome) {
+                // It has all writes that ended before it, and the others ended after it began.
+                (OperationKind::Get, OperationOutcome::Read(number))
+                    if number.unwrap_or(0) >= about.newest() && operation.invoked_ns < operation.ended_ns =>
+                {
+                    return;
+                }
                 (OperationKind::Get, OperationOutcome::Read(number)) => ReadResult::Number(*number),
                 (OperationKind::List, OperationOutcome::Listed(elements)) => ReadResult::Elements(elements),
                 _ => {
@@ -104,9 +110,14 @@ impl AcknowledgedWrites {
             }
             _ => return,
         };
-        if number > self.numbers.last().map_or(0, |(_, newest, _)| *newest) && !is_lost(number) {
+        if number > self.newest() && !is_lost(number) {
             self.numbers.push((at_ns, number, index));
         }
+    }
+
+    /// The greatest number so far; 0 if there is none.
+    fn newest(&self) -> u64 {
+        self.numbers.last().map_or(0, |(_, newest, _)| *newest)
     }
 
     fn missed_by(&self, read: &Read<'_>) -> Option<StaleRead> {

@@ -27,7 +27,7 @@ use rcsim_observe::{Operation, OperationOutcome};
 use rcsim_protocol::{Command, Reply, Slot};
 
 use crate::error_reply::ErrorReply;
-use crate::exchange::{ClientEffect, ClientEvent, ConnectionEnd, FailureReason};
+use crate::exchange::{ClientEffect, ClientEffects, ClientEvent, ConnectionEnd, FailureReason};
 use crate::planned_operation::{self, GROUP_EXISTS};
 use crate::policy::{MapSource, Moved, ReadFrom};
 use crate::pool::{ConnectionTarget, PendingRequest, Pool};
@@ -48,8 +48,8 @@ pub struct Client {
     workload: Workload,
     attempts: Attempts,
     pacing: Pacing,
-    /// When the requested wake-up is due.
-    wake_ns: Option<u64>,
+    /// When the requested wake-ups are due, in ns, the earliest last.
+    wakes_ns: Vec<u64>,
     /// How many slots MOVED corrected since the last map.
     corrections: u32,
     /// The node that replied last. A client without a map sends the next operation there.
@@ -57,10 +57,10 @@ pub struct Client {
 }
 
 /// The context of one call of [`Client::handle`].
-struct ClientContext<'a> {
+struct ClientContext<'a, E> {
     now_ns: u64,
     draw: &'a mut dyn FnMut(u32) -> u32,
-    effects: &'a mut Vec<ClientEffect>,
+    effects: &'a mut E,
 }
 
 impl Client {
@@ -75,7 +75,7 @@ impl Client {
             workload: Workload::new(setup.index, &setup.load),
             attempts: Attempts::default(),
             pacing: Pacing::default(),
-            wake_ns: None,
+            wakes_ns: Vec::new(),
             corrections: 0,
             current: setup.seeds.first().copied(),
             setup,
@@ -113,13 +113,13 @@ impl Client {
     }
 
     /// Handles one input. `now_ns` is the virtual time and never decreases; `draw(n)` returns a uniform random number
-    /// below `n`; the effects are appended to `effects`.
+    /// below `n`; the effects go to `effects`.
     pub fn handle(
         &mut self,
         now_ns: u64,
         input: ClientEvent,
         draw: &mut dyn FnMut(u32) -> u32,
-        effects: &mut Vec<ClientEffect>,
+        effects: &mut impl ClientEffects,
     ) {
         let turn = &mut ClientContext { now_ns, draw, effects };
         match input {
@@ -141,7 +141,7 @@ impl Client {
         self.ask_for_wake(turn);
     }
 
-    fn begin(&mut self, turn: &mut ClientContext<'_>) {
+    fn begin(&mut self, turn: &mut ClientContext<'_, impl ClientEffects>) {
         self.pacing.begin(turn.now_ns);
         match self.setup.policy.map {
             MapSource::Redirections => self.start_working(turn),
@@ -151,7 +151,7 @@ impl Client {
 
     // ---- what comes in ----------------------------------------------------------------------------------------
 
-    fn answered(&mut self, conn: u32, reply: &Reply, turn: &mut ClientContext<'_>) {
+    fn answered(&mut self, conn: u32, reply: &Reply, turn: &mut ClientContext<'_, impl ClientEffects>) {
         let Some((peer, request)) = self.pool.answered(conn) else { return };
         match request {
             PendingRequest::AuthCommand => self.authenticated(conn, reply, turn),
@@ -167,7 +167,12 @@ impl Client {
         }
     }
 
-    fn learn_map(&mut self, map: Option<SlotMap>, reply: &Reply, turn: &mut ClientContext<'_>) {
+    fn learn_map(
+        &mut self,
+        map: Option<SlotMap>,
+        reply: &Reply,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
         let Some(map) = map else {
             let why = if let Reply::Error(text) = reply { text } else { "no node serves a slot" };
             return self.map_failed(why, turn.now_ns);
@@ -192,7 +197,7 @@ impl Client {
         number: u32,
         from: SocketAddr,
         reply: &Reply,
-        turn: &mut ClientContext<'_>,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
     ) {
         let Some(attempt) = self.attempts.get_mut(number) else { return };
         let index = attempt.replies;
@@ -222,7 +227,12 @@ impl Client {
         }
     }
 
-    fn refused(&mut self, number: u32, refusal: ErrorReply, turn: &mut ClientContext<'_>) {
+    fn refused(
+        &mut self,
+        number: u32,
+        refusal: ErrorReply,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
         match refusal {
             ErrorReply::Moved(slot, owner) => {
                 self.moved(slot, owner);
@@ -261,7 +271,12 @@ impl Client {
     }
 
     /// Handles a lost connection and everything that was pending on it. Without `end`, the client closed it itself.
-    fn lose(&mut self, conn: u32, end: Option<ConnectionEnd>, turn: &mut ClientContext<'_>) {
+    fn lose(
+        &mut self,
+        conn: u32,
+        end: Option<ConnectionEnd>,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
         let Some(lost) = self.pool.remove(conn) else { return };
         let why: Arc<str> = match end {
             Some(end) => end.reason().into(),
@@ -288,7 +303,13 @@ impl Client {
         }
     }
 
-    fn not_answered(&mut self, number: u32, sent: bool, why: &Arc<str>, turn: &mut ClientContext<'_>) {
+    fn not_answered(
+        &mut self,
+        number: u32,
+        sent: bool,
+        why: &Arc<str>,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
         let Some(attempt) = self.attempts.get_mut(number) else { return };
         // The decisive reply may have arrived, with only the reply to WAIT missing.
         if let (None, Some(outcome)) = (&attempt.refusal, attempt.outcome.take()) {
@@ -314,7 +335,7 @@ impl Client {
     // ---- the way of an operation ------------------------------------------------------------------------------
 
     /// Sends an operation to the node that the policy selects.
-    fn send(&mut self, number: u32, turn: &mut ClientContext<'_>) {
+    fn send(&mut self, number: u32, turn: &mut ClientContext<'_, impl ClientEffects>) {
         let Some(attempt) = self.attempts.get_mut(number) else { return };
         attempt.invoked_ns.get_or_insert(turn.now_ns);
         let slot = attempt.plan.slot;
@@ -328,7 +349,7 @@ impl Client {
     }
 
     /// The owner of a slot, or any node if the owner is unknown.
-    fn master(&self, slot: Slot, turn: &mut ClientContext<'_>) -> SocketAddr {
+    fn master(&self, slot: Slot, turn: &mut ClientContext<'_, impl ClientEffects>) -> SocketAddr {
         if let (MapSource::Redirections, Some(current)) = (self.setup.policy.map, self.current) {
             return current;
         }
@@ -339,7 +360,7 @@ impl Client {
     }
 
     /// A replica of the slot's owner. `None` if there is none, or if the policy selects the master this time.
-    fn replica(&self, slot: Slot, turn: &mut ClientContext<'_>) -> Option<SocketAddr> {
+    fn replica(&self, slot: Slot, turn: &mut ClientContext<'_, impl ClientEffects>) -> Option<SocketAddr> {
         let mut replicas = self.map.replicas(slot);
         let masters = u32::from(self.setup.policy.read_from == ReadFrom::Any);
         let choices = replicas.len() as u32 + masters;
@@ -350,7 +371,7 @@ impl Client {
     }
 
     /// Sends all commands of an operation to a node.
-    fn say(&mut self, number: u32, peer: ConnectionTarget, turn: &mut ClientContext<'_>) {
+    fn say(&mut self, number: u32, peer: ConnectionTarget, turn: &mut ClientContext<'_, impl ClientEffects>) {
         let Some(attempt) = self.attempts.get_mut(number) else { return };
         (attempt.replies, attempt.refusal, attempt.outcome, attempt.replicas) = (0, None, None, None);
         (attempt.told_ns, attempt.asked) = (None, Some(peer.address));
@@ -365,7 +386,13 @@ impl Client {
         }
     }
 
-    fn redirect(&mut self, number: u32, to: SocketAddr, asking: bool, turn: &mut ClientContext<'_>) {
+    fn redirect(
+        &mut self,
+        number: u32,
+        to: SocketAddr,
+        asking: bool,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
         let Some(attempt) = self.attempts.get_mut(number) else { return };
         let retries = if self.setup.policy.shares_attempts { attempt.retries } else { 0 };
         if attempt.redirects + retries >= self.setup.policy.redirects {
@@ -382,7 +409,12 @@ impl Client {
     }
 
     /// Retries after a pause, or gives up. A write that was sent before may have had an effect.
-    fn try_again_later(&mut self, number: u32, why: &Arc<str>, turn: &mut ClientContext<'_>) {
+    fn try_again_later(
+        &mut self,
+        number: u32,
+        why: &Arc<str>,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
         let policy = &self.setup.policy;
         let Some(attempt) = self.attempts.get_mut(number) else { return };
         attempt.failure = Some(Arc::clone(why));
@@ -397,7 +429,12 @@ impl Client {
         self.attempts.resume_at(number, turn.now_ns + pause_ns);
     }
 
-    fn finish(&mut self, number: u32, outcome: OperationOutcome, turn: &mut ClientContext<'_>) {
+    fn finish(
+        &mut self,
+        number: u32,
+        outcome: OperationOutcome,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
         let Some(attempt) = self.attempts.remove(number) else { return };
         let failure = match &outcome {
             OperationOutcome::Failed(why) => {
@@ -415,7 +452,7 @@ impl Client {
             let next = self.attempts.add(Attempt::new(plan));
             self.attempts.resume_at(next, turn.now_ns + pause_ns);
         }
-        let operation = Box::new(Operation {
+        let operation = Operation {
             client: self.setup.index,
             key: attempt.plan.key,
             kind: attempt.plan.kind,
@@ -426,13 +463,13 @@ impl Client {
             answered_by: None,
             replicas: attempt.replicas,
             unanswered: attempt.may_have_effect,
-        });
+        };
         turn.effects.push(ClientEffect::Done { operation, answered_by: attempt.answered_by, failure });
     }
 
     // ---- in the background ------------------------------------------------------------------------------------
 
-    fn fetch_map_if_due(&mut self, turn: &mut ClientContext<'_>) {
+    fn fetch_map_if_due(&mut self, turn: &mut ClientContext<'_, impl ClientEffects>) {
         let word = match self.setup.policy.map {
             MapSource::Slots => "SLOTS",
             MapSource::Shards => "SHARDS",
@@ -448,11 +485,9 @@ impl Client {
         }
     }
 
-    /// Requests a wake-up for the next deadline, unless an earlier one is already pending.
-    fn ask_for_wake(&mut self, turn: &mut ClientContext<'_>) {
-        if self.wake_ns.is_some_and(|at| at <= turn.now_ns) {
-            self.wake_ns = None;
-        }
+    /// Requests a wake-up for the next deadline, unless one is pending that comes no later.
+    fn ask_for_wake(&mut self, turn: &mut ClientContext<'_, impl ClientEffects>) {
+        while self.wakes_ns.pop_if(|at| *at <= turn.now_ns).is_some() {}
         let start = self.pacing.due_ns().filter(|_| self.has_room());
         let refresh = match self.setup.policy.map {
             MapSource::Redirections => None,
@@ -460,8 +495,8 @@ impl Client {
         };
         let times = [start, self.attempts.resume_ns(), self.pool.deadline_ns(), refresh];
         let next_ns = times.iter().fold(u64::MAX, |next, at| next.min(at.unwrap_or(u64::MAX)));
-        if next_ns < self.wake_ns.unwrap_or(u64::MAX) {
-            self.wake_ns = Some(next_ns);
+        if next_ns < self.wakes_ns.last().copied().unwrap_or(u64::MAX) {
+            self.wakes_ns.push(next_ns);
             turn.effects.push(ClientEffect::Wake { at_ns: next_ns });
         }
     }

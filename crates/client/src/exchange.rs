@@ -68,6 +68,18 @@ pub struct Unanswered {
     pub failure: FailureReason,
 }
 
+/// Takes the effects of a client, in their order.
+pub trait ClientEffects {
+    /// Takes the next one.
+    fn push(&mut self, effect: ClientEffect);
+}
+
+impl ClientEffects for Vec<ClientEffect> {
+    fn push(&mut self, effect: ClientEffect) {
+        Vec::push(self, effect);
+    }
+}
+
 /// An effect of a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClientEffect {
@@ -90,8 +102,7 @@ pub enum ClientEffect {
         /// The connection's number.
         conn: u32,
     },
-    /// Send a [`ClientEvent::Wake`] at this virtual time. An earlier request that is still pending may be dropped or
-    /// fulfilled.
+    /// Send a [`ClientEvent::Wake`] at this virtual time. Earlier requests stay in force.
     Wake {
         /// The time in ns.
         at_ns: u64,
@@ -99,7 +110,7 @@ pub enum ClientEffect {
     /// An operation has ended.
     Done {
         /// The operation with its outcome. `answered_by` is empty, because a client knows addresses but not places.
-        operation: Box<Operation>,
+        operation: Operation,
         /// The address of the node that replied last, if any.
         answered_by: Option<SocketAddr>,
         /// Why it failed; `None` if it succeeded.

@@ -37,7 +37,7 @@ mod refresh;
 mod workload;
 
 pub use client::Client;
-pub use exchange::{ClientEffect, ClientEvent, ConnectionEnd, FailureReason, Unanswered};
+pub use exchange::{ClientEffect, ClientEffects, ClientEvent, ConnectionEnd, FailureReason, Unanswered};
 pub use policy::{AuthCommand, Backoff, MapSource, Moved, Policy, ReadFrom};
 pub use profiles::{Profile, profile, profiles};
 pub use program::{Program, Shell};

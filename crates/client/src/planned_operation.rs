@@ -223,7 +223,9 @@ fn read(kind: &OperationKind, reply: &Reply) -> Option<OperationOutcome> {
 }
 
 fn number(bytes: &[u8]) -> Option<u64> {
-    std::str::from_utf8(bytes).ok()?.parse().ok()
+    let digit =
+        |number: u64, byte: &u8| number.checked_mul(10)?.checked_add(char::from(*byte).to_digit(10)?.into());
+    bytes.iter().try_fold(0, digit).filter(|_| !bytes.is_empty())
 }
 
 fn number_in(reply: &Reply) -> Option<u64> {

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 
 use rcsim_protocol::Command;
 
-use crate::exchange::ClientEffect;
+use crate::exchange::{ClientEffect, ClientEffects};
 use crate::policy::Policy;
 use crate::workload::BLOCK_MS;
 
@@ -91,7 +91,7 @@ impl Pool {
         request: PendingRequest,
         command: Command,
         now_ns: u64,
-        effects: &mut Vec<ClientEffect>,
+        effects: &mut impl ClientEffects,
     ) {
         let connect_by_ns = now_ns + self.connect_timeout_ns;
         let index = self.connection_to(peer, connect_by_ns, effects);
@@ -108,7 +108,7 @@ impl Pool {
     }
 
     /// Handles an established connection: authenticates, or sends the waiting commands. The reply timeout begins.
-    pub(crate) fn connected(&mut self, conn: u32, now_ns: u64, effects: &mut Vec<ClientEffect>) {
+    pub(crate) fn connected(&mut self, conn: u32, now_ns: u64, effects: &mut impl ClientEffects) {
         let Some(index) = self.index(conn) else { return };
         let Some(auth_command) = self.auth_command.clone() else { return self.opened(conn, now_ns, effects) };
         let deadline_ns = self.deadline_of(self.connections[index].peer, now_ns);
@@ -119,13 +119,13 @@ impl Pool {
     }
 
     /// Handles a connection that is ready for use: sends the waiting commands. The reply timeout begins.
-    pub(crate) fn opened(&mut self, conn: u32, now_ns: u64, effects: &mut Vec<ClientEffect>) {
+    pub(crate) fn opened(&mut self, conn: u32, now_ns: u64, effects: &mut impl ClientEffects) {
         let Some(index) = self.index(conn) else { return };
         let deadline_ns = self.deadline_of(self.connections[index].peer, now_ns);
         let connection = &mut self.connections[index];
         connection.open = true;
         connection.pending.iter_mut().for_each(|(_, deadline)| *deadline = deadline_ns);
-        effects.extend(connection.unsent.drain(..).map(|command| ClientEffect::Send { conn, command }));
+        connection.unsent.drain(..).for_each(|command| effects.push(ClientEffect::Send { conn, command }));
     }
 
     /// When a request to this node times out that is sent now, in ns.
@@ -174,7 +174,7 @@ impl Pool {
         &mut self,
         peer: ConnectionTarget,
         deadline_ns: u64,
-        effects: &mut Vec<ClientEffect>,
+        effects: &mut impl ClientEffects,
     ) -> usize {
         if let Some(index) = self.connections.iter().position(|connection| connection.peer == peer) {
             return index;

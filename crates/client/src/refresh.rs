@@ -45,9 +45,13 @@ impl Refresh {
     }
 
     /// When to ask a node, in ns; `None` if no new map is wanted.
+    #[inline]
     pub(crate) fn due_ns(&self) -> Option<u64> {
-        let wanted = self.wanted.then_some(self.not_before_ns);
-        wanted.into_iter().chain(self.periodic_ns).min().filter(|_| !self.under_way)
+        match (self.under_way, self.wanted) {
+            (true, _) => None,
+            (false, true) => Some(self.not_before_ns.min(self.periodic_ns.unwrap_or(u64::MAX))),
+            (false, false) => self.periodic_ns,
+        }
     }
 
     /// The node to ask now. `known` are the nodes of the present map. `None` if there is no node at all.

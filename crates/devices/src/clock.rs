@@ -28,7 +28,7 @@ impl WallClock {
     }
 
     /// Unix time in nanoseconds.
-    #[inline]
+    #[inline(always)]
     pub fn wall_ns(&self, now: Nanos) -> i64 {
         if self.drift_ppm == 0 && now >= self.since {
             // Fast path without the wide division: almost all clocks have no drift, and every event reads one.
@@ -37,6 +37,7 @@ impl WallClock {
         self.drifted_ns(now)
     }
 
+    #[inline(never)]
     fn drifted_ns(&self, now: Nanos) -> i64 {
         let passed = i128::from(now.0) - i128::from(self.since.0);
         let shown = i128::from(self.anchor_ns) + passed * (MILLION + i128::from(self.drift_ppm)) / MILLION;
@@ -49,7 +50,7 @@ impl WallClock {
     }
 
     /// Unix time in milliseconds, rounded down.
-    #[inline]
+    #[inline(always)]
     pub fn wall_ms(&self, now: Nanos) -> i64 {
         self.wall_ns(now).div_euclid(1_000_000)
     }

@@ -183,7 +183,7 @@ impl<P: Clone> Network<P> {
     }
 
     /// Sends a message of `bytes` bytes from an open end. The other end gets [`What::Message`].
-    #[inline]
+    #[inline(never)]
     pub fn send<E: From<NetworkEvent<P>>>(
         &mut self,
         conn: ConnId,
@@ -194,7 +194,7 @@ impl<P: Clone> Network<P> {
         schedule: &mut Schedule<E>,
     ) -> Sent {
         let Some(connection) = self.connections.get_mut(conn) else { return Sent::NotOpen };
-        if connection.phase(from) != Phase::Open {
+        if !connection.is_open(from) {
             return Sent::NotOpen;
         }
         let (source, target) = (connection.host(from), connection.host(from.other()));
@@ -210,10 +210,22 @@ impl<P: Clone> Network<P> {
             schedule.at(at, NetworkEvent(Signal::Packet { conn, from, class, bytes, packet }).into());
             return Sent::InTransit(at);
         }
-        if self.rules.drops(source, target, class) {
+        self.send_under_rules(conn, from, Parcel { class, bytes, packet }, schedule)
+    }
+
+    #[cold]
+    fn send_under_rules<E: From<NetworkEvent<P>>>(
+        &mut self,
+        conn: ConnId,
+        from: End,
+        parcel: Parcel<P>,
+        schedule: &mut Schedule<E>,
+    ) -> Sent {
+        let (source, target) = self.hosts_of(conn, from);
+        if self.rules.drops(source, target, parcel.class) {
             return Sent::Dropped;
         }
-        self.dispatch(conn, from, Parcel { class, bytes, packet }, schedule)
+        self.dispatch(conn, from, parcel, schedule)
     }
 
     /// The bytes in the sender's buffer: blocked or waiting for bandwidth.
@@ -245,7 +257,7 @@ impl<P: Clone> Network<P> {
 
     /// Whether this end is open.
     pub fn is_open(&self, conn: ConnId, end: End) -> bool {
-        self.connections.get(conn).is_some_and(|connection| connection.phase(end) == Phase::Open)
+        self.connections.get(conn).is_some_and(|connection| connection.is_open(end))
     }
 
     /// The host of an end; `None` if the connection is closed.

@@ -112,18 +112,24 @@ impl DurationSampler {
     }
 
     /// The duration for these 64 random bits.
-    #[inline]
+    #[inline(always)]
     pub fn sample(&self, bits: u64) -> Span {
+        match self {
+            Self::Exponential { minimum, mean } => exponential(*minimum, *mean, bits),
+            other => other.sample_any(bits),
+        }
+    }
+
+    /// The same, for the kinds that are not the default of the network, too.
+    #[inline(never)]
+    fn sample_any(&self, bits: u64) -> Span {
         match self {
             Self::Constant(span) => *span,
             Self::Uniform { low, high } => {
                 let lengths = u128::from(high.0 - low.0) + 1;
                 Span(low.0 + ((u128::from(bits) * lengths) >> 64) as u64)
             }
-            Self::Exponential { minimum, mean } => {
-                let part = (u128::from(minus_ln(bits)) * u128::from(mean.0)) >> 32;
-                *minimum + Span(u64::try_from(part).unwrap_or(u64::MAX))
-            }
+            Self::Exponential { minimum, mean } => exponential(*minimum, *mean, bits),
             Self::Bimodal { usual, rare, per_million } => {
                 // The upper half of the bits selects the distribution; the lower half, scaled to 64 bits, is the
                 // sample.
@@ -174,6 +180,12 @@ impl Quantiles {
     }
 }
 
+#[inline(always)]
+fn exponential(minimum: Span, mean: Span, bits: u64) -> Span {
+    let part = (u128::from(minus_ln(bits)) * u128::from(mean.0)) >> 32;
+    minimum + Span(u64::try_from(part).unwrap_or(u64::MAX))
+}
+
 /// Size of the logarithm table: 2^8 steps. Linear interpolation then has an error below 3 per million.
 const STEP_BITS: u32 = 8;
 
@@ -184,6 +196,7 @@ const LOG2: [u64; (1 << STEP_BITS) + 1] = log2_table();
 const LN_2: u64 = 2_977_044_472;
 
 /// -ln(bits / 2^64) in Q32; zero bits count as one.
+#[inline(always)]
 fn minus_ln(bits: u64) -> u64 {
     let bits = bits.max(1);
     let zeros = bits.leading_zeros();

@@ -44,7 +44,9 @@ impl<E> Schedule<E> {
     /// If `at` is in the past.
     #[inline(always)]
     pub fn at(&mut self, at: Nanos, event: E) {
-        assert!(at >= self.now, "an event was scheduled for {at:#}, but it is already {:#}", self.now);
+        if at < self.now {
+            too_late(at, self.now);
+        }
         self.queue.push(at, event);
     }
 
@@ -59,9 +61,9 @@ impl<E> Schedule<E> {
         self.queue.set_lookahead(distance);
     }
 
-    /// The event that probably comes after `distance` others: a guess, only good for prefetching.
+    /// The slot of the event that probably comes after `distance` others: a guess, only good for prefetching.
     #[inline]
-    pub fn ahead(&self, distance: usize) -> Option<&E> {
+    pub fn ahead(&self, distance: usize) -> Option<&Option<E>> {
         self.queue.ahead(distance)
     }
 
@@ -80,6 +82,11 @@ impl<E> Schedule<E> {
     pub fn pending(&self) -> usize {
         self.queue.len()
     }
+}
+
+#[cold]
+fn too_late(at: Nanos, now: Nanos) -> ! {
+    panic!("an event was scheduled for {at:#}, but it is already {now:#}")
 }
 
 /// A running simulation.
@@ -127,6 +134,7 @@ impl<W: EventHandler> Engine<W> {
     }
 
     /// The time of the next event.
+    #[inline]
     pub fn next_at(&self) -> Option<Nanos> {
         self.schedule.queue.peek_time()
     }
@@ -142,7 +150,7 @@ impl<W: EventHandler> Engine<W> {
     }
 
     /// Handles one event and returns its time; `None` if there is none.
-    #[inline]
+    #[inline(always)]
     pub fn step(&mut self) -> Option<Nanos> {
         let (at, sequence, event) = self.schedule.queue.pop()?;
         self.schedule.now = at;

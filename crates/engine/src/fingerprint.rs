@@ -48,7 +48,7 @@ impl Fingerprinter {
     }
 
     /// Adds words.
-    #[inline]
+    #[inline(always)]
     pub fn mix(&mut self, words: &[u64]) {
         for words in words.chunks(PENDING) {
             if self.pending > PENDING - words.len() {

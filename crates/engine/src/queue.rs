@@ -12,7 +12,7 @@
 //! overflow   a binary heap      what was beyond the wheel, or would have moved much of the front
 //! ```
 //!
-//! The first event is the first of the front or of the overflow: when the front runs out, the next bucket that has any
+//! As long as there are few events, the front has all that are not beyond the wheel. The first event is the first of the front or of the overflow: when the front runs out, the next bucket that has any
 //! events is sorted into it. Payloads are stored in a slab whose free slots are reused last in, first out, so nothing is
 //! allocated after the queue has reached its maximum size.
 
@@ -27,6 +27,8 @@ const BUCKET_BITS: u32 = 16;
 const BUCKETS: u64 = 64 * 64;
 /// The end of a list in the slab.
 const NONE: u32 = u32::MAX;
+/// With fewer events in the front, it takes later ones too, and saves them the way through the wheel.
+const FEW: usize = 24;
 /// A push moves at most this many keys of the front.
 const MAX_MOVED: usize = 24;
 /// Popped keys are removed from the front when there are this many, and fewer others.
@@ -40,29 +42,38 @@ struct SortKey {
     place: u32,
 }
 
-/// An entry of the slab: an event, or a free slot (`event` is `None`). `next` is the next entry of the bucket's list
-/// or of the free list.
-#[derive(Clone, Debug)]
-struct SlabEntry<E> {
+/// The same in the front, where events of one time stand in the order of their sequence numbers.
+#[derive(Clone, Copy, Debug)]
+struct FrontKey {
+    at: Nanos,
+    place: u32,
+}
+
+/// What the queue knows of a slot of the slab. `next` is the next slot of the bucket's list or of the free list.
+#[derive(Clone, Copy, Debug)]
+struct SlabEntry {
     at: Nanos,
     sequence: u64,
     next: u32,
-    event: Option<E>,
 }
 
 /// A priority queue of events in the exact order of (time, sequence).
 #[derive(Clone, Debug)]
 pub struct EventQueue<E> {
     /// The first `popped` keys are gone. It has no others only if the wheel is empty, too.
-    front: Vec<SortKey>,
+    front: Vec<FrontKey>,
     popped: usize,
     /// How many events the front has besides the first, as far as the wheel has them.
     lookahead: usize,
     overflow: BinaryHeap<Reverse<SortKey>>,
+    /// The time of the first event in the overflow; [`Nanos::MAX`] if there is none.
+    overflow_at: Nanos,
     wheel: Wheel,
     /// The first bucket that is not in the front yet. The wheel covers the next `BUCKETS` buckets.
     open: u64,
-    slab: Vec<SlabEntry<E>>,
+    slab: Vec<SlabEntry>,
+    /// By slot; `None` in a free one. They lie apart, so that a list is walked without them.
+    events: Vec<Option<E>>,
     free: u32,
     pushed: u64,
     len: usize,
@@ -82,9 +93,11 @@ impl<E> EventQueue<E> {
             popped: 0,
             lookahead: 0,
             overflow: BinaryHeap::new(),
+            overflow_at: Nanos::MAX,
             wheel: Wheel::new(),
             open: 0,
             slab: Vec::new(),
+            events: Vec::new(),
             free: NONE,
             pushed: 0,
             len: 0,
@@ -99,37 +112,30 @@ impl<E> EventQueue<E> {
     pub fn push(&mut self, at: Nanos, event: E) -> u64 {
         let (sequence, place) = (self.pushed, self.enqueue(at));
         // The slot is free: there is nothing to drop.
-        std::mem::forget(self.slab[place].event.replace(event));
+        std::mem::forget(self.events[place].replace(event));
         sequence
     }
 
     /// Removes the first event; returns its time, sequence number and payload.
-    #[inline]
+    #[inline(always)]
     pub fn pop(&mut self) -> Option<(Nanos, u64, E)> {
-        let key = match (self.front.get(self.popped), self.overflow.peek()) {
-            (Some(&first), other) if other.is_none_or(|Reverse(other)| first < *other) => {
-                self.popped += 1;
-                if self.front.len() <= self.popped + self.lookahead {
-                    self.refill_front();
-                }
-                first
-            }
-            _ => self.pop_overflow()?,
+        let place = match self.front.get(self.popped) {
+            Some(first) if first.at < self.overflow_at => self.pop_front(),
+            _ => self.pop_beside_overflow()?,
         };
         self.len -= 1;
-        let entry = &mut self.slab[key.place as usize];
-        entry.next = std::mem::replace(&mut self.free, key.place);
-        let event = entry.event.take().expect("a place named by a key holds an event");
-        Some((key.at, key.sequence, event))
+        let entry = &mut self.slab[place as usize];
+        entry.next = std::mem::replace(&mut self.free, place);
+        let event = self.events[place as usize].take().expect("a place named by a key holds an event");
+        Some((entry.at, entry.sequence, event))
     }
 
     /// The time of the first event.
     #[inline]
     pub fn peek_time(&self) -> Option<Nanos> {
-        match (self.front.get(self.popped), self.overflow.peek()) {
-            (Some(first), Some(Reverse(other))) => Some(first.at.min(other.at)),
-            (Some(only), None) | (None, Some(Reverse(only))) => Some(only.at),
-            (None, None) => None,
+        match self.front.get(self.popped) {
+            Some(first) => Some(first.at.min(self.overflow_at)),
+            None => (!self.overflow.is_empty()).then_some(self.overflow_at),
         }
     }
 
@@ -138,10 +144,11 @@ impl<E> EventQueue<E> {
         self.lookahead = distance;
     }
 
-    /// The event that will probably be popped after `distance` others: a guess, only good for prefetching.
+    /// The slot of the event that will probably be popped after `distance` others: a guess, only good for prefetching.
+    /// The slot is not read.
     #[inline]
-    pub fn ahead(&self, distance: usize) -> Option<&E> {
-        self.slab[self.front.get(self.popped + distance)?.place as usize].event.as_ref()
+    pub fn ahead(&self, distance: usize) -> Option<&Option<E>> {
+        self.events.get(self.front.get(self.popped + distance)?.place as usize)
     }
 
     /// The number of events.
@@ -161,7 +168,10 @@ impl<E> EventQueue<E> {
 
     /// All events with their times, in no particular order.
     pub fn pending(&self) -> impl Iterator<Item = (Nanos, u64, &E)> {
-        self.slab.iter().filter_map(|entry| Some((entry.at, entry.sequence, entry.event.as_ref()?)))
+        self.slab
+            .iter()
+            .zip(&self.events)
+            .filter_map(|(entry, event)| Some((entry.at, entry.sequence, event.as_ref()?)))
     }
 
     /// Enters a free slot for this time, and returns it. The caller puts the event there, which saves copies of it.
@@ -170,21 +180,22 @@ impl<E> EventQueue<E> {
         if self.free == NONE {
             self.grow();
         }
-        let (key, bucket) = (SortKey { at, sequence: self.pushed, place: self.free }, bucket_of(at));
+        let (key, bucket) = (FrontKey { at, place: self.free }, bucket_of(at));
+        let entry = &mut self.slab[key.place as usize];
+        (entry.at, entry.sequence, self.free) = (at, self.pushed, entry.next);
         self.pushed += 1;
         self.len += 1;
-        let entry = &mut self.slab[key.place as usize];
-        (entry.at, entry.sequence, self.free) = (at, key.sequence, entry.next);
-        if bucket >= self.open + BUCKETS {
-            self.push_overflow(key);
-        } else if self.popped == self.front.len() {
-            // The wheel is empty, so it can start at any bucket.
-            self.open = bucket + 1;
-            self.front.push(key);
-        } else if bucket >= self.open {
-            entry.next = self.wheel.replace_head(bucket, key.place);
-        } else {
+        let waiting = self.front.len() - self.popped;
+        if bucket < self.open && waiting > 0 {
             self.insert_into_front(key);
+        } else if bucket >= self.open + BUCKETS {
+            self.push_overflow(key);
+        } else if waiting < FEW && self.wheel.is_empty() {
+            // An empty wheel can start at any bucket.
+            self.open = bucket + 1;
+            self.append_to_front(key);
+        } else {
+            entry.next = self.wheel.replace_head(bucket, key.place);
         }
         key.place as usize
     }
@@ -193,67 +204,117 @@ impl<E> EventQueue<E> {
     fn grow(&mut self) {
         assert!(self.slab.len() < NONE as usize, "the event queue holds 2^32 - 1 events");
         self.free = self.slab.len() as u32;
-        self.slab.push(SlabEntry { at: Nanos::ZERO, sequence: 0, next: NONE, event: None });
+        self.slab.push(SlabEntry { at: Nanos::ZERO, sequence: 0, next: NONE });
+        self.events.push(None);
     }
 
-    /// The key is the youngest, so it belongs behind all others of its time.
-    fn insert_into_front(&mut self, key: SortKey) {
-        let waiting = &self.front[self.popped..];
-        if self.popped > 0 && key.at < waiting[0].at {
-            self.popped -= 1;
-            self.front[self.popped] = key;
-            return;
-        }
-        if waiting.iter().nth_back(MAX_MOVED).is_some_and(|other| other.at > key.at) {
-            return self.push_overflow(key);
-        }
+    #[inline(always)]
+    fn append_to_front(&mut self, key: FrontKey) {
         self.drop_popped();
-        let mut index = self.front.len();
         self.front.push(key);
-        while index > self.popped && self.front[index - 1].at > key.at {
-            self.front[index] = self.front[index - 1];
-            index -= 1;
-        }
-        self.front[index] = key;
     }
 
-    #[inline]
+    /// The key is the youngest, so it belongs behind all others of its time. Those before it move into the place of a
+    /// popped key.
+    #[inline(always)]
+    fn insert_into_front(&mut self, key: FrontKey) {
+        let Some(free) = self.popped.checked_sub(1) else { return self.insert_from_the_end(key) };
+        let keys = &mut self.front[free..];
+        if keys.get(MAX_MOVED).is_some_and(|other| other.at <= key.at) {
+            return self.insert_from_the_end(key);
+        }
+        let mut index = 0;
+        while let Some(&next) = keys.get(index + 1).filter(|next| next.at <= key.at) {
+            keys[index] = next;
+            index += 1;
+        }
+        keys[index] = key;
+        self.popped = free;
+    }
+
+    #[inline(never)]
+    fn insert_from_the_end(&mut self, key: FrontKey) {
+        let behind = self.front[self.popped..].iter().rev().take(MAX_MOVED + 1);
+        match behind.take_while(|other| other.at > key.at).count() {
+            moved @ ..=MAX_MOVED => {
+                self.drop_popped();
+                self.front.insert(self.front.len() - moved, key);
+            }
+            _ => self.push_overflow(key),
+        }
+    }
+
+    #[inline(always)]
     fn drop_popped(&mut self) {
-        if self.popped >= MAX_POPPED && self.popped > self.front.len() / 2 {
-            self.front.drain(..std::mem::take(&mut self.popped));
+        if self.popped >= MAX_POPPED {
+            self.shorten_front();
         }
     }
 
-    #[inline(never)]
-    fn push_overflow(&mut self, key: SortKey) {
-        self.overflow.push(Reverse(key));
+    #[cold]
+    fn shorten_front(&mut self) {
+        if self.popped > self.front.len() / 2 {
+            // Some stay, as room for earlier events.
+            self.front.drain(..self.popped - FEW);
+            self.popped = FEW;
+        }
+    }
+
+    #[inline(always)]
+    fn pop_front(&mut self) -> u32 {
+        let place = self.front[self.popped].place;
+        self.popped += 1;
+        if self.front.len() <= self.popped + self.lookahead {
+            self.refill_front();
+        }
+        place
+    }
+
+    fn sort_key(&self, FrontKey { at, place }: FrontKey) -> SortKey {
+        SortKey { at, sequence: self.slab[place as usize].sequence, place }
     }
 
     #[inline(never)]
-    fn pop_overflow(&mut self) -> Option<SortKey> {
+    fn push_overflow(&mut self, key: FrontKey) {
+        self.overflow.push(Reverse(self.sort_key(key)));
+        self.overflow_at = self.overflow_at.min(key.at);
+    }
+
+    /// Pops the first event where that may be in the overflow; returns its slot.
+    #[inline(never)]
+    fn pop_beside_overflow(&mut self) -> Option<u32> {
+        if let Some(&first) = self.front.get(self.popped)
+            && self.overflow.peek().is_none_or(|Reverse(other)| self.sort_key(first) < *other)
+        {
+            return Some(self.pop_front());
+        }
         let Reverse(key) = self.overflow.pop()?;
+        self.overflow_at = self.overflow.peek().map_or(Nanos::MAX, |Reverse(next)| next.at);
         if self.popped == self.front.len() {
             // An empty wheel follows the time, or all later events would be beyond it.
             self.open = bucket_of(key.at);
         }
-        Some(key)
+        Some(key.place)
     }
 
-    /// Sorts the next buckets with events into the front.
+    /// Sorts the next buckets with events into the front; all, if there are few events.
+    #[inline(never)]
     fn refill_front(&mut self) {
         self.drop_popped();
-        while self.front.len() <= self.popped + self.lookahead
+        let is_few = self.len - self.overflow.len() < FEW;
+        while (is_few || self.front.len() <= self.popped + self.lookahead)
             && let Some(bucket) = self.wheel.first_from(self.open)
         {
             let (first, mut place) = (self.front.len(), self.wheel.take(bucket));
             while place != NONE {
-                let SlabEntry { at, sequence, next, .. } = self.slab[place as usize];
-                self.front.push(SortKey { at, sequence, place });
+                let SlabEntry { at, next, .. } = self.slab[place as usize];
+                self.front.push(FrontKey { at, place });
                 place = next;
             }
-            let order = |key: &SortKey| u128::from(key.at.0) << 64 | u128::from(key.sequence);
             if self.front.len() > first + 1 {
-                self.front[first..].sort_unstable_by_key(order);
+                // A list has the youngest first; the sort is stable.
+                self.front[first..].reverse();
+                self.front[first..].sort_by_key(|key| key.at);
             }
             self.open = bucket + 1;
         }
@@ -276,6 +337,11 @@ struct Wheel {
 impl Wheel {
     fn new() -> Self {
         Self { heads: vec![NONE; BUCKETS as usize].into_boxed_slice(), words: [0; 64], summary: 0 }
+    }
+
+    #[inline]
+    fn is_empty(&self) -> bool {
+        self.summary == 0
     }
 
     /// Makes `place` the head of the bucket's list and returns the previous head.

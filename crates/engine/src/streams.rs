@@ -12,6 +12,8 @@
 //! depend on other calls. It hashes the position with a key from its ChaCha8 stream. This takes 3 ns and needs no
 //! state, while seeking in a ChaCha8 generator takes 70 ns, more than the rest of the work for a message.
 //!
+//! [`Stream::fill_below`] makes more than four small numbers from one draw, by SplitMix64.
+//!
 //! Random numbers are `u32` and `u64`, never `usize` or floats. The algorithms are implemented here, because those of
 //! libraries may change.
 
@@ -111,37 +113,47 @@ impl Stream {
         }
     }
 
-    /// Fills `numbers` with uniform numbers in `0..bound`. Faster than single calls, because small bounds need only
-    /// 16 bits per number.
+    /// Fills `numbers` with uniform numbers in `0..bound`. Faster than single calls: with a small bound it takes one
+    /// draw from the stream, however many numbers there are.
     ///
     /// # Panics
     /// If `bound` is 0.
+    #[inline]
     pub fn fill_below(&mut self, bound: u32, numbers: &mut [u32]) {
+        if (1..=4).contains(&numbers.len()) && (1..=SMALL).contains(&bound) {
+            let bits = self.next_u64();
+            return self.fill_from(bits, bound, numbers);
+        }
+        self.fill_many_below(bound, numbers);
+    }
+
+    #[inline(never)]
+    fn fill_many_below(&mut self, bound: u32, numbers: &mut [u32]) {
         assert!(bound > 0, "a draw below 0 has no answer");
         if bound > SMALL {
             return numbers.fill_with(|| self.below(bound));
         }
+        let mut spread = SplitMix(self.next_u64());
         let (fours, rest) = numbers.as_chunks_mut::<4>();
-        for four in fours {
-            let bits = self.next_u64();
-            match four_below(bits, bound) {
-                Some(numbers) => *four = numbers,
-                None => self.fill_from(bits, bound, four),
-            }
-        }
-        if !rest.is_empty() {
-            let bits = self.next_u64();
-            self.fill_from(bits, bound, rest);
-        }
+        fours.fill_with(|| spread.four_below(bound));
+        rest.iter_mut().zip(spread.four_below(bound)).for_each(|(place, number)| *place = number);
     }
 
     /// Fills up to four numbers from 16 of these bits each, or from new bits where those are rejected.
     #[inline]
     fn fill_from(&mut self, mut bits: u64, bound: u32, numbers: &mut [u32]) {
         for number in numbers {
-            *number = lemire_16(bits as u16, bound).unwrap_or_else(|| self.below(bound));
+            let product = u32::from(bits as u16) * bound;
+            // The threshold is always below the bound, so this check usually avoids the division.
+            *number = if product & 0xffff >= bound { product >> 16 } else { self.if_fair(product, bound) };
             bits >>= 16;
         }
+    }
+
+    /// The number for a product of 16 random bits and the bound, or a new one if they must be rejected.
+    #[cold]
+    fn if_fair(&mut self, product: u32, bound: u32) -> u32 {
+        if product & 0xffff >= 0x1_0000 % bound { product >> 16 } else { self.below(bound) }
     }
 
     /// A uniform number in `0..bound`.
@@ -215,26 +227,34 @@ fn lemire(bits: u32, bound: u32) -> Option<u32> {
 /// Up to this bound, 16 random bits are used for a number; at most one of four is rejected.
 const SMALL: u32 = 1 << 14;
 
-/// [`lemire_16`] of all four parts of `bits`, two in each multiplication; `None` if one of them may have to be rejected.
-#[inline]
-fn four_below(bits: u64, bound: u32) -> Option<[u32; 4]> {
-    const HALVES: u64 = 0x0000_0001_0000_0001;
-    const LOW: u64 = 0xffff * HALVES;
-    const CARRY: u64 = 0x1_0000 * HALVES;
-    let [even, odd] = [bits, bits >> 16].map(|parts| (parts & LOW) * u64::from(bound));
-    // The sum has a carry if the low part of a product is at least the bound.
-    let carries = |products: u64| (products & LOW) + CARRY - u64::from(bound) * HALVES;
-    let numbers = [even as u32 >> 16, odd as u32 >> 16, (even >> 48) as u32, (odd >> 48) as u32];
-    (carries(even) & carries(odd) & CARRY == CARRY).then_some(numbers)
-}
+/// SplitMix64 (Steele, Lea and Flood), which makes many random numbers of one, faster than ChaCha8.
+struct SplitMix(u64);
 
-/// Like [`lemire`], from 16 random bits, for bounds up to [`SMALL`].
-#[inline]
-fn lemire_16(bits: u16, bound: u32) -> Option<u32> {
-    let product = u32::from(bits) * bound;
-    let low = product & 0xffff;
-    let fair = low >= bound || low >= 0x1_0000 % bound;
-    fair.then_some(product >> 16)
+impl SplitMix {
+    #[inline]
+    fn next_u64(&mut self) -> u64 {
+        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
+        let bits = (self.0 ^ self.0 >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
+        let bits = (bits ^ bits >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
+        bits ^ bits >> 31
+    }
+
+    /// Four uniform numbers below a bound up to [`SMALL`]: the digits of one number below its fourth power.
+    #[inline(always)]
+    fn four_below(&mut self, bound: u32) -> [u32; 4] {
+        let power = u64::from(bound).pow(4);
+        loop {
+            let mut rest = self.next_u64();
+            let digits = [(); 4].map(|()| {
+                let product = u128::from(rest) * u128::from(bound);
+                rest = product as u64;
+                (product >> 64) as u32
+            });
+            if rest >= power || rest >= power.wrapping_neg() % power {
+                return digits;
+            }
+        }
+    }
 }
 
 /// Random numbers by position: a pure function of (key, stream, index).
@@ -282,20 +302,17 @@ mod tests {
     }
 
     #[test]
-    fn four_draws_at_once_are_those_one_by_one() {
+    fn neighbours_among_many_draws_are_independent() {
         let mut stream = Streams::new(5).stream("a", &[]);
-        for bound in [1, 6, 1_000, SMALL] {
-            let mut accepted = 0;
-            for bits in (0..2_000).map(|_| stream.next_u64()) {
-                let Some(four) = four_below(bits, bound) else { continue };
-                assert_eq!(
-                    four.map(Some),
-                    [0, 16, 32, 48].map(|shift| lemire_16((bits >> shift) as u16, bound))
-                );
-                accepted += 1;
-            }
-            assert!(accepted > 500, "bound {bound}: {accepted}");
+        // By place in the list, how often each pair of a number and the next one came.
+        let mut pairs = [[0u32; 25]; 10];
+        for _ in 0..25_000 {
+            let mut numbers = [0; 11];
+            stream.fill_below(5, &mut numbers);
+            (0..10).for_each(|place| pairs[place][(numbers[place] * 5 + numbers[place + 1]) as usize] += 1);
         }
+        // Four standard deviations.
+        assert!(pairs.as_flattened().iter().all(|count| count.abs_diff(1_000) < 124), "{pairs:?}");
     }
 
     /// If this value changes, every seed gives a different run.

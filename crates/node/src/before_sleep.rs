@@ -11,6 +11,7 @@ use crate::node::Node;
 impl Node {
     /// Ends the turn. What is put off while it ends belongs to the next turn, and that begins at once only if there
     /// was something to write (LP-3): else the process sleeps until the next input.
+    #[inline(always)]
     pub(crate) fn end_of_turn(&mut self, out: &mut Context<'_>) {
         // LP-9: while data is loaded, what is put off waits until it is there.
         if !self.data.is_loading() {
@@ -23,44 +24,63 @@ impl Node {
 
     /// The rest of the turn: the append-only file, then the sockets (LP-2, LP-6). Where the process waits for its disk
     /// the turn is cut. `flush`: whether the file is written in any case.
-    pub(crate) fn finish_turn(&mut self, mut flush: bool, out: &mut Context<'_>) {
-        loop {
-            self.tell_key_changes(None, out);
-            self.broadcast_invalidations(out);
-            self.replace_snapshot_after_flush(out);
-            if !self.keeps(Rule::LogBeforeReply) {
-                out.effects.flush();
-            }
-            if std::mem::replace(&mut flush, true) && self.data.has_unsynced_log() {
-                self.data.flush_log(false, out);
-            }
-            if self.data.cut_turn() {
-                return;
-            }
-            self.send_to_replicas(out);
-            self.data.send_to_targets(out);
-            let wrote = out.effects.flush();
-            if self.has_exited() || !wrote || !self.cluster.has_deferred() || self.data.is_loading() {
-                return;
-            }
-            self.before_sleep(out);
-            if self.data.is_migrating() {
-                return;
-            }
+    #[inline(always)]
+    pub(crate) fn finish_turn(&mut self, flush: bool, out: &mut Context<'_>) {
+        if self.write_output(flush, out) {
+            self.take_next_turns(out);
         }
     }
 
+    /// Says whether the next turn begins at once.
+    #[inline(always)]
+    fn write_output(&mut self, flush: bool, out: &mut Context<'_>) -> bool {
+        self.tell_key_changes(None, out);
+        self.broadcast_invalidations(out);
+        self.replace_snapshot_after_flush(out);
+        if !self.keeps(Rule::LogBeforeReply) {
+            out.effects.flush();
+        }
+        if flush && self.data.has_unsynced_log() {
+            self.data.flush_log(false, out);
+        }
+        if self.data.cut_turn() {
+            return false;
+        }
+        self.send_to_replicas(out);
+        self.data.send_to_targets(out);
+        out.effects.flush() && self.cluster.has_deferred() && !self.has_exited() && !self.data.is_loading()
+    }
+
+    #[cold]
+    fn take_next_turns(&mut self, out: &mut Context<'_>) {
+        self.before_sleep(out);
+        while !self.data.is_migrating() && self.write_output(true, out) {
+            self.before_sleep(out);
+        }
+    }
+
+    #[inline(always)]
     fn before_sleep(&mut self, out: &mut Context<'_>) {
         // Nearly every turn ends without a client that waits.
         if self.server.has_waiting_clients() {
-            self.end_late_waits(out);
-            self.end_late_key_waits(out);
+            self.end_all_late_waits(out);
         }
         self.cluster_before_sleep(out);
         self.end_lapsed_subscriptions(out);
-        if !self.server.has_waiting_clients() {
-            return self.data.ask_for_acks();
+        match self.server.has_waiting_clients() {
+            true => self.serve_waiting_clients(out),
+            false => self.data.ask_for_acks(),
         }
+    }
+
+    #[inline(never)]
+    fn end_all_late_waits(&mut self, out: &mut Context<'_>) {
+        self.end_late_waits(out);
+        self.end_late_key_waits(out);
+    }
+
+    #[inline(never)]
+    fn serve_waiting_clients(&mut self, out: &mut Context<'_>) {
         self.serve_waits(out);
         self.serve_key_waits(out);
         self.resume_freed(out);

@@ -6,6 +6,7 @@ use rcsim_protocol::{Rule, Settings};
 
 use crate::context::Context;
 use crate::node::Node;
+use crate::rest::Rest;
 
 /// `dynamic-hz` doubles the frequency of the timer while there are more clients than this for each tick (CF-16) …
 const CLIENTS_PER_TICK: u32 = 200;
@@ -38,6 +39,7 @@ impl Timer {
     }
 
     /// Begins a tick. The frequency follows the settings and, with `dynamic-hz`, the number of clients (CF-16).
+    #[inline(always)]
     fn tick(&mut self, settings: &Settings, clients: u32) {
         if self.hz != settings.hz || clients > CLIENTS_PER_TICK {
             self.hz = settings.hz.clamp(1, HIGHEST_HZ);
@@ -67,14 +69,28 @@ impl Node {
     /// In how many ms the timer is to run again, after it has run (LP-7).
     #[inline]
     pub fn timer_period_ms(&self) -> u64 {
-        u64::from(1000 / self.timer.hz())
+        // With the default there is no division.
+        if self.timer.hz == 10 { 100 } else { u64::from(1000 / self.timer.hz) }
     }
 
     /// The timer of the event loop (LP-7).
+    #[inline(always)]
     pub(crate) fn server_cron(&mut self, out: &mut Context<'_>) {
         self.set_cached_ms(out.now_ms);
         let clients = self.server.client_count() as u32;
         self.timer.tick(&self.settings, clients);
+        if !self.tick_rests() {
+            return self.tick_all_parts(out);
+        }
+        self.server.sample(out.now_ms, self.data.keyspace().memory());
+        if self.timer.is_tenth {
+            self.cluster_cron(out);
+        }
+    }
+
+    #[inline(never)]
+    fn tick_all_parts(&mut self, out: &mut Context<'_>) {
+        self.wake();
         if self.heed_signal(out) {
             return;
         }
@@ -110,5 +126,6 @@ impl Node {
             self.data.close_idle_targets(out);
         }
         self.data.start_scheduled_save(out);
+        self.rest = Rest::Ticked;
     }
 }

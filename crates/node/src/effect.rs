@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
-use rcsim_protocol::bus::{Body, GossipEntry, Message};
+use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Command, Reply, Settings};
 
 use crate::cluster::link::LinkId;
@@ -13,6 +13,7 @@ use crate::data::disk::DiskRequest;
 use crate::data::migration::exchange::{Exchange, TargetId};
 use crate::data::replication::{Feed, StreamChunk};
 use crate::data::slot_channel::SlotConnectionId;
+use crate::drafts::Drafts;
 use crate::node::ConnectionId;
 
 /// Something that a node wants done.
@@ -125,12 +126,8 @@ pub struct Work {
 pub struct Effects {
     done: Vec<Effect>,
     outbox: Vec<Effect>,
-    /// Heartbeats that were read to their end: the next ones are written into the same memory, which lies in the caches.
-    spare: Vec<Arc<Message>>,
+    pub(crate) drafts: Drafts,
 }
-
-/// More spare messages than this are given back: a burst of messages needs more for a moment.
-const SPARE: usize = 1_024;
 
 impl Effects {
     /// An empty list.
@@ -157,7 +154,14 @@ impl Effects {
         self.done = emptied;
     }
 
+    /// Takes the effect out if there is just one, as after most inputs.
+    #[inline]
+    pub fn take_only(&mut self) -> Option<Effect> {
+        if self.done.len() == 1 { self.done.pop() } else { None }
+    }
+
     /// The effects, in order, to look at.
+    #[inline]
     pub fn as_slice(&self) -> &[Effect] {
         &self.done
     }
@@ -168,42 +172,21 @@ impl Effects {
     }
 
     /// An effect on a socket: takes place after the end of the turn.
+    #[inline(always)]
     pub(crate) fn post(&mut self, effect: Effect) {
         self.outbox.push(effect);
     }
 
     /// Writes the outbox to the sockets; says whether there was anything.
+    #[inline(always)]
     pub(crate) fn flush(&mut self) -> bool {
         let any = !self.outbox.is_empty();
         move_all(&mut self.outbox, &mut self.done);
         any
     }
 
-    /// Memory for the gossip section of the next [`Effects::message`]. It may still hold the entries of an old one.
-    pub(crate) fn section(&mut self) -> Vec<GossipEntry> {
-        self.spare.last_mut().and_then(section_of).map(std::mem::take).unwrap_or_default()
-    }
-
-    /// A message to share.
-    pub(crate) fn message(&mut self, message: Message) -> Arc<Message> {
-        // After a fork of the world both have the same spare messages, and neither may write to them.
-        if let Some(mut spare) = self.spare.pop()
-            && let Some(place) = Arc::get_mut(&mut spare)
-        {
-            *place = message;
-            return spare;
-        }
-        Arc::new(message)
-    }
-
-    /// A message was read to its end; if this was the last copy, its memory is used again.
-    pub(crate) fn recycle(&mut self, message: Arc<Message>) {
-        if self.spare.len() < SPARE && Arc::strong_count(&message) == 1 && message.heartbeat().is_some() {
-            self.spare.push(message);
-        }
-    }
-
     /// Moves what waits for the end of the turn to the end of `kept`.
+    #[inline(always)]
     pub(crate) fn move_outbox(&mut self, kept: &mut Vec<Effect>) {
         move_all(&mut self.outbox, kept);
     }
@@ -215,9 +198,10 @@ impl Effects {
     }
 
     /// Puts back what was taken out, before what was added since.
-    pub(crate) fn put_outbox_first(&mut self, mut outbox: Vec<Effect>) {
-        outbox.append(&mut self.outbox);
-        self.outbox = outbox;
+    #[cold]
+    pub(crate) fn put_outbox_first(&mut self, kept: &mut Vec<Effect>) {
+        kept.append(&mut self.outbox);
+        std::mem::swap(&mut self.outbox, kept);
     }
 
     /// Opens a connection to a master. What waits in the outbox for the one before is lost with that.
@@ -238,24 +222,21 @@ fn move_all(from: &mut Vec<Effect>, to: &mut Vec<Effect>) {
     match (from.is_empty(), to.is_empty()) {
         (true, _) => {}
         (false, true) => std::mem::swap(from, to),
-        (false, false) => to.append(from),
+        (false, false) => append(from, to),
     }
 }
 
-/// The gossip section of a heartbeat that is not shared.
-fn section_of(message: &mut Arc<Message>) -> Option<&mut Vec<GossipEntry>> {
-    match &mut Arc::get_mut(message)?.body {
-        Body::Ping(heartbeat) | Body::Pong(heartbeat) => Some(&mut heartbeat.gossip),
-        _ => None,
-    }
+#[cold]
+fn append(from: &mut Vec<Effect>, to: &mut Vec<Effect>) {
+    to.append(from);
 }
 
 #[cfg(test)]
 mod tests {
     use std::num::NonZeroU32;
 
-    use rcsim_protocol::bus::{Header, Heartbeat};
-    use rcsim_protocol::{AddressIx, CardIx, Epoch, NodeFlags, NodeIx, Offset, SlotSet};
+    use rcsim_protocol::bus::{Body, Header};
+    use rcsim_protocol::{AddressIx, Epoch, NodeFlags, NodeIx, Offset, SlotSet};
 
     use super::*;
 
@@ -279,25 +260,6 @@ mod tests {
     }
 
     #[test]
-    fn the_memory_of_a_read_heartbeat_is_used_again_but_not_by_a_fork() {
-        let heartbeat = |seconds| {
-            let gossip =
-                vec![GossipEntry { card: CardIx::usual(NodeIx(0)), ping_sent: 0, pong_received: seconds }];
-            let body = Body::Ping(Heartbeat { gossip, hostname: None, extensions: None });
-            Message { header: message().header.clone(), body }
-        };
-        let mut effects = Effects::new();
-        let first = effects.message(heartbeat(1));
-        let memory = Arc::as_ptr(&first);
-        effects.recycle(first);
-        let mut fork = effects.clone();
-        assert_ne!(Arc::as_ptr(&fork.message(heartbeat(2))), memory);
-        drop(fork);
-        assert_eq!(effects.section().len(), 1);
-        assert_eq!(Arc::as_ptr(&effects.message(heartbeat(3))), memory);
-    }
-
-    #[test]
     fn what_was_written_for_one_master_does_not_go_to_the_next() {
         let (mut effects, address) = (Effects::new(), SocketAddr::from(([10, 0, 0, 1], 6379)));
         effects.post(Effect::SendMaster(Command::new(["PING"])));
@@ -318,7 +280,7 @@ mod tests {
         // The process waits for its disk, and goes on; then the rest of the turn closes a link.
         let mut kept = Vec::new();
         effects.move_outbox(&mut kept);
-        effects.put_outbox_first(kept);
+        effects.put_outbox_first(&mut kept);
         effects.post(Effect::Send(closed, message()));
         effects.discard(closed);
         effects.flush();

@@ -24,6 +24,8 @@
 //! | [`input`], [`effect`], [`context`] | what comes in, what goes out, what is lent for the time of one input |
 //! | [`boot`] | how a node starts |
 //! | `cron`, `before_sleep` | the timer, and the end of each turn of the event loop |
+//! | `rest` | when both have nothing to do for the data and the clients |
+//! | `drafts` | the memory in which heartbeats are written |
 //! | `command_table` | what is declared for each command, and how it is found by its name |
 //! | `observed` | what an observer may see |
 //! | `prefetch` | asks the processor for memory that is needed soon |
@@ -37,12 +39,16 @@ mod command_table;
 pub mod context;
 mod cron;
 mod data;
+mod drafts;
 pub mod effect;
 pub mod input;
 pub mod node;
 mod observed;
 mod prefetch;
+mod rest;
 mod server;
+#[cfg(test)]
+mod testing;
 mod text;
 
 pub use boot::{Boot, BootError, Formed, LongRunning, Recorded};
@@ -58,4 +64,5 @@ pub use data::{disk, keyspace, rdb, replication};
 pub use effect::{ClientOutput, Effect, Effects, SlotConnectionOutput, Work};
 pub use input::{BusInput, ClientInput, Input, MasterInput, SlotConnectionInput};
 pub use node::{ConnectionId, Node};
+pub use prefetch::{prefetch_fields, prefetch_value};
 pub use server::ConfigFileAccess;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::Message;
-use rcsim_protocol::{Behaviour, Change, NodeFlags, NodeIx, ReplicationId, Rule, Settings, Version};
+use rcsim_protocol::{Behaviour, Change, Command, NodeFlags, NodeIx, ReplicationId, Rule, Settings, Version};
 
 use crate::clock::Clock;
 use crate::cluster::Cluster;
@@ -15,8 +15,11 @@ use crate::cluster::link::LinkId;
 use crate::context::Context;
 use crate::cron::Timer;
 use crate::data::Data;
+use crate::data::replication::Feed;
 use crate::effect::Effect;
 use crate::input::{BusInput, ClientInput, Input, MasterInput};
+use crate::prefetch::prefetch_fields;
+use crate::rest::Rest;
 use crate::server::Server;
 
 /// The id of a client connection.
@@ -24,22 +27,26 @@ use crate::server::Server;
 pub struct ConnectionId(pub u32);
 
 /// A Redis Cluster node.
+///
+/// What every heartbeat reads comes first: it is prefetched in one piece.
 #[derive(Clone, Debug)]
+#[repr(C)]
 pub struct Node {
-    pub(crate) settings: Arc<Settings>,
+    clock: Clock,
+    pub(crate) rest: Rest,
+    /// Output for sockets that waits for the end of the turn.
+    output: Vec<Effect>,
+    /// The process has ended; nothing happens any more.
+    exited: bool,
+    pub(crate) cluster: Cluster,
     /// The version of its server, and the rules that it does without.
     behaviour: Behaviour,
-    clock: Clock,
-    pub(crate) cluster: Cluster,
+    pub(crate) settings: Arc<Settings>,
+    pub(crate) timer: Timer,
     pub(crate) data: Data,
     pub(crate) server: Server,
     /// When the process started, in ms.
     pub(crate) started_ms: i64,
-    pub(crate) timer: Timer,
-    /// The process has ended; nothing happens any more.
-    exited: bool,
-    /// Output for sockets that waits for the end of the turn.
-    output: Vec<Effect>,
 }
 
 impl Node {
@@ -63,23 +70,53 @@ impl Node {
             started_ms: now_ms,
             timer: Timer::default(),
             exited: false,
+            rest: Rest::Awake,
             output: Vec::new(),
         }
     }
 
     /// A turn of the event loop with one input: as [`Node::take_in`] and [`Node::end_turn`] in one go.
     pub fn handle(&mut self, input: Input, out: &mut Context<'_>) {
-        if self.exited {
-            return;
+        match input {
+            // An answer of the disk continues the turn that waits for it, and begins none.
+            Input::Disk(_) => self.take_in(input, out),
+            input => self.turn(out, |node, out| node.dispatch(input, out)),
         }
-        self.bring_output(out);
-        // An answer of the disk continues the turn that waits for it, and begins none.
-        let is_turn = !matches!(input, Input::Disk(_));
-        self.dispatch(input, out);
-        if is_turn && !self.exited && !self.data.is_migrating() {
-            self.end_of_turn(out);
+    }
+
+    /// [`Node::handle`] for [`Input::Cron`]. This and the next three are the most frequent inputs, and quicker so.
+    pub fn handle_cron(&mut self, out: &mut Context<'_>) {
+        self.turn(out, Node::server_cron);
+    }
+
+    /// [`Node::handle`] for [`BusInput::Received`].
+    pub fn handle_message(&mut self, link: LinkId, message: Arc<Message>, out: &mut Context<'_>) {
+        self.turn(out, |node, out| node.process_packet(link, message, out));
+    }
+
+    /// [`Node::handle`] for [`ClientInput::Command`].
+    pub fn handle_command(&mut self, connection: ConnectionId, command: Command, out: &mut Context<'_>) {
+        self.turn(out, |node, out| {
+            node.wake_at(out.now_ms);
+            node.command_arrived(connection, command, out);
+        });
+    }
+
+    /// [`Node::handle`] for [`MasterInput::Feed`].
+    pub fn handle_feed(&mut self, feed: Feed, out: &mut Context<'_>) {
+        self.turn(out, |node, out| {
+            node.wake_at(out.now_ms);
+            node.master_input(MasterInput::Feed(feed), out);
+        });
+    }
+
+    #[inline(always)]
+    fn turn(&mut self, out: &mut Context<'_>, step: impl FnOnce(&mut Node, &mut Context<'_>)) {
+        if !self.exited {
+            self.bring_output(out);
+            step(self, out);
+            self.close_turn(out);
         }
-        self.keep_output(out);
     }
 
     /// Handles one of the inputs of a turn: changes the state, and adds what is to be done at once to `out.effects`, in
@@ -95,12 +132,32 @@ impl Node {
     /// Ends a turn of the event loop: does what was put off, writes nodes.conf and the append-only file, and then to
     /// the sockets (LP-2).
     pub fn end_turn(&mut self, out: &mut Context<'_>) {
-        if self.exited || self.data.is_migrating() {
-            return;
+        if !self.exited {
+            self.bring_output(out);
+            self.close_turn(out);
         }
-        self.bring_output(out);
-        self.end_of_turn(out);
+    }
+
+    /// [`Node::end_turn`] behind an input.
+    #[inline(always)]
+    fn close_turn(&mut self, out: &mut Context<'_>) {
+        match self.turn_rests() {
+            true => _ = out.effects.flush(),
+            false => self.close_busy_turn(out),
+        }
+    }
+
+    #[inline(never)]
+    fn close_busy_turn(&mut self, out: &mut Context<'_>) {
+        let has_ticked = self.rest == Rest::Ticked;
+        self.wake();
+        if !self.exited && !self.data.is_migrating() {
+            self.end_of_turn(out);
+        }
         self.keep_output(out);
+        if has_ticked && !self.exited {
+            self.rest = self.rest_after_tick();
+        }
     }
 
     /// In the middle of a turn the sockets of some links turn out to be writable, because something was already waiting
@@ -114,21 +171,32 @@ impl Node {
     }
 
     /// A hint that [`Node::prefetch`] is about to be called.
-    #[inline]
+    #[inline(always)]
     pub fn prefetch_tables(&self) {
+        prefetch_fields(&self.clock, &self.exited);
         self.cluster.prefetch_tables();
     }
 
     /// A hint that this message is about to arrive. It changes nothing but the caches of the processor.
+    #[inline]
     pub fn prefetch(&self, link: LinkId, message: &Message) {
         self.cluster.prefetch(link, message);
+        self.data.prefetch_offset();
     }
 
-    #[inline]
+    #[inline(never)]
     fn dispatch(&mut self, input: Input, out: &mut Context<'_>) {
+        // These two find out by themselves whether they concern the data or the clients.
+        if !matches!(input, Input::Cron | Input::Bus(_, BusInput::Received(_))) {
+            self.wake();
+        }
         match input {
             Input::Cron => self.server_cron(out),
-            Input::Bus(link, input) => self.bus_input(link, input, out),
+            Input::Bus(link, BusInput::Received(message)) => self.process_packet(link, message, out),
+            Input::Bus(link, BusInput::Connected { local }) => {
+                self.cluster.link_connected(link, local, &self.data, out)
+            }
+            Input::Bus(link, BusInput::Closed) => self.cluster.link_lost(link, out),
             Input::Client(connection, input) => {
                 if matches!(input, ClientInput::Command(_) | ClientInput::Stream(_)) {
                     self.set_cached_ms(out.now_ms);
@@ -160,12 +228,10 @@ impl Node {
     /// Reads the clock, and takes back the output that waits for the end of the turn.
     #[inline(always)]
     fn bring_output(&mut self, out: &mut Context<'_>) {
-        // Many messages come in the same millisecond, and the clocks of the parts lie far from each other in memory.
-        if self.clock.now_ms != out.now_ms {
-            self.set_clock(Clock { now_ms: out.now_ms, ..self.clock });
-        }
+        self.clock.now_ms = out.now_ms;
+        self.cluster.set_clock(self.clock);
         if !self.output.is_empty() {
-            out.effects.put_outbox_first(std::mem::take(&mut self.output));
+            out.effects.put_outbox_first(&mut self.output);
         }
     }
 
@@ -175,28 +241,26 @@ impl Node {
         out.effects.move_outbox(&mut self.output);
     }
 
-    fn bus_input(&mut self, link: LinkId, input: BusInput, out: &mut Context<'_>) {
-        match input {
-            BusInput::Connected { local } => self.cluster.link_connected(link, local, &self.data, out),
-            BusInput::Closed => self.cluster.link_lost(link, out),
-            BusInput::Received(message) => {
-                self.process_packet(link, &message, out);
-                out.effects.recycle(message);
-            }
-        }
+    /// A command comes, of a client or of the master.
+    #[inline(always)]
+    fn wake_at(&mut self, now_ms: i64) {
+        self.rest = Rest::Awake;
+        self.set_cached_ms(now_ms);
     }
 
     /// Sets the cached time (CK-2).
+    #[inline]
     pub(crate) fn set_cached_ms(&mut self, cached_ms: i64) {
-        self.set_clock(Clock { cached_ms, ..self.clock });
+        self.clock.cached_ms = cached_ms;
+        self.cluster.set_clock(self.clock);
+        self.share_clock();
     }
 
-    /// Each part has a clock of its own; all show the same.
-    fn set_clock(&mut self, clock: Clock) {
-        self.clock = clock;
-        self.cluster.set_clock(clock);
-        self.data.set_clock(clock);
-        self.server.set_clock(clock);
+    /// Each part has a clock of its own. That of the cluster is set with each input, the others when they are needed.
+    #[inline]
+    pub(crate) fn share_clock(&mut self) {
+        self.data.set_clock(self.clock);
+        self.server.set_clock(self.clock);
     }
 
     /// Sets the settings of all parts; returns the old ones.

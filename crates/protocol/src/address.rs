@@ -68,6 +68,14 @@ impl From<IpAddr> for NodeHost {
 impl fmt::Display for NodeHost {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            // Quicker than the standard library: each line of each nodes.conf has one.
+            NodeHost::Ip(IpAddr::V4(ip)) if f.width().is_none() => {
+                let (mut digits, separators) = (itoa::Buffer::new(), ["", ".", ".", "."]);
+                let mut octets = separators.into_iter().zip(ip.octets());
+                octets.try_for_each(|(dot, octet)| {
+                    f.write_str(dot).and_then(|()| f.write_str(digits.format(octet)))
+                })
+            }
             NodeHost::Ip(ip) => ip.fmt(f),
             NodeHost::Text(text) => String::from_utf8_lossy(text.bytes()).fmt(f),
         }

@@ -94,7 +94,7 @@ impl Command {
     /// Whether the word at this index is `text`, letters compared without case.
     #[inline]
     pub fn is(&self, index: usize, text: &str) -> bool {
-        self.word(index).is_some_and(|word| word.eq_ignore_ascii_case(text.as_bytes()))
+        self.word(index).is_some_and(|word| word.len() == text.len() && are_alike(word, text.as_bytes()))
     }
 
     /// Writes it as a RESP array of bulk strings, as replication streams and append-only files hold it.
@@ -118,7 +118,10 @@ impl Command {
 
     #[inline]
     fn slice(&self, index: usize) -> &[u8] {
-        &self.0[self.begin(index)..self.begin(index + 1)]
+        let entries = self.0[TABLE + index * ENTRY..].first_chunk();
+        let both =
+            u64::from_le_bytes(*entries.expect("the table has an entry for each word and for the end"));
+        &self.0[both as u32 as usize..(both >> 32) as usize]
     }
 }
 
@@ -168,6 +171,12 @@ impl CommandBuilder {
         let ends = self.begins.iter().skip(1).copied().chain([self.bytes.len()]);
         self.begins.iter().zip(ends).map(|(begin, end)| &self.bytes[*begin..end]).collect()
     }
+}
+
+/// Whether two words of one length have the same letters, in any case.
+#[inline(never)]
+fn are_alike(one: &[u8], other: &[u8]) -> bool {
+    one.iter().zip(other).all(|(one, other)| one == other || (one ^ other == 32 && one.is_ascii_alphabetic()))
 }
 
 fn decimal_len(number: usize) -> u64 {

@@ -104,7 +104,8 @@ impl fmt::Display for NodeFlags {
         let mut separator = "";
         for (flag, name) in NodeFlags::PRINTED {
             if self.any(flag) {
-                write!(f, "{separator}{name}")?;
+                f.write_str(separator)?;
+                f.write_str(name)?;
                 separator = ",";
             }
         }

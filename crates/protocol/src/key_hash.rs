@@ -25,12 +25,17 @@ pub fn digest(bytes: &[u8]) -> u64 {
 
 /// Fewer than eight bytes as a little-endian number. Loads that overlap are faster than a copy of unknown length.
 #[inline]
-fn padded(bytes: &[u8]) -> u64 {
+pub const fn padded(bytes: &[u8]) -> u64 {
     if let (Some(first), Some(last)) = (bytes.first_chunk(), bytes.last_chunk()) {
-        let [first, last] = [first, last].map(|four| u64::from(u32::from_le_bytes(*four)));
-        return first | last << (8 * (bytes.len() - 4));
+        return u32::from_le_bytes(*first) as u64
+            | (u32::from_le_bytes(*last) as u64) << (8 * (bytes.len() - 4));
     }
-    bytes.iter().rfold(0, |number, byte| number << 8 | u64::from(*byte))
+    match *bytes {
+        [one, two, three] => u32::from_le_bytes([one, two, three, 0]) as u64,
+        [one, two] => u16::from_le_bytes([one, two]) as u64,
+        [one] => one as u64,
+        _ => 0,
+    }
 }
 
 /// Builds the hashers for tables whose keys are strings or byte strings. Results must not depend on the order of such

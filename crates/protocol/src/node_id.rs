@@ -69,7 +69,10 @@ impl FromStr for NodeId {
 
 impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&String::from_utf8_lossy(&self.0))
+        match std::str::from_utf8(&self.0) {
+            Ok(text) => f.pad(text),
+            Err(_) => f.pad(&String::from_utf8_lossy(&self.0)),
+        }
     }
 }
 

@@ -74,6 +74,14 @@ impl CardIx {
     pub fn usual_of(self) -> Option<NodeIx> {
         (self.0 < OTHERS).then_some(NodeIx(self.0))
     }
+
+    pub(crate) const fn number(self) -> u32 {
+        self.0
+    }
+
+    pub(crate) const fn numbered(number: u32) -> CardIx {
+        CardIx(number)
+    }
 }
 
 /// All node ids, addresses and cards of one simulated world.
@@ -153,8 +161,20 @@ impl Registry {
     }
 
     /// The address behind an index. Panics if the index comes from another registry.
+    #[inline]
     pub fn address_of(&self, address: AddressIx) -> NodeAddress {
         self.addresses[address.0 as usize]
+    }
+
+    /// Whether `known` has the IP and the two ports of `told`. If that has no IP, `socket` stands in for it (HS-9).
+    #[inline]
+    pub fn is_same_place(&self, known: AddressIx, told: AddressIx, socket: Option<IpAddr>) -> bool {
+        let (known, told) = (&self.addresses[known.0 as usize], &self.addresses[told.0 as usize]);
+        let has_ip = match (&known.ip, &told.ip) {
+            (Some(NodeHost::Ip(ip)), None) => Some(*ip) == socket,
+            (known, told) => told.is_some() && known == told,
+        };
+        has_ip && (known.port, known.cport) == (told.port, told.cport)
     }
 
     /// Sets the host names of the world, each with its IP.
@@ -205,6 +225,7 @@ impl Registry {
     }
 
     /// The card behind an index. Panics if the index comes from another registry.
+    #[inline]
     pub fn card_of(&self, card: CardIx) -> Card {
         match card.usual_of() {
             Some(node) => self.usual_cards[node.index()].expect("a usual card is interned before it is used"),

@@ -10,6 +10,8 @@ pub const SLOT_COUNT: u16 = 16384;
 pub struct Slot(u16);
 
 impl Slot {
+    /// The first slot.
+    pub const FIRST: Slot = Slot(0);
     /// The last one.
     pub const LAST: Slot = Slot(SLOT_COUNT - 1);
 

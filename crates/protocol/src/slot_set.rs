@@ -164,15 +164,14 @@ impl SlotSet {
             return Vec::new();
         }
         let (mut runs, mut begun, mut last_bit) = (Vec::new(), None, 0);
-        for (index, word) in self.0.words.iter().enumerate() {
-            if *word == 0u64.wrapping_sub(last_bit) {
-                continue;
-            }
+        let mut index = 0;
+        while let Some((next, word)) = self.next_word_but(0u64.wrapping_sub(last_bit), index) {
+            index = next + 1;
             // A bit is set where a run begins and behind its end. This is faster than looking at each slot: nodes.conf is
             // written often, and has long runs.
             let edges = word ^ (word << 1 | last_bit);
             last_bit = word >> 63;
-            for edge in ones(index, edges) {
+            for edge in ones(next, edges) {
                 begun = match begun {
                     None => Some(edge),
                     Some(first) => {
@@ -184,6 +183,14 @@ impl SlotSet {
         }
         runs.extend(begun.map(|first| (first, Slot::LAST)));
         runs
+    }
+
+    /// The first word from this index on that is not `usual`, with its index.
+    fn next_word_but(&self, usual: u64, from: usize) -> Option<(usize, u64)> {
+        // Without a branch for each word, the comparison takes many at once.
+        let is_usual = |chunk: &&[u64; 8]| chunk.iter().fold(0, |differ, word| differ | (word ^ usual)) == 0;
+        let from = from + 8 * self.0.words[from..].as_chunks().0.iter().take_while(is_usual).count();
+        (from..).zip(self.0.words[from..].iter().copied()).find(|(_, word)| *word != usual)
     }
 
     /// Encodes the set for a header: slot s is bit s % 8 of byte s / 8 (rule WR-2).

@@ -143,7 +143,7 @@ impl<'a> JudgedRun<'a> {
             expectations: Expectations::new(scenario),
             failovers: Failovers::default(),
             records: Vec::new(),
-            operations: Vec::new(),
+            operations: Vec::with_capacity(expected_operations(scenario)),
             budget: scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events),
             go_on,
             observer,
@@ -307,6 +307,13 @@ impl<'a> JudgedRun<'a> {
             ..summary
         }
     }
+}
+
+/// About how many operations the clients will make, up to some megabytes of them: a history that grows is copied.
+fn expected_operations(scenario: &Scenario) -> usize {
+    let each =
+        scenario.clients.iter().map(|client| scenario.until.as_nanos() / client.rate.interval().as_nanos());
+    each.fold(0, u64::saturating_add).min(50_000) as usize
 }
 
 /// Whether a program that should create a cluster is still running.

@@ -26,12 +26,14 @@ pub(crate) struct Addresses {
     published: LiteMap<SocketAddr, (HostIx, u16)>,
     /// How many times a host changed its address so far.
     moves: u32,
+    /// Whether the hosts are numbered from 0 on, and each has the first address that follows from its number.
+    are_usual: bool,
 }
 
 impl Addresses {
     pub(crate) fn of(scenario: &Scenario) -> Addresses {
         let fixed = scenario.cluster.nodes.iter().filter_map(|node| node.address).collect();
-        Addresses { fixed, ..Addresses::default() }
+        Addresses { fixed, are_usual: true, ..Addresses::default() }
     }
 
     /// Gives a host its configured address, or else the first free one.
@@ -39,8 +41,17 @@ impl Addresses {
         let mut candidates = (0..).map(|network| ip_of(host.0, network));
         let mut free = || candidates.find(|ip| !self.fixed.contains(ip)).expect("networks do not run out");
         let ip = own.unwrap_or_else(&mut free);
+        self.are_usual &= ip == ip_of(host.0, 0) && host.0 as usize == self.hosts.len();
         self.hosts.entry(number_of(ip)).or_default().push(host);
         ip
+    }
+
+    /// The host with this address, as long as all have the ones that follow from their numbers.
+    #[inline]
+    fn usual_host(&self, ip: IpAddr) -> Option<HostIx> {
+        let (IpAddr::V4(ip), IpAddr::V4(first)) = (ip, ip_of(0, 0)) else { return None };
+        let host = ip.to_bits().wrapping_sub(first.to_bits());
+        (self.are_usual && (host as usize) < self.hosts.len()).then_some(HostIx(host))
     }
 
     /// Makes a port of another address lead to a host.
@@ -135,7 +146,11 @@ impl World {
     }
 
     /// The host with this address. If several nodes share the IP address, the port decides.
+    #[inline]
     pub(crate) fn host_at(&self, address: SocketAddr) -> Option<HostIx> {
+        if let Some(host) = self.addresses.usual_host(address.ip()) {
+            return Some(host);
+        }
         let has_port = |host: &&HostIx| {
             let node = self.hosts.get(host.0 as usize).map(|host| host.address());
             node.is_some_and(|node| [node.port, node.cport].contains(&address.port()))

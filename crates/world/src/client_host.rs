@@ -5,12 +5,13 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use rcsim_client::{
-    Client, ClientEffect, ClientEvent, ClientSetup, ConnectionEnd, OperationPace, Policy, ReadFrom, Spread,
-    Unanswered, WorkloadConfig, WorkloadKind, profile, profiles,
+    Client, ClientEffect, ClientEffects, ClientEvent, ClientSetup, ConnectionEnd, OperationPace, Policy,
+    ReadFrom, Spread, Unanswered, WorkloadConfig, WorkloadKind, profile, profiles,
 };
 use rcsim_devices::{ConnId, End, Ended, HostIx, Label, What};
 use rcsim_engine::{Nanos, Schedule, Stream};
 use rcsim_observe::{ClientFailureKind, Operation, OperationOutcome, Place};
+use rcsim_protocol::Reply;
 use rcsim_scenario::{ClientSpec, Pacing, ReadsFrom, Scenario, Workload};
 
 use crate::formation::longest_latency_ns;
@@ -30,25 +31,44 @@ pub(crate) struct ClientHost {
     pub(crate) name: String,
     pub(crate) ix: HostIx,
     pub(crate) ip: IpAddr,
-    client: Client,
-    chance: Stream,
+    /// `None` while it handles an input.
+    process: Option<Box<ClientProcess>>,
     conns: LiteMap<u32, ConnId>,
     started: bool,
     pub(crate) paused: bool,
     inbox: Vec<ClientEvent>,
-    /// Buffer for the effects of one input, reused to avoid allocation.
-    effects: Vec<ClientEffect>,
+}
+
+/// A client and its random numbers.
+#[derive(Clone, Debug)]
+struct ClientProcess {
+    client: Client,
+    chance: Stream,
+}
+
+/// Applies the effects of a client as they come.
+struct Applier<'a> {
+    world: &'a mut World,
+    client: usize,
+    schedule: &'a mut Schedule<WorldEvent>,
+}
+
+impl ClientEffects for Applier<'_> {
+    #[inline(always)]
+    fn push(&mut self, effect: ClientEffect) {
+        self.world.apply_client_effect(self.client, effect, self.schedule);
+    }
 }
 
 impl ClientHost {
     /// Writes that are still in progress, as operations without a reply.
     pub(crate) fn unfinished(&self, now_ns: u64) -> impl Iterator<Item = Operation> {
-        self.client.unfinished(now_ns)
+        self.process.iter().flat_map(move |process| process.client.unfinished(now_ns))
     }
 
     /// Operations that are overdue.
     pub(crate) fn unanswered(&self, now_ns: u64) -> Vec<Unanswered> {
-        self.client.unanswered(now_ns)
+        self.process.as_ref().map(|process| process.client.unanswered(now_ns)).unwrap_or_default()
     }
 }
 
@@ -61,17 +81,16 @@ impl World {
             let ix = self.network.add_host();
             let ip = self.addresses.settle(ix, None);
             let setup = client_setup(index as u32, spec, &self.scenario, seeds.clone());
+            let chance = self.streams.stream("client", &[&spec.name]);
             self.clients.push(ClientHost {
                 name: spec.name.clone(),
                 ix,
                 ip,
-                client: Client::new(setup),
-                chance: self.streams.stream("client", &[&spec.name]),
+                process: Some(Box::new(ClientProcess { client: Client::new(setup), chance })),
                 conns: LiteMap::new(),
                 started: false,
                 paused: false,
                 inbox: Vec::new(),
-                effects: Vec::new(),
             });
             schedule.at(Nanos::ZERO, WorldEvent::Client { client: index as u32 });
         }
@@ -86,8 +105,8 @@ impl World {
     /// Stops a client (SIGSTOP), or resumes it with everything that arrived meanwhile.
     pub(crate) fn pause_client(&mut self, client: usize, paused: bool, schedule: &mut Schedule<WorldEvent>) {
         self.clients[client].paused = paused;
-        if !paused {
-            self.clients[client].client.resumed(schedule.now().0);
+        if !paused && let Some(process) = &mut self.clients[client].process {
+            process.client.resumed(schedule.now().0);
             for input in std::mem::take(&mut self.clients[client].inbox) {
                 self.feed_client(client, input, schedule);
             }
@@ -107,8 +126,7 @@ impl World {
         let input = match what {
             What::Connected => ClientEvent::Connected(number),
             What::Message(Payload::Reply(reply)) => {
-                schedule.fingerprint().mix(&[client as u64, u64::from(reply.is_error())]);
-                ClientEvent::Reply(number, *reply)
+                return self.reply_to_client(client, number, reply, schedule);
             }
             What::Closed(end) | What::ConnectFailed(end) => {
                 self.clients[client].conns.remove(&number);
@@ -119,20 +137,36 @@ impl World {
         self.feed_client(client, input, schedule);
     }
 
+    /// Hands a client the reply that arrived on its connection with this number.
+    #[inline]
+    pub(crate) fn reply_to_client(
+        &mut self,
+        client: usize,
+        number: u32,
+        reply: Reply,
+        schedule: &mut Schedule<WorldEvent>,
+    ) {
+        schedule.fingerprint().mix(&[client as u64, u64::from(reply.is_error())]);
+        self.feed_client(client, ClientEvent::Reply(number, reply), schedule);
+    }
+
     fn feed_client(&mut self, client: usize, input: ClientEvent, schedule: &mut Schedule<WorldEvent>) {
         let host = &mut self.clients[client];
         if host.paused {
             return host.inbox.push(input);
         }
-        let mut effects = std::mem::take(&mut host.effects);
-        let chance = &mut host.chance;
-        host.client.handle(schedule.now().0, input, &mut |bound| chance.below(bound), &mut effects);
-        for effect in effects.drain(..) {
-            self.apply_client_effect(client, effect, schedule);
-        }
-        self.clients[client].effects = effects;
+        let mut process = host.process.take().expect("no effect of a client is an input of it");
+        let (ClientProcess { client: state, chance }, now_ns) = (&mut *process, schedule.now().0);
+        state.handle(
+            now_ns,
+            input,
+            &mut |bound| chance.below(bound),
+            &mut Applier { world: self, client, schedule },
+        );
+        self.clients[client].process.get_or_insert(process);
     }
 
+    #[inline(always)]
     fn apply_client_effect(
         &mut self,
         client: usize,
@@ -174,7 +208,7 @@ impl World {
                         if is_unknown { ClientFailureKind::Unknown } else { ClientFailureKind::Failed };
                     self.note_failure(client, kind, failure, operation.ended_ns);
                 }
-                self.journal.operations.push(*operation);
+                self.journal.operations.push(operation);
             }
         }
     }

@@ -110,12 +110,12 @@ impl World {
                 true
             }
             TaskProgress::At(at) => {
-                self.hold(place, Hold::Disk(DiskWait { task, rest }), schedule.now());
+                self.hold(place, Hold::Disk(Box::new(DiskWait { task, rest })), schedule.now());
                 self.ready_after(place, at - schedule.now(), schedule);
                 false
             }
             TaskProgress::Stalled => {
-                self.hold(place, Hold::Disk(DiskWait { task, rest }), schedule.now());
+                self.hold(place, Hold::Disk(Box::new(DiskWait { task, rest })), schedule.now());
                 false
             }
             TaskProgress::Gone => false,
@@ -126,7 +126,8 @@ impl World {
     pub(crate) fn defer_effects(&mut self, place: usize, later: VecDeque<Effect>) {
         let Some(process) = self.hosts[place].process.as_mut() else { return };
         match &mut process.hold {
-            Hold::Disk(DiskWait { rest, .. }) | Hold::Blocked(rest) => rest.extend(later),
+            Hold::Disk(wait) => wait.rest.extend(later),
+            Hold::Blocked(rest) => rest.extend(later),
             Hold::Exchange(wait) => wait.rest.extend(later),
             Hold::None | Hold::Turn => {}
         }

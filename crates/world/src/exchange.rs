@@ -107,7 +107,7 @@ impl World {
             What::Connected => self.send_exchange(place, schedule),
             What::Message(Payload::Reply(reply)) => {
                 let Some(wait) = self.exchange_of(place) else { return };
-                wait.replies.push(*reply);
+                wait.replies.push(reply);
                 if wait.replies.len() == wait.commands.len() {
                     return self.end_exchange(place, None, schedule);
                 }

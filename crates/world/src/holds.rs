@@ -1,20 +1,15 @@
-//! Holds, which stop a process for a while; how it continues afterwards; and its timer.
+//! Holds, which stop a process for a while, and how it continues afterwards.
 //!
-//! Rules: LP-1, LP-7. After a hold the process first completes what it was doing. Everything that arrived meanwhile
+//! Rules: LP-1. After a hold the process first completes what it was doing. Everything that arrived meanwhile
 //! belongs to its next turns.
 
 use rcsim_devices::What;
 use rcsim_engine::{Nanos, Schedule, Span};
-use rcsim_node::Input;
 
 use crate::host::Hold;
 use crate::payload::Payload;
 use crate::world::World;
 use crate::world_event::WorldEvent;
-
-/// Bytes that the kernels on both sides of a link buffer when the receiver does not read. On real servers 2.5 to 3.0
-/// MB were measured before the output buffer of a stopped node's peer began to grow.
-const LINK_BUFFER_BYTES: u64 = 2_700_000;
 
 impl World {
     /// Passes a reply to a process that is blocked on another node. The process continues if that was the last reply.
@@ -46,44 +41,6 @@ impl World {
             span,
             WorldEvent::Ready { place: place as u32, incarnation: host.incarnation, hold: host.holds },
         );
-    }
-
-    /// Handles the timer event of a process.
-    pub(crate) fn cron(&mut self, place: usize, incarnation: u32, schedule: &mut Schedule<WorldEvent>) {
-        if self.hosts[place].incarnation != incarnation {
-            return;
-        }
-        if self.is_polling(place, schedule) {
-            self.run_timer(place, schedule);
-            if self.hosts[place].process.as_ref().is_some_and(|process| !process.operator.is_empty()) {
-                self.serve_operator(place, schedule);
-            }
-        } else if let Some(process) = &mut self.hosts[place].process {
-            process.cron_due = true;
-        }
-    }
-
-    /// Runs the timer of a process and schedules the next one (LP-7).
-    pub(crate) fn run_timer(&mut self, place: usize, schedule: &mut Schedule<WorldEvent>) {
-        if self.process_of(place).node.settings().cluster_link_sendbuf_limit > 0 {
-            self.report_unsent(place, schedule);
-        }
-        self.feed(place, Input::Cron, schedule);
-        if self.hosts[place].process.is_some() {
-            self.arm_cron(place, schedule);
-        }
-    }
-
-    /// Tells a node how many bytes wait on its links (LK-9).
-    #[inline(never)]
-    fn report_unsent(&mut self, place: usize, schedule: &mut Schedule<WorldEvent>) {
-        let links: Vec<_> = self.process_of(place).sockets.links().collect();
-        for (link, conn, end) in links {
-            let unread = self.unread_across(conn, end).saturating_sub(LINK_BUFFER_BYTES);
-            let unsent = self.network.send_buffer(schedule.now(), conn, end);
-            let bytes = unsent + unread + self.real_servers.unread(conn);
-            self.process_of(place).node.note_unsent(link, bytes);
-        }
     }
 
     /// Ends a hold of a process.
@@ -139,7 +96,7 @@ impl World {
             }
             Hold::Disk(wait) => {
                 self.process_of(place).turns.held_until(schedule.now());
-                self.end_disk_wait(place, wait, schedule);
+                self.end_disk_wait(place, *wait, schedule);
             }
         }
         self.run_turns(place, schedule);

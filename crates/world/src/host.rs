@@ -5,12 +5,14 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
 
 use litemap::LiteMap;
 use rcsim_devices::{Disk, HostIx, PowerLoss, WallClock};
 use rcsim_engine::{Nanos, Span, Stream};
 use rcsim_node::{Chance, ClientInput, ConnectionId, Effect, Files, Node};
 use rcsim_observe::Process;
+use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Behaviour, NodeAddress, NodeIx, Settings};
 
 use crate::disk_work::DiskTask;
@@ -41,19 +43,28 @@ impl Chance for NodeRandom {
 }
 
 /// A host that runs a node.
+///
+/// What every input reads comes first, in one cache line.
 #[derive(Clone, Debug)]
+#[repr(C, align(64))]
 pub(crate) struct Host {
+    pub(crate) process: Option<Box<RunningProcess>>,
+    /// The number of its process (how many ran here before).
+    pub(crate) incarnation: u32,
+    pub(crate) paused: bool,
+    /// Active faults that slow the event loop; the last one applies.
+    pub(crate) slows: Vec<SlowLoop>,
+    pub(crate) clock: WallClock,
+    pub(crate) chance: NodeRandom,
+    /// Random delay of the timer: the time of the loop itself, and the millisecond granularity of its sleep.
+    pub(crate) lateness: Stream,
     pub(crate) name: String,
     pub(crate) ix: HostIx,
     pub(crate) ip: IpAddr,
     pub(crate) settings: Settings,
     /// The version of its server, and the rules that its node does without.
     pub(crate) behaviour: Behaviour,
-    pub(crate) clock: WallClock,
     pub(crate) disk: Disk,
-    pub(crate) chance: NodeRandom,
-    /// Random delay of the timer: the time of the loop itself, and the millisecond granularity of its sleep.
-    pub(crate) lateness: Stream,
     /// The number of disk operations so far, and the trap that kills the process before one of them.
     pub(crate) disk_operations: u64,
     pub(crate) trap: Option<DiskTrap>,
@@ -64,9 +75,6 @@ pub(crate) struct Host {
     /// Whether nodes.conf had changes that were not durable at the last power loss.
     pub(crate) config_was_unsynced: bool,
     pub(crate) has_power: bool,
-    pub(crate) paused: bool,
-    /// Active faults that slow the event loop; the last one applies.
-    pub(crate) slows: Vec<SlowLoop>,
     /// Active faults that change the speed of its clock, by timeline entry; the last one applies.
     pub(crate) drifts: Vec<(usize, i32)>,
     /// The speed error of its clock without faults, in ppm.
@@ -75,14 +83,12 @@ pub(crate) struct Host {
     pub(crate) ephemeral: bool,
     /// Inputs that had to wait because of a pause.
     pub(crate) inputs_held: u64,
-    /// The number of its process (how many ran here before), and the number of its present hold.
-    pub(crate) incarnation: u32,
+    /// The number of its present hold.
     pub(crate) holds: u32,
     /// The end of the last hold that was long enough to count as a stall.
     pub(crate) stalled_until: Nanos,
     /// The process has started but not completed its boot.
     pub(crate) booting: bool,
-    pub(crate) process: Option<Box<RunningProcess>>,
     /// The last node id that ran here.
     pub(crate) identity: Option<NodeIx>,
 }
@@ -107,19 +113,22 @@ pub(crate) struct SlowLoop {
 }
 
 /// A process, and what the kernel keeps for it.
+///
+/// What every message reads lies from `sockets` on, next to the same of the node: it is prefetched in one piece.
 #[derive(Clone, Debug)]
+#[repr(C)]
 pub(crate) struct RunningProcess {
-    pub(crate) node: Node,
-    pub(crate) sockets: Sockets,
-    pub(crate) hold: Hold,
-    pub(crate) held_since: Nanos,
-    pub(crate) turns: EventLoop,
     pub(crate) inbox: VecDeque<InboxItem>,
+    /// Commands that the operator typed and the process has not read yet.
+    pub(crate) operator: VecDeque<(ConnectionId, ClientInput)>,
+    pub(crate) sockets: Sockets,
+    pub(crate) turns: EventLoop,
+    pub(crate) hold: Hold,
     /// Connections to the bus port that wait in the kernel's backlog while the node loads its data, and what arrived
     /// on them (BT-3).
     pub(crate) unaccepted: VecDeque<InboxItem>,
-    /// Commands that the operator typed and the process has not read yet.
-    pub(crate) operator: VecDeque<(ConnectionId, ClientInput)>,
+    pub(crate) node: Node,
+    pub(crate) held_since: Nanos,
     pub(crate) cron_due: bool,
     /// The hold ended while the process was paused; it takes effect on SIGCONT.
     pub(crate) hold_over: bool,
@@ -140,7 +149,7 @@ pub(crate) enum Hold {
     #[default]
     None,
     /// It is inside `write(2)` or `fsync(2)`.
-    Disk(DiskWait),
+    Disk(Box<DiskWait>),
     /// It forks or sleeps; the effects are applied afterwards.
     Blocked(VecDeque<Effect>),
     /// The process is blocked on another node.
@@ -178,9 +187,15 @@ impl RunningProcess {
             unsent: Vec::new(),
         }
     }
-}
 
-impl RunningProcess {
+    /// Keeps a message for a link that is not open, if that is still connecting (LK-4).
+    #[cold]
+    pub(crate) fn keep_unsent(&mut self, link: rcsim_node::LinkId, message: Arc<Message>) {
+        if self.connecting.contains(&link) {
+            self.unsent.push((link, Payload::Bus(message)));
+        }
+    }
+
     /// Drops the messages for a link that is closed (LK-7).
     pub(crate) fn forget_unsent(&mut self, link: rcsim_node::LinkId) {
         self.connecting.remove(&link);
@@ -193,6 +208,14 @@ impl Host {
     #[inline]
     pub(crate) fn is_free(&self) -> bool {
         !self.paused && self.process.as_ref().is_some_and(|process| matches!(process.hold, Hold::None))
+    }
+
+    /// Whether its process waits in `poll` with nothing left to do, so that input is a turn of its own at once.
+    #[inline(always)]
+    pub(crate) fn reads_at_once(&self, now: Nanos) -> bool {
+        let waits =
+            |process: &RunningProcess| process.turns.are_over_at(now) && process.unaccepted.is_empty();
+        self.is_free() && self.slows.is_empty() && self.process.as_deref().is_some_and(waits)
     }
 
     /// Puts input into the inbox of its process, for a later turn.

@@ -8,7 +8,8 @@
 //! | `capture` | the bytes of everything on the wire, on request |
 //! | `details` | everything that is only recorded on request |
 //! | `payload` | the messages on the simulated network |
-//! | `host`, `process` | a host with its devices; how its process handles input, and the effects of that |
+//! | `host`, `process`, `effects` | a host with its devices; how its process gets input; how the effects of that are applied |
+//! | `timer` | the timer of a process |
 //! | `host_role` | what runs on a host of the network: a node, a client or a terminal |
 //! | `turn`, `holds` | the turns of a process's event loop; what stops a process in the middle of one |
 //! | `prefetch` | asks the processor for the memory of the next messages |
@@ -37,6 +38,7 @@ mod client_failures;
 mod client_host;
 mod details;
 mod disk_work;
+mod effects;
 mod exchange;
 pub mod external_client;
 mod faults;
@@ -62,6 +64,7 @@ mod states;
 mod targets;
 mod terminal;
 mod timeline;
+mod timer;
 mod turn;
 pub mod work;
 mod world;

@@ -3,12 +3,16 @@
 //! A run has thousands of them a second, and few readers want to see them: nothing is noted unless
 //! [`World::watch_packets`] was called. Never: changes a run.
 
+use std::sync::Arc;
+
 use rcsim_devices::{ConnId, End, Sent};
-use rcsim_engine::Nanos;
+use rcsim_engine::Schedule;
 use rcsim_observe::{Packet, Place};
+use rcsim_protocol::bus::Message;
 
 use crate::payload::Payload;
 use crate::world::World;
+use crate::world_event::WorldEvent;
 
 impl World {
     /// From now on the messages of the cluster bus are noted.
@@ -21,23 +25,27 @@ impl World {
         self.journal.packets.as_mut().map(std::mem::take).unwrap_or_default()
     }
 
-    /// The packet that this payload becomes; `None` if packets are not watched, or if it is none of the cluster bus.
-    #[inline]
-    pub(crate) fn packet(&self, conn: ConnId, from: End, payload: &Payload, now: Nanos) -> Option<Packet> {
-        self.journal.packets.as_ref()?;
-        let Payload::Bus(message) = payload else { return None };
+    /// Sends a message of the bus, and notes it with what the network says of it.
+    #[inline(never)]
+    pub(crate) fn transmit_noted(
+        &mut self,
+        conn: ConnId,
+        from: End,
+        message: Arc<Message>,
+        schedule: &mut Schedule<WorldEvent>,
+    ) -> Sent {
         let place = |end| Some(Place(self.role_of(self.network.host_of(conn, end)?).node()? as u32));
-        let (from, to) = (place(from)?, place(from.other())?);
-        Some(Packet { sent_ns: now.0, arrives_ns: None, from, to, kind: message.kind() })
-    }
-
-    /// Notes a packet with what the network says of it.
-    pub(crate) fn note_packet(&mut self, packet: Packet, sent: Sent) {
+        let (places, kind, payload) =
+            (place(from).zip(place(from.other())), message.kind(), Payload::Bus(message));
+        let sent = self.network.send(conn, from, payload.len(), payload.class(), payload, schedule);
         let arrives_ns = match sent {
             Sent::InTransit(at) => Some(at.0),
             Sent::Held | Sent::Dropped => None,
-            Sent::NotOpen => return,
+            Sent::NotOpen => return sent,
         };
-        self.journal.packets.get_or_insert_default().push(Packet { arrives_ns, ..packet });
+        let packet =
+            places.map(|(from, to)| Packet { sent_ns: schedule.now().0, arrives_ns, from, to, kind });
+        self.journal.packets.get_or_insert_default().extend(packet);
+        sent
     }
 }

@@ -19,7 +19,7 @@ pub enum Payload {
     /// A command from a client or a replica.
     Command(Command),
     /// The reply to a command.
-    Reply(Box<Reply>),
+    Reply(Reply),
     /// Commands that an external client sent at once.
     Pipeline(Box<[Command]>),
     /// Replies to an external client that a node wrote at once.
@@ -30,7 +30,7 @@ pub enum Payload {
 
 impl Payload {
     /// Its size in bytes, for bandwidth and buffers.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn len(&self) -> u32 {
         let length = match self {
             Payload::Bus(message) => u64::from(message.wire_len()),
@@ -44,7 +44,7 @@ impl Payload {
     }
 
     /// The message class by which network faults select it.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn class(&self) -> MessageClass {
         class_of(match self {
             Payload::Bus(message) => Traffic::Bus(message.kind()),
@@ -57,23 +57,41 @@ impl Payload {
     /// What the fingerprint includes when the message arrives.
     pub(crate) fn words(&self) -> [u64; 3] {
         match self {
-            Payload::Bus(message) => {
-                let header = &message.header;
-                let epochs = header.current_epoch.0 << 32 ^ header.config_epoch.0;
-                let gossip = message.heartbeat().map_or(0, |heartbeat| heartbeat.gossip.len() as u64);
-                let shape = gossip << 32 | u64::from(header.slots.len()) << 16 | u64::from(header.flags.0);
-                [u64::from(header.sender.0) << 8 | message.kind() as u64, epochs, shape]
-            }
-            Payload::Command(command) => [1 << 40, command.resp_len(), command.len() as u64],
+            Payload::Bus(message) => bus_words(message),
+            Payload::Command(command) => command_words(command),
             Payload::Reply(reply) => [2 << 40, u64::from(reply.is_error()), 0],
             Payload::Pipeline(commands) => [6 << 40, self.len().into(), commands.len() as u64],
             Payload::Replies(replies) => [7 << 40, replies.len() as u64, 0],
-            Payload::Feed(Feed::KeepAlive) => [5 << 40, 0, 0],
-            Payload::Feed(Feed::Bulk(piece)) => {
-                [3 << 40, piece.snapshot.offset.0 as u64, piece.received << 1 | u64::from(piece.is_last())]
-            }
-            Payload::Feed(Feed::Stream(chunk)) => [4 << 40, chunk.bytes, chunk.commands.len() as u64],
+            Payload::Feed(feed) => feed_words(feed),
         }
+    }
+}
+
+/// [`Payload::words`] of a bus message.
+#[inline(always)]
+pub(crate) fn bus_words(message: &Message) -> [u64; 3] {
+    let header = &message.header;
+    let epochs = header.current_epoch.0 << 32 ^ header.config_epoch.0;
+    let gossip = message.heartbeat().map_or(0, |heartbeat| heartbeat.gossip.len() as u64);
+    let shape = gossip << 32 | u64::from(header.slots.len()) << 16 | u64::from(header.flags.0);
+    [u64::from(header.sender.0) << 8 | message.kind() as u64, epochs, shape]
+}
+
+/// [`Payload::words`] of a command.
+#[inline(always)]
+pub(crate) fn command_words(command: &Command) -> [u64; 3] {
+    [1 << 40, command.resp_len(), command.len() as u64]
+}
+
+/// [`Payload::words`] of what a master sends.
+#[inline(always)]
+pub(crate) fn feed_words(feed: &Feed) -> [u64; 3] {
+    match feed {
+        Feed::KeepAlive => [5 << 40, 0, 0],
+        Feed::Bulk(piece) => {
+            [3 << 40, piece.snapshot.offset.0 as u64, piece.received << 1 | u64::from(piece.is_last())]
+        }
+        Feed::Stream(chunk) => [4 << 40, chunk.bytes, chunk.commands.len() as u64],
     }
 }
 

@@ -55,7 +55,7 @@ impl World {
         if self.gathered.conn != Some(conn) {
             self.send_gathered_replies(schedule);
             if !self.is_of_external_client(conn) {
-                self.transmit(conn, End::Acceptor, Payload::Reply(Box::new(reply)), schedule);
+                self.transmit(conn, End::Acceptor, Payload::Reply(reply), schedule);
                 return;
             }
             self.gathered.conn = Some(conn);

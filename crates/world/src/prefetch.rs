@@ -3,13 +3,12 @@
 //! In a large cluster nearly none of it is in a cache, and each address is only known when the one before was read. So a
 //! message passes stages while it moves to the front of the queue. No run depends on this; decision 010 has the figures.
 
-use prefetch_index::prefetch_index;
 use rcsim_devices::{ConnId, End};
 use rcsim_engine::Schedule;
-use rcsim_node::{Effect, LinkId};
+use rcsim_node::{Effect, LinkId, prefetch_fields, prefetch_value};
 use rcsim_protocol::bus::Message;
 
-use crate::host::RunningProcess;
+use crate::host::Host;
 use crate::payload::Payload;
 use crate::sockets::SocketUse;
 use crate::world::World;
@@ -17,8 +16,8 @@ use crate::world_event::WorldEvent;
 
 /// A cluster with fewer nodes fits into the caches.
 const MIN_NODES: usize = 128;
-/// The number of events before a message when its connection and its header are asked for.
-const LOOKAHEAD: usize = 3;
+/// The number of events before a message when its first stage begins.
+const LOOKAHEAD: usize = 4;
 
 impl World {
     /// Whether the cluster is large enough for prefetching.
@@ -35,23 +34,25 @@ impl World {
     }
 
     /// Moves each of the next messages one stage on.
+    #[inline(never)]
     pub(crate) fn prefetch_arrivals(&self, schedule: &Schedule<WorldEvent>) {
-        if let Some((conn, _, message)) = bus_message(schedule.ahead(LOOKAHEAD)) {
+        if let Some(event) = schedule.ahead(LOOKAHEAD) {
+            prefetch_value(event);
+        }
+        if let Some((conn, _, message)) = bus_message(schedule.ahead(3)) {
             self.network.prefetch(conn);
-            prefetch_index(std::slice::from_ref(message), 0);
-            prefetch_index(std::slice::from_ref(&message.header), 0);
-            prefetch_index(std::slice::from_ref(message), 1);
+            prefetch_value(message);
         }
         if let Some((conn, end, _)) = bus_message(schedule.ahead(1))
-            && let Some((process, _)) = self.receiver(conn, end)
+            && let Some((host, _)) = self.receiver(conn, end)
+            && let Some(process) = &host.process
         {
-            prefetch_index(std::slice::from_ref(&process.sockets), 0);
-            prefetch_index(std::slice::from_ref(&process.turns), 0);
-            prefetch_index(std::slice::from_ref(&process.hold), 0);
+            prefetch_value(&host.chance);
+            prefetch_fields(&process.sockets, &process.unaccepted);
             process.node.prefetch_tables();
         }
         if let Some((conn, end, message)) = bus_message(schedule.ahead(0))
-            && let Some((process, link)) = self.receiver(conn, end)
+            && let Some((Host { process: Some(process), .. }, link)) = self.receiver(conn, end)
         {
             process.sockets.prefetch(link);
             process.node.prefetch(link, message);
@@ -61,24 +62,25 @@ impl World {
     /// Asks for the connections of all messages that a process is about to send.
     pub(crate) fn prefetch_sends(&self, place: usize, effects: &[Effect]) {
         let Some(process) = &self.hosts[place].process else { return };
-        for effect in effects {
-            if let Effect::Send(link, _) = effect
-                && let Some((conn, _)) = process.sockets.link(*link)
-            {
-                self.network.prefetch(conn);
-            }
-        }
+        let links = effects.iter().filter_map(|effect| match effect {
+            Effect::Send(link, _) => Some(*link),
+            _ => None,
+        });
+        links.clone().for_each(|link| process.sockets.prefetch(link));
+        links.filter_map(|link| process.sockets.link(link)).for_each(|(conn, _)| self.network.prefetch(conn));
     }
 
-    fn receiver(&self, conn: ConnId, end: End) -> Option<(&RunningProcess, LinkId)> {
+    #[inline(always)]
+    fn receiver(&self, conn: ConnId, end: End) -> Option<(&Host, LinkId)> {
         let (host, label) = self.network.receiver(conn, end)?;
         let SocketUse::Link(link) = SocketUse::of(label)? else { return None };
-        Some((self.hosts[self.role_of(host).node()?].process.as_deref()?, link))
+        Some((self.hosts.get(self.role_of(host).node()?)?, link))
     }
 }
 
-fn bus_message(event: Option<&WorldEvent>) -> Option<(ConnId, End, &Message)> {
-    let WorldEvent::Network(event) = event? else { return None };
+#[inline(always)]
+fn bus_message(event: Option<&Option<WorldEvent>>) -> Option<(ConnId, End, &Message)> {
+    let Some(WorldEvent::Network(event)) = event? else { return None };
     let (conn, end, Payload::Bus(message)) = event.message()? else { return None };
     Some((conn, end, message))
 }

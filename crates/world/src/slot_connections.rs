@@ -62,7 +62,7 @@ impl World {
     ) -> Option<SlotConnectionInput> {
         match what {
             What::Connected => Some(SlotConnectionInput::Connected),
-            What::Message(Payload::Reply(reply)) => Some(SlotConnectionInput::Reply(*reply)),
+            What::Message(Payload::Reply(reply)) => Some(SlotConnectionInput::Reply(reply)),
             What::Message(Payload::Feed(Feed::Stream(chunk))) => Some(SlotConnectionInput::Stream(chunk)),
             What::Message(_) | What::Accepted { .. } => None,
             What::Closed(_) | What::ConnectFailed(_) => {

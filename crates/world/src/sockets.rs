@@ -106,7 +106,7 @@ impl Sockets {
     /// Asks the processor for the socket of a link.
     #[inline]
     pub(crate) fn prefetch(&self, link: LinkId) {
-        prefetch_index::prefetch_index(&self.links, link.slot as usize);
+        self.links.get(link.slot as usize).into_iter().for_each(rcsim_node::prefetch_value);
     }
 
     /// What the process uses this end of a connection for now. `label` is the use at the time when the input arrived;

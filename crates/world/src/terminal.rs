@@ -240,7 +240,7 @@ impl World {
                 None => return,
             },
             What::Message(Payload::Reply(reply)) => {
-                return self.pass_reply(terminal, number, *reply, schedule);
+                return self.pass_reply(terminal, number, reply, schedule);
             }
             What::Message(Payload::Replies(replies)) => {
                 return replies

@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 use litemap::LiteMap;
 use rcsim_devices::{ConnId, End, Label, What};
 use rcsim_engine::{Nanos, Schedule, Span};
-use rcsim_node::{Input, LinkId};
+use rcsim_node::{Context, Input, LinkId, Node};
 
 use crate::host::Hold;
 use crate::payload::Payload;
@@ -81,6 +81,18 @@ impl EventLoop {
         self.phase == TurnPhase::Over
     }
 
+    /// Whether the last turn no longer keeps the process busy at this time.
+    #[inline]
+    pub(crate) fn are_over_at(&self, now: Nanos) -> bool {
+        self.are_over() && now >= self.over_at
+    }
+
+    /// An input is a turn of its own.
+    #[inline]
+    fn begin_alone(&mut self, now: Nanos) {
+        (self.number, self.over_at) = (self.number.wrapping_add(1), now + TURN);
+    }
+
     /// Whether messages to links are now sent before the end of the turn (LP-10).
     pub(crate) fn write_to_links_early(&self) -> bool {
         self.writes_early
@@ -122,14 +134,25 @@ impl World {
     }
 
     /// Passes an input to a process that is between two turns, as a turn of its own.
-    #[inline(always)]
     pub(crate) fn feed(&mut self, place: usize, input: Input, schedule: &mut Schedule<WorldEvent>) {
         let Some(process) = &mut self.hosts[place].process else { return };
         if process.turns.phase == TurnPhase::Over {
-            process.turns.number = process.turns.number.wrapping_add(1);
-            process.turns.over_at = schedule.now() + TURN;
+            process.turns.begin_alone(schedule.now());
         }
         self.handle_input(place, input, schedule);
+    }
+
+    /// The same for a process that [reads at once](crate::host::Host::reads_at_once); `turn` hands the node its input.
+    #[inline(always)]
+    pub(crate) fn take_turn(
+        &mut self,
+        place: usize,
+        schedule: &mut Schedule<WorldEvent>,
+        turn: impl FnOnce(&mut Node, &mut Context<'_>),
+    ) {
+        self.process_of(place).turns.begin_alone(schedule.now());
+        self.call_node(place, schedule.now(), turn);
+        self.apply_effects(place, schedule);
     }
 
     /// Runs turns as long as the process is free and there is input.

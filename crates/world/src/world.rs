@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use litemap::LiteMap;
 use rcsim_client::Program;
-use rcsim_devices::{Delivery, Network, Path};
-use rcsim_engine::{Engine, Schedule, Span, Stream, Streams};
+use rcsim_devices::{Delivery, Network, NetworkEvent, Path, What};
+use rcsim_engine::{Engine, Schedule, Stream, Streams};
 use rcsim_node::Effects;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{Event, Operation, Place, Record};
@@ -24,18 +24,14 @@ use crate::host::Host;
 use crate::host_role::HostRole;
 use crate::journal::Journal;
 use crate::ledger::CommandResult;
-use crate::payload::Payload;
+use crate::payload::{Payload, bus_words, command_words, feed_words};
 use crate::pipelines::GatheredReplies;
+use crate::process::note_arrival;
 use crate::real_servers::RealServers;
+use crate::sockets::SocketUse;
 use crate::terminal::TerminalHost;
 use crate::timeline::EntryTriggers;
 use crate::world_event::WorldEvent;
-
-/// Minimum delay of the timer in µs: the duration of the turn itself …
-const LATENESS_MIN_US: u64 = 150;
-/// … and its maximum: the loop rounds its sleep up to whole ms. Idle real servers tick every 100.14 to 101.14 ms,
-/// evenly distributed (traced in clusters of 12 and 48 nodes, 550 ticks each).
-const LATENESS_MAX_US: u64 = 1_150;
 
 /// A running simulation of a scenario.
 #[derive(Clone, Debug)]
@@ -191,22 +187,56 @@ impl World {
         self.journal.record(place, event, schedule);
     }
 
-    /// Schedules the next timer of a process, with its random delay (LP-7: re-armed when its work is done).
-    pub(crate) fn arm_cron(&mut self, place: usize, schedule: &mut Schedule<WorldEvent>) {
-        let host = &mut self.hosts[place];
-        let late = Span::from_micros(host.lateness.between(LATENESS_MIN_US, LATENESS_MAX_US));
-        let period = host.process.as_ref().map_or(100, |process| process.node.timer_period_ms());
-        schedule.after(
-            Span::from_millis(period) + late,
-            WorldEvent::Cron { place: place as u32, incarnation: host.incarnation },
-        );
-    }
-
     /// The random stream for one purpose of one host.
     pub(crate) fn stream(&self, purpose: &str, name: &str) -> Stream {
         self.streams.stream(purpose, &[name])
     }
 
+    /// Hands what the network has for an end of a connection to its process.
+    #[inline(never)]
+    fn pass(&mut self, event: NetworkEvent<Payload>, schedule: &mut Schedule<WorldEvent>) {
+        let Some((conn, end, _)) = event.message() else { return self.pass_any(event, schedule) };
+        let Some((host, label)) = self.network.open_way(conn, end) else {
+            return self.pass_any(event, schedule);
+        };
+        let Some(payload) = event.into_message() else { return };
+        // The most frequent messages go straight to processes that wait for input.
+        match (self.role_of(host), SocketUse::of(label), payload) {
+            (HostRole::Node(place), Some(SocketUse::Link(link)), Payload::Bus(message))
+                if self.hosts[place].reads_at_once(schedule.now()) =>
+            {
+                note_arrival(place, bus_words(&message), schedule);
+                self.take_turn(place, schedule, |node, out| node.handle_message(link, message, out));
+            }
+            (HostRole::Node(place), Some(SocketUse::Client(client)), Payload::Command(command))
+                if self.hosts[place].reads_at_once(schedule.now()) =>
+            {
+                note_arrival(place, command_words(&command), schedule);
+                self.take_turn(place, schedule, |node, out| node.handle_command(client, command, out));
+            }
+            (HostRole::Node(place), Some(SocketUse::Master), Payload::Feed(feed))
+                if self.hosts[place].reads_at_once(schedule.now()) =>
+            {
+                note_arrival(place, feed_words(&feed), schedule);
+                self.take_turn(place, schedule, |node, out| node.handle_feed(feed, out));
+            }
+            (HostRole::Client(client), Some(SocketUse::ClientSide(number)), Payload::Reply(reply)) => {
+                self.reply_to_client(client, number, reply, schedule);
+            }
+            (_, _, payload) => {
+                self.deliver(Delivery { host, conn, end, label, what: What::Message(payload) }, schedule)
+            }
+        }
+    }
+
+    #[inline(never)]
+    fn pass_any(&mut self, event: NetworkEvent<Payload>, schedule: &mut Schedule<WorldEvent>) {
+        if let Some(delivery) = self.network.pass(event, schedule) {
+            self.deliver(delivery, schedule);
+        }
+    }
+
+    #[inline(never)]
     fn deliver(&mut self, delivery: Delivery<Payload>, schedule: &mut Schedule<WorldEvent>) {
         match self.role_of(delivery.host) {
             HostRole::Node(_) => self.arrive(delivery, schedule),
@@ -226,16 +256,13 @@ impl World {
 impl rcsim_engine::EventHandler for World {
     type Event = WorldEvent;
 
+    #[inline(always)]
     fn handle(&mut self, _now: rcsim_engine::Nanos, event: WorldEvent, schedule: &mut Schedule<WorldEvent>) {
         if self.prefetches() {
             self.prefetch_arrivals(schedule);
         }
         match event {
-            WorldEvent::Network(network_event) => {
-                if let Some(delivery) = self.network.pass(network_event, schedule) {
-                    self.deliver(delivery, schedule);
-                }
-            }
+            WorldEvent::Network(network_event) => self.pass(network_event, schedule),
             WorldEvent::Cron { place, incarnation } => self.cron(place as usize, incarnation, schedule),
             WorldEvent::Ready { place, incarnation, hold } => {
                 self.release(place as usize, incarnation, hold, schedule)

@@ -23,7 +23,7 @@ pub(super) struct AcknowledgedWrite {
     /// Whether the owner of its slot had it at a comparison.
     pub(super) was_found: bool,
     /// Where, when and why it was found missing.
-    gone: Option<LossRecord>,
+    gone: Option<Box<LossRecord>>,
 }
 
 #[derive(Clone, Debug)]
@@ -72,6 +72,9 @@ impl AcknowledgedWrite {
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeyWrites {
     acks: Vec<AcknowledgedWrite>,
+    /// How many of the first writes are numbers of the whole key that the last comparison found, and the greatest of
+    /// them. A copy with a number that great has them all.
+    found: (usize, u64),
     /// When the whole key expires, in ns, if it has a time to live.
     ends_ns: Option<u64>,
     /// When the whole key was last evicted, in ns.
@@ -142,6 +145,7 @@ impl KeyWrites {
             was_found: false,
             gone: None,
         };
+        self.found.0 = self.found.0.min(place);
         self.acks.insert(place, ack);
     }
 
@@ -182,6 +186,10 @@ impl KeyWrites {
             return;
         }
         let contents = contents_at(owner.place, key, world).unwrap_or_default();
+        if self.has_all_numbers(&contents) {
+            return;
+        }
+        self.found = (0, 0);
         // A later write without a reply counts as well, because it came after the missing one.
         let strays = self.strays.iter().map(|(_, value)| *value);
         let newest = self.acks.iter().map(|ack| ack.change.value).chain(strays).max().unwrap_or(0);
@@ -206,7 +214,7 @@ impl KeyWrites {
                     let ends_ns = self.end_of(ack);
                     let (cause, remedies) = explain(ack, MissedWrite { is_overwritten, ends_ns });
                     let gone = LossRecord { owner: owner.place, at_ns: now_ns, newest, cause, remedies };
-                    self.acks[index].gone = Some(gone);
+                    self.acks[index].gone = Some(Box::new(gone));
                 }
                 Some(gone) if there && ack.change.is_same_as_before(survivor, gone.newest) => {
                     self.acks[index].gone = None;
@@ -214,6 +222,27 @@ impl KeyWrites {
                 _ => {}
             }
         }
+    }
+
+    /// Whether all writes are numbers of the whole key, none of them is lost, and the copy has them all, as it nearly
+    /// always has for a register. Looks only at those that no comparison has found so.
+    fn has_all_numbers(&mut self, contents: &Contents) -> bool {
+        let (known, greatest) = self.found;
+        let Some(number) = contents.number.filter(|number| *number >= greatest) else { return false };
+        let is_there = |AcknowledgedWrite { change, gone, .. }: &AcknowledgedWrite| {
+            change.kind == ChangeKind::Number
+                && change.field.is_none()
+                && change.value <= number
+                && gone.is_none()
+        };
+        if !self.acks[known..].iter().all(is_there) {
+            return false;
+        }
+        self.found.0 = self.acks.len();
+        for ack in &mut self.acks[known..] {
+            (ack.was_found, self.found.1) = (true, self.found.1.max(ack.change.value));
+        }
+        true
     }
 
     /// Whether the present value is an older one that was written late.

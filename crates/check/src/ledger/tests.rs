@@ -4,6 +4,7 @@ use rcsim_observe::reason::{
     BindCause, ManualFailoverKind, OpenCause, PromotionCause, ReconfigureCause, SlotMark,
 };
 use rcsim_observe::{Operation, OperationKind, OperationOutcome};
+use rcsim_protocol::Epoch;
 
 use super::*;
 use crate::testing::{FakeWorld, SECOND, moved_slots, node};
@@ -25,7 +26,7 @@ struct LedgerBench {
 impl LedgerBench {
     fn new() -> LedgerBench {
         let world = FakeWorld::new(3, 3);
-        let owner = owner(key_slot(KEY.as_bytes()), &Claims::default(), &world);
+        let owner = owner(key_slot(KEY.as_bytes()), &Claims::default(), &Server::all(&world));
         assert_eq!(owner, Some(Place(0)), "{KEY} belongs to the first master");
         let mut ledger = WriteLedger::default();
         ledger.start(&world);

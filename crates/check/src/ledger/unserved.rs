@@ -12,7 +12,7 @@ use rcsim_protocol::{Slot, SlotSet};
 
 use super::cause::MissingWrite;
 use super::key_writes::{KeyWrites, contents_at};
-use super::{WriteLedger, open_towards, owner};
+use super::{Server, WriteLedger, open_towards, owner};
 use crate::change::Contents;
 use crate::service::why_not_served;
 
@@ -53,10 +53,11 @@ impl WriteLedger {
     /// Finds the writes in slots without a serving node, and those in incomplete migrations.
     pub(super) fn look_for_unserved(&self, world: &dyn WorldView) -> Unserved {
         let (mut unserved, mut disks) = (Unserved::default(), Disks::default());
+        let servers = Server::all(world);
         for (slot, keys) in &self.by_slot {
             let readers: Vec<Place> =
                 places(world).filter(|place| answers_reads(*place, *slot, world)).collect();
-            let settled = owner(*slot, &self.claims, world).filter(|owner| readers.contains(owner));
+            let settled = owner(*slot, &self.claims, &servers).filter(|owner| readers.contains(owner));
             let open = settled.and_then(|owner| open_towards(*slot, owner, world));
             if settled.is_some() && open != Some(None) {
                 continue;

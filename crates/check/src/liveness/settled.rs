@@ -48,7 +48,9 @@ impl<T: SettledState> Invariant for WhenSettled<T> {
     }
 
     fn due_ns(&self, facts: &Facts) -> Option<u64> {
-        self.once.due_ns(facts, settling(facts), self.state.bound_ns(facts))
+        // This is asked after most events, and most of them happen while a fault is active.
+        let is_quiet = facts.disturbances.is_quiet();
+        is_quiet.then(|| self.once.due_ns(facts, settling(facts), self.state.bound_ns(facts))).flatten()
     }
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {

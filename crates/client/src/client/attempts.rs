@@ -77,7 +77,8 @@ impl Attempt {
 /// All operations in progress. Numbers are reused.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Attempts {
-    places: Vec<Option<Attempt>>,
+    /// Boxed, because they are large and move in and out.
+    places: Vec<Option<Box<Attempt>>>,
     free: Vec<u32>,
     /// No operation resumes before this, in ns.
     resume_ns: Option<u64>,
@@ -86,6 +87,7 @@ pub(super) struct Attempts {
 impl Attempts {
     #[inline(always)]
     pub(super) fn add(&mut self, attempt: Attempt) -> u32 {
+        let attempt = Box::new(attempt);
         match self.free.pop() {
             Some(number) => {
                 self.places[number as usize] = Some(attempt);
@@ -99,15 +101,15 @@ impl Attempts {
     }
 
     pub(super) fn get_mut(&mut self, number: u32) -> Option<&mut Attempt> {
-        self.places.get_mut(number as usize)?.as_mut()
+        self.places.get_mut(number as usize)?.as_deref_mut()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Attempt> {
-        self.places.iter().flatten()
+        self.places.iter().flatten().map(Box::as_ref)
     }
 
     #[inline(always)]
-    pub(super) fn remove(&mut self, number: u32) -> Option<Attempt> {
+    pub(super) fn remove(&mut self, number: u32) -> Option<Box<Attempt>> {
         let attempt = self.places.get_mut(number as usize)?.take()?;
         self.free.push(number);
         Some(attempt)
@@ -135,7 +137,7 @@ impl Attempts {
         if self.resume_ns.is_none_or(|at| at > now_ns) {
             return None;
         }
-        let over = |attempt: &Option<Attempt>| {
+        let over = |attempt: &Option<Box<Attempt>>| {
             attempt.as_ref().is_some_and(|attempt| attempt.resume_ns.is_some_and(|at| at <= now_ns))
         };
         match self.places.iter().position(over) {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::attempts::Attempt;
 use super::{Client, ClientContext};
-use crate::exchange::{ClientEffect, FailureReason, Unanswered};
+use crate::exchange::{ClientEffect, ClientEffects, FailureReason, Unanswered};
 use crate::setup::OperationPace;
 
 /// The reason for operations that were due while the client process was stopped.
@@ -104,7 +104,7 @@ impl Client {
     }
 
     /// Starts the schedule. Clients that start together get a random offset, to stay out of step.
-    pub(super) fn start_working(&mut self, turn: &mut ClientContext<'_>) {
+    pub(super) fn start_working(&mut self, turn: &mut ClientContext<'_, impl ClientEffects>) {
         if self.pacing.due_ns.is_some() {
             return;
         }
@@ -119,7 +119,7 @@ impl Client {
     }
 
     /// Starts the operations that are due, up to the concurrency limit.
-    pub(super) fn start_due(&mut self, turn: &mut ClientContext<'_>) {
+    pub(super) fn start_due(&mut self, turn: &mut ClientContext<'_, impl ClientEffects>) {
         while let Some(due_ns) = self.pacing.due_ns.filter(|due| *due <= turn.now_ns && self.has_room()) {
             self.pacing.burst_left -= 1;
             if self.pacing.burst_left == 0 {
@@ -133,7 +133,7 @@ impl Client {
     }
 
     /// When the next operation is due, after one that was due at `due_ns` and starts now.
-    fn next_due_ns(&self, due_ns: u64, turn: &mut ClientContext<'_>) -> u64 {
+    fn next_due_ns(&self, due_ns: u64, turn: &mut ClientContext<'_, impl ClientEffects>) -> u64 {
         let pace = &self.setup.pace;
         if pace.interval_ns == 0 {
             // Without an interval, the next operation starts as soon as the previous one ends.
@@ -153,7 +153,7 @@ impl Client {
 
     /// Handles the end of an operation. Unless it is an open loop, the client pauses, and skips what was due
     /// meanwhile.
-    pub(super) fn rest_after(&mut self, ended: &Attempt, turn: &mut ClientContext<'_>) {
+    pub(super) fn rest_after(&mut self, ended: &Attempt, turn: &mut ClientContext<'_, impl ClientEffects>) {
         let Some(due_ns) = self.pacing.due_ns.filter(|_| !self.setup.pace.open) else { return };
         let thought_ns = turn.now_ns + self.setup.pace.think_ns;
         if due_ns < thought_ns {
@@ -165,7 +165,7 @@ impl Client {
     }
 }
 
-impl ClientContext<'_> {
+impl<E: ClientEffects> ClientContext<'_, E> {
     /// Reports operations that were due and are skipped.
     fn skip(&mut self, since_ns: u64, count: u64, failure: impl FnOnce() -> FailureReason) {
         if count > 0 {

@@ -116,8 +116,7 @@ fn an_acknowledged_write_names_the_answering_node() {
         replicas: None,
         unanswered: false,
     };
-    let done =
-        ClientEffect::Done { operation: Box::new(operation), answered_by: Some(address(1)), failure: None };
+    let done = ClientEffect::Done { operation, answered_by: Some(address(1)), failure: None };
     assert_eq!(effects[0], done);
     assert!(effects.contains(&ClientEffect::Wake { at_ns: 5 * MS }));
 }

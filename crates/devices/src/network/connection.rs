@@ -103,6 +103,11 @@ impl ConnectionState {
         PHASES[usize::from(self.ends >> (end as u32 * 4) & 0b111)]
     }
 
+    #[inline]
+    pub(super) fn is_open(&self, end: End) -> bool {
+        self.ends >> (end as u32 * 4) & 0b111 == Phase::Open as u8
+    }
+
     pub(super) fn set_phase(&mut self, end: End, phase: Phase) {
         let shift = end as u32 * 4;
         self.ends = self.ends & !(0b111 << shift) | (phase as u8) << shift;

@@ -30,6 +30,15 @@ impl<P> NetworkEvent<P> {
             _ => None,
         }
     }
+
+    /// Takes that message out.
+    #[inline(always)]
+    pub fn into_message(self) -> Option<P> {
+        match self.0 {
+            Signal::Packet { packet: StreamPacket::Data(payload), .. } => Some(payload),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]

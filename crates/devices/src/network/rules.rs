@@ -237,7 +237,7 @@ impl Rules {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn blocks(&self, from: HostIx, to: HostIx) -> bool {
         !self.blocked.is_empty() && from != to && self.blocked[from.index()].contains(to)
     }

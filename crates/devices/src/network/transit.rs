@@ -7,7 +7,7 @@
 use rcsim_engine::{Nanos, Schedule, Span};
 
 use super::capture::TcpAction;
-use super::connection::{ConnId, End, Phase};
+use super::connection::{ConnId, End, Label, Phase};
 use super::network_event::{
     Delivery, Ended, MessageClass, NetworkEvent, Parcel, Sent, Signal, StreamPacket, What,
 };
@@ -35,6 +35,20 @@ impl<P: Clone> Network<P> {
             Signal::Reset { conn, to } => self.reset_arrives(conn, to, schedule),
             Signal::Keepalive { conn } => self.keepalive_expires(conn),
         }
+    }
+
+    /// The host and the label that a message for this end reaches if it meets nothing on its way, as nearly all do.
+    /// Then [`Network::pass`] would only deliver it, and need not be called.
+    #[inline(always)]
+    pub fn open_way(&self, conn: ConnId, to: End) -> Option<(HostIx, Label)> {
+        let connection = self.connections.get(conn)?;
+        let (source, target) = (connection.host(to.other()), connection.host(to));
+        let is_open = connection.is_open(to)
+            && !connection.backlogged(to.other())
+            && self.capture.is_none()
+            && self.is_up(target)
+            && !self.rules.blocks(source, target);
+        is_open.then(|| (target, connection.label(to)))
     }
 
     /// Sends a packet, or keeps it if the path is blocked.

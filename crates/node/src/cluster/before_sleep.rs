@@ -24,6 +24,27 @@ pub(crate) struct Deferred {
 }
 
 impl Deferred {
+    /// Whether anything is to be done. It is asked after every input, and takes no branch.
+    #[inline]
+    pub(crate) fn any(&self) -> bool {
+        let Deferred {
+            handle_failover,
+            handle_manual_failover,
+            update_state,
+            save,
+            fsync,
+            announce,
+            moved_master,
+        } = *self;
+        handle_failover
+            | handle_manual_failover
+            | update_state
+            | save
+            | fsync
+            | announce
+            | moved_master.is_some()
+    }
+
     /// nodes.conf is to be written; it may stay in the page cache.
     pub(crate) fn save(&mut self) {
         self.save = true;

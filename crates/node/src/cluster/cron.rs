@@ -25,6 +25,7 @@ const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
 
 impl Node {
     /// Every 100 ms.
+    #[inline(always)]
     pub(crate) fn cluster_cron(&mut self, out: &mut Context<'_>) {
         self.cluster.cron_iteration += 1;
         self.cluster.maintain_links(out);
@@ -32,14 +33,22 @@ impl Node {
         if pings_any && self.keeps(Rule::RandomPing) {
             self.cluster.ping_random_node(&self.data, out);
         }
-        self.cluster.repeat_meets(&self.data, out);
+        if self.has(Change::MeetIsRepeated) {
+            self.cluster.repeat_meets(&self.data, out);
+        }
         let newly_silent = self.cluster.check_every_node(&self.data, out);
-        self.start_replication_if_off(out);
-        self.expire_manual_failover(out);
+        if !self.data.follows() && !self.cluster.am_master() {
+            self.start_replication(out);
+        }
+        if self.cluster.manual_failover.in_progress() {
+            self.expire_manual_failover(out);
+        }
         self.slot_migration_cron(pings_any, out);
         if !self.cluster.am_master() {
             let orphans = self.cluster.count_orphans();
-            self.cluster.handle_manual_failover(&self.data, out);
+            if self.cluster.manual_failover.in_progress() {
+                self.cluster.handle_manual_failover(&self.data, out);
+            }
             self.handle_replica_failover(out);
             let richest = orphans.count > 0 && orphans.most >= 2 && orphans.mine == orphans.most;
             if richest && !self.cluster.am_master() && self.settings.cluster_allow_replica_migration {
@@ -56,7 +65,16 @@ impl Cluster {
     /// Counts PFAIL nodes, ends handshakes that got no answer, opens links that are missing (CR-2 … CR-4).
     fn maintain_links(&mut self, out: &mut Context<'_>) {
         self.pfail_count = 0;
-        self.drop_overfull_links(out);
+        if self.settings.cluster_link_sendbuf_limit > 0 {
+            self.drop_overfull_links(out);
+        }
+        if self.view.has_unsettled() || !self.dialled.is_empty() {
+            self.settle_nodes(out);
+        }
+    }
+
+    #[inline(never)]
+    fn settle_nodes(&mut self, out: &mut Context<'_>) {
         let pause = self.node_timeout() / DIALS_PER_TIMEOUT;
         self.dialled.retain(|_, at| out.now_ms - *at < pause);
         for node in self.view.unsettled() {
@@ -87,11 +105,9 @@ impl Cluster {
     }
 
     /// Drops links that have more to send than allowed (LK-9).
+    #[inline(never)]
     fn drop_overfull_links(&mut self, out: &mut Context<'_>) {
         let limit = self.settings.cluster_link_sendbuf_limit;
-        if limit == 0 {
-            return;
-        }
         let over = self
             .links
             .iter()
@@ -104,6 +120,7 @@ impl Cluster {
     }
 
     /// Pings the one of five random nodes that was silent for longest (CR-5).
+    #[inline(never)]
     fn ping_random_node(&mut self, data: &Data, out: &mut Context<'_>) {
         let mut oldest: Option<(i64, NodeIx)> = None;
         for _ in 0..PING_CANDIDATES {
@@ -113,7 +130,7 @@ impl Cluster {
                 continue;
             }
             let pong_received = self.view.pong_received(node);
-            if !self.view.pulse(node).pending() && oldest.is_none_or(|(pong, _)| pong_received < pong) {
+            if self.view.peer(node).ping_sent() == 0 && oldest.is_none_or(|(pong, _)| pong_received < pong) {
                 oldest = Some((pong_received, node));
             }
         }
@@ -126,17 +143,28 @@ impl Cluster {
     /// for all of it (CR-6). Says whether one is newly suspected.
     fn check_every_node(&mut self, data: &Data, out: &mut Context<'_>) -> bool {
         let stale_before = out.now_ms - self.settings.ping_interval();
-        let mut nodes = self.view.due(stale_before);
+        let has_due = self.view.may_be_due(stale_before) || self.manual_failover.replica.is_some();
+        has_due && self.check_due_nodes(stale_before, data, out)
+    }
+
+    #[inline(never)]
+    fn check_due_nodes(&mut self, stale_before: i64, data: &Data, out: &mut Context<'_>) -> bool {
+        let mut nodes = std::mem::take(&mut out.effects.drafts.due);
+        self.view.due(stale_before, &mut nodes);
         if let Some(replica) = self.manual_failover.replica.filter(|replica| !nodes.contains(replica)) {
             nodes.push(replica);
         }
-        self.view.prefetch_records(&nodes);
+        if nodes.len() > 2 {
+            self.view.prefetch_records(&nodes);
+            out.effects.drafts.prefetch(nodes.len());
+        }
         let mut newly_silent = false;
-        for node in nodes {
+        for node in nodes.drain(..) {
             if self.view.knows(node) && !self.view.flags(node).any(UNTOUCHED) {
                 newly_silent |= self.check_node(node, data, out);
             }
         }
+        out.effects.drafts.due = nodes;
         newly_silent
     }
 

@@ -36,10 +36,24 @@ pub(crate) struct Candidacy {
 
 impl Node {
     /// What a replica does to replace its failed master: every 100 ms, and whenever a vote or an offset comes in.
+    #[inline]
     pub(super) fn handle_replica_failover(&mut self, out: &mut Context<'_>) {
         self.cluster.deferred.handle_failover = false;
         let manual = self.cluster.manual_failover.can_start();
-        let Some(master) = self.cluster.failing_master(manual, out) else { return };
+        if let Some(master) = self.cluster.failing_master(manual) {
+            self.stand_for(master, manual, out);
+        }
+    }
+
+    #[inline(never)]
+    fn stand_for(&mut self, master: NodeIx, manual: bool, out: &mut Context<'_>) {
+        self.wake();
+        if self.settings.cluster_replica_no_failover && !manual {
+            return self.cluster.tell_cannot_failover(CannotFailover::NoFailover, out);
+        }
+        if self.cluster.slot_count(master) == 0 && !self.has(Change::SlotlessMasterReplaced) {
+            return self.cluster.tell_cannot_failover(CannotFailover::MasterWithoutSlots, out);
+        }
         if let Some(why) = self.cluster.data_too_old(&self.data).filter(|_| !manual) {
             return self.cluster.tell_cannot_failover(why, out);
         }
@@ -97,19 +111,12 @@ impl Cluster {
         if self.keeps(Rule::ElectionsArePaced) { 2 * self.auth_timeout() } else { self.auth_timeout() }
     }
 
-    /// My master, if I may try to replace it (EL-2).
-    fn failing_master(&mut self, manual: bool, out: &mut Context<'_>) -> Option<NodeIx> {
+    /// My master, if it has failed or I was told to replace it (EL-2).
+    #[inline]
+    fn failing_master(&mut self, manual: bool) -> Option<NodeIx> {
         let master = self.my_master().filter(|_| !self.am_master())?;
         if !self.has_failed(master) && !manual {
             self.told_cannot_failover = None;
-            return None;
-        }
-        if self.settings.cluster_replica_no_failover && !manual {
-            self.tell_cannot_failover(CannotFailover::NoFailover, out);
-            return None;
-        }
-        if self.slot_count(master) == 0 && !self.has(Change::SlotlessMasterReplaced) {
-            self.tell_cannot_failover(CannotFailover::MasterWithoutSlots, out);
             return None;
         }
         Some(master)

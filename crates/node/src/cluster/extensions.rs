@@ -31,11 +31,26 @@ impl Cluster {
 
     /// What a message says that its sender understands (DV-2, DV-25). In some versions any earlier message on the link
     /// counts, also one from before its node was known.
+    #[inline]
     pub(super) fn learn_abilities(&mut self, link: LinkId, sender: NodeIx, header: &Header) {
         // The first of these changes: this is asked for every message.
-        if !self.has(Change::ShardIds) {
-            return;
+        if self.has(Change::ShardIds) {
+            self.set_abilities(link, sender, header);
         }
+    }
+
+    /// The same for the link, whoever its node is.
+    #[inline]
+    pub(super) fn learn_link_abilities(&mut self, link: LinkId, header: &Header) {
+        if header.extensions
+            && let Some(link) = self.links.get_mut(link)
+        {
+            link.knows_extensions = true;
+        }
+    }
+
+    #[inline(never)]
+    fn set_abilities(&mut self, link: LinkId, sender: NodeIx, header: &Header) {
         let says_link = self.links.get(link).is_some_and(|link| link.knows_extensions);
         if header.extensions || (says_link && self.has(Change::LinksKnowExtensions)) {
             self.view.set_flags(sender, NodeFlags::EXTENSIONS, true);
@@ -89,8 +104,9 @@ impl Cluster {
     }
 
     /// Takes in what a heartbeat said besides gossip.
+    #[inline(never)]
     pub(super) fn learn_extensions(&mut self, sender: NodeIx, heartbeat: &Heartbeat, out: &mut Context<'_>) {
-        if !self.has(Change::ShardIds) || !self.view.knows(sender) {
+        if !self.view.knows(sender) {
             return;
         }
         let extensions = heartbeat.extensions.as_deref();

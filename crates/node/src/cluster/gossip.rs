@@ -5,159 +5,146 @@
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::{AddressSource, Arrival, LinkDown};
-use rcsim_protocol::bus::GossipEntry;
-use rcsim_protocol::{Card, CardIx, Change, NodeFlags, NodeIx, Registry, Rule};
+use rcsim_protocol::bus::{Gossip, GossipEntries};
+use rcsim_protocol::{Card, Change, NodeFlags, NodeIx, Registry, Rule};
 
 use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::Data;
+use crate::drafts::{Drafts, Mentions};
 
 /// How far in the future a gossiped PONG time may lie, in ms (GS-9).
 const FUTURE_TOLERANCE_MS: i64 = 500;
-/// How many nodes are drawn at once.
-const BATCH: usize = 32;
 /// Flags of nodes that are never gossiped (FD-16).
 const UNSPEAKABLE: NodeFlags = NodeFlags(NodeFlags::HANDSHAKE.0 | NodeFlags::NOADDR.0);
 /// Flags that say that a node does not answer.
 pub(super) const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
 
-/// The random part of a gossip section while it is written.
-pub(crate) struct GossipSection {
-    /// A place for each entry that is wanted. Those behind `len` hold what an earlier heartbeat left there.
-    places: Vec<GossipEntry>,
-    len: usize,
-}
-
-impl GossipSection {
-    fn new(mut places: Vec<GossipEntry>, wanted: u32) -> GossipSection {
-        let blank = GossipEntry { card: CardIx::usual(NodeIx(0)), ping_sent: 0, pong_received: 0 };
-        places.resize(wanted as usize, blank);
-        GossipSection { places, len: 0 }
-    }
-
-    fn push(&mut self, entry: GossipEntry) {
-        self.places[self.len] = entry;
-        self.len += 1;
-    }
-
-    /// The places without an entry, to be filled from the first on.
-    pub(crate) fn free_places(&mut self) -> std::slice::IterMut<'_, GossipEntry> {
-        self.places[self.len..].iter_mut()
-    }
-
-    /// All places but the last `free` have their entry.
-    pub(crate) fn set_free(&mut self, free: usize) {
-        self.len = self.places.len() - free;
-    }
-
-    fn finish(mut self) -> Vec<GossipEntry> {
-        self.places.truncate(self.len);
-        self.places
-    }
-}
-
 impl Cluster {
-    /// What I say of others in a heartbeat: some at random, then all that I flag PFAIL (GS-1 … GS-7).
-    pub(super) fn gossip_section(&mut self, to: Option<NodeIx>, out: &mut Context<'_>) -> Vec<GossipEntry> {
-        self.view.begin_packet();
-        if let Some(to) = to.filter(|to| self.has(Change::NoGossipAboutReceiver) && self.view.knows(*to)) {
+    /// What I say of others in a heartbeat: some at random, then all that I flag PFAIL (GS-1 … GS-7). Some versions
+    /// leave out the node `to` which it goes.
+    #[inline(never)]
+    pub(super) fn write_gossip(&mut self, gossip: &mut Gossip, to: Option<NodeIx>, out: &mut Context<'_>) {
+        let Drafts { mentions, drawn, .. } = &mut out.effects.drafts;
+        self.view.begin_gossip(gossip, mentions);
+        if let Some(to) = to.filter(|to| self.view.knows(*to)) {
             // It counts as one that is in the packet already.
-            self.view.mention(to);
+            mentions.add(to);
         }
-        let known = self.view.len();
+        let known = self.view.len() as usize;
         let mut fresh = known.saturating_sub(2);
         // DV-53: a tenth unless the setting says otherwise.
-        let percent = self.settings.cluster_message_gossip_perc;
-        let share = if self.keeps(Rule::GossipGrows) { known * percent / 100 } else { 0 };
-        let wanted = share.max(3).min(fresh);
-        let mut section = GossipSection::new(out.effects.section(), wanted);
-        let (mut draws, mut drawn) = (3 * wanted, [0; BATCH]);
-        while draws > 0 && fresh > 0 && section.len < wanted as usize {
-            let batch = draws.min(wanted - section.len as u32).min(BATCH as u32);
-            draws -= batch;
-            let drawn = &mut drawn[..batch as usize];
-            self.view.draw_many(drawn, out.chance);
-            fresh = self.gossip_about(drawn, fresh, &mut section, out.registry);
+        let percent = self.heartbeats.gossip_percent;
+        let share = if self.keeps(Rule::GossipGrows) { self.view.len() * percent / 100 } else { 0 };
+        let wanted = (share as usize).max(3).min(fresh);
+        let mut draws = 3 * wanted;
+        if drawn.len() < wanted {
+            drawn.resize(wanted, 0);
         }
-        let mut section = section.finish();
+        while draws > 0 && fresh > 0 && gossip.len() < wanted {
+            let batch = &mut drawn[..draws.min(wanted - gossip.len())];
+            draws -= batch.len();
+            self.view.draw_many(batch, out.chance);
+            let mut left = &*batch;
+            while fresh > 0 && !left.is_empty() {
+                // As each is at most one candidate, the last candidate is not passed by.
+                let (next, before) = (&left[..left.len().min(fresh)], gossip.len());
+                let taken = self.view.mention_plain(next, gossip, mentions);
+                fresh -= gossip.len() - before;
+                left = &left[taken..];
+                if let Some(&node) = next.get(taken) {
+                    fresh -= usize::from(self.mention_special(NodeIx(node), gossip, mentions, out.registry));
+                    left = &left[1..];
+                }
+            }
+        }
         if self.pfail_count > 0 && self.keeps(Rule::PfailIsGossiped) {
-            self.append_pfail(&mut section, out.registry);
+            self.append_pfail(gossip, out.registry);
         }
-        section
     }
 
-    /// Puts the drawn nodes into the packet that belong there; returns how many candidates are left of `fresh` (GS-2).
-    fn gossip_about(
+    /// Puts a drawn node into the packet if it belongs there; says whether there is one candidate less (GS-2).
+    #[inline(never)]
+    fn mention_special(
         &mut self,
-        drawn: &[u32],
-        mut fresh: u32,
-        section: &mut GossipSection,
+        node: NodeIx,
+        gossip: &mut Gossip,
+        mentions: &mut Mentions,
         registry: &mut Registry,
-    ) -> u32 {
-        let mut left = drawn;
-        while fresh > 0 && !left.is_empty() {
-            // As each is at most one candidate, the last candidate is not passed by.
-            let (next, before) = (&left[..left.len().min(fresh as usize)], section.len);
-            let taken = self.view.mention_plain(next, section);
-            fresh -= (section.len - before) as u32;
-            left = &left[taken..];
-            if taken == next.len() {
-                continue;
-            }
-            let node = NodeIx(left[0]);
-            left = &left[1..];
-            if let Some(entry) = self.view.special_entry(node, registry) {
-                // One that is in the packet already may be drawn again, and costs nothing.
-                if !self.view.mention(node) {
-                    section.push(entry);
-                    fresh -= 1;
-                }
-            } else if !self.view.flags(node).any(NodeFlags::PFAIL) {
-                fresh -= 1;
-            } else if !self.keeps(Rule::PfailIsGossiped)
-                && !self.view.flags(node).any(UNSPEAKABLE)
-                && !self.view.mention(node)
-            {
-                section.push(self.view.entry(node, registry.card(self.view.card(node))));
-                fresh -= 1;
-            }
+    ) -> bool {
+        if node == self.me() {
+            self.view.pass_over_myself();
+            return false;
         }
-        fresh
+        let flags = self.view.flags(node);
+        let entry = match self.view.special_entry(node, registry) {
+            Some(entry) => Some(entry),
+            None if !flags.any(NodeFlags::PFAIL) => return true,
+            None if self.keeps(Rule::PfailIsGossiped) || flags.any(UNSPEAKABLE) => return false,
+            None => None,
+        };
+        // One that is in the packet already may be drawn again, and costs nothing.
+        let is_new = mentions.add(node);
+        if is_new {
+            gossip.push(entry.unwrap_or_else(|| self.view.entry(node, registry.card(self.view.card(node)))));
+        }
+        is_new
     }
 
     /// Appends the nodes that I flag PFAIL, as many as the last cron pass counted (GS-4).
-    fn append_pfail(&mut self, section: &mut Vec<GossipEntry>, registry: &mut Registry) {
+    #[inline(never)]
+    fn append_pfail(&mut self, gossip: &mut Gossip, registry: &mut Registry) {
         let mut left = self.pfail_count;
         for &node in self.view.order() {
             let flags = self.view.flags(node);
             if left > 0 && flags.any(NodeFlags::PFAIL) && !flags.any(UNSPEAKABLE) {
-                section.push(self.view.entry(node, registry.card(self.view.card(node))));
+                gossip.push(self.view.entry(node, registry.card(self.view.card(node))));
                 left -= 1;
             }
         }
     }
 
     /// Takes in what a heartbeat says of others. `sender` is `None` for a MEET of a stranger (HS-5).
+    #[inline(never)]
     pub(super) fn process_gossip(
         &mut self,
         sender: Option<NodeIx>,
-        section: &[GossipEntry],
+        gossip: &Gossip,
+        data: &Data,
+        out: &mut Context<'_>,
+    ) {
+        let mut entries = gossip.iter();
+        self.view.adopt_pongs(&mut entries, self.latest_pong(), self.unheard());
+        if entries.clone().next().is_some() {
+            self.process_entries(sender, entries, data, out);
+        }
+    }
+
+    /// The same from the first entry on that needs a second look.
+    #[inline(never)]
+    fn process_entries(
+        &mut self,
+        sender: Option<NodeIx>,
+        mut entries: GossipEntries<'_>,
         data: &Data,
         out: &mut Context<'_>,
     ) {
         let all_are_heard = self.has(Change::ReportsComeFromVoters) || !self.keeps(Rule::MastersReport);
         let reporter = sender.filter(|sender| all_are_heard || self.counts_as_reporter(*sender));
-        let mut latest = self.latest_pong();
-        let unheard = self.has(Change::NoGossipAboutReceiver).then_some(self.me());
-        let mut section = section.iter();
-        while let Some(entry) = self.view.adopt_pongs(&mut section, latest, unheard, out.registry) {
+        while let Some(entry) = entries.next() {
             let card = out.registry.card_of(entry.card);
-            if unheard != Some(card.node) {
-                let pong_received = i64::from(entry.pong_received) * 1000;
+            let pong_received = i64::from(entry.pong_received) * 1000;
+            let is_old = !card.flags.any(SILENT) && self.view.is_old_news(card.node, entry.pong_received);
+            if !is_old && self.unheard() != Some(card.node) {
                 self.process_watched_entry(sender, reporter, card, pong_received, data, out);
-                latest = self.latest_pong();
             }
+            self.view.adopt_pongs(&mut entries, self.latest_pong(), self.unheard());
         }
+    }
+
+    /// The node about which gossip is ignored: in some versions, myself.
+    fn unheard(&self) -> Option<NodeIx> {
+        self.has(Change::NoGossipAboutReceiver).then_some(self.me())
     }
 
     /// No PONG time from gossip that is later than this is believed, in ms (GS-9).

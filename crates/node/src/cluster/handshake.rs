@@ -96,10 +96,8 @@ impl Cluster {
     }
 
     /// A node that answers me, and has opened no link to me for long, may not know me: it gets another MEET (DV-9).
+    #[inline(never)]
     pub(super) fn repeat_meets(&mut self, data: &Data, out: &mut Context<'_>) {
-        if !self.has(Change::MeetIsRepeated) {
-            return;
-        }
         let unmet = self.view.without_inbound();
         self.unmet_since.retain(|node, _| unmet.binary_search(node).is_ok());
         for node in unmet {
@@ -179,12 +177,17 @@ impl Cluster {
     }
 
     /// On a MEET, or on a PING while it is unknown, the socket tells my own IP (HS-10).
+    #[inline]
     pub(super) fn discover_own_ip(&mut self, link: LinkId, message: &Message, out: &mut Context<'_>) {
-        let mine = out.registry.address_of(self.view.address(self.me()));
-        let is_meet = matches!(message.body, Body::Meet(_));
-        if !(is_meet || mine.ip.is_none()) || self.announces_ip() {
-            return;
+        let has_ip = out.registry.address_of(self.view.address(self.me())).ip.is_some();
+        if (matches!(message.body, Body::Meet(_)) || !has_ip) && !self.announces_ip() {
+            self.take_ip_of_socket(link, out);
         }
+    }
+
+    #[cold]
+    fn take_ip_of_socket(&mut self, link: LinkId, out: &mut Context<'_>) {
+        let mine = out.registry.address_of(self.view.address(self.me()));
         let local = self.links.get(link).and_then(crate::cluster::link::Link::local);
         if let Some(ip) = local.filter(|ip| mine.ip != Some((*ip).into())) {
             self.set_own_ip(ip, out);

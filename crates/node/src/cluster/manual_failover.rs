@@ -62,9 +62,10 @@ impl Node {
     }
 
     /// Gives it up when its time is over (CR-9).
+    #[cold]
     pub(super) fn expire_manual_failover(&mut self, out: &mut Context<'_>) {
-        let is_over = self.cluster.manual_failover.end < out.now_ms && self.keeps(Rule::ManualFailoverEnds);
-        if self.cluster.manual_failover.in_progress() && is_over {
+        self.wake();
+        if self.cluster.manual_failover.end < out.now_ms && self.keeps(Rule::ManualFailoverEnds) {
             out.tell(Event::ManualFailoverTimedOut);
             self.reset_manual_failover(out);
         }

@@ -6,7 +6,9 @@
 use std::sync::Arc;
 
 use rcsim_protocol::bus::{Body, Header, Heartbeat, Message, MessageKind, Update};
-use rcsim_protocol::{AddressIx, Change, NodeAddress, NodeFlags, NodeHost, NodeId, NodeIx, Offset, Rule};
+use rcsim_protocol::{
+    AddressIx, Change, NodeAddress, NodeFlags, NodeHost, NodeId, NodeIx, Offset, Rule, Settings,
+};
 
 use super::link::LinkId;
 use super::myself::configured_ports;
@@ -14,61 +16,94 @@ use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::Data;
 use crate::effect::Effect;
-use crate::prefetch::{prefetch_all, prefetch_value};
+use crate::prefetch::{prefetch_all, prefetch_fields};
 
-/// How many messages of each kind were sent and received (CS-14, CM-31).
+/// How many messages of each kind were sent and received (CS-14, CM-31). PING and PONG come first in memory.
 #[derive(Clone, Copy, Debug, Default)]
+#[repr(C)]
 pub(crate) struct MessageCounts {
-    pub(crate) sent: [u64; MessageKind::ALL.len()],
-    pub(crate) received: [u64; MessageKind::ALL.len()],
-    /// Their bytes, sent and received. Only versions that tell them count them (DV-65).
-    pub(crate) bytes: [[u64; MessageKind::ALL.len()]; 2],
+    by_kind: [KindCounts; MessageKind::ALL.len()],
     pub(crate) buffer_limit_exceeded: u64,
 }
 
-impl Cluster {
-    /// Asks the processor for what [`Cluster::prefetch`] reads.
-    #[inline]
-    pub(crate) fn prefetch_tables(&self) {
-        self.view.prefetch_tables();
-        prefetch_value(&self.links);
-        prefetch_value(&self.settings);
-        prefetch_value(&self.counts.sent);
-        prefetch_value(&self.counts.received);
+/// The messages of one kind: sent, and received.
+#[derive(Clone, Copy, Debug, Default)]
+struct KindCounts {
+    messages: [u64; 2],
+    /// Only versions that tell them count them (DV-65).
+    bytes: [u64; 2],
+}
+
+impl MessageCounts {
+    /// The messages that were sent, and those that were received, by kind.
+    pub(crate) fn messages(&self) -> [[u64; MessageKind::ALL.len()]; 2] {
+        [0, 1].map(|way| self.by_kind.map(|counts| counts.messages[way]))
     }
 
-    /// Asks the processor for the memory that a message will need: in a large cluster none of it is in a cache.
-    pub(crate) fn prefetch(&self, link: LinkId, message: &Message) {
-        let Header { sender, master, .. } = message.header;
-        self.links.prefetch(link);
-        for node in [sender, master.unwrap_or(sender), self.me()] {
-            self.view.prefetch_record(node);
-        }
-        if let Some(heartbeat) = message.heartbeat() {
-            prefetch_all(&heartbeat.gossip);
-            self.view.prefetch_pulses();
-            prefetch_value(&self.settings.cluster_message_gossip_perc);
-            prefetch_value(&self.settings.cluster_announce_hostname);
-        }
+    /// The same in bytes.
+    pub(crate) fn bytes(&self) -> [[u64; MessageKind::ALL.len()]; 2] {
+        [0, 1].map(|way| self.by_kind.map(|counts| counts.bytes[way]))
     }
+}
 
-    fn count_sent(&mut self, message: &Message) {
-        self.counts.sent[message.kind() as usize] += 1;
-        if self.has(Change::BusBytesAreCounted) {
-            self.counts.bytes[0][message.kind() as usize] += u64::from(message.wire_len());
-        }
-    }
+/// What each heartbeat needs of the settings, which lie far away in memory.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct HeartbeatSettings {
+    pub(super) gossip_percent: u32,
+    has_hostname: bool,
+}
 
-    pub(super) fn count_received(&mut self, message: &Message) {
-        self.counts.received[message.kind() as usize] += 1;
-        if self.has(Change::BusBytesAreCounted) {
-            self.counts.bytes[1][message.kind() as usize] += u64::from(message.wire_len());
-        }
+impl HeartbeatSettings {
+    pub(super) fn of(settings: &Settings) -> HeartbeatSettings {
+        let has_hostname = settings.cluster_announce_hostname.is_some();
+        HeartbeatSettings { gossip_percent: settings.cluster_message_gossip_perc, has_hostname }
     }
 }
 
 impl Cluster {
+    /// Asks the processor for what [`Cluster::prefetch`] reads, and every heartbeat.
+    #[inline(always)]
+    pub(crate) fn prefetch_tables(&self) {
+        prefetch_fields(&self.behaviour, &self.counts.by_kind[MessageKind::Pong as usize]);
+    }
+
+    /// Asks the processor for the memory that a message will need: in a large cluster none of it is in a cache.
+    #[inline]
+    pub(crate) fn prefetch(&self, link: LinkId, message: &Message) {
+        let Header { sender, master, .. } = message.header;
+        self.links.prefetch(link);
+        self.view.prefetch_record(sender);
+        self.view.prefetch_peer(master.unwrap_or(sender));
+        self.view.prefetch_record(self.me());
+        let Some(heartbeat) = message.heartbeat() else { return };
+        if message.kind() == MessageKind::Pong {
+            self.view.prefetch_time(sender);
+        }
+        prefetch_all(heartbeat.gossip.words());
+        self.view.prefetch_pulses();
+    }
+
+    #[inline(always)]
+    fn count_sent(&mut self, message: &Message) {
+        self.count(0, message);
+    }
+
+    #[inline(always)]
+    pub(super) fn count_received(&mut self, message: &Message) {
+        self.count(1, message);
+    }
+
+    #[inline(always)]
+    fn count(&mut self, way: usize, message: &Message) {
+        let counts = &mut self.counts.by_kind[message.kind() as usize];
+        counts.messages[way] += 1;
+        if self.behaviour.has(Change::BusBytesAreCounted) {
+            counts.bytes[way] += u64::from(message.wire_len());
+        }
+    }
+
     /// What every message says of me (WR-16).
+    #[inline(always)]
     pub(super) fn header(&mut self, data: &Data, out: &mut Context<'_>) -> Header {
         let address = self.announced_address(out);
         let me = self.view.peer(self.me());
@@ -97,16 +132,20 @@ impl Cluster {
 
     /// My address as headers tell it: the ports of my settings, and the IP only if `cluster-announce-ip` is set (WR-2).
     /// Looked up again only when a setting has changed.
+    #[inline]
     fn announced_address(&mut self, out: &mut Context<'_>) -> AddressIx {
-        let settings = &self.settings;
-        *self.announced.get_or_insert_with(|| {
-            let ip = NodeHost::from_bytes(settings.cluster_announce_ip.as_bytes());
-            let (port, cport) = configured_ports(settings);
-            out.registry.address(NodeAddress { ip, port, cport, pport: 0 })
-        })
+        self.announced.unwrap_or_else(|| self.look_up_announced(out))
+    }
+
+    #[cold]
+    fn look_up_announced(&mut self, out: &mut Context<'_>) -> AddressIx {
+        let ip = NodeHost::from_bytes(self.settings.cluster_announce_ip.as_bytes());
+        let (port, cport) = configured_ports(&self.settings);
+        *self.announced.insert(out.registry.address(NodeAddress { ip, port, cport, pport: 0 }))
     }
 
     /// Puts a message on a link; counted when queued, sent or not (CM-31).
+    #[inline(always)]
     pub(super) fn send(&mut self, link: LinkId, message: Arc<Message>, out: &mut Context<'_>) {
         self.count_sent(&message);
         out.effects.post(Effect::Send(link, message));
@@ -121,7 +160,7 @@ impl Cluster {
         data: &Data,
         out: &mut Context<'_>,
     ) {
-        let kind = if meet { Body::Meet } else { Body::Ping };
+        let kind = if meet { MessageKind::Meet } else { MessageKind::Ping };
         let message = self.heartbeat(kind, link, data, out);
         if !meet {
             self.view.set_ping_sent(node, out.now_ms);
@@ -138,13 +177,13 @@ impl Cluster {
 
     /// Sends a PONG on a link.
     pub(super) fn send_pong(&mut self, link: LinkId, data: &Data, out: &mut Context<'_>) {
-        let message = self.heartbeat(Body::Pong, link, data, out);
+        let message = self.heartbeat(MessageKind::Pong, link, data, out);
         self.send(link, message, out);
     }
 
     /// Sends a PING on any link without making it pending: the answer to MFSTART (PK-23, CR-16).
     pub(super) fn send_ping_unaccounted(&mut self, link: LinkId, data: &Data, out: &mut Context<'_>) {
-        let message = self.heartbeat(Body::Ping, link, data, out);
+        let message = self.heartbeat(MessageKind::Ping, link, data, out);
         self.send(link, message, out);
     }
 
@@ -152,21 +191,30 @@ impl Cluster {
     /// (DV-2).
     fn heartbeat(
         &mut self,
-        kind: fn(Heartbeat) -> Body,
+        kind: MessageKind,
         link: LinkId,
         data: &Data,
         out: &mut Context<'_>,
     ) -> Arc<Message> {
-        let says_so = self.has(Change::ShardIds);
+        let mut message = out.effects.drafts.take();
+        let Message { header, body } = Arc::make_mut(&mut message);
+        let heartbeat = body.reuse_as(kind);
+        let says_more = self.has(Change::ShardIds) || self.heartbeats.has_hostname;
+        let has_more = heartbeat.hostname.is_some() || heartbeat.extensions.is_some();
+        let extensions = (says_more || has_more) && self.write_extensions(link, heartbeat);
+        let to = self.has(Change::NoGossipAboutReceiver).then(|| self.links.get(link)?.node).flatten();
+        self.write_gossip(&mut heartbeat.gossip, to, out);
+        *header = Header { extensions, ..self.header(data, out) };
+        message
+    }
+
+    /// What a heartbeat says besides gossip. Returns whether its header says that I understand such extensions.
+    #[inline(never)]
+    fn write_extensions(&self, link: LinkId, heartbeat: &mut Heartbeat) -> bool {
         let is_understood = !self.has(Change::ExtensionsAreAskedFor) || self.are_extensions_known(link);
-        let hostname = self.settings.cluster_announce_hostname.clone().filter(|_| is_understood);
-        let extensions = if is_understood { self.extensions() } else { None };
-        let has_any = hostname.as_ref().is_some_and(|name| !name.is_empty());
-        let spares_receiver = self.has(Change::NoGossipAboutReceiver);
-        let to = spares_receiver.then(|| self.links.get(link)?.node).flatten();
-        let body = kind(Heartbeat { gossip: self.gossip_section(to, out), hostname, extensions });
-        let header = Header { extensions: says_so || has_any, ..self.header(data, out) };
-        out.effects.message(Message { header, body })
+        heartbeat.hostname = self.settings.cluster_announce_hostname.clone().filter(|_| is_understood);
+        heartbeat.extensions = if is_understood { self.extensions() } else { None };
+        self.has(Change::ShardIds) || heartbeat.hostname.as_ref().is_some_and(|name| !name.is_empty())
     }
 
     /// PONGs to all nodes with an outbound link that are not in handshake (EL-18.6, MIG-7).

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `view`, `myself` | the node table; my own record in it |
 //! | `link`, `message`, `packet` | the two links of each pair; building messages; the order in which a packet is processed |
+//! | `routine` | the short way of heartbeats that tell nothing new |
 //! | `handshake`, `gossip` | joining by MEET; what heartbeats say about others |
 //! | `failure`, `state` | PFAIL and FAIL; whether the cluster is ok or fail |
 //! | `epoch`, `election`, `election_date`, `vote`, `promotion` | config epochs; the candidate and when it stands, the voter, the winner |
@@ -40,6 +41,7 @@ mod open_slots;
 mod packet;
 mod promotion;
 mod replica_migration;
+mod routine;
 mod shards;
 mod slot_migration;
 mod slots;
@@ -66,7 +68,7 @@ use before_sleep::Deferred;
 use election::Candidacy;
 use link::Links;
 use manual_failover::ManualFailover;
-use message::MessageCounts;
+use message::{HeartbeatSettings, MessageCounts};
 use replica_migration::Orphans;
 use shards::Shards;
 use slot_migration::SlotMigrations;
@@ -74,31 +76,39 @@ use slots::SlotTable;
 use view::View;
 
 /// What a node believes of the cluster (rules CS-1 … CS-16).
+///
+/// What every heartbeat reads comes first, up to the counts: it is prefetched in one piece.
 #[derive(Clone, Debug)]
+#[repr(C)]
 pub(crate) struct Cluster {
-    settings: Arc<Settings>,
     /// The version of its server, and the rules that it does without.
     behaviour: Behaviour,
     clock: Clock,
-    view: View,
-    links: Links,
-    slots: SlotTable,
     /// `currentEpoch` (CS-1).
     current_epoch: Epoch,
-    /// `lastVoteEpoch` (CS-2).
-    last_vote_epoch: Epoch,
+    /// The address that my headers tell, if it was looked up since a setting changed.
+    announced: Option<AddressIx>,
+    heartbeats: HeartbeatSettings,
+    deferred: Deferred,
+    /// Nodes with PFAIL as of the last cron pass (CS-13).
+    pfail_count: u32,
+    /// The debug filter: bus messages of this kind are dropped on arrival (PK-5).
+    dropped_kind: Option<MessageKind>,
     /// Whether the cluster is up in my view (CS-3).
     state_ok: bool,
+    manual_failover: ManualFailover,
+    links: Links,
+    view: View,
+    counts: MessageCounts,
+    settings: Arc<Settings>,
+    slots: SlotTable,
+    /// `lastVoteEpoch` (CS-2).
+    last_vote_epoch: Epoch,
     /// Masters with slots, as of the last state update (CS-4).
     size: u32,
     /// Banned ids and until when, in seconds (CS-8, GS-14).
     banned: LiteMap<NodeId, i64>,
-    /// Nodes with PFAIL as of the last cron pass (CS-13).
-    pfail_count: u32,
     candidacy: Candidacy,
-    manual_failover: ManualFailover,
-    counts: MessageCounts,
-    deferred: Deferred,
     /// When the cluster state was evaluated first (ST-2).
     first_state_update: Option<i64>,
     /// When the node last saw itself in a minority; 0 = never (ST-7).
@@ -111,12 +121,10 @@ pub(crate) struct Cluster {
     told_no_migration: Option<Discriminant<NoMigration>>,
     /// The last event that told why the state is still fail.
     told_hold: Option<StateHold>,
-    /// The address that my headers tell, if it was looked up since a setting changed.
-    announced: Option<AddressIx>,
     /// What the cron knows of orphaned masters, until the topology changes.
     orphans: Orphans,
     /// Slots that have left my shard in this turn: subscribers of channels in them are to be unsubscribed.
-    lost_slots: SlotSet,
+    lost_slots: Option<SlotSet>,
     /// The shard of each node, for versions that know shard ids (DV-1).
     shards: Shards,
     /// The secret of the cluster, for versions that have one (DV-2).
@@ -127,8 +135,6 @@ pub(crate) struct Cluster {
     dialled: LiteMap<NodeIx, i64>,
     /// Slots that move whole, and those that did (DV-58).
     migrations: SlotMigrations,
-    /// The debug filter: bus messages of this kind are dropped on arrival (PK-5).
-    dropped_kind: Option<MessageKind>,
 }
 
 impl Cluster {
@@ -141,6 +147,7 @@ impl Cluster {
         flags: NodeFlags,
     ) -> Cluster {
         Cluster {
+            heartbeats: HeartbeatSettings::of(&settings),
             settings,
             behaviour,
             clock,
@@ -165,7 +172,7 @@ impl Cluster {
             told_hold: None,
             announced: None,
             orphans: Orphans::default(),
-            lost_slots: SlotSet::empty(),
+            lost_slots: None,
             shards: Shards::default(),
             secret: None,
             unmet_since: LiteMap::new(),
@@ -178,6 +185,7 @@ impl Cluster {
     /// Sets the settings; `Node` does so for all parts.
     pub(crate) fn set_settings(&mut self, settings: &Arc<Settings>) {
         self.settings = Arc::clone(settings);
+        self.heartbeats = HeartbeatSettings::of(settings);
     }
 
     /// Sets the clock; `Node` does so for all parts.
@@ -313,8 +321,14 @@ impl Cluster {
     }
 
     /// Whether something was put off until the end of the turn.
+    #[inline]
     pub(crate) fn has_deferred(&self) -> bool {
-        self.deferred != Deferred::default()
+        self.deferred.any()
+    }
+
+    /// Whether the end of a turn has nothing to do for the cluster.
+    pub(crate) fn is_idle(&self) -> bool {
+        !self.has_deferred() && self.lost_slots.is_none() && !self.migrations.are_running()
     }
 
     /// From now on bus messages of this kind are dropped on arrival; `None`: none are (PK-5).

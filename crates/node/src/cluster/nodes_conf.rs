@@ -11,7 +11,7 @@ mod parse;
 mod restore;
 
 use std::collections::BTreeSet;
-use std::fmt;
+use std::fmt::{self, Write as _};
 
 use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx, Registry, Rule, Slot};
 
@@ -26,14 +26,20 @@ use crate::data::disk::{DiskJob, DiskRequest, DiskStep, DiskWaiter};
 use crate::data::keyspace::Bytes;
 use crate::effect::Effect;
 
+/// Room for a usual line, in bytes.
+const LINE_LEN: usize = 160;
+
 impl Cluster {
     /// The text of nodes.conf: all nodes but those in handshake, in the order of the table, then the epochs
     /// (NC-2).
     pub(crate) fn nodes_conf(&self, registry: &Registry) -> String {
         let saved = |node: &&NodeIx| !self.view.flags(**node).any(NodeFlags::HANDSHAKE);
-        let lines =
-            self.view.order().iter().filter(saved).map(|node| self.saved_line(*node, registry) + "\n");
-        lines.collect::<String>() + &self.epochs_line()
+        let mut text = String::with_capacity(LINE_LEN * (self.view.order().len() + 1));
+        for &subject in self.view.order().iter().filter(saved) {
+            let line = NodesConfLine { cluster: self, subject, registry, is_saved: true };
+            writeln!(text, "{line}").expect("a string takes any text");
+        }
+        text + &self.epochs_line()
     }
 
     /// The last line, with its end (NC-2).
@@ -120,11 +126,12 @@ impl fmt::Display for NodesConfLine<'_> {
         let (view, subject) = (&self.cluster.view, self.subject);
         let (peer, flags) = (view.peer(subject), view.flags(subject));
         let address = self.registry.address_of(view.address(subject));
-        let ip = match self.is_saved {
-            true => address.ip_text(),
-            false => self.cluster.client_ip(subject, self.registry),
-        };
-        write!(f, "{} {ip}:{}@{}", self.registry.id(subject), address.port, address.cport)?;
+        write!(f, "{} ", self.registry.id(subject))?;
+        match self.is_saved {
+            true => address.ip.iter().try_for_each(|ip| ip.fmt(f))?,
+            false => f.write_str(&self.cluster.client_ip(subject, self.registry))?,
+        }
+        write!(f, ":{}@{}", address.port, address.cport)?;
         let hostname = self.cluster.hostname_of(subject);
         if self.is_saved && self.cluster.has(Change::ShardIds) {
             write!(f, ",{}", hostname.unwrap_or_default())?;
@@ -138,8 +145,8 @@ impl fmt::Display for NodesConfLine<'_> {
         } else if let Some(hostname) = hostname {
             write!(f, ",{hostname}")?;
         }
-        let master =
-            peer.master.map_or_else(|| "-".to_owned(), |master| self.registry.id(master).to_string());
+        let master = peer.master.map(|master| self.registry.id(master));
+        let master: &dyn fmt::Display = master.as_ref().map_or(&"-", |master| master);
         let (ping_sent, pong_received) = (peer.ping_sent(), view.pong_received(subject));
         let epoch = self.cluster.shown_epoch(subject);
         let reachable = peer.link().is_some() || flags.any(NodeFlags::MYSELF);

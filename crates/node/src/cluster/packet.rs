@@ -4,19 +4,38 @@
 //! its noun; this file only keeps the order. It matters: the PONG is built before the packet's own claims count
 //! (PK-10), and a vote request sees the epoch that its own header brought (PK-26).
 
+use std::sync::Arc;
+
 use rcsim_observe::Event;
 use rcsim_observe::reason::{BindCause, Ignored, LinkDown, PromotionCause, ReconfigureCause};
 use rcsim_protocol::bus::{Body, Header, Heartbeat, Message};
 use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx, Rule, Slot, Version};
 
+use super::gossip::SILENT;
 use super::link::LinkId;
+use super::view::Peer;
 use crate::cluster::Cluster;
 use crate::context::Context;
+use crate::data::Data;
 use crate::node::Node;
 
 impl Node {
     /// Processes one packet that came in on a link.
-    pub(crate) fn process_packet(&mut self, link: LinkId, message: &Message, out: &mut Context<'_>) {
+    #[inline(always)]
+    pub(crate) fn process_packet(&mut self, link: LinkId, message: Arc<Message>, out: &mut Context<'_>) {
+        match message.heartbeat() {
+            Some(heartbeat) if self.cluster.is_routine(link, &message, out.registry) => {
+                self.cluster.process_routine(link, (&message, heartbeat), &self.data, out);
+            }
+            _ => self.process_in_order(link, &message, out),
+        }
+        out.effects.drafts.recycle(message);
+    }
+
+    /// All steps for a packet.
+    #[inline(never)]
+    pub(super) fn process_in_order(&mut self, link: LinkId, message: &Message, out: &mut Context<'_>) {
+        self.wake();
         if self.cluster.links.get(link).is_none() {
             return;
         }
@@ -28,11 +47,7 @@ impl Node {
             return self.process_short(link, message, out);
         }
         let sender = self.cluster.resolve_sender(link, &message.header, out);
-        if message.header.extensions
-            && let Some(link) = self.cluster.links.get_mut(link)
-        {
-            link.knows_extensions = true;
-        }
+        self.cluster.learn_link_abilities(link, &message.header);
         if let Some(sender) = sender {
             self.cluster.view.peer_mut(sender).data_received = out.now_ms;
             self.cluster.learn_abilities(link, sender, &message.header);
@@ -161,9 +176,7 @@ impl Node {
         // What follows goes to the record of the link, even if that is still in handshake with a known node (DV-9).
         let speaker = self.cluster.links.get(link).and_then(|link| link.node);
         let speaker = speaker.filter(|speaker| self.cluster.view.knows(*speaker)).unwrap_or(sender);
-        self.cluster.process_gossip(Some(speaker), &heartbeat.gossip, &self.data, out);
-        self.cluster.learn_hostname(speaker, heartbeat);
-        self.cluster.learn_extensions(speaker, heartbeat, out);
+        self.cluster.learn_from_body(speaker, heartbeat, &self.data, out);
     }
 
     /// On an outbound link: is the sender the node that I connected to (PK-11)? Returns the link's node if the link is
@@ -214,10 +227,7 @@ impl Cluster {
         if self.keeps(Rule::EpochIsLearned) {
             self.current_epoch = self.current_epoch.max(header.current_epoch);
         }
-        let known = self.view.peer(sender).config_epoch;
-        let is_masters = header.master.is_none() || !self.has(Change::EpochsComeFromMasters);
-        let may_change = is_masters && (known == Epoch::ZERO || self.keeps(Rule::ConfigEpochIsLearned));
-        if header.config_epoch > known && may_change {
+        if self.raises_config_epoch(self.view.peer(sender), header) {
             self.view.peer_mut(sender).config_epoch = header.config_epoch;
             self.deferred.save_durably();
             if self.candidacy.sent && header.config_epoch >= self.candidacy.epoch {
@@ -231,16 +241,31 @@ impl Cluster {
         }
     }
 
+    /// Whether a header raises the config epoch in the record of its sender (PK-9).
+    #[inline]
+    pub(super) fn raises_config_epoch(&self, sender: &Peer, header: &Header) -> bool {
+        header.config_epoch > sender.config_epoch
+            && (header.master.is_none() || !self.has(Change::EpochsComeFromMasters))
+            && (sender.config_epoch == Epoch::ZERO || self.keeps(Rule::ConfigEpochIsLearned))
+    }
+
     /// A PONG on my own link: the node is alive (PK-13).
-    fn pong_arrived(&mut self, node: NodeIx, out: &mut Context<'_>) {
-        self.view.set_pong_received(node, out.now_ms);
-        self.view.set_ping_sent(node, 0);
+    #[inline]
+    pub(super) fn pong_arrived(&mut self, node: NodeIx, out: &mut Context<'_>) {
+        self.view.set_answered(node, out.now_ms);
+        if self.view.flags(node).any(SILENT) {
+            self.silent_node_answered(node, out);
+        }
+    }
+
+    #[cold]
+    fn silent_node_answered(&mut self, node: NodeIx, out: &mut Context<'_>) {
         if self.view.flags(node).any(NodeFlags::PFAIL) {
             self.view.set_flags(node, NodeFlags::PFAIL, false);
             self.deferred.save();
             self.deferred.update_state = true;
             out.tell(Event::PfailCleared { subject: node });
-        } else if self.has_failed(node) {
+        } else {
             self.consider_clearing_fail(node, out);
         }
     }
@@ -326,10 +351,19 @@ impl Cluster {
         self.view.set_flags(sender, NodeFlags::NOFAILOVER, stands_back);
     }
 
-    /// The hostname comes with the extension, and goes when a heartbeat lacks it (PK-18).
-    fn learn_hostname(&mut self, sender: NodeIx, heartbeat: &Heartbeat) {
-        if self.view.knows(sender) {
-            self.view.set_hostname(sender, &heartbeat.hostname);
+    /// What a heartbeat tells behind its header. The hostname goes when a heartbeat lacks it (PK-18).
+    #[inline]
+    pub(super) fn learn_from_body(
+        &mut self,
+        sender: NodeIx,
+        heartbeat: &Heartbeat,
+        data: &Data,
+        out: &mut Context<'_>,
+    ) {
+        self.process_gossip(Some(sender), &heartbeat.gossip, data, out);
+        self.view.set_hostname(sender, &heartbeat.hostname);
+        if self.has(Change::ShardIds) {
+            self.learn_extensions(sender, heartbeat, out);
         }
     }
 }

@@ -12,10 +12,11 @@ use crate::context::Context;
 use crate::node::Node;
 
 impl Node {
-    /// A restarted replica begins to follow when it knows its master's address (CR-8).
-    pub(super) fn start_replication_if_off(&mut self, out: &mut Context<'_>) {
-        let off = !self.cluster.am_master() && !self.data.follows();
-        let Some(master) = self.cluster.my_master().filter(|_| off) else { return };
+    /// A replica that follows nobody, as after a restart, begins to when it knows its master's address (CR-8).
+    #[cold]
+    pub(super) fn start_replication(&mut self, out: &mut Context<'_>) {
+        self.wake();
+        let Some(master) = self.cluster.my_master() else { return };
         if !self.cluster.view.flags(master).any(NodeFlags::NOADDR)
             && let Some(address) = self.cluster.client_address(master, out)
         {

@@ -31,6 +31,7 @@ pub(crate) struct Orphans {
 impl Node {
     /// Moves to an orphaned master, if I am the one to do so (RM-2 … RM-7).
     pub(super) fn handle_replica_migration(&mut self, richest: u32, out: &mut Context<'_>) {
+        self.wake();
         if !self.cluster.state_ok {
             return self.cluster.decline_migration(None, NoMigration::ClusterDown, out);
         }
@@ -58,26 +59,31 @@ impl Node {
 
 impl Cluster {
     /// Counts orphaned masters and the richest ones (CR-6.1).
+    #[inline]
     pub(super) fn count_orphans(&mut self) -> Orphans {
-        let topology = self.view.topology();
-        if self.orphans.counted_at != topology {
-            let mut orphans = Orphans { counted_at: topology, ..Orphans::default() };
-            for &node in self.view.order().iter().filter(|node| **node != self.me()) {
-                let flags = self.view.flags(node);
-                if !flags.any(NodeFlags::MASTER) || flags.any(PASSED_OVER) {
-                    continue;
-                }
-                let working = self.replicas_without_fail(node);
-                let orphan = working == 0 && self.view.has_slots(node) && flags.any(NodeFlags::MIGRATE_TO);
-                orphans.count += u32::from(orphan);
-                orphans.most = orphans.most.max(working);
-                if self.my_master() == Some(node) {
-                    orphans.mine = working;
-                }
-            }
-            self.orphans = orphans;
+        if self.orphans.counted_at != self.view.topology() {
+            self.recount_orphans();
         }
         self.orphans
+    }
+
+    #[cold]
+    fn recount_orphans(&mut self) {
+        let mut orphans = Orphans { counted_at: self.view.topology(), ..Orphans::default() };
+        for &node in self.view.order().iter().filter(|node| **node != self.me()) {
+            let flags = self.view.flags(node);
+            if !flags.any(NodeFlags::MASTER) || flags.any(PASSED_OVER) {
+                continue;
+            }
+            let working = self.replicas_without_fail(node);
+            let orphan = working == 0 && self.view.has_slots(node) && flags.any(NodeFlags::MIGRATE_TO);
+            orphans.count += u32::from(orphan);
+            orphans.most = orphans.most.max(working);
+            if self.my_master() == Some(node) {
+                orphans.mine = working;
+            }
+        }
+        self.orphans = orphans;
     }
 
     fn replicas_without_fail(&self, master: NodeIx) -> u32 {

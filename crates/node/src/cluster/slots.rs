@@ -16,6 +16,7 @@ use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::Data;
 use crate::node::Node;
+use table::OwnedRun;
 pub(crate) use table::SlotTable;
 
 /// The slots whose owner changes, by owner before and whether that had abandoned them.
@@ -41,7 +42,7 @@ impl Node {
             return;
         };
         let is_new_master = was_replica && claims_as_master && self.has(Change::ShardsStayTogether);
-        if self.cluster.same_slots(subject, &header.slots) && !is_new_master {
+        if self.cluster.same_slots(subject, &header.slots, subject == sender) && !is_new_master {
             return;
         }
         if claims_as_master {
@@ -112,8 +113,8 @@ impl Node {
             return self.exit(ExitCause::ReplicaWithoutMaster, out);
         }
         // SO-2.4
-        let has_keys = |slot: &Slot| self.data.keyspace().count_in_slot(*slot) > 0;
-        let dirty: Vec<Slot> = of(Some(self.me())).flat_map(|run| run.slots()).filter(has_keys).collect();
+        let with_keys = |run: &OwnedRun| self.data.keyspace().slots_with_keys_in(run.first, run.last);
+        let dirty: Vec<Slot> = of(Some(self.me())).flat_map(with_keys).collect();
         let from_mine: u16 = of(mine).map(|run| run.len()).sum();
         if !won.is_empty() {
             self.cluster.bind_claimed(&won, claimed, claimant, epoch, cause, out);
@@ -161,7 +162,8 @@ impl Cluster {
         }
         for owner in self.slots.set_owner(slots, to) {
             if self.shard_master() == Some(owner) {
-                self.lost_slots = self.lost_slots.union(&self.view.peer(owner).slots.intersection(slots));
+                let lost = self.view.peer(owner).slots.intersection(slots);
+                self.lost_slots = Some(self.lost_slots.take().unwrap_or_default().union(&lost));
             }
             let rest = self.view.peer(owner).slots.without(slots);
             self.view.set_slots(owner, rest);
@@ -177,8 +179,7 @@ impl Cluster {
 
     /// The slots that have left my shard since this was asked last.
     pub(crate) fn take_lost_slots(&mut self) -> Option<SlotSet> {
-        let any = !self.lost_slots.is_empty();
-        any.then(|| std::mem::replace(&mut self.lost_slots, SlotSet::empty()))
+        self.lost_slots.take()
     }
 
     fn any_master_has_replicas(&self) -> bool {
@@ -254,8 +255,9 @@ impl Cluster {
         }
     }
 
-    /// Whether a node's slots are these. Equal sets come to share their bits, so that the next look is cheap.
-    fn same_slots(&mut self, node: NodeIx, slots: &SlotSet) -> bool {
+    /// Whether a node's slots are these. A set that `is_its_own` word comes to share its bits with mine, so that the next
+    /// look is cheap. That of a replica does not: it and its master would swap theirs for ever.
+    fn same_slots(&mut self, node: NodeIx, slots: &SlotSet, is_its_own: bool) -> bool {
         let known = &self.view.peer(node).slots;
         if known.shares_bits_with(slots) {
             return true;
@@ -263,7 +265,9 @@ impl Cluster {
         if known != slots {
             return false;
         }
-        self.view.peer_mut(node).slots = slots.clone();
+        if is_its_own {
+            self.view.peer_mut(node).slots = slots.clone();
+        }
         true
     }
 

@@ -1,7 +1,7 @@
 //! What I believe about the others: the node table.
 //!
 //! Owns one record per known node, myself included, addressed by its interned id. A record is split by how often it is
-//! touched: its pulse (4 bytes, all that a gossip entry about a healthy node needs: `pulses`), the [`NodeRow`] (its
+//! touched: its pulse (a byte, all that a gossip entry about a healthy node needs: `pulses`), the [`NodeRow`] (its
 //! address, card and flags) and the [`Peer`] (the rest). What heartbeats take from it is in `gossiped`. Keeps: whatever
 //! makes a gossip entry more than a time stamp also marks the pulse, so that the fast path need not look further.
 //!
@@ -18,10 +18,8 @@ use prefetch_index::prefetch_index;
 use rcsim_protocol::{AddressIx, CardIx, NodeFlags, NodeIx, SlotSet};
 
 use super::link::LinkId;
-use crate::prefetch::{prefetch_all, prefetch_value};
 pub(crate) use peer::Report;
 pub use peer::{Peer, PeerDetails};
-pub(crate) use pulses::Pulse;
 use pulses::Pulses;
 
 /// Where a node is and what it is.
@@ -61,20 +59,21 @@ impl NodeRow {
 }
 
 /// The node table.
+///
+/// What every heartbeat reads comes first.
 #[derive(Clone, Debug)]
+#[repr(C)]
 pub struct View {
     me: NodeIx,
+    /// Whether any node ever told a hostname: few clusters use them, and every heartbeat would have to be compared.
+    has_hostnames: bool,
     order: Vec<NodeIx>,
-    pulses: Pulses,
     rows: Vec<NodeRow>,
     peers: Vec<Option<Peer>>,
+    pulses: Pulses,
     /// The accepted links that are bound to nodes (ND-18).
     inbound: Vec<Option<LinkId>>,
     topology: u64,
-    /// Whether any node ever told a hostname: few clusters use them, and every heartbeat would have to be compared.
-    has_hostnames: bool,
-    /// Nodes that the packet under construction mentions, one bit each (ND-20).
-    mentioned: Vec<u64>,
     /// How many nodes need the cron's care: flagged, or without a link.
     unsettled: u32,
 }
@@ -91,7 +90,6 @@ impl View {
             inbound: Vec::new(),
             topology: 0,
             has_hostnames: false,
-            mentioned: Vec::new(),
             unsettled: 0,
         };
         view.insert(me, flags, address, now_ms);
@@ -100,6 +98,7 @@ impl View {
 
     /// Makes room for this number of nodes, so that a large table has no spare capacity.
     pub(crate) fn reserve(&mut self, nodes: usize) {
+        self.pulses.reserve(nodes);
         self.rows.reserve_exact(nodes.saturating_sub(self.rows.len()));
         self.peers.reserve_exact(nodes.saturating_sub(self.peers.len()));
         self.inbound.reserve_exact(nodes.saturating_sub(self.inbound.len()));
@@ -125,21 +124,30 @@ impl View {
         &self.order
     }
 
+    /// Whether a node needs the cron's care.
+    #[inline]
+    pub(crate) fn has_unsettled(&self) -> bool {
+        self.unsettled > 0
+    }
+
     /// The nodes that need the cron's care: flagged, or without a link (CR-3). In the order of ids, beginning behind
     /// mine.
     pub(crate) fn unsettled(&self) -> Vec<NodeIx> {
-        if self.unsettled == 0 {
-            return Vec::new();
-        }
         let mine = self.me.index();
         let places = (mine + 1..self.rows.len()).chain(0..mine);
         places.filter(|place| self.rows[*place].is(UNSETTLED)).map(|place| NodeIx(place as u32)).collect()
     }
 
-    /// The nodes that the cron has to look at: watched ones, those with a pending PING, and those whose last PONG is
+    /// Whether [`View::due`] may find a node.
+    #[inline]
+    pub(crate) fn may_be_due(&self, stale_before: i64) -> bool {
+        self.pulses.may_be_due(self.me, stale_before)
+    }
+
+    /// Fills an empty list with the nodes that the cron has to look at: watched ones, those with a pending PING, and those whose last PONG is
     /// older than `stale_before` (CR-6). In the order of ids, beginning behind mine.
-    pub(crate) fn due(&mut self, stale_before: i64) -> Vec<NodeIx> {
-        self.pulses.due(self.me, stale_before)
+    pub(crate) fn due(&mut self, stale_before: i64, found: &mut Vec<NodeIx>) {
+        self.pulses.due(self.me, stale_before, found);
     }
 
     /// All nodes but myself, in the table's order. A copy: the table may change while it is walked.
@@ -175,20 +183,15 @@ impl View {
     }
 
     /// The record of a node in the table. Panics if it is not there: ask `knows` before.
+    #[inline]
     pub(crate) fn peer(&self, node: NodeIx) -> &Peer {
-        self.get(node).unwrap_or_else(|| panic!("{node:?} is not in the table"))
+        self.get(node).unwrap_or_else(|| not_in_table(node))
     }
 
     /// The record of a node in the table, to change it.
     pub(crate) fn peer_mut(&mut self, node: NodeIx) -> &mut Peer {
         let record = self.peers.get_mut(node.index()).and_then(Option::as_mut);
-        record.unwrap_or_else(|| panic!("{node:?} is not in the table"))
-    }
-
-    /// The pulse of any node.
-    #[inline]
-    pub(crate) fn pulse(&self, node: NodeIx) -> Pulse {
-        self.pulses.get(node)
+        record.unwrap_or_else(|| not_in_table(node))
     }
 
     /// Whether a node in the table has its outbound link object (ND-17).
@@ -201,27 +204,29 @@ impl View {
         self.rows[node.index()].is(SLOTS)
     }
 
-    /// Asks the processor for where the records are.
-    #[inline]
-    pub(crate) fn prefetch_tables(&self) {
-        prefetch_value(&self.rows);
-        prefetch_value(&self.peers);
-        prefetch_value(&self.pulses);
-        prefetch_value(&self.mentioned);
-    }
-
     /// Asks the processor for the record of a node.
     #[inline]
     pub(crate) fn prefetch_record(&self, node: NodeIx) {
         prefetch_index(&self.rows, node.index());
+        self.prefetch_peer(node);
+    }
+
+    /// The same without its row.
+    #[inline]
+    pub(crate) fn prefetch_peer(&self, node: NodeIx) {
         prefetch_index(&self.peers, node.index());
+    }
+
+    /// Asks the processor for the time of a node's last PONG.
+    #[inline]
+    pub(crate) fn prefetch_time(&self, node: NodeIx) {
+        self.pulses.prefetch_time(node);
     }
 
     /// Asks the processor for what a gossip section is read into, and written from.
     #[inline]
     pub(crate) fn prefetch_pulses(&self) {
         self.pulses.prefetch();
-        prefetch_all(&self.mentioned);
     }
 
     /// Asks the processor for the records of these nodes.
@@ -265,12 +270,20 @@ impl View {
     /// Notes when the last PONG of a node came, in ms.
     pub(crate) fn set_pong_received(&mut self, node: NodeIx, time: i64) {
         self.pulses.set_time(node, time);
+        self.pulses.set_ping(node, self.peer(node).ping_sent);
+    }
+
+    /// A node answered at this time, in ms: no PING is pending any more.
+    #[inline]
+    pub(crate) fn set_answered(&mut self, node: NodeIx, time: i64) {
+        self.peer_mut(node).ping_sent = 0;
+        self.pulses.set_time(node, time);
     }
 
     /// Notes a pending PING; 0 = none.
     pub(crate) fn set_ping_sent(&mut self, node: NodeIx, time: i64) {
         self.peer_mut(node).ping_sent = time;
-        self.pulses.mark_pending(node, time != 0);
+        self.pulses.set_ping(node, time);
     }
 
     /// Gives a node its outbound link, or takes it away.
@@ -312,9 +325,17 @@ impl View {
     }
 
     /// Notes the hostname that a node told, or that it told none (PK-18).
+    #[inline]
     pub(crate) fn set_hostname(&mut self, node: NodeIx, hostname: &Option<Arc<str>>) {
         self.has_hostnames |= hostname.is_some();
-        if self.has_hostnames && self.peer(node).details().hostname != *hostname {
+        if self.has_hostnames {
+            self.compare_hostname(node, hostname);
+        }
+    }
+
+    #[inline(never)]
+    fn compare_hostname(&mut self, node: NodeIx, hostname: &Option<Arc<str>>) {
+        if self.get(node).is_some_and(|peer| peer.details().hostname != *hostname) {
             self.peer_mut(node).details_mut().hostname.clone_from(hostname);
         }
     }
@@ -347,7 +368,7 @@ impl View {
 
     /// Takes a node out and returns its record. The order of the others stays.
     pub(crate) fn remove(&mut self, node: NodeIx) -> Peer {
-        let peer = self.peers[node.index()].take().unwrap_or_else(|| panic!("{node:?} is not in the table"));
+        let peer = self.peers[node.index()].take().unwrap_or_else(|| not_in_table(node));
         self.clear_place(node);
         self.recount();
         self.order.retain(|other| *other != node);
@@ -363,7 +384,7 @@ impl View {
         self.peers.swap(from.index(), to.index());
         self.peers[from.index()] = None;
         self.inbound.swap(from.index(), to.index());
-        self.pulses.set_time(to, pong_received);
+        self.set_pong_received(to, pong_received);
         self.rows[to.index()] = row;
         self.clear_place(from);
         for node in self.order.iter_mut().filter(|node| **node == from) {
@@ -397,7 +418,7 @@ impl View {
     fn rewatch(&mut self, node: NodeIx) {
         let (peer, row) = (self.peer(node), &self.rows[node.index()]);
         let (flags, other, has_link) = (row.flags, node != self.me, row.is(LINK));
-        let (pending, reported) = (peer.ping_sent != 0, !peer.reports().is_empty());
+        let (ping_sent, reported) = (peer.ping_sent, !peer.reports().is_empty());
         let care = NodeFlags::PFAIL | NodeFlags::HANDSHAKE | NodeFlags::NOADDR;
         let unsettled = other && (flags.any(care) || !has_link);
         let watched = reported || unsettled || flags.any(care | NodeFlags::FAIL);
@@ -405,7 +426,7 @@ impl View {
         if row.is(PLAIN) != plain {
             self.forget_card(node);
         }
-        self.pulses.mark(node, watched, pending);
+        self.pulses.mark_watched(node, watched, ping_sent);
         let row = &mut self.rows[node.index()];
         self.unsettled = self.unsettled + u32::from(unsettled) - u32::from(row.is(UNSETTLED));
         row.mark(UNSETTLED, unsettled);
@@ -416,6 +437,11 @@ impl View {
     fn recount(&mut self) {
         self.unsettled = self.rows.iter().filter(|row| row.is(UNSETTLED)).count() as u32;
     }
+}
+
+#[cold]
+fn not_in_table(node: NodeIx) -> ! {
+    panic!("{node:?} is not in the table")
 }
 
 #[cfg(test)]

@@ -22,12 +22,15 @@ const BUCKETS: usize = 1 << BUCKET_BITS;
 
 /// The first eight letters in lower case, as a number.
 const fn prefix(name: &[u8]) -> u64 {
-    let (mut number, mut index) = (0, 0);
-    while index < 8 && index < name.len() {
-        number = number << 8 | name[index].to_ascii_lowercase() as u64;
-        index += 1;
-    }
-    number
+    const ONES: u64 = u64::MAX / 255;
+    let number = match name.first_chunk() {
+        Some(eight) => u64::from_le_bytes(*eight),
+        None => key_hash::padded(name),
+    };
+    // The high bit of a byte says whether it is from `A` to `Z`.
+    let low = number & (0x7f * ONES);
+    let capitals = (low + (0x80 - b'A' as u64) * ONES) & !(low + (0x7f - b'Z' as u64) * ONES) & !number;
+    number | (capitals & (0x80 * ONES)) >> 2
 }
 
 const fn bucket_of(prefix: u64) -> usize {
@@ -85,25 +88,26 @@ pub(crate) fn find(name: &[u8]) -> Option<&'static Declaration> {
 }
 
 /// The subcommand with this name.
+#[inline(never)]
 pub(crate) fn find_subcommand(container: &Declaration, name: &[u8]) -> Option<&'static Declaration> {
     container.subcommands.iter().find(|known| known.last_name().as_bytes().eq_ignore_ascii_case(name))
 }
 
 /// What is declared for a command, down to its subcommand; an error if it does not exist, or does not take this
 /// number of words.
+#[inline(always)]
 pub(crate) fn look_up(command: &Command) -> Result<&'static Declaration, Reply> {
     let declaration = look_up_name(command)?;
     if fits(declaration.arity, command.len()) { Ok(declaration) } else { Err(wrong_arity(declaration.name)) }
 }
 
 /// The same, with any number of words.
+#[inline(always)]
 pub(crate) fn look_up_name(command: &Command) -> Result<&'static Declaration, Reply> {
     let found = find(command.name()).ok_or_else(|| unknown_command(command))?;
-    match command.word(1) {
-        Some(name) if !found.subcommands.is_empty() => {
-            find_subcommand(found, name).ok_or_else(|| unknown_subcommand(name, found))
-        }
-        _ => Ok(found),
+    match (!found.subcommands.is_empty()).then(|| command.word(1)).flatten() {
+        Some(name) => find_subcommand(found, name).ok_or_else(|| unknown_subcommand(name, found)),
+        None => Ok(found),
     }
 }
 
@@ -122,6 +126,7 @@ fn later(command: &Command) -> impl Iterator<Item = &'static (Change, Declaratio
 }
 
 /// The same for what 7.0 does not know and this version does; `first` is what 7.0 says.
+#[cold]
 pub(crate) fn look_up_later(
     command: &Command,
     version: Version,
@@ -196,6 +201,7 @@ pub(crate) fn fits(arity: i32, words: usize) -> bool {
 }
 
 /// Names the command and its first arguments, up to 128 characters of both.
+#[cold]
 fn unknown_command(command: &Command) -> Reply {
     let mut arguments = String::new();
     for word in command.words().skip(1) {
@@ -208,6 +214,7 @@ fn unknown_command(command: &Command) -> Reply {
     Reply::err(format_args!("unknown command '{name}', with args beginning with: {arguments}"))
 }
 
+#[cold]
 fn unknown_subcommand(name: &[u8], container: &Declaration) -> Reply {
     let (name, container) = (shown(name, 128), container.name.to_ascii_uppercase());
     Reply::err(format_args!("unknown subcommand '{name}'. Try {container} HELP."))

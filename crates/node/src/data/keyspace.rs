@@ -140,6 +140,25 @@ impl Keyspace {
         self.move_expiry(key, old.expires_at_ms, until);
     }
 
+    /// [`Keyspace::insert`] of a string that does not expire. One of the same length is overwritten in its memory.
+    pub(crate) fn insert_string(&mut self, key: &[u8], text: &[u8]) {
+        if let Some(record) = self.entries.get_mut(key)
+            && let KeyEntry { value: Value::String(old), expires_at_ms: None } = &mut record.entry
+            && old.len() == text.len()
+            && let Some(old) = Bytes::get_mut(old)
+        {
+            old.copy_from_slice(text);
+            let (name, digest) = (digest::of_bytes(key), digest::of_bytes(text));
+            let [before, after] =
+                [record.digest, digest].map(|value| digest::of_key(name, &record.entry, value));
+            self.digest = self.digest.wrapping_sub(before).wrapping_add(after);
+            (record.digest, record.used_s, record.form) = (digest, self.use_clock.now_s, StringForm::Parsed);
+            self.watched.touch(key);
+            return self.journal.note(KeyChange::Written, key);
+        }
+        self.insert(key, KeyEntry::lasting(Value::String(text.into())));
+    }
+
     fn create(&mut self, key: &[u8], entry: KeyEntry, digest: u64) {
         let key = Bytes::from(key);
         self.created += 1;
@@ -393,6 +412,11 @@ impl Keyspace {
     /// The slots that have keys.
     pub fn slots_with_keys(&self) -> impl Iterator<Item = Slot> {
         self.by_slot.keys().copied()
+    }
+
+    /// Those of them from `first` to `last`.
+    pub(crate) fn slots_with_keys_in(&self, first: Slot, last: Slot) -> impl Iterator<Item = Slot> + use<'_> {
+        self.by_slot.range(first..=last).map(|(slot, _)| *slot)
     }
 
     /// The keys of a slot, newest first (KS-2).

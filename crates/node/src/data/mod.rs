@@ -162,6 +162,17 @@ impl Data {
         self.is_paused = is_paused;
     }
 
+    /// Whether neither the timer nor the end of a turn has anything to do here, until the next save point is due; but
+    /// for what comes every second.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.persistence_is_idle()
+            && self.replication.is_idle()
+            && !(self.is_loading() || self.is_migrating() || self.is_paused || self.has_journal())
+            && self.exports.is_empty()
+            && self.keyspace.expiring_len() == 0
+            && !self.keyspace.has_expiring_fields()
+    }
+
     /// The settings were others `before`: the append-only file begins or ends, and keys are evicted behind the command.
     pub(crate) fn apply_settings(&mut self, before: &Settings, out: &mut Context<'_>) {
         match (before.appendonly, self.settings.appendonly) {

@@ -203,7 +203,15 @@ impl Data {
     }
 
     /// Sends what the turn had for the targets.
+    #[inline]
     pub(crate) fn send_to_targets(&mut self, out: &mut Context<'_>) {
+        if !self.exports.is_empty() {
+            self.send_queued(out);
+        }
+    }
+
+    #[inline(never)]
+    fn send_queued(&mut self, out: &mut Context<'_>) {
         for (channel, export) in &mut self.exports {
             if export.is_streaming && !export.queued.is_empty() {
                 let commands = std::mem::take(&mut export.queued);

@@ -147,10 +147,15 @@ impl Node {
     }
 
     /// The turn ends: clients in broadcasting mode are told of all changes at once.
+    #[inline]
     pub(crate) fn broadcast_invalidations(&mut self, out: &mut Context<'_>) {
-        if self.server.tracking.clients == 0 {
-            return;
+        if self.server.tracking.clients > 0 {
+            self.broadcast_to_trackers(out);
         }
+    }
+
+    #[inline(never)]
+    fn broadcast_to_trackers(&mut self, out: &mut Context<'_>) {
         let Server { clients, tracking, .. } = &mut self.server;
         let spares_own = |connection| {
             let tracking = clients.session(connection).and_then(|session| session.tracking.as_ref());

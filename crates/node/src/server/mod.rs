@@ -161,6 +161,15 @@ impl Server {
         self.clients.paused()
     }
 
+    /// Whether neither the timer nor the end of a turn has anything to do for clients.
+    pub(crate) fn is_idle(&self) -> bool {
+        !(self.told_to_end || self.has_waiting_clients())
+            && self.shutdown.is_none()
+            && self.paused().is_none()
+            && self.tracking.clients == 0
+            && self.settings.timeout == 0
+    }
+
     /// Notes how many commands ran since the last timer, and how much memory the data take, for INFO.
     pub(crate) fn sample(&mut self, now_ms: i64, memory: u64) {
         self.stats.sample(now_ms);

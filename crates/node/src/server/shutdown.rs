@@ -52,13 +52,21 @@ impl Node {
 
     /// SIGTERM: the timer will find that it came. A signal may come at any moment, also while the process is held.
     pub fn terminate(&mut self) {
+        self.wake();
         self.server.told_to_end = true;
     }
 
     /// Begins a shutdown if SIGTERM came (RB-7); a process that still loads its data ends at once. Says whether the
     /// process is about to end.
+    #[inline]
     pub(crate) fn heed_signal(&mut self, out: &mut Context<'_>) -> bool {
-        if !std::mem::take(&mut self.server.told_to_end) || self.server.shutdown.is_some() {
+        self.server.told_to_end && self.end_on_signal(out)
+    }
+
+    #[cold]
+    fn end_on_signal(&mut self, out: &mut Context<'_>) -> bool {
+        self.server.told_to_end = false;
+        if self.server.shutdown.is_some() {
             return false;
         }
         if self.data.is_loading() {
@@ -100,7 +108,13 @@ impl Node {
     }
 
     /// The timer: whether the wait for replicas is over. Says whether the process is about to end.
+    #[inline]
     pub(crate) fn shutdown_cron(&mut self, out: &mut Context<'_>) -> bool {
+        self.server.shutdown.is_some() && self.end_wait_if_over(out)
+    }
+
+    #[cold]
+    fn end_wait_if_over(&mut self, out: &mut Context<'_>) -> bool {
         let now_ms = self.clock().cached_ms;
         let Some(shutdown) = &mut self.server.shutdown else { return false };
         let ready = self.data.replicas_have_everything();

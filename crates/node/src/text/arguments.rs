@@ -8,6 +8,7 @@ use super::numbers::canonical_number;
 pub(crate) type ReplyResult = Result<Reply, Reply>;
 
 /// A word that must be there, for the arity says so.
+#[inline]
 pub(crate) fn word(command: &Command, index: usize) -> &[u8] {
     command.word(index).unwrap_or_default()
 }

@@ -15,7 +15,8 @@ const PARTS: [(&str, &[&str]); 4] = [
 
 /// What all of them may use: what a node is lent, what it is told and what it wants done, and the table of commands, where
 /// every part looks up commands.
-const SHARED: [&str; 7] = ["clock", "command_table", "context", "effect", "input", "node", "prefetch"];
+const SHARED: [&str; 8] =
+    ["clock", "command_table", "context", "drafts", "effect", "input", "node", "prefetch"];
 
 /// Files with steps of the whole node that reach into a part which theirs does not know, and why.
 const EXCEPTIONS: [(&str, &str); 1] = [(

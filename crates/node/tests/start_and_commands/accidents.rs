@@ -59,7 +59,7 @@ fn gs_8_a_node_that_met_itself_takes_its_own_word_for_a_second_one() {
     }
     let card = Card { node: suspect, address: AddressIx::BLANK, flags: NodeFlags::MASTER | NodeFlags::PFAIL };
     let entry = GossipEntry { card: node.registry.card(card), ping_sent: 0, pong_received: 0 };
-    let heartbeat = Heartbeat { gossip: vec![entry], hostname: None, extensions: None };
+    let heartbeat = Heartbeat { gossip: [entry].into_iter().collect(), hostname: None, extensions: None };
     receive(&mut node, header(me, 1, slots(0, 5460)), Body::Meet(heartbeat));
     assert!(node.told(&Event::Fail { subject: suspect, reports: 1, own_vote: true, needed: 2 }));
     assert_eq!(node.ask(&format!("CLUSTER COUNT-FAILURE-REPORTS {}", IDS[1])), Reply::Integer(1));

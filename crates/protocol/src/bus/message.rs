@@ -6,11 +6,12 @@
 use std::fmt;
 use std::sync::Arc;
 
+use super::gossip::Gossip;
 use crate::epoch::Epoch;
 use crate::flags::NodeFlags;
 use crate::node_id::NodeId;
 use crate::offset::Offset;
-use crate::registry::{AddressIx, CardIx, NodeIx};
+use crate::registry::{AddressIx, NodeIx};
 use crate::slot_set::SlotSet;
 
 /// The length of the fixed header on the wire, in bytes (rule WR-2).
@@ -167,8 +168,9 @@ impl Header {
     }
 }
 
-/// The contents of a message, by kind.
+/// The contents of a message, by kind. With a tag of its own, the kind is read with one instruction.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[repr(u8)]
 pub enum Body {
     /// A PING.
     Ping(Heartbeat),
@@ -194,11 +196,35 @@ pub enum Body {
     PublishShard(Arc<[u8]>, Arc<[u8]>),
 }
 
+impl Body {
+    /// Makes it a PING, a PONG, or else a MEET, in the memory of the heartbeat that it was. The caller overwrites that.
+    #[inline]
+    pub fn reuse_as(&mut self, kind: MessageKind) -> &mut Heartbeat {
+        let heartbeat = match std::mem::replace(self, Body::MfStart) {
+            Body::Ping(heartbeat) | Body::Pong(heartbeat) | Body::Meet(heartbeat) => heartbeat,
+            _ => Heartbeat::default(),
+        };
+        // What stands there in the meantime has nothing to drop.
+        std::mem::forget(std::mem::replace(
+            self,
+            match kind {
+                MessageKind::Ping => Body::Ping(heartbeat),
+                MessageKind::Pong => Body::Pong(heartbeat),
+                _ => Body::Meet(heartbeat),
+            },
+        ));
+        let (Body::Ping(heartbeat) | Body::Pong(heartbeat) | Body::Meet(heartbeat)) = self else {
+            unreachable!("it was made a heartbeat")
+        };
+        heartbeat
+    }
+}
+
 /// The body of PING, PONG and MEET.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Heartbeat {
     /// The gossip entries: the sender's view of other nodes.
-    pub gossip: Vec<GossipEntry>,
+    pub gossip: Gossip,
     /// The sender's hostname, if it announces one (ping extension 0, rule WR-6).
     pub hostname: Option<Arc<str>>,
     /// What versions after 7.0 say besides, if anything (DV-2).
@@ -226,17 +252,6 @@ impl Extensions {
     }
 }
 
-/// The sender's view of one other node (rule WR-4).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct GossipEntry {
-    /// The node it is about, its address, and the sender's flags for it.
-    pub card: CardIx,
-    /// When the sender pinged it, in Unix seconds; 0 = no ping pending. Never read by receivers.
-    pub ping_sent: u32,
-    /// When it last answered the sender, in Unix seconds.
-    pub pong_received: u32,
-}
-
 /// The body of UPDATE: the slots and the config epoch of one owner (rule WR-10).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Update {
@@ -250,6 +265,7 @@ pub struct Update {
 
 impl Message {
     /// Its kind.
+    #[inline]
     pub const fn kind(&self) -> MessageKind {
         match &self.body {
             Body::Ping(_) => MessageKind::Ping,
@@ -267,6 +283,7 @@ impl Message {
     }
 
     /// The heartbeat body of a PING, PONG or MEET.
+    #[inline]
     pub const fn heartbeat(&self) -> Option<&Heartbeat> {
         match &self.body {
             Body::Ping(heartbeat) | Body::Pong(heartbeat) | Body::Meet(heartbeat) => Some(heartbeat),
@@ -275,6 +292,7 @@ impl Message {
     }
 
     /// Its length on the wire, in bytes (rules WR-5 … WR-12).
+    #[inline]
     pub fn wire_len(&self) -> u32 {
         (if self.header.is_short { SHORT_HEADER_LEN } else { HEADER_LEN })
             + match &self.body {
@@ -292,6 +310,7 @@ impl Message {
 
 impl Heartbeat {
     /// Its length on the wire: entries, then the hostname extension padded to 8 (rules WR-5, WR-6).
+    #[inline]
     pub fn wire_len(&self) -> u32 {
         let extension = match &self.hostname {
             Some(name) if !name.is_empty() => 8 + (name.len() as u32 + 1).next_multiple_of(8),

@@ -1,6 +1,8 @@
 //! The messages of the cluster bus (rules WR-1 … WR-17).
 
 pub mod codec;
+mod gossip;
 pub mod message;
 
-pub use message::{Body, Extensions, GossipEntry, Header, Heartbeat, Message, MessageKind, Update};
+pub use gossip::{Gossip, GossipEntries, GossipEntry, Origin, ShortEntry};
+pub use message::{Body, Extensions, Header, Heartbeat, Message, MessageKind, Update};

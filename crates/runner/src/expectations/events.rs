@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::{Place, Record, WorldView};
+use rcsim_observe::{EventKind, Place, Record, WorldView};
 use rcsim_scenario::{Action, EventFilter, Expectation, Scenario, Target};
 use rcsim_world::World;
 
@@ -26,7 +26,7 @@ fn is_one_of(target: Option<&Target>, place: Option<Place>, world: &World) -> bo
 /// The properties by which events are counted separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Sighting {
-    name: &'static str,
+    kind: EventKind,
     place: Option<Place>,
     about: Option<Place>,
     reason: Option<&'static str>,
@@ -56,7 +56,8 @@ impl Sightings {
 
     pub(super) fn add(&mut self, record: &Record, world: &World) {
         let name = record.event.name();
-        let mut sighting = Sighting { name, place: record.place, about: None, reason: None };
+        let mut sighting =
+            Sighting { kind: record.event.kind(), place: record.place, about: None, reason: None };
         if self.in_detail.iter().any(|wanted| wanted == name) {
             (sighting.about, sighting.reason) = (about(record, world), record.event.reason());
         }
@@ -71,7 +72,7 @@ impl Sightings {
             places.as_ref().is_none_or(|places| place.is_some_and(|place| places.contains(&place)))
         };
         let is_meant = |seen: &Sighting| {
-            seen.name == wanted.name
+            seen.kind.name() == wanted.name
                 && (wanted.reason.is_none() || wanted.reason.as_deref() == seen.reason)
                 && is_one_of(&places, seen.place)
                 && is_one_of(&about, seen.about)

@@ -56,7 +56,7 @@ impl Decoder {
             }
             Decoder::Replies(decoder) => {
                 let reply = decoder.decode().map_err(|error| error.to_string())?;
-                reply.map(|reply| Payload::Reply(Box::new(reply)))
+                reply.map(Payload::Reply)
             }
             Decoder::Master(stream) => return stream.next(),
         };

@@ -95,7 +95,7 @@ impl MasterStream {
             Reply::Simple(text) if text.starts_with("CONTINUE") => self.begin_stream(&[]),
             _ => {}
         }
-        Ok(Some(Decoded::Message(Payload::Reply(Box::new(reply)))))
+        Ok(Some(Decoded::Message(Payload::Reply(reply))))
     }
 
     fn announcement(&mut self) -> Result<Option<Decoded>, String> {

@@ -30,8 +30,8 @@ impl Node {
         ];
         let lines = lines.into_iter().chain(counted.into_iter().flatten()).chain(more);
         let state: String = lines.map(|(name, value)| format!("cluster_{name}:{value}\r\n")).collect();
-        let sent = message_lines("sent", &self.cluster.counts.sent);
-        let received = message_lines("received", &self.cluster.counts.received);
+        let [sent, received] = self.cluster.counts.messages();
+        let (sent, received) = (message_lines("sent", &sent), message_lines("received", &received));
         let bytes =
             if self.has(Change::BusBytesAreCounted) { self.cluster.bus_bytes() } else { String::new() };
         let dropped = self.cluster.counts.buffer_limit_exceeded;
@@ -113,7 +113,7 @@ impl Cluster {
 
     /// How many bytes went over the bus: all, those of pub/sub and those of modules (DV-65).
     fn bus_bytes(&self) -> String {
-        let [sent, received] = self.counts.bytes;
+        let [sent, received] = self.counts.bytes();
         let all = MessageKind::ALL;
         let pubsub = [MessageKind::Publish, MessageKind::PublishShard];
         let groups: [(&str, &[MessageKind]); 3] =

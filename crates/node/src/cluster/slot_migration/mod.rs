@@ -169,10 +169,15 @@ impl Node {
     }
 
     /// What time does to the jobs: every 100 ms; `is_second`: once a second they tell the other end that they live.
+    #[inline]
     pub(in crate::cluster) fn slot_migration_cron(&mut self, is_second: bool, out: &mut Context<'_>) {
-        if !self.cluster.migrations.are_running() {
-            return;
+        if self.cluster.migrations.are_running() {
+            self.tick_running_jobs(is_second, out);
         }
+    }
+
+    #[inline(never)]
+    fn tick_running_jobs(&mut self, is_second: bool, out: &mut Context<'_>) {
         for job in self.running_jobs(|_| true) {
             if job.is_silent(self.clock().cached_s(), self.settings.repl_timeout) {
                 self.fail_job(&job, SlotMigrationFailure::Silent, out);

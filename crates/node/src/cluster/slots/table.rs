@@ -1,4 +1,4 @@
-//! The table from slots to their owners. It is read and written in runs of neighbouring slots, which mostly have one
+//! The table from slots to their owners. It is kept in runs of neighbouring slots, which mostly have one
 //! owner.
 //!
 //! Rules: CS-5 … CS-7, CS-17. Never: decides which claim wins.
@@ -6,9 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rcsim_protocol::{NodeIx, SLOT_COUNT, Slot, SlotSet};
-
-const NOBODY: u32 = u32::MAX;
+use rcsim_protocol::{NodeIx, Slot, SlotSet};
 
 /// Neighbouring slots with the same owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +29,8 @@ impl OwnedRun {
 /// Slot → owner, and what else is known of slots. Cheap to clone while nothing changes.
 #[derive(Clone, Debug)]
 pub(crate) struct SlotTable {
-    owners: Arc<[u32; SLOT_COUNT as usize]>,
+    /// The first slot of each run with its owner, ascending from slot 0. Neighbours have different owners.
+    owners: Arc<Vec<(Slot, Option<NodeIx>)>>,
     assigned: u16,
     /// Slots that I move to another node (CS-6).
     pub(crate) migrating: BTreeMap<Slot, NodeIx>,
@@ -44,7 +43,7 @@ pub(crate) struct SlotTable {
 impl SlotTable {
     pub(crate) fn new() -> SlotTable {
         SlotTable {
-            owners: Arc::new([NOBODY; SLOT_COUNT as usize]),
+            owners: Arc::new(vec![(Slot::FIRST, None)]),
             assigned: 0,
             migrating: BTreeMap::new(),
             importing: BTreeMap::new(),
@@ -53,11 +52,9 @@ impl SlotTable {
     }
 
     /// The owner of a slot.
+    #[inline]
     pub(crate) fn owner(&self, slot: Slot) -> Option<NodeIx> {
-        match self.owners[slot.index()] {
-            NOBODY => None,
-            owner => Some(NodeIx(owner)),
-        }
+        self.owners[place_of(&self.owners, slot.number())].1
     }
 
     /// The first of these slots that another node owns, or none.
@@ -67,18 +64,13 @@ impl SlotTable {
 
     /// These slots with their owners, ascending.
     pub(crate) fn runs(&self, slots: &SlotSet) -> Vec<OwnedRun> {
-        let slot = |index: usize| Slot::new(index as u16).expect("it lies between two slots");
         let mut runs = Vec::new();
         for (first, last) in slots.runs() {
-            let mut begin = first.index();
-            while begin <= last.index() {
-                let end = begin + leading_equal(&self.owners[begin..=last.index()]);
-                runs.push(OwnedRun {
-                    first: slot(begin),
-                    last: slot(end - 1),
-                    owner: self.owner(slot(begin)),
-                });
-                begin = end;
+            let mut place = place_of(&self.owners, first.number());
+            while let Some(&(begin, owner)) = self.owners.get(place).filter(|(begin, _)| *begin <= last) {
+                place += 1;
+                let end = self.owners.get(place).and_then(|(next, _)| Slot::new(next.number() - 1));
+                runs.push(OwnedRun { first: begin.max(first), last: end.unwrap_or(last).min(last), owner });
             }
         }
         runs
@@ -91,7 +83,7 @@ impl SlotTable {
 
     /// The first slot without an owner.
     pub(crate) fn first_unassigned(&self) -> Option<Slot> {
-        if self.assigned == SLOT_COUNT { None } else { Slot::all().find(|slot| self.owner(*slot).is_none()) }
+        self.owners.iter().find(|(_, owner)| owner.is_none()).map(|(first, _)| *first)
     }
 
     /// Whether any node may take the slot at any epoch: it has no owner, or one that stopped claiming it (CS-17).
@@ -114,10 +106,13 @@ impl SlotTable {
         {
             *node = to;
         }
-        if self.owners.contains(&from.0) {
-            for owner in Arc::make_mut(&mut self.owners).iter_mut().filter(|owner| **owner == from.0) {
-                *owner = to.0;
-            }
+        if self.owners.iter().any(|(_, owner)| *owner == Some(from)) {
+            let owners = Arc::make_mut(&mut self.owners);
+            owners
+                .iter_mut()
+                .filter(|(_, owner)| *owner == Some(from))
+                .for_each(|(_, owner)| *owner = Some(to));
+            owners.dedup_by_key(|(_, owner)| *owner);
         }
     }
 
@@ -126,7 +121,7 @@ impl SlotTable {
         let runs = self.runs(slots);
         let owners = Arc::make_mut(&mut self.owners);
         for run in &runs {
-            owners[run.first.index()..=run.last.index()].fill(owner.map_or(NOBODY, |node| node.0));
+            give(owners, *run, owner);
             self.assigned += owner.map_or(0, |_| run.len());
             self.assigned -= run.owner.map_or(0, |_| run.len());
         }
@@ -134,18 +129,50 @@ impl SlotTable {
     }
 }
 
-/// How many owners at the beginning are equal to the first.
-fn leading_equal(owners: &[u32]) -> usize {
-    let first = owners[0];
-    // Without a branch for each slot, the comparison takes many at once.
-    let is_equal = |chunk: &&[u32; 32]| chunk.iter().fold(0, |differ, other| differ | (other ^ first)) == 0;
-    let whole = 32 * owners.as_chunks().0.iter().take_while(is_equal).count();
-    whole + owners[whole..].iter().take_while(|other| **other == first).count()
+/// The place of the run that has a slot.
+#[inline]
+fn place_of(owners: &[(Slot, Option<NodeIx>)], slot: u16) -> usize {
+    owners.partition_point(|(first, _)| first.number() <= slot) - 1
+}
+
+/// Gives the slots of a run to another owner.
+fn give(owners: &mut Vec<(Slot, Option<NodeIx>)>, run: OwnedRun, to: Option<NodeIx>) {
+    let place = place_of(owners, run.first.number());
+    // The entries that begin within the run or right behind it are replaced.
+    let next = Slot::new(run.last.number() + 1).map(|next| (next, place_of(owners, next.number())));
+    let begin = place + usize::from(owners[place].0 < run.first);
+    let end = next.map_or(owners.len(), |(_, place)| place + 1);
+    let own = Some((run.first, to)).filter(|_| begin == 0 || owners[begin - 1].1 != to);
+    let behind = next.map(|(next, place)| (next, owners[place].1)).filter(|(_, owner)| *owner != to);
+    owners.splice(begin..end, own.into_iter().chain(behind));
 }
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
     use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(18), ..ProptestConfig::default() })]
+
+        #[test]
+        fn cs_5_the_table_is_a_list_with_an_owner_for_each_slot(
+            changes in prop::collection::vec((0..24u16, 0..24u16, prop::option::of(0..3u32)), 1..30),
+        ) {
+            // The first and the last twelve slots stand for all.
+            let slot = |number: u16| Slot::new(if number < 12 { number } else { 16_360 + number }).unwrap();
+            let (mut table, mut list) = (SlotTable::new(), [None; 24]);
+            for (one, other, owner) in changes {
+                let (first, last, owner) = (one.min(other), one.max(other), owner.map(NodeIx));
+                table.set_owner(&SlotSet::range(slot(first), slot(last)), owner);
+                list[usize::from(first)..=usize::from(last)].fill(owner);
+                prop_assert!((0..24).map(|number| table.owner(slot(number))).eq(list));
+                prop_assert!(table.owners.windows(2).all(|pair| pair[0].0 < pair[1].0 && pair[0].1 != pair[1].1));
+            }
+        }
+    }
 
     #[test]
     fn runs_end_where_the_owner_changes_or_the_set_has_a_gap() {

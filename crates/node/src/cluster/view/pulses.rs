@@ -1,345 +1,356 @@
 //! The pulse of every node: when it answered last, and whether anything else about it needs a look.
 //!
-//! Owns 4 bytes per node, all that a gossip entry about a healthy node needs, written or read: a thousand tables of a
-//! thousand pulses are the working set of a large cluster, and what it costs grows with the memory that they take.
-//! A time is kept in ms since an origin, which is a whole second because gossip tells whole seconds; the few that do not
-//! fit (a node that was silent for days) are kept beside.
-//! Rules: ND-9, GS-9. Never: knows what the marks mean; the view sets them.
+//! Owns one byte per node that has all that a gossip entry about a healthy node needs, written or read: a thousand
+//! tables of a thousand pulses are the working set of a large cluster, and have to fit into a cache. Gossip tells whole
+//! seconds, so a pulse has the second; the exact time of a PONG that came to me is kept beside.
+//! Rules: ND-9, GS-7, GS-9. Never: knows why a node is watched or special; the view says so.
 
-use litemap::LiteMap;
+use prefetch_index::prefetch_index;
 use rcsim_protocol::NodeIx;
+use rcsim_protocol::bus::{GossipEntries, Origin, ShortEntry};
 
 use crate::prefetch::prefetch_all;
 
-/// Time in ms since the origin in the upper 29 bits (six days; 0: it is kept beside), three marks in the others.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Pulse(u32);
+/// From the highest bit down: whether a PING is pending, the second of the last PONG since the origin, and whether to
+/// gossip about the node needs a second look. Without that, these are the [times of a short entry](ShortEntry::times).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Pulse(u8);
 
-/// A failure flag or report is there, the link is missing, or the node is unknown.
-const WATCHED: u32 = 1;
-/// A PING is pending.
-const PENDING: u32 = 2;
-/// To gossip about it needs a second look.
-const SPECIAL: u32 = 4;
-const MARKS: u32 = WATCHED | PENDING | SPECIAL;
-const MARK_BITS: u32 = 3;
-/// What a second adds to a pulse.
-const SECOND: u32 = 1000 << MARK_BITS;
-/// The greatest time that fits; one more would look like a stranger.
-const LATEST: i64 = (u32::MAX >> MARK_BITS) as i64 - 1;
-/// How far behind the youngest time a new origin lies.
-const BEHIND: i64 = LATEST / 2;
+const PENDING: u8 = ShortEntry::PENDING;
+const SPECIAL: u8 = 1;
+/// The first and the last second that a pulse can have. Those before the first make the three pulses without a time.
+const FIRST: i64 = 3;
+const LAST: i64 = 63;
+/// A new origin lies at least this many seconds before the youngest time: more than half a node timeout of 90 s.
+const BEHIND: i64 = 49;
+/// Origins are multiples of this, so that nodes have the same one.
+const ORIGIN_STEP: i64 = 8;
+/// The cron looks at this many pulses at once.
+const CHUNK: usize = 16;
 
 impl Pulse {
     /// Of a node that is not in the table.
-    const UNKNOWN: Pulse = Pulse(u32::MAX);
+    const UNKNOWN: Pulse = Pulse(SPECIAL);
+    /// A failure flag or report is there, or the link is missing.
+    const WATCHED: Pulse = Pulse(2 | SPECIAL);
+    /// The time of the PONG does not fit.
+    const UNFIT: Pulse = Pulse(4 | SPECIAL);
 
-    /// Whether a failure flag or report is there, the link is missing, or the node is unknown.
-    #[inline]
-    pub(crate) fn watched(self) -> bool {
-        self.0 & WATCHED != 0
+    fn second(self) -> i64 {
+        i64::from((self.0 & !PENDING) >> 1)
     }
 
-    /// Whether a PING is pending.
-    #[inline]
-    pub(crate) fn pending(self) -> bool {
-        self.0 & PENDING != 0
+    fn has_time(self) -> bool {
+        self > Pulse::UNFIT
     }
 
-    /// Whether to gossip about the node needs a second look.
-    #[inline]
-    pub(crate) fn special(self) -> bool {
-        self.0 & SPECIAL != 0
-    }
-
-    /// Whether the cron may have to do with it, whatever its time is.
+    /// Whether the cron may have to do with it, whatever the time is.
     fn is_marked(self) -> bool {
-        self.0 & (WATCHED | PENDING) != 0
+        self.0 & PENDING != 0 || self == Pulse::WATCHED || self == Pulse::UNFIT
     }
 
-    fn is_known(self) -> bool {
-        self != Pulse::UNKNOWN
-    }
-
-    fn time(self) -> u32 {
-        self.0 >> MARK_BITS
-    }
-
-    fn at(self, time: u32) -> Pulse {
-        Pulse(time << MARK_BITS | self.0 & MARKS)
+    /// The less, the more the cron has to do with it: pending PINGs come first, then pulses without a time, then the
+    /// others by their age.
+    fn rank(self) -> u8 {
+        self.0 ^ PENDING
     }
 }
 
 /// All pulses of a view.
 #[derive(Clone, Debug)]
 pub(crate) struct Pulses {
-    origin: i64,
     pulses: Vec<Pulse>,
-    /// Times that do not fit; a node with time 0 that is not here has never answered.
-    beside: LiteMap<NodeIx, i64>,
-    /// How many are watched or have a PING pending.
+    /// What the seconds are counted from, and when the PINGs were sent that are pending and not special.
+    origin: Origin,
+    /// By node, the time of the last PONG in ms, unless the pulse has a later second; 0 = it never answered.
+    exact: Vec<i64>,
+    /// How many pulses are marked.
     marked: u32,
-    /// No time is older: as of the last scan, for times only grow.
+    /// No time is older, in ms: as of the last scan, for times only grow.
     oldest: i64,
 }
 
 impl Pulses {
     pub(crate) fn new(now_ms: i64) -> Pulses {
-        let origin = whole_second(now_ms - BEHIND);
-        Pulses { origin, pulses: Vec::new(), beside: LiteMap::new(), marked: 0, oldest: 0 }
+        let origin = Origin { pong: origin_for(now_ms), ping: 0 };
+        Pulses { pulses: Vec::new(), origin, exact: Vec::new(), marked: 0, oldest: i64::MIN }
+    }
+
+    /// Makes room for this number of nodes.
+    pub(crate) fn reserve(&mut self, nodes: usize) {
+        self.pulses.reserve_exact(nodes.saturating_sub(self.len()));
+        self.exact.reserve_exact(nodes.saturating_sub(self.len()));
     }
 
     /// Nodes have indices below this.
+    #[inline]
     pub(crate) fn len(&self) -> usize {
         self.pulses.len()
     }
 
-    /// Asks the processor for all of them: a gossip section touches most of their cache lines.
+    /// What the times of short entries refer to.
+    #[inline]
+    pub(crate) fn origin(&self) -> Origin {
+        self.origin
+    }
+
+    /// Asks the processor for all pulses: a gossip section touches most of their cache lines.
     #[inline]
     pub(crate) fn prefetch(&self) {
         prefetch_all(&self.pulses);
     }
 
-    /// The pulse of any node.
+    /// Asks the processor for the exact time of a node.
     #[inline]
-    pub(crate) fn get(&self, node: NodeIx) -> Pulse {
-        self.pulses.get(node.index()).copied().unwrap_or(Pulse::UNKNOWN)
+    pub(crate) fn prefetch_time(&self, node: NodeIx) {
+        prefetch_index(&self.exact, node.index());
     }
 
     /// Whether the node is in the table.
     pub(crate) fn knows(&self, node: NodeIx) -> bool {
-        self.get(node).is_known()
+        self.pulses.get(node.index()).is_some_and(|pulse| *pulse != Pulse::UNKNOWN)
     }
 
-    /// When the node answered last, in ms; 0 = never.
+    /// Whether a PING to a node in the table is pending, or its pulse cannot tell.
+    #[inline]
+    pub(crate) fn may_be_pending(&self, node: NodeIx) -> bool {
+        self.pulses[node.index()].is_marked()
+    }
+
+    /// When a node in the table answered last, in ms; 0 = never.
     #[inline]
     pub(crate) fn time(&self, node: NodeIx) -> i64 {
-        match self.get(node).time() {
-            0 => self.time_beside(node),
-            time => self.origin + i64::from(time),
+        match (self.pulses[node.index()], self.exact[node.index()]) {
+            (pulse, exact) if pulse.has_time() => exact.max(self.ms_of(pulse.second())),
+            (_, exact) => exact,
         }
     }
 
-    /// The pulses for a gossip section that is written.
-    #[inline]
-    pub(crate) fn telling(&self) -> TellingPulses<'_> {
-        TellingPulses { origin: (self.origin / 1000) as u32, pulses: &self.pulses }
+    fn ms_of(&self, second: i64) -> i64 {
+        (i64::from(self.origin.pong) + second) * 1000
     }
 
-    /// The pulses for a gossip section that is read; no time later than `latest` ms is believed (GS-9).
+    /// What gossip says of each node; `None` if that needs a second look.
+    #[inline(always)]
+    pub(crate) fn short_entries(&self) -> impl Fn(NodeIx) -> Option<ShortEntry> {
+        let pulses = &self.pulses[..];
+        move |node| {
+            let pulse = pulses.get(node.index()).filter(|pulse| pulse.0 & SPECIAL == 0)?;
+            Some(ShortEntry::new(node, pulse.0))
+        }
+    }
+
+    /// Takes over the times of the next entries that are younger than mine, unless a PING is pending (GS-9). Stops at the
+    /// first one that needs a second look, as those do that are later than `latest` ms or tell news of `unheard`.
+    #[inline(always)]
+    pub(crate) fn adopt(&mut self, entries: &mut GossipEntries<'_>, latest: i64, unheard: Option<NodeIx>) {
+        match i64::from(entries.origin().pong) - i64::from(self.origin.pong) {
+            // As between all nodes whose clocks agree.
+            0 => self.adopt_shifted(entries, |told| told, latest, unheard),
+            shift => self.adopt_shifted(entries, |told| (told + 2 * shift).max(2 * FIRST), latest, unheard),
+        }
+    }
+
+    /// `shifted` gives the pulse for the times of an entry without a PING.
+    #[inline(always)]
+    fn adopt_shifted(
+        &mut self,
+        entries: &mut GossipEntries<'_>,
+        shifted: impl Fn(i64) -> i64,
+        latest: i64,
+        unheard: Option<NodeIx>,
+    ) {
+        let (origin, pulses) = (i64::from(self.origin.pong), &mut self.pulses[..]);
+        entries.take_short(|entry| {
+            let Some(pulse) = pulses.get_mut(entry.node().index()) else { return false };
+            let told = shifted(i64::from(entry.times() & !PENDING));
+            // A pulse with a pending PING is greater than all others, one without a time is less.
+            if told <= i64::from(pulse.0) {
+                return true;
+            }
+            let is_believed = told <= 2 * LAST && (origin + told / 2) * 1000 <= latest;
+            let is_plain = is_believed && pulse.has_time() && Some(entry.node()) != unheard;
+            if is_plain {
+                pulse.0 = told as u8 | pulse.0 & SPECIAL;
+            }
+            is_plain
+        });
+    }
+
+    /// Whether a PONG at this time, in Unix seconds, is no news of a node about which there is nothing else to know.
     #[inline]
-    pub(crate) fn adopting(&mut self, latest: i64) -> AdoptingPulses<'_> {
-        let latest = latest.saturating_sub(self.origin).clamp(0, LATEST) as u64 / 1000;
-        AdoptingPulses { origin: self.origin / 1000, latest, pulses: &mut self.pulses }
+    pub(crate) fn is_old_news(&self, node: NodeIx, second: u32) -> bool {
+        let told = i64::from(second) - i64::from(self.origin.pong);
+        let is_old = |pulse: &Pulse| pulse.has_time() && (pulse.0 & PENDING != 0 || told <= pulse.second());
+        self.pulses.get(node.index()).is_some_and(is_old)
+    }
+
+    /// Notes when a node answered last, in ms, and that no PING is pending.
+    #[inline]
+    pub(crate) fn set_time(&mut self, node: NodeIx, time: i64) {
+        if time >= self.ms_of(LAST + 1) {
+            self.move_origin(origin_for(time));
+        }
+        self.oldest = self.oldest.min(time);
+        self.exact[node.index()] = time;
+        let (before, second) = (self.pulses[node.index()], time / 1000 - i64::from(self.origin.pong));
+        match before {
+            Pulse::WATCHED => {}
+            _ if (FIRST..=LAST).contains(&second) => {
+                self.put(node, Pulse((2 * second as u8) | before.0 & SPECIAL))
+            }
+            _ => self.put(node, Pulse::UNFIT),
+        }
     }
 
     #[cold]
-    fn time_beside(&self, node: NodeIx) -> i64 {
-        self.beside.get(&node).copied().unwrap_or(0)
-    }
-
-    /// Notes when a node answered last, in ms.
-    pub(crate) fn set_time(&mut self, node: NodeIx, time: i64) {
-        self.oldest = self.oldest.min(time);
-        if time - self.origin > LATEST {
-            self.move_origin(time - BEHIND);
+    fn move_origin(&mut self, origin: u32) {
+        let moved = i64::from(origin) - i64::from(self.origin.pong);
+        for node in (0..self.len() as u32).map(NodeIx) {
+            match self.pulses[node.index()] {
+                pulse if !pulse.has_time() => {}
+                pulse if pulse.second() - moved >= FIRST => self.pulses[node.index()].0 -= 2 * moved as u8,
+                _ => self.take_time(node, Pulse::UNFIT),
+            }
         }
-        self.put_time(node, time);
+        self.origin.pong = origin;
     }
 
-    fn put_time(&mut self, node: NodeIx, time: i64) {
-        let fitting = u32::try_from(time - self.origin).unwrap_or(0);
-        let pulse = &mut self.pulses[node.index()];
-        *pulse = pulse.at(fitting);
-        if fitting == 0 && time != 0 {
-            self.beside.insert(node, time);
-        } else if !self.beside.is_empty() {
-            self.beside.remove(&node);
+    /// Gives a node a pulse without a time.
+    fn take_time(&mut self, node: NodeIx, pulse: Pulse) {
+        self.exact[node.index()] = self.time(node);
+        self.put(node, pulse);
+    }
+
+    /// Notes when the pending PING was sent, in ms; 0 = none.
+    #[inline]
+    pub(crate) fn set_ping(&mut self, node: NodeIx, sent: i64) {
+        if sent != 0 && seconds(sent) != self.origin.ping {
+            self.move_ping_second(seconds(sent));
+        }
+        let pulse = self.pulses[node.index()];
+        if pulse.has_time() {
+            self.put(node, Pulse(pulse.0 & !PENDING | if sent == 0 { 0 } else { PENDING }));
         }
     }
 
-    fn move_origin(&mut self, to: i64) {
-        let origin = whole_second(to);
-        let nodes = (0..self.len() as u32).map(NodeIx).filter(|node| self.knows(*node));
-        let times: Vec<(NodeIx, i64)> = nodes.map(|node| (node, self.time(node))).collect();
-        self.origin = origin;
-        times.into_iter().for_each(|(node, time)| self.put_time(node, time));
+    /// PINGs are of another second from now on, so those that are still pending need a second look.
+    fn move_ping_second(&mut self, second: u32) {
+        self.origin.ping = second;
+        if self.marked > 0 {
+            self.pulses.iter_mut().for_each(|pulse| pulse.0 |= u8::from(pulse.0 & PENDING != 0) * SPECIAL);
+        }
     }
 
-    /// Sets or clears the marks of a node.
-    pub(crate) fn mark(&mut self, node: NodeIx, watched: bool, pending: bool) {
-        let pulse = &mut self.pulses[node.index()];
-        self.marked -= u32::from(pulse.is_marked());
-        pulse.0 &= !(WATCHED | PENDING);
-        pulse.0 |= if watched { WATCHED } else { 0 } | if pending { PENDING } else { 0 };
-        self.marked += u32::from(pulse.is_marked());
+    /// Says whether a failure flag or report is there, or the link is missing. `ping_sent` as in [`Pulses::set_ping`].
+    pub(crate) fn mark_watched(&mut self, node: NodeIx, watched: bool, ping_sent: i64) {
+        match (self.pulses[node.index()] == Pulse::WATCHED, watched) {
+            (false, true) => self.take_time(node, Pulse::WATCHED),
+            (true, false) => {
+                self.put(node, Pulse::UNFIT);
+                self.set_time(node, self.time(node));
+                self.set_ping(node, ping_sent);
+            }
+            _ => {}
+        }
     }
 
-    /// Sets or clears the mark of a pending PING.
-    pub(crate) fn mark_pending(&mut self, node: NodeIx, pending: bool) {
-        let pulse = &mut self.pulses[node.index()];
-        self.marked -= u32::from(pulse.is_marked());
-        pulse.0 = pulse.0 & !PENDING | if pending { PENDING } else { 0 };
-        self.marked += u32::from(pulse.is_marked());
+    /// To gossip about the node needs a second look.
+    pub(crate) fn mark_special(&mut self, node: NodeIx) {
+        self.pulses[node.index()].0 |= SPECIAL;
     }
 
-    /// Says whether to gossip about the node needs a second look.
-    pub(crate) fn mark_special(&mut self, node: NodeIx, special: bool) {
+    /// The node has its usual card: gossip about it needs no second look, unless its times do. `ping_sent` is only asked
+    /// if a PING is pending.
+    pub(crate) fn mark_usual(&mut self, node: NodeIx, ping_sent: impl FnOnce() -> i64) {
         let pulse = &mut self.pulses[node.index()];
-        pulse.0 = pulse.0 & !SPECIAL | if special { SPECIAL } else { 0 };
+        if pulse.has_time() && (pulse.0 & PENDING == 0 || seconds(ping_sent()) == self.origin.ping) {
+            pulse.0 &= !SPECIAL;
+        }
+    }
+
+    #[inline]
+    fn put(&mut self, node: NodeIx, pulse: Pulse) {
+        let before = std::mem::replace(&mut self.pulses[node.index()], pulse);
+        self.marked = self.marked + u32::from(pulse.is_marked()) - u32::from(before.is_marked());
     }
 
     /// A node comes into the table; it has never answered.
     pub(crate) fn enter(&mut self, node: NodeIx) {
         if self.len() <= node.index() {
+            assert!(node.index() < ShortEntry::NODES, "a run has fewer than 2^24 node ids");
             self.pulses.resize(node.index() + 1, Pulse::UNKNOWN);
+            self.exact.resize(node.index() + 1, 0);
         }
-        self.pulses[node.index()] = Pulse(SPECIAL);
-        self.oldest = 0;
+        self.exact[node.index()] = 0;
+        self.put(node, Pulse::UNFIT);
     }
 
     /// A node leaves the table.
     pub(crate) fn leave(&mut self, node: NodeIx) {
-        self.mark(node, false, false);
-        self.pulses[node.index()] = Pulse::UNKNOWN;
-        self.beside.remove(&node);
+        self.put(node, Pulse::UNKNOWN);
     }
 
-    /// The marked nodes, and those whose time is older than `before`, beginning behind `me`; perhaps some more. Nothing
-    /// is read while no node can be among them.
-    pub(crate) fn due(&mut self, me: NodeIx, before: i64) -> Vec<NodeIx> {
-        if self.marked == 0 && self.oldest >= before {
-            return Vec::new();
-        }
-        let limit = (before - self.origin).clamp(1, LATEST + 1) as u32;
-        let (ahead, behind) = self.pulses.split_at(me.index());
-        let (mut found, mut oldest) = (Vec::new(), u32::MAX);
-        for (first, pulses) in [(me.0 + 1, &behind[1..]), (0, ahead)] {
-            for (place, pulse) in (first..).zip(pulses) {
-                // A stranger's time is later than all others.
-                oldest = oldest.min(pulse.time());
-                if (pulse.is_marked() || pulse.time() < limit) && pulse.is_known() {
-                    found.push(NodeIx(place));
+    /// Whether [`Pulses::due`] may find a node. Nothing is scanned for that.
+    #[inline]
+    pub(crate) fn may_be_due(&self, me: NodeIx, before: i64) -> bool {
+        self.oldest < before
+            || (self.marked > 0 && self.marked > u32::from(self.pulses[me.index()].is_marked()))
+    }
+
+    /// Fills an empty list with the marked nodes, and those whose time is older than `before` ms, beginning behind `me`.
+    pub(crate) fn due(&mut self, me: NodeIx, before: i64, found: &mut Vec<NodeIx>) {
+        // Pulses from this rank on have no second that begins before that time.
+        let later = (before - self.ms_of(0) + 999).clamp(FIRST * 1000, (LAST + 1) * 1000) / 1000;
+        let limit = u16::from(PENDING) + 2 * later as u16;
+        let (chunks, rest) = self.pulses.as_chunks::<CHUNK>();
+        let (mut least, mut oldest) = (u8::MAX, i64::MAX);
+        for (index, chunk) in chunks.iter().enumerate() {
+            // Without a branch for each pulse, this takes all of a chunk at once.
+            let rank = chunk.iter().fold(u8::MAX, |least, pulse| least.min(pulse.rank()));
+            if u16::from(rank) >= limit {
+                least = least.min(rank);
+                continue;
+            }
+            for (node, pulse) in (index as u32 * CHUNK as u32..).map(NodeIx).zip(chunk) {
+                if u16::from(pulse.rank()) >= limit {
+                    least = least.min(pulse.rank());
+                } else {
+                    // Their exact times are read when all have been asked for.
+                    self.prefetch_time(node);
+                    found.push(node);
                 }
             }
         }
-        self.oldest = match i64::from(oldest) {
-            0 => 0,
-            oldest if oldest > LATEST => i64::MAX,
-            oldest => self.origin + oldest,
-        };
-        found
-    }
-}
-
-fn whole_second(time: i64) -> i64 {
-    time.div_euclid(1000) * 1000
-}
-
-/// The pulses while a gossip section is written.
-pub(crate) struct TellingPulses<'a> {
-    /// The origin of the times, in s.
-    origin: u32,
-    pulses: &'a [Pulse],
-}
-
-impl TellingPulses<'_> {
-    /// The second at which the node answered last, and whether a PING is pending; `None` if the time is kept beside, or if
-    /// there is more to say of the node.
-    #[inline]
-    pub(crate) fn get(&self, node: NodeIx) -> Option<(u32, bool)> {
-        let pulse = *self.pulses.get(node.index())?;
-        let is_plain = !pulse.special() && pulse.time() != 0;
-        is_plain.then(|| (self.origin.wrapping_add(pulse.0 / SECOND), pulse.pending()))
-    }
-}
-
-/// The pulses while a gossip section is read.
-pub(crate) struct AdoptingPulses<'a> {
-    /// The origin of the times, in s.
-    origin: i64,
-    /// The latest time that is believed, in s since the origin.
-    latest: u64,
-    pulses: &'a mut [Pulse],
-}
-
-impl AdoptingPulses<'_> {
-    /// Takes over the time that gossip tells in whole seconds if it is younger, unless a PING is pending (GS-9). `false`
-    /// if there is more to look at, as always if the time is too late.
-    #[inline]
-    pub(crate) fn adopt(&mut self, node: NodeIx, second: u32) -> bool {
-        let Some(pulse) = self.pulses.get_mut(node.index()) else { return false };
-        // A second before the origin becomes a number beyond all times.
-        let told = (i64::from(second) - self.origin) as u64;
-        if pulse.watched() || pulse.time() == 0 || told > self.latest {
-            return false;
+        found.extend((self.len() - rest.len()..self.len()).map(|index| NodeIx(index as u32)));
+        let mut kept = 0;
+        for index in 0..found.len() {
+            let (node, pulse) = (found[index], self.pulses[found[index].index()]);
+            if node != me && pulse != Pulse::UNKNOWN {
+                let time = self.time(node);
+                (oldest, found[kept]) = (oldest.min(time), node);
+                kept += usize::from(time < before || pulse.is_marked());
+            }
         }
-        // The time stands in the upper bits, so the greater pulse is the younger one.
-        let younger = pulse.0.max(told as u32 * SECOND + (pulse.0 & MARKS));
-        pulse.0 = std::hint::select_unpredictable(pulse.pending(), pulse.0, younger);
-        true
+        found.truncate(kept);
+        self.oldest = oldest.min(self.ms_of(Pulse(least).second()));
+        if found.len() > 1 {
+            let ahead = found.partition_point(|node| *node < me);
+            found.rotate_left(ahead);
+        }
     }
+}
+
+/// A time in ms as the wire has it (GS-7).
+#[inline]
+pub(super) fn seconds(time: i64) -> u32 {
+    (time / 1000) as u32
+}
+
+/// The origin for a time in ms. All times that fit are such that the wire can tell them.
+fn origin_for(time: i64) -> u32 {
+    ((time / 1000 - BEHIND) / ORIGIN_STEP * ORIGIN_STEP).clamp(0, i64::from(u32::MAX) - LAST) as u32
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const NOW: i64 = 1_795_348_832_000;
-    const DAY: i64 = 86_400_000;
-    const ME: NodeIx = NodeIx(0);
-    const OTHER: NodeIx = NodeIx(1);
-
-    fn pulses() -> Pulses {
-        let mut pulses = Pulses::new(NOW);
-        [ME, OTHER].into_iter().for_each(|node| pulses.enter(node));
-        pulses.mark_special(OTHER, false);
-        pulses
-    }
-
-    #[test]
-    fn a_pulse_is_as_small_as_large_clusters_need_it() {
-        assert_eq!(size_of::<Pulse>(), 4);
-    }
-
-    #[test]
-    fn times_are_exact_however_far_apart() {
-        let mut pulses = pulses();
-        for time in [NOW, 1, NOW - 1_000 * DAY, NOW + 5 * DAY, NOW + 400 * DAY, 0, NOW - 30 * DAY] {
-            pulses.set_time(OTHER, time);
-            assert_eq!(pulses.time(OTHER), time);
-            pulses.set_time(ME, NOW);
-            assert_eq!((pulses.time(ME), pulses.time(OTHER)), (NOW, time), "the other one keeps its time");
-        }
-    }
-
-    #[test]
-    fn gs_9_a_younger_time_is_adopted_if_it_is_not_of_the_future_and_no_ping_is_pending() {
-        let mut pulses = pulses();
-        pulses.set_time(OTHER, NOW);
-        let (latest, second) = (NOW + 1_500, (NOW / 1000) as u32);
-        for told in [0, 1, second + 2, u32::MAX] {
-            assert!(!pulses.adopting(latest).adopt(OTHER, told) && pulses.time(OTHER) == NOW, "{told}");
-        }
-        assert!(pulses.adopting(latest).adopt(OTHER, second - 1) && pulses.time(OTHER) == NOW);
-        pulses.mark_pending(OTHER, true);
-        assert!(pulses.adopting(latest).adopt(OTHER, second + 1) && pulses.time(OTHER) == NOW);
-        pulses.mark_pending(OTHER, false);
-        assert!(pulses.adopting(latest).adopt(OTHER, second + 1) && pulses.time(OTHER) == NOW + 1_000);
-        pulses.mark(OTHER, true, false);
-        assert!(!pulses.adopting(latest).adopt(OTHER, second + 1));
-        assert!(!pulses.adopting(latest).adopt(NodeIx(9), second));
-    }
-
-    #[test]
-    fn cr_6_the_silent_and_the_marked_are_due() {
-        let mut pulses = pulses();
-        pulses.set_time(OTHER, NOW);
-        assert_eq!(pulses.due(ME, NOW), []);
-        assert_eq!(pulses.due(ME, NOW + 1), [OTHER]);
-        pulses.mark(OTHER, false, true);
-        assert_eq!(pulses.due(ME, NOW), [OTHER]);
-        pulses.leave(OTHER);
-        assert_eq!((pulses.due(ME, NOW + DAY), pulses.knows(OTHER)), (vec![], false));
-    }
-}
+mod tests;

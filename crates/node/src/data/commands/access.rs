@@ -274,8 +274,16 @@ impl Data {
 
     /// Deletes what has expired, in the order of time. Redis finds such keys by sampling, so there they live on a
     /// little, hidden; here all that are due go with the next timer.
+    #[inline]
     pub(crate) fn delete_expired_keys(&mut self, out: &mut Context<'_>) {
-        if self.keyspace.expiring_len() == 0 || !self.deletes_expired() || self.only_expires_on_access {
+        if self.keyspace.expiring_len() > 0 {
+            self.delete_due_keys(out);
+        }
+    }
+
+    #[inline(never)]
+    fn delete_due_keys(&mut self, out: &mut Context<'_>) {
+        if !self.deletes_expired() || self.only_expires_on_access {
             return;
         }
         while let Some(key) = self.next_expired_key() {

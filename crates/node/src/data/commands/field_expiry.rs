@@ -73,7 +73,15 @@ impl Data {
     }
 
     /// The timer of a master: all fields that are due go, as keys do.
+    #[inline]
     pub(crate) fn delete_expired_fields(&mut self, out: &mut Context<'_>) {
+        if self.keyspace.has_expiring_fields() {
+            self.delete_due_fields(out);
+        }
+    }
+
+    #[inline(never)]
+    fn delete_due_fields(&mut self, out: &mut Context<'_>) {
         let now_ms = self.clock.cached_ms;
         if !self.deletes_expired() || self.only_expires_on_access {
             return;

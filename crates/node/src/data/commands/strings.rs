@@ -37,7 +37,7 @@ impl Data {
     }
 
     pub(crate) fn set_command(&mut self, command: &Command) -> ReplyResult {
-        let options = set_options(command, 3)?;
+        let options = if command.len() > 3 { set_options(command, 3)? } else { SetOptions::default() };
         let (key, value) = (word(command, 1), word(command, 2));
         let until = options.expiry.map(|expiry| expiry.time(command, self.clock.cached_ms)).transpose()?;
         let old = if options.get { Some(bulk(self.old_string_at(key)?)) } else { None };
@@ -52,8 +52,12 @@ impl Data {
             return Ok(old.unwrap_or(Reply::Null));
         }
         let kept = there.filter(|_| options.keep_ttl).and_then(|entry| entry.expires_at_ms);
-        let entry = KeyEntry { value: Value::String(value.into()), expires_at_ms: until.or(kept) };
-        self.keyspace.insert(key, entry);
+        match until.or(kept) {
+            None => self.keyspace.insert_string(key, value),
+            expires_at_ms => {
+                self.keyspace.insert(key, KeyEntry { value: Value::String(value.into()), expires_at_ms })
+            }
+        }
         self.changed(1);
         if let Some(until) = until {
             self.keyspace.note(KeyChange::Expires, key);

@@ -12,6 +12,10 @@ pub(super) struct Deadlines {
 }
 
 impl Deadlines {
+    pub(super) fn is_empty(&self) -> bool {
+        self.by_name.is_empty()
+    }
+
     pub(super) fn get(&self, name: &[u8]) -> Option<i64> {
         self.by_name.get(name).copied()
     }
@@ -19,7 +23,7 @@ impl Deadlines {
     /// Sets or removes the time of a name; returns the old one.
     #[inline]
     pub(super) fn set(&mut self, name: &[u8], at_ms: Option<i64>) -> Option<i64> {
-        if at_ms.is_none() && self.by_name.is_empty() { None } else { self.replace(name, at_ms) }
+        if at_ms.is_none() && self.is_empty() { None } else { self.replace(name, at_ms) }
     }
 
     fn replace(&mut self, name: &[u8], at_ms: Option<i64>) -> Option<i64> {

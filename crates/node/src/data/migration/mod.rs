@@ -160,6 +160,7 @@ impl Data {
     }
 
     /// Closes connections that were not used for long (MG-3).
+    #[inline(never)]
     pub(crate) fn close_idle_targets(&mut self, out: &mut Context<'_>) {
         let now_ms = self.clock.cached_ms;
         let idle = self.migration.kept.iter().filter(|(_, target)| now_ms - target.last_use_ms > IDLE_MS);

@@ -157,6 +157,14 @@ impl Data {
         self.persistence.is_turn_cut
     }
 
+    /// Whether there is no append-only file, and nothing is written or waits to be.
+    pub(super) fn persistence_is_idle(&self) -> bool {
+        let Persistence { log, snapshots, rewrite_scheduled, awaited, is_turn_cut, .. } = &self.persistence;
+        !(log.is_open() || self.has_unsynced_log() || *rewrite_scheduled || *is_turn_cut || self.has_child())
+            && snapshots.is_idle()
+            && *awaited == 0
+    }
+
     /// Whether a child is at work, for a rewrite or for a snapshot: there is one at a time.
     pub(super) fn has_child(&self) -> bool {
         self.persistence.child.is_some()

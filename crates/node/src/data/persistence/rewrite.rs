@@ -63,6 +63,7 @@ impl Data {
     }
 
     /// The file has grown enough (AO-12).
+    #[inline]
     pub(super) fn start_rewrite_if_grown(&mut self, out: &mut Context<'_>) {
         let (log, settings) = (&self.persistence.log, &self.settings);
         if log.state != LogState::On {

@@ -95,6 +95,13 @@ impl Snapshots {
     }
 }
 
+impl Snapshots {
+    /// Whether none is to be made as soon as possible.
+    pub(super) fn is_idle(&self) -> bool {
+        !self.is_scheduled && !self.was_flushed
+    }
+}
+
 impl Node {
     /// Notes how long the last fork took, in microseconds, for INFO.
     pub fn fork_took(&mut self, micros: u64) {
@@ -154,12 +161,19 @@ impl Node {
     }
 
     /// What a flush sets off: a child that saves older data is killed.
+    #[inline]
     pub(crate) fn replace_snapshot_after_flush(&mut self, out: &mut Context<'_>) {
-        if std::mem::take(&mut self.data.persistence.snapshots.was_flushed) {
-            self.kill_saving_child(out);
-            if let Some(bytes) = self.data.persistence.snapshots.after_flush.take() {
-                self.data.save_now(Purpose::Flush, bytes, out);
-            }
+        if self.data.persistence.snapshots.was_flushed {
+            self.save_flushed(out);
+        }
+    }
+
+    #[cold]
+    fn save_flushed(&mut self, out: &mut Context<'_>) {
+        self.data.persistence.snapshots.was_flushed = false;
+        self.kill_saving_child(out);
+        if let Some(bytes) = self.data.persistence.snapshots.after_flush.take() {
+            self.data.save_now(Purpose::Flush, bytes, out);
         }
     }
 }
@@ -200,6 +214,14 @@ impl Data {
         let reached =
             |(seconds, least): &(u64, u64)| changes >= *least && now_s - snapshots.saved_s > *seconds as i64;
         self.settings.save.iter().any(reached) && self.may_try_to_save()
+    }
+
+    /// Before this Unix time in ms no save point is due, as long as nothing changes.
+    pub(crate) fn next_save_ms(&self) -> i64 {
+        let (saved_s, changes) = (self.persistence.snapshots.saved_s, self.unsaved_changes());
+        let reached = self.settings.save.iter().filter(|(_, least)| changes >= *least);
+        let due_s = reached.map(|(seconds, _)| saved_s.saturating_add(*seconds as i64)).min();
+        due_s.unwrap_or(i64::MAX).saturating_mul(1000)
     }
 
     fn may_try_to_save(&self) -> bool {

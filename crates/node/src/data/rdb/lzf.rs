@@ -12,7 +12,7 @@ const LONGEST_RUN: usize = 32;
 
 /// A compressor; it is kept for many strings, so that its table is made once.
 pub(super) struct Compressor {
-    /// Where three bytes with this hash were seen last, counted over all strings so far.
+    /// Where three bytes with this hash were seen last, counted over all strings so far. Empty before the first one.
     seen: Vec<u64>,
     /// How many bytes all former strings had, so that an entry of theirs is told from one of this.
     before: u64,
@@ -21,12 +21,13 @@ pub(super) struct Compressor {
 
 impl Compressor {
     pub(super) fn new() -> Compressor {
-        Compressor { seen: vec![0; 1 << HASH_BITS], before: 1, out: Vec::new() }
+        Compressor { seen: Vec::new(), before: 1, out: Vec::new() }
     }
 
     /// The compressed bytes, if they are at least four fewer.
     pub(super) fn compress(&mut self, input: &[u8]) -> Option<&[u8]> {
         let limit = input.len().checked_sub(4).filter(|limit| *limit > 0)?;
+        self.seen.resize(1 << HASH_BITS, 0);
         self.out.clear();
         let fits = self.run(input, limit);
         self.before += input.len() as u64;

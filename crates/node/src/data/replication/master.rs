@@ -219,11 +219,17 @@ impl Data {
     }
 
     /// Asks the replicas for their offset if a client sent WAIT; not while clients are paused (LP-2).
+    #[inline]
     pub(crate) fn ask_for_acks(&mut self) {
         if self.replication.asks_for_acks && !self.is_paused {
-            self.replication.asks_for_acks = false;
-            self.feed(Command::new(["REPLCONF", "GETACK", "*"]));
+            self.feed_getack();
         }
+    }
+
+    #[inline(never)]
+    fn feed_getack(&mut self) {
+        self.replication.asks_for_acks = false;
+        self.feed(Command::new(["REPLCONF", "GETACK", "*"]));
     }
 
     /// REPLCONF, SYNC and PSYNC, the commands by which a client turns into a replica; `ip` is where it comes from.
@@ -254,17 +260,21 @@ impl Data {
             return Some(Reply::err("syntax error"));
         }
         for index in (1..command.len()).step_by(2) {
-            let text = command.word(index + 1).map(String::from_utf8_lossy).unwrap_or_default();
             if command.is(index, "getack") {
                 return None;
             }
             if command.is(index, "ack") {
                 let is_durable = command.is(index + 2, "fack");
-                let durable = command.word(index + 3).filter(|_| is_durable).map(String::from_utf8_lossy);
-                let offset = |text: &str| Offset(text.parse().unwrap_or(0));
-                self.note_ack(connection, offset(&text), durable.map_or(Offset::ZERO, |text| offset(&text)));
+                let number = |index| std::str::from_utf8(command.word(index)?).ok()?.parse().ok();
+                let durable = if is_durable { number(index + 3) } else { None };
+                self.note_ack(
+                    connection,
+                    Offset(number(index + 1).unwrap_or(0)),
+                    Offset(durable.unwrap_or(0)),
+                );
                 return None;
             }
+            let text = command.word(index + 1).map(String::from_utf8_lossy).unwrap_or_default();
             let known = self.replication.replicas.get(&connection);
             let mut told = known.cloned().unwrap_or_else(&greeting);
             if command.is(index, "listening-port") {

@@ -99,6 +99,11 @@ pub struct Replication {
 }
 
 impl Replication {
+    /// Whether nothing waits for the timer or for the end of a turn.
+    pub(super) fn is_idle(&self) -> bool {
+        self.full_sync.is_none() && !self.has_output && !self.asks_for_acks
+    }
+
     /// Of a node that just started (AO-17: nothing is left of streams before).
     pub(crate) fn new(id: ReplicationId) -> Replication {
         Replication {

@@ -48,16 +48,19 @@ impl Node {
     /// Hands to every replica what it is due (LP-6); those whose buffer is too full are dropped.
     #[inline]
     pub(crate) fn send_to_replicas(&mut self, out: &mut Context<'_>) {
-        if !std::mem::take(&mut self.data.replication.has_output) {
-            return;
+        if self.data.replication.has_output {
+            self.write_to_replicas(out);
         }
-        self.write_to_replicas(out);
     }
 
     #[inline(never)]
     fn write_to_replicas(&mut self, out: &mut Context<'_>) {
         if !self.data.follows() {
             self.data.mark_stream(out);
+        }
+        if self.data.replication.replicas.is_empty() {
+            self.data.replication.has_output = false;
+            return self.data.trim_backlog();
         }
         let files = self.data.replication.replicas.iter();
         let gets_file = |state| matches!(state, ReplicaState::GetsFile(_));

@@ -16,6 +16,7 @@ use crate::data::Data;
 use crate::effect::Effect;
 use crate::input::MasterInput;
 use crate::node::Node;
+use crate::prefetch::prefetch_value;
 
 /// The state of the connection to the master (RP-8).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,6 +84,7 @@ impl MasterLink {
 
 impl Node {
     /// Once per second (LP-8). `is_in_failover`: a replica of mine is about to take over by hand.
+    #[inline(never)]
     pub(crate) fn replication_cron(&mut self, is_in_failover: bool, out: &mut Context<'_>) {
         let loops = self.data.replication.cron_loops;
         self.data.replication.cron_loops += 1;
@@ -228,13 +230,15 @@ impl Node {
             return;
         }
         self.server.count_streamed(&command);
-        if command.is(0, "replconf") {
+        let name = command.name();
+        let is = |other: &str| name.len() == other.len() && command.is(0, other);
+        if is("replconf") {
             if command.is(1, "getack") {
                 self.data.acknowledge(out);
             }
-        } else if command.is(0, "cluster") && !command.is(1, "flushslot") {
+        } else if is("cluster") && !command.is(1, "flushslot") {
             self.cluster_command_of_master(&command, out);
-        } else if !command.is(0, "ping") && !command.is(0, "select") {
+        } else if !is("ping") && !is("select") {
             if self.data.persistence_error().is_some() && !self.settings.replica_ignore_disk_write_errors {
                 // The stream must not go on where it cannot be kept: Redis stops on an assertion.
                 return self.exit(ExitCause::ReplicaCannotPersist, out);
@@ -354,11 +358,12 @@ impl Data {
     }
 
     pub(super) fn acknowledge(&mut self, out: &mut Context<'_>) {
-        let offset = self.replication.offset.to_string();
+        let mut digits = itoa::Buffer::new();
+        let offset = digits.format(self.replication.offset.0);
         let durable = self.durable_offset().filter(|_| self.behaviour.has(Change::DisksAreWaitedFor));
         let command = match durable {
-            Some(durable) => Command::new(["REPLCONF", "ACK", &offset, "FACK", &durable.to_string()]),
-            None => Command::new(["REPLCONF", "ACK", &offset]),
+            Some(durable) => Command::new(["REPLCONF", "ACK", offset, "FACK", &durable.to_string()]),
+            None => Command::from_slices(&[b"REPLCONF", b"ACK", offset.as_bytes()]),
         };
         out.effects.post(Effect::SendMaster(command));
     }
@@ -419,6 +424,13 @@ impl Data {
             return self.replication.offset;
         }
         self.replication.cached.map_or(Offset::ZERO, |(_, offset)| offset)
+    }
+
+    /// Asks the processor for what the offset in a header is read from.
+    #[inline]
+    pub(crate) fn prefetch_offset(&self) {
+        prefetch_value(&self.replication.offset);
+        prefetch_value(&self.replication.link);
     }
 
     /// The applied offset, as ROLE shows it: −1 while there is none (CM-28).

@@ -16,10 +16,11 @@ mod key_waits;
 mod pause;
 mod replies;
 mod session;
+mod sessions;
 mod subscriptions;
 mod transaction;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
 use rcsim_observe::reason::ReplicaDropped;
@@ -36,13 +37,14 @@ pub(crate) use key_waits::{KeyWait, KeyWaits};
 pub(crate) use pause::{Pause, PausePurpose, Paused};
 pub(crate) use replies::{Replies, ReplyMode};
 pub(crate) use session::{AckPurpose, AckWait, Blocked, Session, Watch};
+use sessions::Sessions;
 pub(crate) use subscriptions::{Subscribed, SubscriptionKind, Subscriptions};
 pub(crate) use transaction::Transaction;
 
 /// All client connections.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Clients {
-    sessions: BTreeMap<ConnectionId, Session>,
+    sessions: Sessions,
     /// How many there have been.
     opened: u64,
     pub(crate) subscriptions: Subscriptions,
@@ -109,11 +111,13 @@ impl Clients {
     }
 
     /// What is known of a connection.
+    #[inline]
     pub(crate) fn session(&self, connection: ConnectionId) -> Option<&Session> {
         self.sessions.get(&connection)
     }
 
     /// What is known of a connection, to change it.
+    #[inline]
     pub(crate) fn session_mut(&mut self, connection: ConnectionId) -> Option<&mut Session> {
         self.sessions.get_mut(&connection)
     }
@@ -220,12 +224,23 @@ impl Node {
                 self.other_end_sent(SlotChannel::Accepted(connection), &chunk, out);
             }
             ClientInput::Writable { room } => self.data.socket_takes(connection, room, out),
-            ClientInput::Command(command) => match self.server.heard_of(connection, &command) {
-                Some(session) if session.blocked.is_some() => session.waiting.push_back(command),
-                Some(_) => self.process_command(connection, command, out),
-                // It was closed from this side when the command was under way.
-                None => {}
-            },
+            ClientInput::Command(command) => self.command_arrived(connection, command, out),
+        }
+    }
+
+    /// A command runs now, or when its client is no longer blocked.
+    #[inline]
+    pub(crate) fn command_arrived(
+        &mut self,
+        connection: ConnectionId,
+        command: Command,
+        out: &mut Context<'_>,
+    ) {
+        match self.server.heard_of(connection, &command) {
+            Some(session) if session.blocked.is_some() => session.waiting.push_back(command),
+            Some(_) => self.process_command(connection, command, out),
+            // It was closed from this side when the command was under way.
+            None => {}
         }
     }
 
@@ -245,11 +260,16 @@ impl Node {
 
     /// Closes clients that have been idle for longer than `timeout` allows. Blocked clients, subscribers and replicas
     /// may be idle.
+    #[inline]
     pub(crate) fn close_idle_clients(&mut self, out: &mut Context<'_>) {
-        let (limit, now_s) = (i64::from(self.settings.timeout), self.clock().cached_s());
-        if limit == 0 {
-            return;
+        if self.settings.timeout != 0 {
+            self.close_clients_beyond_timeout(out);
         }
+    }
+
+    #[inline(never)]
+    fn close_clients_beyond_timeout(&mut self, out: &mut Context<'_>) {
+        let (limit, now_s) = (i64::from(self.settings.timeout), self.clock().cached_s());
         let is_idle = |connection: &ConnectionId, session: &Session| {
             let may_be_silent = session.blocked.is_some()
                 || !session.subscribed.is_empty()

@@ -5,7 +5,7 @@
 //! alphabetical order where Redis has that of a hash table.
 
 use rcsim_protocol::bus::Body;
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Command, Reply, SlotSet};
 
 use crate::command_table::{Declaration, server};
 use crate::context::Context;
@@ -169,8 +169,15 @@ impl Node {
     }
 
     /// Channels in slots that have left my shard have no listeners here any more, and these are told.
+    #[inline]
     pub(crate) fn end_lapsed_subscriptions(&mut self, out: &mut Context<'_>) {
-        let Some(lost) = self.cluster.take_lost_slots() else { return };
+        if let Some(lost) = self.cluster.take_lost_slots() {
+            self.end_subscriptions_in(lost, out);
+        }
+    }
+
+    #[cold]
+    fn end_subscriptions_in(&mut self, lost: SlotSet, out: &mut Context<'_>) {
         for (channel, listeners) in self.server.clients.subscriptions.in_slots(&lost) {
             for connection in listeners {
                 self.server.clients.stop_listening(connection, SubscriptionKind::Shard, &channel);

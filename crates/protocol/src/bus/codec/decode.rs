@@ -10,9 +10,10 @@ use super::{
     EXTENSION_SHARD, FORCE_ACK, FrameError, IP_LEN, PAUSED, SHORT, SIGNATURE, VERSION,
 };
 use crate::address::{NodeAddress, NodeHost};
+use crate::bus::gossip::GossipEntry;
 use crate::bus::message::{
-    Body, Extensions, GOSSIP_LEN, GossipEntry, HEADER_LEN, Header, Heartbeat, Message, MessageKind,
-    SHORT_HEADER_LEN, Update,
+    Body, Extensions, GOSSIP_LEN, HEADER_LEN, Header, Heartbeat, Message, MessageKind, SHORT_HEADER_LEN,
+    Update,
 };
 use crate::epoch::Epoch;
 use crate::flags::NodeFlags;

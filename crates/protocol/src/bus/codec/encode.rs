@@ -5,7 +5,8 @@ use super::{
     EXTENSION_SHARD, FORCE_ACK, IP_LEN, PAUSED, SHORT, SIGNATURE, VERSION,
 };
 use crate::address::NodeAddress;
-use crate::bus::message::{Body, GossipEntry, Heartbeat, Message, Update};
+use crate::bus::gossip::GossipEntry;
+use crate::bus::message::{Body, Heartbeat, Message, Update};
 use crate::node_id::NodeId;
 use crate::registry::Registry;
 
@@ -96,7 +97,7 @@ impl PacketWriter<'_> {
 
     /// Rules WR-5 and WR-6.
     fn heartbeat(&mut self, heartbeat: &Heartbeat) {
-        heartbeat.gossip.iter().for_each(|entry| self.gossip(entry));
+        heartbeat.gossip.iter().for_each(|entry| self.gossip(&entry));
         if let Some(name) = hostname(heartbeat) {
             let padded = (name.len() as u32 + 1).next_multiple_of(8);
             self.extension(EXTENSION_HOSTNAME, padded);

@@ -9,7 +9,8 @@ use proptest::sample::Index;
 
 use super::*;
 use crate::address::{NodeAddress, NodeHost};
-use crate::bus::message::{Body, GossipEntry, HEADER_LEN, Header, Heartbeat, Message, MessageKind, Update};
+use crate::bus::gossip::{Gossip, GossipEntry};
+use crate::bus::message::{Body, HEADER_LEN, Header, Heartbeat, Message, MessageKind, Update};
 use crate::epoch::Epoch;
 use crate::flags::NodeFlags;
 use crate::node_id::NodeId;
@@ -120,7 +121,7 @@ fn wr_2_every_header_field_stands_at_its_offset() {
 fn wr_4_every_field_of_a_gossip_entry_stands_at_its_offset() {
     let packet = packet(|registry| {
         Body::Ping(Heartbeat {
-            gossip: vec![entry(registry), entry(registry)],
+            gossip: Gossip::from_iter([entry(registry), entry(registry)]),
             hostname: None,
             extensions: None,
         })
@@ -139,7 +140,7 @@ fn wr_4_every_field_of_a_gossip_entry_stands_at_its_offset() {
 fn wr_6_a_hostname_is_one_extension_padded_to_eight() {
     let of = |name: &str| {
         packet(|registry| {
-            let gossip = vec![entry(registry), entry(registry)];
+            let gossip = Gossip::from_iter([entry(registry), entry(registry)]);
             Body::Meet(Heartbeat { gossip, hostname: Some(name.into()), extensions: None })
         })
     };
@@ -190,7 +191,7 @@ fn wr_13_framing_needs_eight_bytes_and_closes_the_link_on_nonsense() {
 fn pk_3_to_pk_6_what_makes_a_packet_ignored() {
     let whole = packet(|registry| {
         Body::Ping(Heartbeat {
-            gossip: vec![entry(registry)],
+            gossip: Gossip::from_iter([entry(registry)]),
             hostname: Some("host.name".into()),
             extensions: None,
         })
@@ -223,7 +224,7 @@ fn pk_3_to_pk_6_what_makes_a_packet_ignored() {
 fn wr_2_any_text_may_stand_in_the_place_of_an_ip() {
     let mut packet = packet(|registry| {
         Body::Ping(Heartbeat {
-            gossip: vec![entry(registry)],
+            gossip: Gossip::from_iter([entry(registry)]),
             hostname: Some("host.name".into()),
             extensions: None,
         })
@@ -232,7 +233,7 @@ fn wr_2_any_text_may_stand_in_the_place_of_an_ip() {
     packet[2304..2319].copy_from_slice(b"redis-1.local\0\0");
     let mut registry = Registry::new();
     let message = decode(&packet, &mut registry).expect("well-formed");
-    let entry = message.heartbeat().expect("a heartbeat").gossip[0];
+    let entry = message.heartbeat().expect("a heartbeat").gossip.iter().next().expect("an entry");
     let theirs = registry.address_of(registry.card_of(entry.card).address);
     assert_eq!(registry.address_of(message.header.address).ip_text(), "10.1.2.345");
     assert_eq!(theirs.ip_text(), "redis-1.local");
@@ -241,8 +242,9 @@ fn wr_2_any_text_may_stand_in_the_place_of_an_ip() {
 
 #[test]
 fn pk_18_unknown_extensions_are_skipped() {
-    let mut packet =
-        packet(|_| Body::Pong(Heartbeat { gossip: vec![], hostname: Some("host".into()), extensions: None }));
+    let mut packet = packet(|_| {
+        Body::Pong(Heartbeat { gossip: Gossip::default(), hostname: Some("host".into()), extensions: None })
+    });
     packet[2215] = 2;
     packet.extend(b"\0\0\0\x10\0\x63\0\0opaque!!");
     let message = decode_resized(&mut packet).expect("well-formed");

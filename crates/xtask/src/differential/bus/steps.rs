@@ -162,7 +162,7 @@ impl Steps {
         let message = Message { header, body };
         let mut text = super::belief::describe(way, &message, &registry);
         if let Some(heartbeat) = message.heartbeat() {
-            let said = |entry: &GossipEntry| {
+            let said = |entry: GossipEntry| {
                 let card = registry.card_of(entry.card);
                 format!(" [{} {}]", &registry.id(card.node).to_string()[..1], card.flags)
             };
