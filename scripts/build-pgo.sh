@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# Builds the command with profile-guided optimisation, for long sweeps: target/pgo/rcsim. A first build counts which
+# branches some runs take, and a second one lays out the code by that. Runs are the same as in every other build.
+#
+#   scripts/build-pgo.sh [SCENARIO...]     also learns from these scenarios
+#
+# Needs llvm-profdata of the LLVM that `rustc -vV` names: `rustup component add llvm-tools`, or its path in LLVM_PROFDATA.
+set -euo pipefail
+
+scenarios=(library/nemesis-3+3 library/nemesis-versions)
+for scenario in "$@"; do
+  if [ -e "$scenario" ]; then scenarios+=("$(realpath "$scenario")"); else scenarios+=("$scenario"); fi
+done
+cd "$(dirname "$0")/.."
+
+host=$(rustc --print host-tuple)
+profdata=${LLVM_PROFDATA:-$(rustc --print target-libdir)/../bin/llvm-profdata}
+if ! command -v "$profdata" >/dev/null; then
+  echo "there is no $profdata: run 'rustup component add llvm-tools', or set LLVM_PROFDATA" >&2
+  exit 2
+fi
+
+folder=$PWD/target/pgo
+built=$folder/$host/tuned/rcsim
+rm -rf "$folder"
+
+# With --target the flag does not reach build scripts.
+build() {
+  CARGO_ENCODED_RUSTFLAGS=$1 cargo build --profile tuned --target "$host" --target-dir "$folder" -p rcsim-cli
+}
+
+build "-Cprofile-generate=$folder/counts"
+for scenario in "${scenarios[@]}"; do
+  # Code 1 and the like are verdicts, which do not matter here.
+  "$built" explore "$scenario" --seeds 30 --jobs 1 >/dev/null || [ $? -ne 2 ] || exit 2
+done
+"$built" bench --nodes 6 --seconds 3000
+"$built" bench --nodes 200 --seconds 10
+"$profdata" merge -o "$folder/counts.profdata" "$folder/counts"
+build "-Cprofile-use=$folder/counts.profdata"
+cp "$built" "$folder/rcsim"
+echo "built $folder/rcsim"
