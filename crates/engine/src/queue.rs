@@ -12,9 +12,10 @@
 //! overflow   a binary heap      what was beyond the wheel, or would have moved much of the front
 //! ```
 //!
-//! As long as there are few events, the front has all that are not beyond the wheel. The first event is the first of the front or of the overflow: when the front runs out, the next bucket that has any
-//! events is sorted into it. Payloads are stored in a slab whose free slots are reused last in, first out, so nothing is
-//! allocated after the queue has reached its maximum size.
+//! As long as there are few events, the front has all that are not beyond the wheel. The first event is the first
+//! of the front or of the overflow: when the front runs out, the next bucket that has any events is sorted into it.
+//! Payloads are stored in a slab whose free slots are reused last in, first out, so nothing is allocated after the queue
+//! has reached its maximum size.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

@@ -7,7 +7,7 @@ use rcsim_check::history;
 use rcsim_engine::{Engine, Nanos};
 use rcsim_observe::summary::{ProgramRun, Summary, Verdict};
 use rcsim_observe::{Finding, FindingKind, Observer, Operation, Record, WorldView};
-use rcsim_scenario::{Expectation, Scenario};
+use rcsim_scenario::{Expectation, Pacing, Scenario};
 use rcsim_world::World;
 
 use crate::expectations::{ClientResults, Expectations, RunEnd};
@@ -309,10 +309,10 @@ impl<'a> JudgedRun<'a> {
     }
 }
 
-/// About how many operations the clients will make, up to some megabytes of them: a history that grows is copied.
+/// About how many operations the clients with a rate will make, up to some megabytes of them: a history that grows is copied.
 fn expected_operations(scenario: &Scenario) -> usize {
-    let each =
-        scenario.clients.iter().map(|client| scenario.until.as_nanos() / client.rate.interval().as_nanos());
+    let paced = scenario.clients.iter().filter(|client| client.pacing != Pacing::Closed);
+    let each = paced.map(|client| scenario.until.as_nanos() / client.rate.interval().as_nanos());
     each.fold(0, u64::saturating_add).min(50_000) as usize
 }
 

@@ -39,7 +39,7 @@ impl Cluster {
         }
     }
 
-    /// The same for the link, whoever its node is.
+    /// Notes on the link that a message on it said that extensions are understood (DV-2).
     #[inline]
     pub(super) fn learn_link_abilities(&mut self, link: LinkId, header: &Header) {
         if header.extensions

@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::node::Node;
 
 impl Node {
-    /// A replica that follows nobody, as after a restart, begins to when it knows its master's address (CR-8).
+    /// A restarted replica begins to follow its master as soon as it knows the address (CR-8).
     #[cold]
     pub(super) fn start_replication(&mut self, out: &mut Context<'_>) {
         self.wake();

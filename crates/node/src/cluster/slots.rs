@@ -255,8 +255,8 @@ impl Cluster {
         }
     }
 
-    /// Whether a node's slots are these. A set that `is_its_own` word comes to share its bits with mine, so that the next
-    /// look is cheap. That of a replica does not: it and its master would swap theirs for ever.
+    /// Whether a node's slots are these. If the node itself sent them (`is_its_own`), my record takes over the equal set,
+    /// so that the next comparison is one of pointers. Not so from a replica: it and its master would swap sets for ever.
     fn same_slots(&mut self, node: NodeIx, slots: &SlotSet, is_its_own: bool) -> bool {
         let known = &self.view.peer(node).slots;
         if known.shares_bits_with(slots) {

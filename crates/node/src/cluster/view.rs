@@ -144,8 +144,8 @@ impl View {
         self.pulses.may_be_due(self.me, stale_before)
     }
 
-    /// Fills an empty list with the nodes that the cron has to look at: watched ones, those with a pending PING, and those whose last PONG is
-    /// older than `stale_before` (CR-6). In the order of ids, beginning behind mine.
+    /// Fills an empty list with the nodes that the cron has to look at: watched ones, those with a pending PING, and
+    /// those whose last PONG is older than `stale_before` (CR-6). In the order of ids, beginning behind mine.
     pub(crate) fn due(&mut self, stale_before: i64, found: &mut Vec<NodeIx>) {
         self.pulses.due(self.me, stale_before, found);
     }

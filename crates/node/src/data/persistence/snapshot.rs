@@ -93,10 +93,8 @@ impl Snapshots {
     pub(crate) fn starting_at(now_s: i64) -> Snapshots {
         Snapshots { saved_s: now_s, ..Snapshots::default() }
     }
-}
 
-impl Snapshots {
-    /// Whether none is to be made as soon as possible.
+    /// Whether no snapshot is to be made as soon as possible.
     pub(super) fn is_idle(&self) -> bool {
         !self.is_scheduled && !self.was_flushed
     }
