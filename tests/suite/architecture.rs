@@ -48,6 +48,8 @@ const HOUSE: &[Arrows] = &[
             "thiserror",
         ],
     ),
+    arrows("binary", &[], &["thiserror"]),
+    arrows("inspect", &["protocol", "observe", "node", "binary"], &["litemap"]),
     arrows("client", &["protocol", "observe"], &["itoa", "litemap", "thiserror"]),
     arrows(
         "scenario",
@@ -65,7 +67,10 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows(
         "world",
-        &["shell", "engine", "protocol", "observe", "devices", "node", "client", "scenario"],
+        &[
+            "shell", "engine", "protocol", "observe", "devices", "node", "binary", "inspect", "client",
+            "scenario",
+        ],
         &["litemap", "petgraph"],
     ),
     arrows("check", &["protocol", "observe"], &["indexmap", "litemap", "petgraph"]),
@@ -135,9 +140,9 @@ const HOUSE: &[Arrows] = &[
 const BESIDE: [&str; 2] = ["rcsim-xtask", "rcsim-tests"];
 
 /// The crates a run consists of: what they do depends on their input alone.
-const DETERMINISTIC: [&str; 11] = [
-    "shell", "engine", "protocol", "observe", "devices", "node", "client", "scenario", "world", "check",
-    "runner",
+const DETERMINISTIC: [&str; 13] = [
+    "binary", "inspect", "shell", "engine", "protocol", "observe", "devices", "node", "client", "scenario",
+    "world", "check", "runner",
 ];
 
 /// Crates that bring threads, clocks, chance of the machine or an order by address into whatever uses them.

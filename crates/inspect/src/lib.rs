@@ -1,0 +1,7 @@
+//! Derives events and a view of the node from what a real server binary does.
+//!
+//! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
+
+mod server;
+
+pub use server::{InspectedServer, Start, Step};
