@@ -8,6 +8,7 @@
 //! | `determinism` | is a run a value, with and without observers, with one and with several threads, codec or not? |
 //! | `explanations` | does the explanation of every finding go back to the timeline, and name what decided? |
 //! | `compatibility`, `released_api` | do tests that users wrote with earlier releases of the library still compile and work? |
+//! | `binaries` | do real server binaries run in virtual time, under the same faults and judges? |
 //! | `conformance` | do replies have the texts and shapes of real servers? |
 //! | `gateway` | the real redis-cli on simulated nodes |
 //! | `golden` | does a cluster answer command by command as real nodes did in transcripts? |
@@ -40,6 +41,7 @@ mod ablation;
 mod addresses;
 mod architecture;
 mod bench;
+mod binaries;
 mod bugs;
 mod committed;
 #[path = "../compatibility/library.rs"]
