@@ -2,6 +2,9 @@
 //!
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 
+mod context;
+mod data;
+mod log_line;
 mod server;
 
 pub use server::{InspectedServer, Start, Step};

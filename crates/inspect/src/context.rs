@@ -1,0 +1,45 @@
+//! The things that the hub lends to the data inspector for one call.
+
+use rcsim_binary::{BinaryProcess, Clock};
+use rcsim_observe::Event;
+use rcsim_protocol::{NodeIx, Registry, Settings, Version};
+
+use crate::Step;
+
+/// The node's own entry in its node table, as last seen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ClusterFacts {
+    /// The node's ID; `None` until the server has read or created its node table.
+    pub me: Option<NodeIx>,
+    /// The node's master, if it is a replica of a known node.
+    pub master: Option<NodeIx>,
+    /// Whether the node is a master.
+    pub is_master: bool,
+}
+
+/// The surroundings of the data inspector during one call.
+pub(crate) struct Context<'a> {
+    /// The process, for queries. They show its state at the end of the current run.
+    pub process: &'a dyn BinaryProcess,
+    pub clock: Clock,
+    pub registry: &'a mut Registry,
+    pub version: Version,
+    /// The current settings of the server.
+    pub settings: &'a mut Settings,
+    pub cluster: ClusterFacts,
+    pub steps: &'a mut Vec<Step>,
+    /// The commands for the cluster inspector.
+    pub commands: &'a mut Vec<Vec<Vec<u8>>>,
+}
+
+impl Context<'_> {
+    /// Records an event.
+    pub fn emit(&mut self, event: Event) {
+        self.steps.push(Step::Event(event));
+    }
+
+    /// Tells the cluster inspector that the server has read a CLUSTER, DEBUG or SHUTDOWN command.
+    pub fn report_command(&mut self, words: &[Vec<u8>]) {
+        self.commands.push(words.to_vec());
+    }
+}
