@@ -49,6 +49,8 @@ const HOUSE: &[Arrows] = &[
         ],
     ),
     arrows("binary", &[], &["thiserror"]),
+    arrows("preload", &[], &[]),
+    arrows("driver", &["binary", "preload"], &["elf", "libc", "rand", "rand_chacha", "sha2", "syscalls"]),
     arrows("inspect", &["protocol", "observe", "node", "binary"], &["litemap"]),
     arrows("client", &["protocol", "observe"], &["itoa", "litemap", "thiserror"]),
     arrows(
@@ -238,9 +240,10 @@ fn folder_name_is_crate_name_and_every_crate_is_in_the_documentation() {
     }
 }
 
-/// Exported functions need an attribute that counts as unsafe code, and what is forbidden cannot be allowed. So this crate
-/// repeats the lints and only denies unsafe code.
-const EXPORTS_FUNCTIONS: &str = "crates/lab-wasm/Cargo.toml";
+/// A forbidden lint cannot be allowed, so these crates repeat the lints and only deny unsafe code. `lab-wasm` needs it
+/// for the attribute that exports a function, the other two for system calls and shared memory.
+const WITH_UNSAFE_CODE: [&str; 3] =
+    ["crates/lab-wasm/Cargo.toml", "crates/driver/Cargo.toml", "crates/preload/Cargo.toml"];
 
 #[test]
 fn every_crate_takes_the_lints_of_the_workspace() {
@@ -249,8 +252,11 @@ fn every_crate_takes_the_lints_of_the_workspace() {
     let (lints, _) = lints.split_once("\n\n#").expect("a comment begins what is below");
     let repeated = lints.replace("workspace.", "").replace("\"forbid\"", "\"deny\"");
     for manifest in files("crates", "Cargo.toml").into_iter().chain(["tests/Cargo.toml".to_owned()]) {
-        let taken =
-            if manifest == EXPORTS_FUNCTIONS { repeated.as_str() } else { "[lints]\nworkspace = true\n" };
+        let taken = if WITH_UNSAFE_CODE.contains(&manifest.as_str()) {
+            repeated.as_str()
+        } else {
+            "[lints]\nworkspace = true\n"
+        };
         assert!(read(&manifest).contains(taken), "{manifest} does not take the lints: {taken}");
     }
 }

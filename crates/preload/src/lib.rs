@@ -1,0 +1,3 @@
+//! The library that is preloaded into a server binary and forwards its system calls.
+
+#![no_std]
