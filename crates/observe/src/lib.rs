@@ -9,6 +9,7 @@
 //! | [`action_kind`] | the kinds of timeline actions and faults, with their properties |
 //! | [`record`] | an event with its time and place |
 //! | [`world_view`] | read-only access to the state of the simulated world |
+//! | [`blind_spot`] | the events and facts that cannot be observed on a server binary |
 //! | [`observer`] | the interface for everything that follows a run while it goes on |
 //! | [`packet`] | a message of the cluster bus, as the network took it |
 //! | [`wire`] | what the hosts do on the wire, for packet captures |
@@ -18,6 +19,7 @@
 //! | [`data`] | digests of a node's data |
 //! | [`finding`] | a violation, with the events that led to it |
 //! | [`summary`] | the results of a run |
+//! | [`binaries`] | the server binaries of a run, their crashes, and the checks that could not be judged |
 //! | [`history`] | the operations of clients, with their outcomes |
 //! | [`client_failure`] | failed operations of clients, by reason |
 //! | [`consistency`] | the result of checking the client history |
@@ -28,6 +30,8 @@
 
 pub mod action_kind;
 pub mod aspect;
+pub mod binaries;
+pub mod blind_spot;
 pub mod client_failure;
 pub mod consistency;
 pub mod data;
@@ -48,6 +52,8 @@ pub mod world_view;
 
 pub use action_kind::{ActionKind, ActionSubject, Harm};
 pub use aspect::Aspect;
+pub use binaries::{BinaryReport, Crash, CrashReport, NodeFiles, Unjudged, UsedBinary};
+pub use blind_spot::{BlindSpot, Fact, Observable};
 pub use client_failure::{ClientFailure, ClientFailureKind};
 pub use consistency::{Consistency, Content, Example, Measure, Object, Unchecked, Witness};
 pub use data::{DataDigest, DataPoint, StoredData, StoredEntryId, StoredGroup, StoredStream, StoredValue};

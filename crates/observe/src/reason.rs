@@ -476,4 +476,14 @@ pub enum ExitCause {
     ReplicaWithoutMaster,
     /// Valkey stops on an assertion here: a command in a transaction has to wait for replicas (DV-23).
     WaitInTransaction,
+    /// A server binary stopped on an assertion or a panic that has no cause of its own above.
+    Assertion,
+    /// A server binary died of a signal, such as SIGSEGV.
+    Signal,
+    /// The watchdog ended a server binary that used processor time without ever blocking.
+    Watchdog,
+    /// A command told a server binary to crash, such as DEBUG SEGFAULT.
+    DebugCommand,
+    /// A server binary exited with an error status that has no cause of its own above.
+    ErrorStatus,
 }

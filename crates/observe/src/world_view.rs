@@ -9,7 +9,10 @@ use rcsim_protocol::{
     AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, RuleSet, Settings, Slot, SlotSet, Version,
 };
 
+use crate::binaries::CrashReport;
+use crate::blind_spot::BlindSpot;
 use crate::data::{DataPoint, StoredData, StoredValue};
+use crate::event::EventKind;
 use crate::history::Operation;
 use crate::record::Place;
 
@@ -59,6 +62,10 @@ pub trait WorldView {
     fn stalled_until_ns(&self, place: Place) -> u64;
     /// The node, even if it is paused; `None` without a process.
     fn node(&self, place: Place) -> Option<&dyn NodeView>;
+    /// The crash report of the last process that ended there; `None` unless that was a binary that crashed.
+    fn crash_report(&self, _place: Place) -> Option<&CrashReport> {
+        None
+    }
     /// `lastVoteEpoch` as the durable nodes.conf there has it; `None` without a readable file.
     fn durable_last_vote_epoch(&self, place: Place) -> Option<Epoch>;
     /// How often the disk there was emptied.
@@ -115,6 +122,20 @@ pub trait NodeView {
     /// The version of its server.
     fn version(&self) -> Version {
         Version::default()
+    }
+    /// Whether it is a server binary. A binary's events are derived after each iteration of its event loop, and show only
+    /// the net changes of that iteration.
+    fn is_binary(&self) -> bool {
+        false
+    }
+    /// The events and facts that cannot be observed on this process. The list may grow while the process runs.
+    fn blind_spots(&self) -> &[BlindSpot] {
+        &[]
+    }
+    /// Whether a field of an event of this kind is a guess, in the latest instant at which the process ran: for example,
+    /// if either of two packets may have caused the event. Checkers base no finding on such an event.
+    fn has_guessed(&self, _kind: EventKind) -> bool {
+        false
     }
     /// The rules that it runs without, unlike a real server.
     fn missing_rules(&self) -> RuleSet {

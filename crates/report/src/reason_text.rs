@@ -269,6 +269,11 @@ pub fn exit(why: ExitCause) -> &'static str {
         ExitCause::WaitInTransaction => {
             "Valkey stops on an assertion here: a command in a transaction has to wait for replicas"
         }
+        ExitCause::Assertion => "an assertion failed",
+        ExitCause::Signal => "it died of a signal",
+        ExitCause::Watchdog => "the watchdog ended it, because it computed without ever blocking",
+        ExitCause::DebugCommand => "a DEBUG command told it to crash",
+        ExitCause::ErrorStatus => "it exited with an error; its log has the cause",
     }
 }
 

@@ -220,5 +220,10 @@ words! {
         ReplicaWithSlots = "replica-with-slots",
         ReplicaWithoutMaster = "replica-without-master",
         WaitInTransaction = "wait-in-transaction",
+        Assertion = "assertion",
+        Signal = "signal",
+        Watchdog = "watchdog",
+        DebugCommand = "debug-command",
+        ErrorStatus = "error-status",
     }
 }

@@ -53,7 +53,11 @@ fn exited(why: ExitCause, past: &Past<'_>) -> Vec<usize> {
         }
         ExitCause::UsersCorrupt => None,
         ExitCause::Shutdown => last(|event| matches!(event, Event::ShutdownWaits)).max(past.struck()),
-        ExitCause::WaitInTransaction => past.command_here(),
+        ExitCause::WaitInTransaction | ExitCause::DebugCommand => past.command_here(),
+        // The cause is unknown; the node's last event shows the state in which it died.
+        ExitCause::Assertion | ExitCause::Signal | ExitCause::Watchdog | ExitCause::ErrorStatus => {
+            last(|_| true)
+        }
         ExitCause::ReplicaWithSlots => {
             last(|event| matches!(event, Event::SlotsMoved { .. } | Event::RoleSeen { .. }))
         }

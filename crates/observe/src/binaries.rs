@@ -1,0 +1,141 @@
+//! The results of a run that concern its server binaries. They travel beside the [`Summary`](crate::Summary).
+
+use rcsim_protocol::Version;
+
+use crate::record::Place;
+
+/// The binaries of a run, their crashes, and the checks that they made impossible. It is empty for a run of the model.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct BinaryReport {
+    /// Each binary that ran, once.
+    pub binaries: Vec<UsedBinary>,
+    /// The invariants that could not be judged, or not on all nodes, in the order of the catalogue.
+    pub unjudged_invariants: Vec<Unjudged>,
+    /// The expectations that could not be judged, in the order of the scenario.
+    pub unjudged_expectations: Vec<Unjudged>,
+    /// The crashes, in order of time.
+    pub crashes: Vec<Crash>,
+    /// Other facts that a reader needs to interpret the run, each as a sentence.
+    pub notes: Vec<String>,
+    /// The log and the files of each node that ran a binary, if the run was asked to keep them.
+    pub files: Vec<NodeFiles>,
+}
+
+impl BinaryReport {
+    /// Whether only the model ran.
+    pub fn is_empty(&self) -> bool {
+        self.binaries.is_empty()
+    }
+}
+
+/// A binary, and the nodes that ran it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct UsedBinary {
+    /// The path as the user gave it.
+    pub path: String,
+    /// `Redis` or `Valkey`.
+    pub product: String,
+    /// The release, such as `7.4.7`.
+    pub release: String,
+    /// The SHA-256 hash of the file, in hexadecimal digits.
+    pub sha256: String,
+    /// The simulated version whose time limits and known weaknesses apply.
+    pub judged_as: Version,
+    /// The nodes that ran it at some time, in ascending order. An upgraded node appears with both of its binaries.
+    pub places: Vec<Place>,
+}
+
+impl UsedBinary {
+    /// A binary that no node has run yet.
+    pub fn new(path: &str, product: &str, release: &str, sha256: &str, judged_as: Version) -> UsedBinary {
+        UsedBinary {
+            path: path.to_owned(),
+            product: product.to_owned(),
+            release: release.to_owned(),
+            sha256: sha256.to_owned(),
+            judged_as,
+            places: Vec::new(),
+        }
+    }
+}
+
+/// The log and the disk of a node at the end of a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NodeFiles {
+    /// The node's name in the scenario.
+    pub node: String,
+    /// The standard output and standard error of all its processes.
+    pub log: Vec<u8>,
+    /// Each file on its disk: the path relative to the data directory, and the contents.
+    pub files: Vec<(String, Vec<u8>)>,
+}
+
+impl NodeFiles {
+    /// Creates the entry.
+    pub fn new(node: String, log: Vec<u8>, files: Vec<(String, Vec<u8>)>) -> NodeFiles {
+        NodeFiles { node, log, files }
+    }
+}
+
+/// An invariant or an expectation that has neither passed nor failed, because a binary does not show what it needs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Unjudged {
+    /// The id, as in [`Finding::id`](crate::Finding::id): `S19` or `expect-3`.
+    pub id: String,
+    /// The name of the invariant, or the expectation as a sentence.
+    pub title: String,
+    /// The missing event or fact, the nodes that do not show it, and the cause.
+    pub reason: String,
+}
+
+impl Unjudged {
+    /// Creates the entry.
+    pub fn new(id: impl Into<String>, title: impl Into<String>, reason: impl Into<String>) -> Unjudged {
+        Unjudged { id: id.into(), title: title.into(), reason: reason.into() }
+    }
+}
+
+/// The death of a binary by an assertion, a signal or the watchdog.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Crash {
+    /// The time in virtual ns; the finding for this crash has the same time and place.
+    pub at_ns: u64,
+    /// The node.
+    pub place: Place,
+    /// The server's own report.
+    pub report: CrashReport,
+}
+
+impl Crash {
+    /// Creates the entry.
+    pub fn new(at_ns: u64, place: Place, report: CrashReport) -> Crash {
+        Crash { at_ns, place, report }
+    }
+}
+
+/// The report that a crashing server writes to its log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CrashReport {
+    /// The cause and its place in the server's code: `assertion 'myself->numslots == 0' at cluster.c:5011`, or
+    /// `SIGSEGV in clusterProcessPacket`. It contains no address, time or node ID, so it is equal for all seeds that hit
+    /// one bug.
+    pub signature: String,
+    /// The names of the functions on the stack of the crashed thread, innermost first, as far as the server knows them.
+    pub stack: Vec<String>,
+    /// The beginning of the report, line by line. The server's dumps of clients, settings and memory are left out,
+    /// because they may contain passwords.
+    pub lines: Vec<String>,
+}
+
+impl CrashReport {
+    /// A report that consists of its signature.
+    pub fn new(signature: impl Into<String>) -> CrashReport {
+        CrashReport { signature: signature.into(), stack: Vec::new(), lines: Vec::new() }
+    }
+}
