@@ -17,4 +17,13 @@ pub enum Query<'a> {
     },
     /// The data set as an RDB file. This forks the process, so it takes about a millisecond.
     Snapshot,
+    /// One line for each slot of a range that has keys, with the slot, a space, and the number of keys.
+    KeyCounts {
+        /// The first slot of the range.
+        first: u16,
+        /// The last slot of the range.
+        last: u16,
+    },
+    /// `1` if the server has paused the writes of clients, for any reason; otherwise `0`.
+    WritesPaused,
 }
