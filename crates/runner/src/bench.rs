@@ -3,7 +3,9 @@
 
 use rcsim_engine::{Engine, Nanos, Span};
 use rcsim_scenario::{ClientSpec, Pacing, Scenario};
-use rcsim_world::World;
+use rcsim_world::{ServerError, Servers, World};
+
+use crate::run::with_model;
 
 /// Operations in progress per client.
 const UNDER_WAY: u32 = 64;
@@ -35,6 +37,19 @@ impl BenchCluster {
 
     /// Forms a cluster of `nodes` nodes (at least 2) with clients that read and write registers in a closed loop.
     pub fn under_load(nodes: u32, clients: u32, seed: u64) -> BenchCluster {
+        with_model(|servers| BenchCluster::with_servers(nodes, clients, seed, servers))
+    }
+
+    /// Like [`BenchCluster::under_load`], with server binaries.
+    ///
+    /// # Errors
+    /// A binary does not start.
+    pub fn with_servers(
+        nodes: u32,
+        clients: u32,
+        seed: u64,
+        servers: &Servers,
+    ) -> Result<BenchCluster, ServerError> {
         let mut scenario = Scenario::named("bench");
         scenario.cluster.masters = u16::try_from(nodes.max(2) / 2).unwrap_or(u16::MAX);
         scenario.cluster.replicas = 1;
@@ -45,7 +60,13 @@ impl BenchCluster {
             ..ClientSpec::named(&format!("c{number}"))
         };
         scenario.clients = (1..=clients).map(client).collect();
-        BenchCluster { engine: rcsim_world::start(&scenario, seed), has_clients: clients > 0 }
+        let engine = rcsim_world::start_with_servers(&scenario, seed, None, servers)?;
+        Ok(BenchCluster { engine, has_clients: clients > 0 })
+    }
+
+    /// The reason why a binary could not be simulated, which makes the measurement void.
+    pub fn server_error(&self) -> Option<ServerError> {
+        self.engine.world().server_error()
     }
 
     /// Runs the cluster for this many virtual milliseconds. The caller measures the real time.

@@ -12,12 +12,13 @@ mod summary;
 use rcsim_engine::{Engine, Nanos, Schedule};
 use rcsim_observe::{Finding, Observer, Operation, Record};
 use rcsim_scenario::{Pacing, Scenario};
-use rcsim_world::{CommandResult, World, WorldEvent};
+use rcsim_world::{CommandResult, ServerError, Servers, World, WorldEvent, start_with_servers};
 
 use crate::expectations::{ClientResults, Expectations};
 use crate::failovers::Failovers;
 use crate::judge::Judge;
 use crate::options::{Keep, Options};
+use crate::run::with_model;
 use crate::story::StoryFilter;
 
 /// A world with its checkers. A clone is a fork: both continue independently.
@@ -48,28 +49,43 @@ impl JudgedRun {
     pub(crate) fn of_scenario(
         scenario: &Scenario,
         options: &Options,
+        servers: &Servers,
         observer: &mut dyn Observer,
-    ) -> JudgedRun {
+    ) -> Result<JudgedRun, ServerError> {
         let scenario = crate::plan(scenario, options.seed);
-        let mut run = JudgedRun::new(rcsim_world::start(&scenario, options.seed), options.clone());
+        let engine = start_with_servers(&scenario, options.seed, None, servers)?;
+        let mut run = JudgedRun::new(engine, options.clone());
         run.expectations = Some(Expectations::new(&scenario));
         run.operations.reserve(expected_operations(&scenario));
         run.engine.parts().0.record_details(observer.details());
         (run.has_details, run.sample_every_ns) = (observer.details().any(), observer.sample_every_ns());
         run.notify_checkers(observer);
         run.update_deadline();
-        run
+        Ok(run)
     }
 
     /// Starts a run that code steers. It keeps all records and operations, and ignores the scenario's expectations.
     /// `unix_ms` is the time that the nodes' clocks show at the start; `None` is a fixed date.
     pub fn steered(scenario: &Scenario, seed: u64, unix_ms: Option<i64>) -> JudgedRun {
+        with_model(|servers| JudgedRun::steered_with_servers(scenario, seed, unix_ms, servers))
+    }
+
+    /// Like [`JudgedRun::steered`], with server binaries. The caller must watch [`World::server_error`].
+    ///
+    /// # Errors
+    /// The scenario needs the model, or a binary does not start.
+    pub fn steered_with_servers(
+        scenario: &Scenario,
+        seed: u64,
+        unix_ms: Option<i64>,
+        servers: &Servers,
+    ) -> Result<JudgedRun, ServerError> {
         let scenario = Scenario { expect: Vec::new(), ..crate::plan(scenario, seed) };
         let options = Options { keep: Keep::All, operations: true, ..Options::seeded(seed) };
-        let mut run = JudgedRun::new(rcsim_world::start_at(&scenario, seed, unix_ms), options);
+        let mut run = JudgedRun::new(start_with_servers(&scenario, seed, unix_ms, servers)?, options);
         run.notify_checkers(&mut ());
         run.update_deadline();
-        run
+        Ok(run)
     }
 
     fn new(engine: Engine<World>, options: Options) -> JudgedRun {

@@ -44,14 +44,14 @@ pub use judged_run::JudgedRun;
 pub use lesson::{Lesson, LessonStop, NoStop, at_terminal, lesson};
 pub use nemesis::plan;
 pub use options::{Keep, KnownWeaknesses, Options};
-pub use program::call_program;
+pub use program::{call_program, call_program_with_servers};
 pub use random_fault::{Choices, FaultGenerator, RandomFault};
 pub use rcsim_check::known::{WeaknessConditions, conditions};
 pub use rcsim_check::{Bug, Demonstration, InvariantInfo, Presence, bug, bugs, invariants};
-pub use rcsim_world::holds;
+pub use rcsim_world::{Binary, Identity, RunningBinary, ServerError, Servers, closest_version, holds};
 pub use replay::RunReplay;
-pub use run::{run, run_observed};
-pub use snapshots::snapshot_at;
+pub use run::{run, run_observed, run_with_servers};
+pub use snapshots::{snapshot_at, snapshot_at_with_servers};
 pub use verdict::{Excuse, excuse};
 
 /// The names of events, findings and known weaknesses that a scenario may use.

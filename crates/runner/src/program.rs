@@ -3,6 +3,9 @@
 use rcsim_engine::Nanos;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_scenario::{Action, CommandLine, Entry, Scenario, Span, When};
+use rcsim_world::{ServerError, Servers};
+
+use crate::run::{check_servers, with_model};
 
 /// The terminal for the program. If the scenario uses this name, a number is appended.
 const TERMINAL: &str = "you";
@@ -21,6 +24,22 @@ pub fn call_program(
     limit: Span,
     go_on: &dyn Fn() -> bool,
 ) -> ProgramRun {
+    with_model(|servers| call_program_with_servers(scenario, seed, servers, at, line, limit, go_on))
+}
+
+/// Like [`call_program`], with server binaries.
+///
+/// # Errors
+/// The scenario needs the model, or a binary cannot be simulated.
+pub fn call_program_with_servers(
+    scenario: &Scenario,
+    seed: u64,
+    servers: &Servers,
+    at: Span,
+    line: CommandLine,
+    limit: Span,
+    go_on: &dyn Fn() -> bool,
+) -> Result<ProgramRun, ServerError> {
     let mut scenario = crate::plan(scenario, seed);
     let action = Action::Cli {
         terminal: free_name(&scenario),
@@ -31,7 +50,7 @@ pub fn call_program(
     };
     scenario.timeline.push(Entry { id: ID.to_owned(), when: When::At(at), action, must_fire: false });
     let end_ns = at.as_nanos().saturating_add(limit.as_nanos());
-    let mut engine = rcsim_world::start(&scenario, seed);
+    let mut engine = rcsim_world::start_with_servers(&scenario, seed, None, servers)?;
     engine.run_until(Nanos(at.as_nanos()));
     while engine.next_at().is_some_and(|next| next.0 <= end_ns) && go_on() {
         engine.step();
@@ -40,7 +59,8 @@ pub fn call_program(
             break;
         }
     }
-    called(engine.world()).cloned().expect("a line that is typed at a free terminal begins at once")
+    check_servers(engine.world())?;
+    Ok(called(engine.world()).cloned().expect("a line that is typed at a free terminal begins at once"))
 }
 
 fn called(world: &rcsim_world::World) -> Option<&ProgramRun> {

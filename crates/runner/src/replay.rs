@@ -6,7 +6,9 @@
 use rcsim_engine::{Engine, Nanos};
 use rcsim_observe::{Packet, WorldSnapshot};
 use rcsim_scenario::Scenario;
-use rcsim_world::World;
+use rcsim_world::{ServerError, Servers, World};
+
+use crate::run::with_model;
 
 /// A run that goes on as far as it is asked to, and never back.
 #[derive(Clone, Debug)]
@@ -17,7 +19,17 @@ pub struct RunReplay {
 impl RunReplay {
     /// The run of a scenario with a seed, at its start.
     pub fn new(scenario: &Scenario, seed: u64) -> RunReplay {
-        RunReplay { engine: rcsim_world::start(&crate::plan(scenario, seed), seed) }
+        with_model(|servers| RunReplay::with_servers(scenario, seed, servers))
+    }
+
+    /// Like [`RunReplay::new`], with server binaries.
+    ///
+    /// # Errors
+    /// The scenario needs the model, or a binary does not start.
+    pub fn with_servers(scenario: &Scenario, seed: u64, servers: &Servers) -> Result<RunReplay, ServerError> {
+        Ok(RunReplay {
+            engine: rcsim_world::start_with_servers(&crate::plan(scenario, seed), seed, None, servers)?,
+        })
     }
 
     /// The virtual time, in ns.

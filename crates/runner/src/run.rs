@@ -4,8 +4,10 @@
 //! as long as the invariants need to judge the recovery.
 
 use rcsim_observe::Observer;
+use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::summary::{Summary, Verdict};
 use rcsim_scenario::Scenario;
+use rcsim_world::{ServerError, Servers, World};
 
 use crate::judged_run::JudgedRun;
 use crate::options::Options;
@@ -30,14 +32,38 @@ pub fn run_observed(
     go_on: &dyn Fn() -> bool,
     observer: &mut dyn Observer,
 ) -> Summary {
-    let mut run = JudgedRun::of_scenario(scenario, options, observer);
+    with_model(|servers| run_with_servers(scenario, options, servers, go_on, observer)).0
+}
+
+/// Like [`run_observed`], but nodes run the binaries that `servers` selects.
+///
+/// # Errors
+/// The scenario needs the model, or a binary cannot be simulated.
+pub fn run_with_servers(
+    scenario: &Scenario,
+    options: &Options,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+    observer: &mut dyn Observer,
+) -> Result<(Summary, BinaryReport), ServerError> {
+    let mut run = JudgedRun::of_scenario(scenario, options, servers, observer)?;
     let budget = scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events);
-    let advance = |run: &mut JudgedRun, observer: &mut dyn Observer, until_ns: u64| {
-        let is_reached = run.advance(until_ns, observer, &mut |run| {
+    let execute = |run: &mut JudgedRun, observer: &mut dyn Observer, until_ns: u64| {
+        run.advance(until_ns, observer, &mut |run| {
             let handled = run.engine().handled();
-            (handled >= budget || (handled.is_multiple_of(ASK_EVERY) && !go_on()))
+            (handled >= budget
+                || (handled.is_multiple_of(ASK_EVERY) && (!go_on() || run.world().has_server_error())))
                 && run.engine().next_at().is_some_and(|at| at.0 <= until_ns)
-        });
+        })
+    };
+    let mut breakpoint = servers.breakpoint();
+    let mut advance = |run: &mut JudgedRun, observer: &mut dyn Observer, until_ns: u64| {
+        if let Some((at_ns, on_stop)) = breakpoint.take_if(|(at_ns, _)| *at_ns <= until_ns)
+            && execute(run, observer, at_ns)
+        {
+            on_stop(&run.world().running_binaries());
+        }
+        let is_reached = execute(run, observer, until_ns);
         if is_reached {
             run.judge_now();
         }
@@ -52,10 +78,21 @@ pub fn run_observed(
             deadline_ns = run.invariant_deadline_ns().filter(|next_ns| *next_ns > due_ns);
         }
     }
+    check_servers(run.world())?;
     run.abandon_commands(observer);
     let mut summary = run.finish();
     if !is_complete {
         summary.verdict = summary.verdict.max(Verdict::Unknown);
     }
-    summary
+    Ok((summary, run.binary_report()))
+}
+
+/// Calls a function that takes servers with the model on all nodes, which cannot fail.
+pub(crate) fn with_model<T>(call: impl FnOnce(&Servers) -> Result<T, ServerError>) -> T {
+    call(&Servers::default()).expect("only server binaries can fail")
+}
+
+/// Returns the error of the world's binaries, if there is one.
+pub(crate) fn check_servers(world: &World) -> Result<(), ServerError> {
+    world.server_error().map_or(Ok(()), Err)
 }

@@ -5,18 +5,32 @@ use std::cell::Cell;
 use rcsim_engine::Nanos;
 use rcsim_observe::{Observer, Record, WorldSnapshot, WorldView};
 use rcsim_scenario::Scenario;
+use rcsim_world::{ServerError, Servers};
 
 use crate::options::{Keep, Options};
-use crate::run::run_observed;
+use crate::run::{run_with_servers, with_model};
 
 /// The state after the event of a record. Records are numbered from 0, as in a run with [`Keep::All`]. `None` if the
 /// run has no such record.
 pub fn snapshot_at(scenario: &Scenario, options: &Options, record: usize) -> Option<WorldSnapshot> {
+    with_model(|servers| snapshot_at_with_servers(scenario, options, servers, record))
+}
+
+/// Like [`snapshot_at`], with server binaries.
+///
+/// # Errors
+/// The scenario needs the model, or a binary cannot be simulated.
+pub fn snapshot_at_with_servers(
+    scenario: &Scenario,
+    options: &Options,
+    servers: &Servers,
+    record: usize,
+) -> Result<Option<WorldSnapshot>, ServerError> {
     let is_taken = Cell::new(false);
     let mut taker = SnapshotTaker { records_to_skip: record, snapshot: None, is_taken: &is_taken };
     let options = Options { keep: Keep::Nothing, history: false, operations: false, ..options.clone() };
-    run_observed(scenario, &options, &|| !is_taken.get(), &mut taker);
-    taker.snapshot
+    run_with_servers(scenario, &options, servers, &|| !is_taken.get(), &mut taker)?;
+    Ok(taker.snapshot)
 }
 
 /// Takes a snapshot at one record of a run.

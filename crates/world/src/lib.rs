@@ -8,6 +8,7 @@
 //! | Part | Contents |
 //! |---|---|
 //! | `event`, `payload`, `quantities` | the events in the queue; the messages on the network; conversion of scenario values |
+//! | `servers` | the choice between the model and a binary for each node; the logs and errors of binaries |
 //! | `io` | shared by all parts: the network, the names and addresses of hosts, the journal |
 //! | `host` | the machine of each node, and its server process behind the trait `ServerProcess` |
 //! | `clients` | the clients of the scenario, and their failed operations |
@@ -28,6 +29,7 @@ mod io;
 mod payload;
 mod quantities;
 pub mod real_servers;
+mod servers;
 mod setup;
 mod terminals;
 mod timeline;
@@ -38,7 +40,9 @@ pub use event::{Wakeup, WorldEvent};
 pub use host::DiskTrap;
 pub use io::{CommandResult, EntryEdge};
 pub use quantities::longest_latency_ns;
+pub use rcsim_binary::{Binary, Identity};
 pub use rcsim_node::StackStore;
+pub use servers::{RunningBinary, ServerError, Servers, closest_version};
 pub use terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle};
 pub use view::holds;
-pub use world::{World, start, start_at};
+pub use world::{World, start, start_at, start_with_servers};

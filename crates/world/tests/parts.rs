@@ -6,10 +6,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules of `src`, from the bottom up. Each may use only the modules before it.
-const LAYERS: [&str; 13] = [
+const LAYERS: [&str; 14] = [
     "payload",
     "quantities",
     "event",
+    "servers",
     "io",
     "host",
     "clients",
@@ -23,7 +24,8 @@ const LAYERS: [&str; 13] = [
 ];
 
 /// The types that hold the state of a part, each with the file that declares it.
-const STATE_TYPES: [(&str, &str); 15] = [
+const STATE_TYPES: [(&str, &str); 16] = [
+    ("servers/binaries.rs", "Binaries"),
     ("world/mod.rs", "World"),
     ("io/addresses.rs", "Addresses"),
     ("io/directory.rs", "Directory"),

@@ -8,8 +8,7 @@
 
 mod words;
 
-pub(super) use words::quoted_if_needed;
-pub use words::{ConfigWord, split};
+pub use words::{ConfigWord, quoted_if_needed, split};
 
 use std::collections::BTreeSet;
 

@@ -43,6 +43,11 @@ pub enum ServerFamily {
 }
 
 impl ServerFamily {
+    /// The family of a server whose `--version` begins with this word. Valkey 7.2 prints `Server`.
+    fn of_product(product: &str) -> ServerFamily {
+        if product == "Redis" { ServerFamily::Redis } else { ServerFamily::Valkey }
+    }
+
     /// The family whose command line tool has this name, with or without a path.
     pub fn of_tool(program: &str) -> Option<ServerFamily> {
         match program.rsplit('/').next() {
@@ -89,8 +94,12 @@ impl Version {
 
     /// [`Version::of_release`] for a number as servers print it, such as `7.2.4`. A missing part counts as 0.
     pub fn of_numbers(family: ServerFamily, release: &str) -> Version {
-        let mut numbers = release.split('.').map(|number| number.parse().unwrap_or(0));
-        Version::of_release(family, (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)))
+        Version::of_release(family, parse_series(release))
+    }
+
+    /// [`Version::of_numbers`] for a server whose `--version` prints this product, `Redis` or `Valkey`, and release.
+    pub fn of_server(product: &str, release: &str) -> Version {
+        Version::of_numbers(ServerFamily::of_product(product), release)
     }
 
     /// The newest version of a family.
@@ -203,6 +212,12 @@ impl Version {
     pub const fn has(self, change: Change) -> bool {
         Change::ALL[change as usize].versions.contains(self)
     }
+}
+
+/// The major and minor number of a release such as `7.2.4`. A missing part counts as 0.
+fn parse_series(release: &str) -> (u32, u32) {
+    let mut numbers = release.split('.').map(|number| number.parse().unwrap_or(0));
+    (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0))
 }
 
 impl fmt::Display for Version {

@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use crate::version::{ServerFamily, Version};
+use crate::version::{ServerFamily, Version, parse_series};
 
 /// A release series whose settings are known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,6 +56,18 @@ impl Release {
             Version::Valkey90 => Release::Valkey90,
             Version::Valkey91 => Release::Valkey91,
         }
+    }
+
+    /// The series of a server whose `--version` prints this product and release; `None` if it was not measured.
+    pub fn of_server(product: &str, release: &str) -> Option<Release> {
+        Some(Release::closest_to_server(product, release)).filter(|it| it.series() == parse_series(release))
+    }
+
+    /// The newest measured series of the server's family that is not newer than the server, or else the oldest.
+    pub fn closest_to_server(product: &str, release: &str) -> Release {
+        let family = Releases::of_family(Version::of_server(product, release));
+        let closest = family.iter().rfind(|it| it.series() <= parse_series(release));
+        closest.or(family.iter().next()).expect("each family has a release")
     }
 
     /// The vendor.

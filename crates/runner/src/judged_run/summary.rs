@@ -3,6 +3,7 @@
 use std::mem::take;
 
 use rcsim_check::{history, stale_reads};
+use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::summary::{Summary, Verdict};
 use rcsim_scenario::{Expectation, Scenario};
 
@@ -12,6 +13,11 @@ use crate::expectations::RunEnd;
 use crate::verdict::{excuse, is_void, verdict};
 
 impl JudgedRun {
+    /// The server binaries that nodes have run so far, their crashes, and the invariants that could not be judged.
+    pub fn binary_report(&self) -> BinaryReport {
+        self.world().binary_report()
+    }
+
     /// Ends the run at the present time and judges it. No fault is healed first. The records, operations and findings
     /// move to the summary, so the run cannot continue.
     pub fn finish(&mut self) -> Summary {

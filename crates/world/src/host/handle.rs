@@ -132,6 +132,7 @@ impl<'a> HostHandle<'a> {
             cx.io.register_host_names();
         }
         if let Some(version) = version {
+            let version = cx.io.binaries.select_server(cx.place(), version, &cx.io.scenario);
             let mut settings = cx.machine.settings.clone();
             settings.change_version(cx.machine.behaviour.version, version);
             cx.set_settings(settings);

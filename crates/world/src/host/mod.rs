@@ -148,6 +148,11 @@ impl Host {
         self.process.as_deref_mut()
     }
 
+    /// The real process ID of the host's binary; `None` if no binary is running.
+    pub(crate) fn real_process_id(&self) -> Option<u32> {
+        None
+    }
+
     fn status(&self) -> HostStatus<'_> {
         HostStatus { process: self.machine.process_state(), node: self.node() }
     }

@@ -34,6 +34,7 @@ use rcsim_scenario::Scenario;
 use crate::event::Schedule;
 use crate::payload::Payload;
 use crate::quantities::{duration_sampler, per_million};
+use crate::servers::Binaries;
 use addresses::Addresses;
 pub(crate) use addresses::{Ports, ephemeral_port};
 pub(crate) use capture::WireEncoder;
@@ -63,13 +64,14 @@ pub(crate) struct Io {
     /// The buffer into which a node writes its effects. All nodes share one buffer, so it stays in the CPU cache.
     pub(crate) effects: Effects,
     reply_batch: ReplyBatch,
+    pub(crate) binaries: Binaries,
     /// Turns off the fast paths for messages and timers, so that a test can compare them with the general path.
     #[cfg(test)]
     pub(crate) forbids_fast_paths: bool,
 }
 
 impl Io {
-    pub(crate) fn new(scenario: &Scenario, seed: u64) -> Io {
+    pub(crate) fn new(scenario: &Scenario, seed: u64, binaries: Binaries) -> Io {
         let streams = Streams::new(seed);
         let path = Path {
             latency: duration_sampler(&scenario.network.latency),
@@ -88,6 +90,7 @@ impl Io {
             journal: Journal::default(),
             effects: Effects::new(),
             reply_batch: ReplyBatch::default(),
+            binaries,
             #[cfg(test)]
             forbids_fast_paths: false,
         }

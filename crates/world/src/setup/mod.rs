@@ -22,6 +22,7 @@ use rcsim_scenario::{MemberRole, NodeOverride};
 use crate::host::{Hosts, Machine};
 use crate::io::{HostRole, Io, Ports, host_of};
 use crate::quantities::duration_sampler;
+use crate::servers::closest_version;
 use crate::timeline::ClusterContext;
 
 /// The client port of every node, unless its settings differ.
@@ -55,7 +56,8 @@ fn add_node_host(name: &str, start_ms: i64, hosts: &mut Hosts, io: &mut Io) {
     let host = io.add_host(name, HostRole::Node(place), spec.address);
     spec.published.iter().for_each(|port| io.addresses.publish_port(host, port));
     let cluster = &io.scenario.cluster;
-    let version = spec.version.unwrap_or(cluster.version);
+    let binary = io.binaries.binary_of(place);
+    let version = binary.map_or(spec.version.unwrap_or(cluster.version), |binary| closest_version(&**binary));
     let settings = initial_settings(version, &cluster.settings, &spec);
     io.addresses.set_ports(place, Ports::from_settings(&settings));
     let behaviour = Behaviour { version, without: cluster.without.union(spec.without) };

@@ -13,6 +13,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use rcsim_client::Program;
 use rcsim_engine::{Engine, Nanos};
+use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
 use rcsim_observe::{ClientFailure, DetailKinds, Details, Operation, Packet, Place, Record};
 use rcsim_protocol::resp::CommandDecoder;
@@ -24,6 +25,7 @@ use crate::faults::Faults;
 use crate::host::{DiskTrap, Hosts};
 use crate::io::{CommandResult, EntryEdge, Io, RealServer, WireEncoder, host_of};
 use crate::real_servers::{RealServers, RealServersHandle};
+use crate::servers::{Binaries, RunningBinary, ServerError, Servers};
 use crate::setup;
 use crate::terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle, Terminals};
 use crate::timeline::{ClusterContext, Ledger, Triggers};
@@ -50,8 +52,26 @@ pub fn start(scenario: &Scenario, seed: u64) -> Engine<World> {
 
 /// Like [`start`], but with `unix_ms` the clocks show that Unix time at virtual time 0 instead of a fixed date.
 pub fn start_at(scenario: &Scenario, seed: u64, unix_ms: Option<i64>) -> Engine<World> {
+    build(Io::new(scenario, seed, Binaries::default()), scenario, unix_ms)
+}
+
+/// Like [`start_at`], but nodes run the binaries that `servers` selects.
+///
+/// # Errors
+/// The scenario needs the model, or a binary does not start.
+pub fn start_with_servers(
+    scenario: &Scenario,
+    seed: u64,
+    unix_ms: Option<i64>,
+    servers: &Servers,
+) -> Result<Engine<World>, ServerError> {
+    let engine = build(Io::new(scenario, seed, Binaries::new(servers, scenario)?), scenario, unix_ms);
+    engine.world().server_error().map_or(Ok(engine), Err)
+}
+
+fn build(io: Io, scenario: &Scenario, unix_ms: Option<i64>) -> Engine<World> {
     let mut engine = Engine::new(World {
-        io: Io::new(scenario, seed),
+        io,
         hosts: Hosts::default(),
         clients: Clients::default(),
         terminals: Terminals::default(),
@@ -299,6 +319,34 @@ impl World {
     /// Whether no terminal has a running or queued program.
     pub fn have_all_programs_ended(&self) -> bool {
         self.terminals.are_all_idle()
+    }
+}
+
+/// Server binaries.
+impl World {
+    /// Whether a binary could not be simulated. The world continues without its process, so later results are void.
+    pub fn has_server_error(&self) -> bool {
+        self.io.binaries.has_failed()
+    }
+
+    /// The first reason why a binary could not be simulated.
+    pub fn server_error(&self) -> Option<ServerError> {
+        self.io.binaries.error(|| self.binary_report())
+    }
+
+    /// The binaries that nodes have run so far, with notes and kept files.
+    pub fn binary_report(&self) -> BinaryReport {
+        self.io.binaries.report(|place| self.hosts[place].machine().read_all_files().into_iter().collect())
+    }
+
+    /// The processes of binaries that exist now.
+    pub fn running_binaries(&self) -> Vec<RunningBinary> {
+        let describe = |place| {
+            let path = self.io.binaries.binary_of(place)?.identity().path.clone();
+            let process_id = self.hosts[place].real_process_id()?;
+            Some(RunningBinary { node: self.place_name(place).to_owned(), path, process_id })
+        };
+        self.io.directory.places().filter_map(describe).collect()
     }
 }
 

@@ -30,7 +30,7 @@ pub(super) fn split_with(line: &str, joins_quotes: bool) -> Option<Vec<ConfigWor
 }
 
 /// A word as [`split`] reads it back, without quotes if it needs none.
-pub(in crate::settings) fn quoted_if_needed(word: &str) -> String {
+pub fn quoted_if_needed(word: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b'"' | b'\'' | b'\\');
     if !word.is_empty() && word.bytes().all(is_plain) { word.to_owned() } else { quoted(word) }
 }

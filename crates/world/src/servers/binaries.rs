@@ -1,0 +1,221 @@
+//! The binaries during one run: which binary each node runs now, the logs and the fatal error.
+
+use std::sync::Arc;
+
+use rcsim_binary::{Binary, BinaryError, Exit, Identity};
+use rcsim_engine::Nanos;
+use rcsim_observe::Place;
+use rcsim_observe::binaries::{BinaryReport, NodeFiles, UsedBinary};
+use rcsim_protocol::Version;
+use rcsim_protocol::settings::Release;
+use rcsim_scenario::{ConfigFile, Scenario};
+
+use super::configuration::{CONFIG_FILE, Configuration, settings_of_node};
+use super::refusals::{check_model_is_not_needed, initial_version};
+use super::{ServerError, Servers, closest_version};
+
+/// The number of log bytes that are kept at least.
+const KEPT_LOG_BYTES: usize = 4 * 1024;
+/// The number of log lines that an error shows.
+const SHOWN_LOG_LINES: usize = 5;
+/// A server prints this text when it refuses its configuration.
+const CONFIG_ERROR_MARK: &str = "FATAL CONFIG FILE ERROR";
+
+/// The state of all binaries of a run.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Binaries {
+    servers: Servers,
+    /// Indexed by `Place`; empty if all nodes run the model.
+    nodes: Vec<NodeServer>,
+    has_config_file: bool,
+    used_binaries: Vec<UsedBinary>,
+    notes: Vec<String>,
+    /// The first fatal error.
+    error: Option<ServerError>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct NodeServer {
+    name: String,
+    /// The binary of the running or next process; `None` for the model.
+    binary: Option<Arc<dyn Binary>>,
+    configuration: Configuration,
+    log: Vec<u8>,
+    /// The index in `log` at which the output of the latest process begins.
+    process_log_start: usize,
+}
+
+impl Binaries {
+    /// Selects the server of each node at time 0.
+    pub(crate) fn new(servers: &Servers, scenario: &Scenario) -> Result<Binaries, ServerError> {
+        if servers.is_empty() {
+            return Ok(Binaries::default());
+        }
+        check_model_is_not_needed(servers, scenario)?;
+        let names = scenario.node_names();
+        let mut binaries = Binaries {
+            servers: servers.clone(),
+            nodes: names
+                .iter()
+                .map(|name| NodeServer { name: name.clone(), ..NodeServer::default() })
+                .collect(),
+            has_config_file: scenario.cluster.config_file != ConfigFile::None,
+            ..Binaries::default()
+        };
+        for (place, name) in (0..).map(Place).zip(&names) {
+            binaries.select_server(place, initial_version(scenario, name), scenario);
+        }
+        Ok(binaries)
+    }
+
+    /// Selects the server for a node to which the scenario now gives `version`. Returns the version that the node really
+    /// has, which for a binary is the version closest to its release.
+    pub(crate) fn select_server(&mut self, place: Place, version: Version, scenario: &Scenario) -> Version {
+        let Some(node) = self.nodes.get_mut(place.index()) else { return version };
+        node.binary = self.servers.binary_for(&node.name, version).cloned();
+        let Some(binary) = node.binary.clone() else { return version };
+        let (identity, closest) = (binary.identity(), closest_version(&*binary));
+        let known_release = Release::of_server(&identity.product, &identity.release);
+        let release =
+            known_release.unwrap_or(Release::closest_to_server(&identity.product, &identity.release));
+        node.configuration = Configuration::new(settings_of_node(scenario, &node.name), release);
+        let server = format!("{} {}", identity.product, identity.release);
+        for setting in node.configuration.unknown_settings.clone() {
+            self.add_note(format!("{server} has no setting {setting}, so it runs without it."));
+        }
+        if known_release.is_none() {
+            self.add_note(format!(
+                "rcsim does not know {server}, and assumes the defaults and known weaknesses of {closest}."
+            ));
+        }
+        if closest != version && is_about_versions(scenario) {
+            self.add_note(format!(
+                "Nodes that the scenario gives the version {version} run {server}, so its expectations may not apply."
+            ));
+        }
+        closest
+    }
+
+    /// The binary of a node's running or next process; `None` for the model.
+    pub(crate) fn binary_of(&self, place: Place) -> Option<&Arc<dyn Binary>> {
+        self.nodes.get(place.index())?.binary.as_ref()
+    }
+
+    /// The command line of a node's binary, without the program's name.
+    pub(crate) fn arguments(&self, place: Place) -> Vec<String> {
+        match self.has_config_file {
+            true => vec![CONFIG_FILE.to_owned()],
+            false => self.nodes[place.index()].configuration.to_arguments(),
+        }
+    }
+
+    /// The path and the initial text of a binary's redis.conf; `None` if the scenario gives the nodes no such file.
+    pub(crate) fn config_file(&self, place: Place) -> Option<(&'static str, String)> {
+        self.has_config_file.then(|| (CONFIG_FILE, self.nodes[place.index()].configuration.to_file()))
+    }
+
+    pub(crate) fn keeps_inputs(&self) -> bool {
+        self.servers.keeps_inputs
+    }
+
+    /// Notes that a node has started a process of its binary.
+    pub(crate) fn note_start(&mut self, place: Place) {
+        let node = &mut self.nodes[place.index()];
+        node.process_log_start = node.log.len();
+        let Some(binary) = &node.binary else { return };
+        let Identity { path, product, release, sha256 } = binary.identity();
+        let index = self.used_binaries.iter().position(|used| used.sha256 == *sha256).unwrap_or_else(|| {
+            self.used_binaries.push(UsedBinary::new(
+                path,
+                product,
+                release,
+                sha256,
+                closest_version(&**binary),
+            ));
+            self.used_binaries.len() - 1
+        });
+        let places = &mut self.used_binaries[index].places;
+        if let Err(position) = places.binary_search(&place) {
+            places.insert(position, place);
+        }
+    }
+
+    pub(crate) fn append_log(&mut self, place: Place, bytes: &[u8]) {
+        let node = &mut self.nodes[place.index()];
+        node.log.extend_from_slice(bytes);
+        if !self.servers.keeps_files && node.log.len() > 2 * KEPT_LOG_BYTES {
+            let dropped = node.log.len() - KEPT_LOG_BYTES;
+            node.log.drain(..dropped);
+            node.process_log_start = node.process_log_start.saturating_sub(dropped);
+        }
+    }
+
+    /// Notes that a server has ended by itself, and fails the run if the server has rejected its configuration.
+    pub(crate) fn note_exit(&mut self, place: Place, now: Nanos, exit: Exit) {
+        let log = self.nodes[place.index()].process_log_lines();
+        if matches!(exit, Exit::Status(_)) && log.iter().any(|line| line.contains(CONFIG_ERROR_MARK)) {
+            let cause =
+                "the server rejects its configuration: change or remove the setting that its log names";
+            self.fail_because(place, now, cause.to_owned());
+        }
+    }
+
+    /// Fails the run because a binary cannot be simulated any further.
+    pub(crate) fn fail(&mut self, place: Place, now: Nanos, error: &BinaryError) {
+        self.fail_because(place, now, error.to_string());
+    }
+
+    /// Fails the run, unless it has failed before.
+    pub(crate) fn fail_because(&mut self, place: Place, now: Nanos, cause: String) {
+        let node = &self.nodes[place.index()];
+        let mut log = node.process_log_lines();
+        log.drain(..log.len().saturating_sub(SHOWN_LOG_LINES));
+        let (node, report) = (node.name.clone(), Box::default());
+        self.error.get_or_insert(ServerError::Failed { node, at_ns: now.0, cause, log, report });
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.error.is_some()
+    }
+
+    /// The fatal error of the run, with the report so far.
+    pub(crate) fn error(&self, report_so_far: impl FnOnce() -> BinaryReport) -> Option<ServerError> {
+        let mut error = self.error.clone()?;
+        if let ServerError::Failed { report, .. } = &mut error {
+            **report = report_so_far();
+        }
+        Some(error)
+    }
+
+    /// The report so far. `read_files` returns the files on a node's disk.
+    pub(crate) fn report(&self, read_files: impl Fn(Place) -> Vec<(String, Vec<u8>)>) -> BinaryReport {
+        let mut report = BinaryReport::default();
+        (report.binaries, report.notes) = (self.used_binaries.clone(), self.notes.clone());
+        for (place, node) in (0..).map(Place).zip(&self.nodes) {
+            if self.servers.keeps_files && self.used_binaries.iter().any(|used| used.places.contains(&place))
+            {
+                report.files.push(NodeFiles::new(node.name.clone(), node.log.clone(), read_files(place)));
+            }
+        }
+        report
+    }
+
+    fn add_note(&mut self, note: String) {
+        if !self.notes.contains(&note) {
+            self.notes.push(note);
+        }
+    }
+}
+
+impl NodeServer {
+    /// The lines that the latest process has logged, without empty lines.
+    fn process_log_lines(&self) -> Vec<String> {
+        let text = String::from_utf8_lossy(&self.log[self.process_log_start..]);
+        text.lines().filter(|line| !line.trim().is_empty()).map(str::to_owned).collect()
+    }
+}
+
+/// Whether the outcome that a scenario describes may depend on the versions of its nodes.
+fn is_about_versions(scenario: &Scenario) -> bool {
+    !scenario.expect.is_empty()
+}

@@ -1,0 +1,92 @@
+//! The scenarios that cannot run with the chosen binaries.
+
+use rcsim_protocol::{Settings, Version};
+use rcsim_scenario::{Action, Scenario};
+
+use super::configuration::settings_of_node;
+use super::{ServerError, Servers};
+
+/// Refuses a binary for a node or a version that the scenario does not have.
+pub(super) fn check_all_binaries_are_used(servers: &Servers, scenario: &Scenario) -> Result<(), ServerError> {
+    let nodes = scenario.node_names();
+    if let Some((name, _)) = servers.for_nodes.iter().find(|(name, _)| !nodes.iter().any(|it| **it == **name))
+    {
+        let nodes = match &nodes[..] {
+            [first, _, _, _, _, _, _, _, .., last] => format!("{first} to {last}"),
+            _ => nodes.join(", "),
+        };
+        return Err(ServerError::Refused(format!(
+            "a server binary is given for the node {name}, but the scenario has no such node: choose one of {nodes}"
+        )));
+    }
+    let mut versions: Vec<Version> = nodes.iter().map(|node| initial_version(scenario, node)).collect();
+    versions.extend(upgrade_versions(scenario));
+    versions.sort_unstable();
+    versions.dedup();
+    if let Some((unused, _)) = servers.for_versions.iter().find(|(version, _)| !versions.contains(version)) {
+        let versions = versions.iter().map(|version| version.name()).collect::<Vec<_>>().join(", ");
+        return Err(ServerError::Refused(format!(
+            "a server binary is given for the version {unused}, but no node of the scenario has that version: \
+             choose one of {versions}, or give the binary for all nodes"
+        )));
+    }
+    Ok(())
+}
+
+/// Refuses a scenario that asks of a binary's node something that only the model can do.
+pub(super) fn check_model_is_not_needed(servers: &Servers, scenario: &Scenario) -> Result<(), ServerError> {
+    let upgrades = upgrade_versions(scenario);
+    for node in scenario.node_names() {
+        let mut versions = upgrades.iter().copied().chain([initial_version(scenario, &node)]);
+        if versions.any(|version| servers.binary_for(&node, version).is_some()) {
+            check_node(scenario, &node).map_err(ServerError::Refused)?;
+        }
+    }
+    Ok(())
+}
+
+/// The version that the scenario gives a node at time 0.
+pub(super) fn initial_version(scenario: &Scenario, node: &str) -> Version {
+    scenario.cluster.node(node).and_then(|node| node.version).unwrap_or(scenario.cluster.version)
+}
+
+/// The versions with which the timeline or the nemesis restarts nodes.
+fn upgrade_versions(scenario: &Scenario) -> Vec<Version> {
+    let of_timeline = scenario.timeline.iter().filter_map(|entry| match entry.action {
+        Action::Upgrade { version, .. } => Some(version),
+        _ => None,
+    });
+    of_timeline.chain(scenario.nemesis.iter().flat_map(|nemesis| nemesis.versions.iter().copied())).collect()
+}
+
+fn check_node(scenario: &Scenario, node: &str) -> Result<(), String> {
+    let cluster = &scenario.cluster;
+    if !cluster.without.is_empty() || cluster.node(node).is_some_and(|node| !node.without.is_empty()) {
+        return Err(format!(
+            "the scenario switches rules off on {node} (`without`), which only the model can do: remove `without`, \
+             or let {node} run the model"
+        ));
+    }
+    let mut settings = Settings::default();
+    for (name, value) in settings_of_node(scenario, node) {
+        settings
+            .set(name, value)
+            .map_err(|error| format!("{node} has an invalid {name}: {}", error.reason))?;
+    }
+    let unsupported = [
+        (
+            settings.io_threads > 1,
+            "io-threads",
+            "I/O threads wait by spinning, so they cannot run in virtual time",
+        ),
+        (settings.tls_port != 0, "tls-port", "TLS is not simulated"),
+        (settings.tls_cluster, "tls-cluster", "TLS is not simulated"),
+        (settings.tls_replication, "tls-replication", "TLS is not simulated"),
+    ];
+    match unsupported.iter().find(|(is_set, ..)| *is_set) {
+        Some((_, name, reason)) => Err(format!(
+            "{node} cannot run a server binary with {name}, because {reason}: remove that setting"
+        )),
+        None => Ok(()),
+    }
+}
