@@ -18,9 +18,17 @@ shard=$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT
 jobs=${SLURM_CPUS_PER_TASK:-1}
 mkdir -p "$folder"
 
+# A folder does not store the paths of server binaries, so --resume needs them again.
+servers=() previous=
+for option in "$@"; do
+  if [ "$previous" = --server ]; then servers+=(--server "$option"); fi
+  if [[ $option == --server=* ]]; then servers+=("$option"); fi
+  previous=$option
+done
+
 code=0
 if [ -e "$part/sweep.json" ]; then
-  "$rcsim" explore --resume "$part" --jobs "$jobs" || code=$?
+  "$rcsim" explore --resume "$part" --jobs "$jobs" ${servers[@]+"${servers[@]}"} || code=$?
 else
   "$rcsim" explore "$scenario" --seeds "$seeds" --shard "$shard" --jobs "$jobs" --out "$part" "$@" || code=$?
 fi

@@ -114,7 +114,7 @@ const HOUSE: &[Arrows] = &[
         "cli",
         &[
             "protocol", "observe", "scenario", "report", "runner", "explore", "rcsim", "doctor", "logs",
-            "gateway", "lab", "trace",
+            "gateway", "lab", "trace", "driver",
         ],
         &[
             "clap",

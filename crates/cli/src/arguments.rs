@@ -4,6 +4,7 @@
 mod catalogues;
 mod imports;
 mod questions;
+mod servers;
 mod sweeps;
 
 use std::path::PathBuf;
@@ -19,6 +20,7 @@ pub(crate) use questions::{
     DiffArguments, ExplainArguments, LabArguments, LearnArguments, LessonFormat, ServeArguments, ServeFormat,
     StartDate,
 };
+pub(crate) use servers::{ServerArguments, ServerChoice};
 pub(crate) use sweeps::{
     AblateArguments, AblateFormat, CompareArguments, ExploreArguments, ExploreFormat, MergeArguments,
     PinArguments, ShrinkArguments,
@@ -34,6 +36,7 @@ Examples:
   rcsim run my.json --set cluster.settings.cluster-node-timeout=2000
   rcsim run my.json --format json | jq .verdict    one object for programs
   rcsim explore library/nemesis-3+3 --seeds 1000   a thousand seeds on all cores
+  rcsim run my.json --server ./valkey-server       real server binaries in virtual time, not the model
   rcsim shrink my.json --seed 7 --out small.json   a small scenario that shows the same
   rcsim explain small.json                         how it came about, step by step
   rcsim serve                                      a cluster for your own client, on port 7000 and up
@@ -54,7 +57,10 @@ Examples:
   rcsim run my.json --trace run.pcapng             all network packets, for Wireshark
   rcsim run my.json --history history.edn          what clients saw, for other checkers
   rcsim run lessons/kill-a-master --html run.html  the run as a page, to be leafed through
-  rcsim run my.json --twice                        is the same input the same run?";
+  rcsim run my.json --twice                        is the same input the same run?
+  rcsim run my.json --server redis-server          real server binaries in virtual time, not the model
+  rcsim run my.json --server n1=./valkey-server    one binary among models
+  rcsim run my.json --server redis-server --logs logs --debug-at 20s";
 
 const CLI_EXAMPLES: &str = "\
 Examples:
@@ -218,6 +224,8 @@ pub(crate) struct RunArguments {
     pub(crate) scenario: Option<String>,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
     /// End the run at this virtual time, such as 45s, instead of the end of the scenario
     #[arg(long, value_name = "TIME", value_parser = span)]
     pub(crate) until: Option<Span>,
@@ -244,6 +252,12 @@ pub(crate) struct RunArguments {
     /// Use only the kinds of faults that a sweep with --swarm would use for this seed
     #[arg(long)]
     pub(crate) swarm: bool,
+    /// Write the log, nodes.conf and data files of each server binary to this new or empty folder
+    #[arg(long, value_name = "FOLDER", requires = "choices")]
+    pub(crate) logs: Option<PathBuf>,
+    /// Stop at this virtual time, print a gdb command for each server binary, and wait for Enter
+    #[arg(long, value_name = "TIME", value_parser = span, requires = "choices")]
+    pub(crate) debug_at: Option<Span>,
 }
 
 /// How to treat findings that are known weaknesses of real servers.
@@ -343,6 +357,8 @@ pub(crate) struct CallArguments {
     pub(crate) scenario: String,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
     /// The virtual time at which to run redis-cli [default: the end of the scenario]
     #[arg(long, value_name = "TIME", value_parser = span)]
     pub(crate) at: Option<Span>,
@@ -356,7 +372,9 @@ pub(crate) struct CallArguments {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct BenchArguments {
-    /// Sizes of the clusters, in nodes [default: 6,50,200,1000; with clients 6]
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
+    /// Sizes of the clusters, in nodes [default: 6,50,200,1000; with --server 6,30; with clients 6]
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=4000))]
     pub(crate) nodes: Option<Vec<u32>>,
     /// Add this many clients, each with 64 operations in progress

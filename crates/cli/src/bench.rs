@@ -1,16 +1,26 @@
 //! `rcsim bench`: measures the speed of simulated clusters on this machine.
 
-use rcsim_runner::{BenchCluster, BenchRun};
+use rcsim_runner::{BenchCluster, BenchRun, Keep, Options, Servers};
+use rcsim_scenario::Scenario;
 
-use crate::arguments::BenchArguments;
+use crate::arguments::{BenchArguments, ScenarioArguments};
 use crate::exit::{CommandError, Exit};
+use crate::servers::OpenBinaries;
+use crate::source;
 use crate::stopwatch::Stopwatch;
 use crate::terminal::Terminal;
 
 /// The default cluster sizes without clients, and with clients.
 const QUIET: &[u32] = &[6, 50, 200, 1000];
 const LOADED: &[u32] = &[6];
-/// Duration of the warm-up of a cluster with clients, in ms, so that they have their slot maps and connections.
+/// The default cluster sizes for server binaries without clients.
+const QUIET_BINARIES: &[u32] = &[6, 30];
+/// A server binary runs this many times fewer virtual seconds than the model by default.
+const BINARY_SLOWDOWN: u32 = 10;
+/// The scenarios whose complete runs are measured with server binaries, and the number of seeds of each.
+const WHOLE_RUNS: [(&str, u64); 2] = [("lessons/kill-a-master", 5), ("library/nemesis-3+3", 3)];
+/// Duration of the warm-up of a cluster with clients, in ms, so that they have their slot maps and connections. It also
+/// keeps the start of server binaries out of the measurement.
 const WARM_UP_MS: u64 = 200;
 
 /// Measures a cluster of each size, with or without clients, and prints a line for each.
@@ -18,18 +28,32 @@ pub(crate) fn bench(arguments: &BenchArguments, terminal: &Terminal) -> Result<E
     if cfg!(debug_assertions) {
         terminal.note("this binary is not optimised; for figures use `cargo run --release -- bench`");
     }
-    match arguments.clients {
-        None => quiet(arguments, terminal),
-        Some(clients) => under_load(arguments, clients, terminal),
+    let binaries = OpenBinaries::open(&arguments.servers)?;
+    let servers = binaries.servers_for(&Scenario::named("bench"))?;
+    if !servers.is_empty() {
+        terminal.result(&format!("{}\n", rcsim_explore::BinaryRecord::describe(&binaries.records())))?;
     }
+    match arguments.clients {
+        None => quiet(arguments, &servers, terminal)?,
+        Some(clients) => under_load(arguments, &servers, clients, terminal)?,
+    }
+    if !servers.is_empty() && arguments.nodes.is_none() && arguments.clients.is_none() {
+        whole_runs(arguments.seed, &servers, terminal)?;
+    }
+    Ok(Exit::Done)
 }
 
-fn quiet(arguments: &BenchArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+fn quiet(arguments: &BenchArguments, servers: &Servers, terminal: &Terminal) -> Result<(), CommandError> {
     let names = ["nodes", "virtual s", "wall ms", "events", "messages", "events/s", "virtual s/s"];
     terminal.result(&line(&names.map(str::to_owned)))?;
-    for &nodes in arguments.nodes.as_deref().unwrap_or(QUIET) {
-        let seconds = arguments.seconds.unwrap_or(default_seconds(nodes));
-        let (run, wall_ms) = measure(&mut BenchCluster::formed(nodes, arguments.seed), seconds);
+    let (sizes, slowdown) = if servers.is_empty() { (QUIET, 1) } else { (QUIET_BINARIES, BINARY_SLOWDOWN) };
+    for &nodes in arguments.nodes.as_deref().unwrap_or(sizes) {
+        let seconds = arguments.seconds.unwrap_or(default_seconds(nodes) / slowdown);
+        let mut cluster = BenchCluster::with_servers(nodes, 0, arguments.seed, servers)?;
+        if !servers.is_empty() {
+            cluster.run(WARM_UP_MS);
+        }
+        let (run, wall_ms) = measure(&mut cluster, seconds)?;
         terminal.result(&line(&[
             nodes.to_string(),
             seconds.to_string(),
@@ -40,17 +64,22 @@ fn quiet(arguments: &BenchArguments, terminal: &Terminal) -> Result<Exit, Comman
             format!("{:.1}", f64::from(seconds) / (wall_ms / 1000.0).max(1e-9)),
         ]))?;
     }
-    Ok(Exit::Done)
+    Ok(())
 }
 
-fn under_load(arguments: &BenchArguments, clients: u32, terminal: &Terminal) -> Result<Exit, CommandError> {
+fn under_load(
+    arguments: &BenchArguments,
+    servers: &Servers,
+    clients: u32,
+    terminal: &Terminal,
+) -> Result<(), CommandError> {
     let names = ["nodes", "clients", "virtual s", "wall ms", "operations", "operations/s", "events/s"];
     terminal.result(&line(&names.map(str::to_owned)))?;
     for &nodes in arguments.nodes.as_deref().unwrap_or(LOADED) {
-        let mut cluster = BenchCluster::under_load(nodes, clients, arguments.seed);
+        let mut cluster = BenchCluster::with_servers(nodes, clients, arguments.seed, servers)?;
         cluster.run(WARM_UP_MS);
         let seconds = arguments.seconds.unwrap_or(5);
-        let (run, wall_ms) = measure(&mut cluster, seconds);
+        let (run, wall_ms) = measure(&mut cluster, seconds)?;
         terminal.result(&line(&[
             nodes.to_string(),
             clients.to_string(),
@@ -61,13 +90,38 @@ fn under_load(arguments: &BenchArguments, clients: u32, terminal: &Terminal) -> 
             per_second(run.events, wall_ms),
         ]))?;
     }
-    Ok(Exit::Done)
+    Ok(())
 }
 
-fn measure(cluster: &mut BenchCluster, seconds: u32) -> (BenchRun, f64) {
+/// Measures runs as a sweep makes them: with the start of all processes, the clients and the checkers.
+fn whole_runs(first_seed: u64, servers: &Servers, terminal: &Terminal) -> Result<(), CommandError> {
+    let row = |[name, seeds, virtual_s, wall_ms, rate]: [&str; 5]| {
+        format!("{name:<24}  {seeds:>5}  {virtual_s:>13}  {wall_ms:>11}  {rate:>7}\n")
+    };
+    terminal
+        .result(&format!("\n{}", row(["scenario", "seeds", "virtual s/run", "wall ms/run", "runs/s"])))?;
+    for (name, seeds) in WHOLE_RUNS {
+        let (scenario, _) =
+            source::scenario(&source::embedded(name), &ScenarioArguments::default(), terminal)?;
+        let (watch, mut sim_ns) = (Stopwatch::start(), 0);
+        for seed in (0..seeds).map(|index| first_seed.wrapping_add(index)) {
+            let options = Options { keep: Keep::Nothing, ..Options::seeded(seed) };
+            sim_ns +=
+                rcsim_runner::run_with_servers(&scenario, &options, servers, &|| true, &mut ())?.0.sim_ns;
+        }
+        let wall_ms = watch.millis() / seeds as f64;
+        let virtual_s = (sim_ns / seeds / 1_000_000_000).to_string();
+        let (wall_ms, rate) = (format!("{wall_ms:.1}"), format!("{:.2}", 1000.0 / wall_ms));
+        terminal.result(&row([name, &seeds.to_string(), &virtual_s, &wall_ms, &rate]))?;
+    }
+    Ok(())
+}
+
+fn measure(cluster: &mut BenchCluster, seconds: u32) -> Result<(BenchRun, f64), CommandError> {
     let watch = Stopwatch::start();
     let run = cluster.run(u64::from(seconds) * 1000);
-    (run, watch.millis())
+    let wall_ms = watch.millis();
+    cluster.server_error().map_or(Ok((run, wall_ms)), |error| Err(error.into()))
 }
 
 fn per_second(count: u64, wall_ms: f64) -> String {

@@ -9,12 +9,13 @@ use rcsim_scenario::CommandLine;
 use crate::arguments::CallArguments;
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
-use crate::{interrupt, source};
+use crate::{interrupt, servers, source};
 
 /// Runs the scenario and the program, and prints the program's output. The exit code is that of the program.
 pub(crate) fn call(arguments: &CallArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = source::find(Some(&arguments.scenario))?;
     let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
+    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
     let line = CommandLine::from_words(&arguments.words);
     if let Some(name) = line.nodes().find(|name| !is_node(&scenario, name)) {
         return Err(CommandError::Message(format!("there is no node \"{name}\" in {}", source.name)));
@@ -24,7 +25,15 @@ pub(crate) fn call(arguments: &CallArguments, terminal: &Terminal) -> Result<Exi
     let at = arguments.at.unwrap_or(scenario.until);
     let interrupted = interrupt::flag();
     let go_on = || !interrupted.load(Ordering::Relaxed);
-    let run = rcsim_runner::call_program(&scenario, seed, at, line, arguments.limit, &go_on);
+    let run = rcsim_runner::call_program_with_servers(
+        &scenario,
+        seed,
+        &servers,
+        at,
+        line,
+        arguments.limit,
+        &go_on,
+    )?;
     show(&run, terminal)?;
     let shown = run.shown();
     let is_local = |line: &str| line.starts_with("Could not connect to ") && line.contains(" at 127.0.0.1:");

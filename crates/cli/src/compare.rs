@@ -1,13 +1,18 @@
-//! `rcsim compare`: the same seeds with other settings or versions, side by side.
+//! `rcsim compare`: the same seeds with other settings, versions or server binaries, side by side.
 
 use rcsim_explore::compare::{Compared, Comparison, PageCommands, ResultsFile, Variant};
 use rcsim_explore::{RunConclusion, Seeds};
 use rcsim_observe::Verdict;
+use rcsim_protocol::Version;
+use rcsim_runner::Servers;
 
-use crate::arguments::{CompareArguments, ExploreFormat, MergeArguments, ScenarioArguments, TableFormat};
+use crate::arguments::{
+    CompareArguments, ExploreFormat, MergeArguments, ServerArguments, ServerChoice, TableFormat,
+};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
 use crate::progress::Spinner;
+use crate::servers::OpenBinaries;
 use crate::terminal::Terminal;
 use crate::{interrupt, reproduction, source};
 
@@ -16,7 +21,7 @@ const MOST_VARIANTS: usize = 200;
 
 /// Runs every combination with the same seeds, and prints a table.
 pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let whole = comparison(arguments, terminal)?;
+    let (whole, servers) = comparison(arguments, terminal)?;
     let seeds = arguments.shard.map_or(Ok(whole.seeds), |shard| whole.seeds.of_shard(shard));
     let comparison = Comparison { seeds: seeds.map_err(|error| because(&error))?, ..whole.clone() };
     let page = arguments.html.as_deref().map(Destination::open).transpose()?;
@@ -36,7 +41,7 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
     let jobs = arguments.parallel.jobs();
     let all = comparison.variants.len() as u64 * comparison.seeds.count();
     let spinner = Spinner::new("comparing", terminal);
-    comparison.run(jobs, interrupted, &earlier, &mut |run, figures| {
+    let ran = comparison.run(&servers, jobs, interrupted, &earlier, &mut |run, figures| {
         if let Some(file) = &mut file {
             failure = failure.take().or(file.add(run, &figures).err());
         }
@@ -44,6 +49,10 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
         spinner.update(format!("{} of {all} runs", done.len()));
     });
     drop(spinner);
+    if let Err(run) = ran {
+        let again = reproduction::of_compared(arguments, &comparison.variants[run.variant], run.seed);
+        return Err(CommandError::from_lines(&format!("{run}\nto repeat it: {again}")));
+    }
     if let Some(page) = page {
         let commands = PageCommands {
             again: reproduction::of_comparison(arguments, whole.seeds.first()),
@@ -107,8 +116,11 @@ fn because(error: &dyn std::error::Error) -> CommandError {
     CommandError::Message(error.to_string())
 }
 
-/// Every combination of the values that are varied.
-fn comparison(arguments: &CompareArguments, terminal: &Terminal) -> Result<Comparison, CommandError> {
+/// Every combination of the values that are varied, and the servers of each.
+fn comparison(
+    arguments: &CompareArguments,
+    terminal: &Terminal,
+) -> Result<(Comparison, Vec<Servers>), CommandError> {
     let text =
         source::readable(source::find(Some(&arguments.scenario))?, &arguments.common.compose, terminal)?;
     let mut varied: Vec<(String, Vec<String>)> = Vec::new();
@@ -135,15 +147,40 @@ fn comparison(arguments: &CompareArguments, terminal: &Terminal) -> Result<Compa
             .collect();
     }
     let mut first = 1;
-    let mut variants = Vec::new();
+    let (mut variants, mut servers, mut binaries) = (Vec::new(), Vec::new(), OpenBinaries::default());
     for values in combinations {
-        let set = [arguments.common.set.as_slice(), &values].concat();
-        let common = ScenarioArguments { set, ..arguments.common.clone() };
+        let (common, chosen) = arguments.of_variant(&values);
+        check_model_is_used(&values, &chosen)?;
+        binaries = binaries.reopen(&chosen)?;
         let (scenario, seed) = source::scenario(&text, &common, terminal)?;
         first = seed;
-        variants.push(Variant { values, scenario });
+        servers.push(binaries.servers_for(&scenario)?);
+        variants.push(Variant { values, scenario, binaries: binaries.records() });
     }
     let seeds =
         Seeds::new(first, arguments.seeds).map_err(|error| CommandError::Message(error.to_string()))?;
-    Ok(Comparison { variants, seeds, known_weaknesses: arguments.known_weaknesses.into() })
+    Ok((Comparison { variants, seeds, known_weaknesses: arguments.known_weaknesses.into() }, servers))
+}
+
+/// Refuses the value `model` for nodes that a wider choice would give a binary, because the row would be named wrongly.
+fn check_model_is_used(values: &[(String, String)], chosen: &ServerArguments) -> Result<(), CommandError> {
+    let width = |choice: &ServerChoice| match choice.nodes.as_deref().map(Version::named) {
+        None => 2,
+        Some(Some(_)) => 1,
+        Some(None) => 0,
+    };
+    for (path, value) in values {
+        let Some(model) = ServerChoice::of_varied(path, value).filter(ServerChoice::is_model) else {
+            continue;
+        };
+        let covers = |other: &&ServerChoice| other.nodes == model.nodes || width(other) > width(&model);
+        if let Some(other) = chosen.choices.iter().find(covers) {
+            return Err(CommandError::Message(format!(
+                "--vary {path}=model does not take these nodes from {}; name each node that runs that binary, as in \
+                 --server n1=PATH",
+                other.path
+            )));
+        }
+    }
+    Ok(())
 }

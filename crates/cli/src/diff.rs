@@ -25,7 +25,7 @@ pub(crate) fn diff(arguments: &DiffArguments, terminal: &Terminal) -> Result<Exi
             common: common.clone(),
             ..RunArguments::default()
         };
-        Ok((scenario, seed, reproduction::of_run(&again, seed)))
+        Ok::<_, CommandError>((scenario, seed, reproduction::of_run(&again, seed)))
     };
     let one_source = source::find(Some(&arguments.scenario))?;
     // A pipe can only be read once.

@@ -18,6 +18,11 @@ use crate::{checks, interrupt, source};
 
 /// Searches, and prints what was found.
 pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    if !arguments.servers.choices.is_empty() {
+        let why = "--exhaustive needs the model, because it moves single timers of a node; leave out --server, or sweep \
+                   over seeds";
+        return Err(CommandError::Message(why.to_owned()));
+    }
     let source = source::find(arguments.scenario.as_deref())?;
     let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
     let name = scenario.name.clone();

@@ -60,8 +60,18 @@ impl From<Exit> for ExitCode {
 pub(crate) enum CommandError {
     /// The error message: lower case, without a full stop.
     Message(String),
+    /// An error message, and further lines that belong to it, such as the end of a log.
+    Detailed(String, Vec<String>),
     /// The diagnostics were already printed.
     AlreadyPrinted,
+}
+
+impl CommandError {
+    /// An error whose text may have several lines.
+    pub(crate) fn from_lines(text: &str) -> CommandError {
+        let mut lines = text.lines().map(str::to_owned);
+        CommandError::Detailed(lines.next().unwrap_or_default(), lines.collect())
+    }
 }
 
 /// Ends the process after invalid arguments or a request for help. The arguments in the message are escaped.
@@ -81,6 +91,11 @@ pub(crate) fn guarded(terminal: &Terminal, command: impl FnOnce() -> Result<Exit
         Ok(Err(CommandError::AlreadyPrinted)) => Exit::Usage,
         Ok(Err(CommandError::Message(what))) => {
             terminal.error(&what);
+            Exit::Usage
+        }
+        Ok(Err(CommandError::Detailed(what, lines))) => {
+            terminal.error(&what);
+            lines.iter().for_each(|line| terminal.aside(&format!("{}\n", in_line(line))));
             Exit::Usage
         }
         Err(_) => {

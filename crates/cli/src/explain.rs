@@ -13,7 +13,7 @@ use rcsim_scenario::{Expectation, Scenario, State, Target};
 use crate::arguments::{ExplainArguments, RunArguments, TableFormat};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::{Ansi, Terminal};
-use crate::{interrupt, reproduction, source};
+use crate::{interrupt, reproduction, servers, source};
 
 /// The event that is explained by default if there is no finding and no lost write.
 const DEFAULT_EVENT: &str = "promoted";
@@ -22,12 +22,13 @@ const DEFAULT_EVENT: &str = "promoted";
 pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = source::find(Some(&arguments.scenario))?;
     let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
+    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
     let known_weaknesses = arguments.known_weaknesses.into();
     let options = Options { keep: Keep::All, known_weaknesses, ..Options::seeded(seed) };
     let interrupted = interrupt::flag();
     let mut states = NodeStates::default();
     let go_on = || !interrupted.load(Ordering::Relaxed);
-    let run = rcsim_runner::run_observed(&scenario, &options, &go_on, &mut states);
+    let (run, _) = rcsim_runner::run_with_servers(&scenario, &options, &servers, &go_on, &mut states)?;
     if interrupted.load(Ordering::Relaxed) {
         terminal.interrupted("the run was broken off, so nothing can be explained");
         return Ok(Exit::Interrupted);
@@ -42,6 +43,7 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
             let again = RunArguments {
                 scenario: Some(arguments.scenario.clone()),
                 common: arguments.common.clone(),
+                servers: arguments.servers.clone(),
                 known_weaknesses: arguments.known_weaknesses,
                 ..RunArguments::default()
             };

@@ -6,14 +6,16 @@ use std::time::Duration;
 
 use rcsim_explore::human::SweepInfo;
 use rcsim_explore::{
-    Control, EarlierResults, Folder, Method, NoNemesis, Seeds, SweepDefinition, SweepStop, Swept, VERSION,
-    human, json,
+    BinaryRecord, Control, EarlierResults, Folder, Method, NoNemesis, Seeds, SweepDefinition, SweepError,
+    SweepStop, Swept, VERSION, human, json,
 };
 use rcsim_report::{Plain, shell};
+use rcsim_runner::Servers;
 
-use crate::arguments::{ExploreArguments, ExploreFormat, MergeArguments};
+use crate::arguments::{ExploreArguments, ExploreFormat, MergeArguments, ServerArguments};
 use crate::exit::{CommandError, Exit};
 use crate::progress::ProgressDisplay;
+use crate::servers::OpenBinaries;
 use crate::terminal::{Ansi, Terminal};
 use crate::{checks, exhaustive, interrupt, reproduction, source};
 
@@ -22,18 +24,24 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
     if arguments.exhaustive {
         return exhaustive::search(arguments, terminal);
     }
-    let (description, mut folder) = prepare(arguments, terminal)?;
+    let (description, servers, mut folder) = prepare(arguments, terminal)?;
     let sweep = description.sweep().map_err(because)?;
     let interrupted = interrupt::flag();
     let jobs = arguments.parallel.jobs();
     let budget = arguments.budget.map(|budget| Duration::from_nanos(budget.as_nanos()));
     let control = Control { jobs, budget, interrupted };
     let mut meter = ProgressDisplay::new(sweep.seeds.count(), terminal);
-    let swept =
-        sweep.run(&control, folder.as_mut(), &mut |progress| meter.show(progress)).map_err(because)?;
+    let swept = match sweep.run(&servers, &control, folder.as_mut(), &mut |progress| meter.show(progress)) {
+        Err(SweepError::Run(run)) => {
+            let folder = folder.as_ref().map(Folder::path);
+            let again = reproduction::of_seed(&description, &arguments.servers, folder, run.seed);
+            return Err(CommandError::from_lines(&format!("{run}\nto repeat it: {again}")));
+        }
+        swept => swept.map_err(because)?,
+    };
     meter.finish(&swept, jobs);
     let file = arguments.scenario.clone().filter(|name| Path::new(name).is_file());
-    finish((&description, &swept), folder, (arguments.format, file), terminal)
+    finish((&description, &swept), &arguments.servers, folder, (arguments.format, file), terminal)
 }
 
 /// Merges the parts of a sweep, and prints the results.
@@ -41,14 +49,21 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     if arguments.parts.first().is_some_and(|part| part.is_file()) {
         return crate::compare::merge(arguments, terminal);
     }
+    let (_, first) = Folder::open_to_read(&arguments.parts[0]).map_err(because)?;
+    let mut servers = ServerArguments { choices: arguments.servers.clone() };
+    match servers.choices.is_empty() {
+        true => servers = ServerArguments::placeholders(&first.binaries),
+        false => check_same_binaries(&arguments.parts[0], &first.binaries, &OpenBinaries::open(&servers)?)?,
+    }
     let (folder, description, swept) =
         rcsim_explore::merge(&arguments.parts, &arguments.out).map_err(because)?;
-    finish((&description, &swept), Some(folder), (arguments.format, None), terminal)
+    finish((&description, &swept), &servers, Some(folder), (arguments.format, None), terminal)
 }
 
 /// Completes the folder, prints the results, and returns the verdict. Annotations are about the file.
 fn finish(
     (description, swept): (&SweepDefinition, &Swept),
+    servers: &ServerArguments,
     mut folder: Option<Folder>,
     (format, file): (ExploreFormat, Option<String>),
     terminal: &Terminal,
@@ -56,17 +71,16 @@ fn finish(
     if let Some(folder) = &mut folder {
         let sweep = description.sweep().map_err(because)?;
         let path = folder.path().to_owned();
-        let command = |seed| reproduction::of_seed(description, Some(&path), seed);
+        let command = |seed| reproduction::of_seed(description, servers, Some(&path), seed);
         let summary = json::to_json(description, swept, &command).to_string();
         let mut scenario_of = |seed| swept.grown.get(&seed).cloned().unwrap_or_else(|| sweep.resolved(seed));
         folder.finish(&mut scenario_of, &summary).map_err(because)?;
     }
-    print((format, file), description, swept, folder.as_ref(), terminal)?;
+    print((format, file), description, swept, servers, folder.as_ref(), terminal)?;
     if swept.stop == SweepStop::Interrupted {
         terminal.interrupted(&match &folder {
             Some(folder) => {
-                let path = folder.path().display().to_string();
-                let again = shell::command(&["rcsim", "explore", "--resume", &path]);
+                let again = reproduction::of_resuming(folder.path(), servers);
                 format!("every finished run is kept; to go on: {again}")
             }
             None => "the report has every finished run; with --out FOLDER the sweep could go on".to_owned(),
@@ -75,12 +89,17 @@ fn finish(
     Ok(if swept.stop == SweepStop::Interrupted { Exit::Interrupted } else { Exit::of(swept.ended()) })
 }
 
-/// The definition of the sweep and its folder, which is new or existing.
+/// The definition of the sweep, its servers, and its folder, which is new or existing.
 fn prepare(
     arguments: &ExploreArguments,
     terminal: &Terminal,
-) -> Result<(SweepDefinition, Option<Folder>), CommandError> {
+) -> Result<(SweepDefinition, Servers, Option<Folder>), CommandError> {
+    let binaries = OpenBinaries::open(&arguments.servers)?;
     if let Some(path) = &arguments.resume {
+        // Check this before the folder is changed.
+        let (_, stored) = Folder::open_to_read(path).map_err(because)?;
+        check_same_binaries(path, &stored.binaries, &binaries)?;
+        let servers = binaries.servers_for(&stored.scenario)?;
         let (folder, description) = Folder::open(path).map_err(because)?;
         if let Some(EarlierResults { version, path }) = folder.earlier() {
             terminal.note(&format!(
@@ -88,10 +107,11 @@ fn prepare(
                 path.display()
             ));
         }
-        return Ok((description, Some(folder)));
+        return Ok((description, servers, Some(folder)));
     }
     let source = source::find(arguments.scenario.as_deref())?;
     let (scenario, first) = source::scenario(&source, &arguments.common, terminal)?;
+    let servers = binaries.servers_for(&scenario)?;
     let seeds = Seeds::new(first, arguments.seeds).map_err(because)?;
     let description = SweepDefinition {
         version: VERSION.to_owned(),
@@ -105,6 +125,7 @@ fn prepare(
             _ => Method::Plain,
         },
         known_weaknesses: arguments.known_weaknesses.into(),
+        binaries: binaries.records(),
     };
     // Check this before the folder is created.
     description.part().map_err(because)?;
@@ -112,26 +133,47 @@ fn prepare(
         return Err(because(NoNemesis));
     }
     let folder = arguments.out.as_deref().map(|path| Folder::create(path, &description)).transpose();
-    Ok((description, folder.map_err(because)?))
+    Ok((description, servers, folder.map_err(because)?))
+}
+
+/// Refuses other servers than those that made the results in a folder.
+fn check_same_binaries(
+    folder: &Path,
+    stored: &[BinaryRecord],
+    given: &OpenBinaries,
+) -> Result<(), CommandError> {
+    let given = given.records();
+    if given == stored {
+        return Ok(());
+    }
+    let next_step = match stored {
+        [] => "leave out --server".to_owned(),
+        _ => format!("give {}", shell::command(&ServerArguments::placeholders(stored).words())),
+    };
+    let (folder, stored, given) =
+        (folder.display(), BinaryRecord::describe(stored), BinaryRecord::describe(&given));
+    Err(CommandError::Message(format!(
+        "the sweep in {folder} was made with {stored}, and this command has {given}; {next_step}, or start a new sweep"
+    )))
 }
 
 fn print(
     (format, file): (ExploreFormat, Option<String>),
     description: &SweepDefinition,
     swept: &Swept,
+    servers: &ServerArguments,
     folder: Option<&Folder>,
     terminal: &Terminal,
 ) -> Result<(), CommandError> {
-    let command = |seed| reproduction::of_seed(description, folder.map(Folder::path), seed);
+    let command = |seed| reproduction::of_seed(description, servers, folder.map(Folder::path), seed);
     if let Some(folder) = folder {
         terminal.note(&format!("results and failing scenarios are in {}", folder.path().display()));
     }
     let again = match folder {
         Some(folder) if swept.stop != SweepStop::Complete => {
-            let path = folder.path().display().to_string();
-            shell::command(&["rcsim", "explore", "--resume", &path])
+            reproduction::of_resuming(folder.path(), servers)
         }
-        _ => reproduction::of_sweep(description),
+        _ => reproduction::of_sweep(description, servers),
     };
     let about = SweepInfo { command: &command, again };
     match format {

@@ -31,3 +31,11 @@ pub(crate) fn flag() -> &'static AtomicBool {
     IS_HEEDED.store(true, Ordering::Relaxed);
     &RAISED
 }
+
+/// Runs a function that blocks and cannot check the flag. Meanwhile the first Ctrl-C ends the process.
+pub(crate) fn ending_at_once<T>(wait: impl FnOnce() -> T) -> T {
+    let was_heeded = IS_HEEDED.swap(false, Ordering::Relaxed);
+    let result = wait();
+    IS_HEEDED.store(was_heeded, Ordering::Relaxed);
+    result
+}

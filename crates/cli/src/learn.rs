@@ -64,7 +64,7 @@ fn other_lesson(words: &[String]) -> Result<LearnArguments, String> {
     if let Some(name) = &other.lesson {
         let found = course_name(name).and_then(|known| source::find(Some(known.unwrap_or(name))));
         found.map_err(|error| match error {
-            CommandError::Message(why) => why,
+            CommandError::Message(why) | CommandError::Detailed(why, _) => why,
             CommandError::AlreadyPrinted => String::new(),
         })?;
     }

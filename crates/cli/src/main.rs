@@ -7,6 +7,7 @@
 //! | [`run`], [`explore`], [`call`], [`check`], [`plan`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`serve`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
 //! | [`source`], [`library`] | finds scenarios: files, standard input, embedded scenarios |
 //! | [`header`], [`reproduction`] | the first and the last part of a report: the options, and the command that repeats the run |
+//! | [`servers`], [`log_folder`], [`debugger`] | server binaries: `--server`, `--logs` and `--debug-at` |
 //! | [`checks`] | results for continuous integration |
 //! | [`faults`] | the documentation of all faults |
 //! | [`terminal`] | all output of the command |
@@ -35,6 +36,7 @@ mod check;
 mod checks;
 mod compare;
 mod compose;
+mod debugger;
 mod destination;
 mod diff;
 mod doctor;
@@ -51,6 +53,7 @@ mod interrupt;
 mod lab;
 mod learn;
 mod list;
+mod log_folder;
 mod logs;
 mod observers;
 mod plan;
@@ -60,6 +63,7 @@ mod rules;
 mod run;
 mod schema;
 mod serve;
+mod servers;
 mod shrink;
 mod source;
 mod stopwatch;

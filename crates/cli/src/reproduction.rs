@@ -8,7 +8,7 @@ use rcsim_report::shell;
 use rcsim_runner::KnownWeaknesses;
 
 use crate::arguments::{
-    CompareArguments, ExploreArguments, KnownWeaknessMode, RunArguments, ScenarioArguments,
+    CompareArguments, ExploreArguments, KnownWeaknessMode, RunArguments, ScenarioArguments, ServerArguments,
 };
 use crate::{library, source};
 
@@ -18,6 +18,7 @@ pub(crate) fn of_run(arguments: &RunArguments, seed: u64) -> String {
     words.extend(scenario(arguments.scenario.as_deref()));
     words.extend(["--seed".to_owned(), seed.to_string()]);
     words.extend(changes(&arguments.common));
+    words.extend(arguments.servers.words());
     if let Some(until) = arguments.until {
         words.extend(["--until".to_owned(), until.to_string()]);
     }
@@ -34,6 +35,7 @@ pub(crate) fn with_creation(arguments: &RunArguments) -> String {
     let mut words = vec!["rcsim".to_owned(), "run".to_owned()];
     words.extend(scenario(arguments.scenario.as_deref()));
     words.extend(changes(&arguments.common));
+    words.extend(arguments.servers.words());
     words.push("--create".to_owned());
     shell::command(&words)
 }
@@ -60,23 +62,25 @@ pub(crate) fn of_comparison(arguments: &CompareArguments, first_seed: u64) -> St
     words.extend(["--seeds".to_owned(), arguments.seeds.to_string()]);
     words.extend(arguments.shard.iter().flat_map(|shard| ["--shard".to_owned(), shard.to_string()]));
     words.extend(changes(&arguments.common));
+    words.extend(arguments.servers.words());
     words.extend(known_weaknesses(arguments.known_weaknesses));
     shell::command(&words)
 }
 
 /// The command that shows one run of a comparison.
 pub(crate) fn of_compared(arguments: &CompareArguments, variant: &Variant, seed: u64) -> String {
-    let set = [arguments.common.set.as_slice(), &variant.values].concat();
+    let (common, servers) = arguments.of_variant(&variant.values);
     let run = RunArguments {
         scenario: Some(arguments.scenario.clone()),
-        common: ScenarioArguments { set, ..arguments.common.clone() },
+        common,
+        servers,
         known_weaknesses: arguments.known_weaknesses,
         ..RunArguments::default()
     };
     of_run(&run, seed)
 }
 
-/// The words of the command that runs one seed of a sweep, without the seed.
+/// The words of the command that runs one seed of a sweep, without the seed. They are stored, so they name no binary.
 pub(crate) fn of_one_seed(arguments: &ExploreArguments) -> Vec<String> {
     let mut words = vec!["rcsim".to_owned(), "run".to_owned()];
     words.extend(scenario(arguments.scenario.as_deref()));
@@ -87,23 +91,29 @@ pub(crate) fn of_one_seed(arguments: &ExploreArguments) -> Vec<String> {
 }
 
 /// The command that repeats a seed of a sweep. Derived plans are only available in the folder.
-pub(crate) fn of_seed(description: &SweepDefinition, folder: Option<&Path>, seed: u64) -> String {
+pub(crate) fn of_seed(
+    description: &SweepDefinition,
+    servers: &ServerArguments,
+    folder: Option<&Path>,
+    seed: u64,
+) -> String {
     match (description.method, folder) {
         (Method::Guided, Some(folder)) => {
             let kept = folder.join(format!("failures/seed-{seed}.json"));
             let mut words = vec!["rcsim".to_owned(), "run".to_owned(), kept.display().to_string()];
+            words.extend(servers.words());
             if description.known_weaknesses == KnownWeaknesses::Fail {
                 words.extend(known_weaknesses(KnownWeaknessMode::Fail));
             }
             shell::command(&words)
         }
-        _ => with_seed(&description.command, seed),
+        _ => with_seed(&[description.command.clone(), servers.words()].concat(), seed),
     }
 }
 
 /// The command that repeats a whole sweep.
-pub(crate) fn of_sweep(description: &SweepDefinition) -> String {
-    let mut words = description.command.clone();
+pub(crate) fn of_sweep(description: &SweepDefinition, servers: &ServerArguments) -> String {
+    let mut words = [description.command.clone(), servers.words()].concat();
     words[1] = "explore".to_owned();
     let seeds = description.seeds;
     words.extend([
@@ -113,6 +123,12 @@ pub(crate) fn of_sweep(description: &SweepDefinition) -> String {
         seeds.count().to_string(),
     ]);
     shell::command(&words)
+}
+
+/// The command that resumes the sweep in a folder.
+pub(crate) fn of_resuming(folder: &Path, servers: &ServerArguments) -> String {
+    let words = ["rcsim", "explore", "--resume", &folder.display().to_string()].map(str::to_owned);
+    shell::command(&[words.to_vec(), servers.words()].concat())
 }
 
 /// The command with this seed.

@@ -5,23 +5,24 @@ use std::sync::atomic::Ordering;
 
 use rcsim_lab::{Commands, Recording};
 use rcsim_logs::comparison;
-use rcsim_observe::{Summary, Verdict};
+use rcsim_observe::{BinaryReport, Summary, Verdict};
 use rcsim_report::escape::in_line;
 use rcsim_report::{
     Interest, Plain, RunInfo, VerdictText, human, to_json, write_history_edn, write_history_lines,
     write_ndjson,
 };
-use rcsim_runner::{Keep, Options};
+use rcsim_runner::{Keep, Options, ServerError, Servers};
 use rcsim_scenario::{Scenario, Span};
 use rcsim_trace::TraceFormat;
 
 use crate::arguments::{RunArguments, RunFormat};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
+use crate::log_folder::LogFolder;
 use crate::observers::Observers;
 use crate::stopwatch::Stopwatch;
 use crate::terminal::{Ansi, Terminal};
-use crate::{checks, header, interrupt, reproduction, source};
+use crate::{checks, debugger, header, interrupt, reproduction, servers, source};
 
 /// Runs the scenario and prints the report.
 pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -29,6 +30,9 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let source = source::readable(source, &arguments.common.compose, terminal)?;
     let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
     let scenario = source::varied(scenario, seed, arguments.swarm)?;
+    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
+    let watched_servers = watched(servers.clone(), arguments, &scenario, terminal)?;
+    let logs = arguments.logs.as_deref().map(LogFolder::create).transpose()?;
     let (mut event_files, mut streamed) = (Vec::new(), Vec::new());
     for path in &arguments.trace {
         let (destination, format) = (Destination::open(path)?, TraceFormat::of(path));
@@ -63,13 +67,19 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
         observers.add_trace(destination, format, &scenario, seed)?;
     }
     let may_go_on = || go_on() && !has_failed.get();
-    let mut summary = rcsim_runner::run_observed(&scenario, &options, &may_go_on, &mut observers);
+    let ran =
+        rcsim_runner::run_with_servers(&scenario, &options, &watched_servers, &may_go_on, &mut observers);
+    if let Some(logs) = &logs {
+        write_logs(logs, &ran, terminal)?;
+    }
+    let (mut summary, binaries) = ran?;
     observers.finish(&summary)?;
     let wall_ms = watch.millis();
     if arguments.twice && go_on() {
         // The second run keeps different records, because that must make no difference.
         let keep = if options.keep == Keep::All { Keep::Story } else { Keep::All };
-        let again = rcsim_runner::run_observed(&scenario, &Options { keep, ..options }, &go_on, &mut ());
+        let options = Options { keep, ..options };
+        let (again, _) = rcsim_runner::run_with_servers(&scenario, &options, &servers, &go_on, &mut ())?;
         if go_on() {
             compare(&mut summary, &again, terminal);
         }
@@ -86,10 +96,10 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     if let (Some(page), Some(recording)) = (page, observers.recording) {
         let commands = Commands {
             again: reproduction::of_run(arguments, seed),
-            live: reproduction::in_the_lab(arguments, seed),
+            live: binaries.is_empty().then(|| reproduction::in_the_lab(arguments, seed)),
         };
         let scenario = Scenario { until: arguments.until.unwrap_or(scenario.until), ..scenario.clone() };
-        page.write(&recording.page(summary.clone(), scenario, &commands, &go_on))?;
+        page.write(&recording.page(summary.clone(), scenario, (&servers, &binaries), &commands, &go_on))?;
     }
     let compared = comparison::compare(&scenario.log, &summary);
     match arguments.format {
@@ -150,6 +160,43 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
         return Ok(Exit::Interrupted);
     }
     Ok(Exit::Judged(summary.verdict))
+}
+
+/// Adds `--logs` and `--debug-at`, which apply only to the first run: `--twice` and `--html` repeat it.
+fn watched(
+    mut servers: Servers,
+    arguments: &RunArguments,
+    scenario: &Scenario,
+    terminal: &Terminal,
+) -> Result<Servers, CommandError> {
+    if arguments.logs.is_some() {
+        servers = servers.keeping_files();
+    }
+    let until = arguments.until.unwrap_or(scenario.until);
+    match arguments.debug_at {
+        None => Ok(servers),
+        Some(at) if at > until => Err(CommandError::Message(format!(
+            "--debug-at {at} is after the end of the run at {until}; choose an earlier time, or extend the run with --until"
+        ))),
+        Some(_) if arguments.scenario.as_deref() == Some("-") => Err(CommandError::Message(
+            "--debug-at waits for Enter on standard input; give the scenario as a file".to_owned(),
+        )),
+        Some(at) => Ok(debugger::stop_at(servers, at, terminal)),
+    }
+}
+
+/// Writes the logs and files of the servers, also those of a run that ended in an error.
+fn write_logs(
+    logs: &LogFolder,
+    ran: &Result<(Summary, BinaryReport), ServerError>,
+    terminal: &Terminal,
+) -> Result<(), CommandError> {
+    let files = ran.as_ref().map_or_else(ServerError::files, |(_, binaries)| &binaries.files);
+    logs.write(files)?;
+    if !files.is_empty() {
+        terminal.note(&format!("the logs and files of the servers are in {}", logs.path().display()));
+    }
+    Ok(())
 }
 
 /// Which records to keep: all if they are printed or explained on a page, otherwise those of the story.

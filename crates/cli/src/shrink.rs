@@ -12,18 +12,19 @@ use rcsim_report::shell;
 use rcsim_runner::KnownWeaknesses;
 use rcsim_scenario::Scenario;
 
-use crate::arguments::{PinArguments, ShrinkArguments};
+use crate::arguments::{PinArguments, ServerArguments, ShrinkArguments};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
 use crate::progress::Spinner;
 use crate::terminal::Terminal;
-use crate::{interrupt, source};
+use crate::{interrupt, servers, source};
 
 /// Shrinks a scenario, and prints it or writes it to a file.
 pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = source::find(Some(&arguments.scenario))?;
     let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
     let scenario = Scenario { seed: Some(seed), ..scenario };
+    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
     let out = arguments.out.as_deref().map(Destination::open).transpose()?;
     let known_weaknesses = arguments.known_weaknesses.into();
     let interrupted = interrupt::flag();
@@ -33,13 +34,13 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
         terminal.interrupted("nothing was made smaller yet, and nothing was written");
         Ok(Exit::Interrupted)
     };
-    let Some(first) = run_once(&scenario, known_weaknesses, &go_on) else {
+    let Some(first) = run_once(&scenario, known_weaknesses, &servers, &go_on)? else {
         drop(pulse);
         return too_soon();
     };
     let signature = signature_of(&first, arguments.finding.as_deref())?;
     pulse.note(&format!("holding on to {signature}"));
-    let shrink = Shrink { signature, known_weaknesses, runs: arguments.runs, due_to: RuleSet::NONE };
+    let shrink = Shrink { signature, known_weaknesses, runs: arguments.runs, due_to: RuleSet::NONE, servers };
     let mut progress = |size: ScenarioSize, runs: u64| {
         pulse.note(&format!("after {runs} runs: {}", told(size)));
     };
@@ -55,7 +56,7 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
         Some(out) => {
             let path = out.path().to_owned();
             out.write(&text)?;
-            terminal.result(&to_run(&path))?;
+            terminal.result(&to_run(&path, &arguments.servers))?;
         }
     }
     if shrunk.stop == ShrinkStop::Interrupted {
@@ -66,8 +67,9 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
 }
 
 /// The command that runs a file.
-fn to_run(path: &Path) -> String {
-    format!("{}\n", shell::command(&["rcsim", "run", &path.display().to_string()]))
+fn to_run(path: &Path, servers: &ServerArguments) -> String {
+    let words = ["rcsim", "run", &path.display().to_string()].map(str::to_owned);
+    format!("{}\n", shell::command(&[words.to_vec(), servers.words()].concat()))
 }
 
 /// Writes a scenario that shows a finding to a folder of regression tests.
@@ -75,21 +77,22 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
     let source = source::find(Some(&arguments.scenario))?;
     let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
     let scenario = rcsim_runner::plan(&Scenario { seed: Some(seed), ..scenario }, seed);
+    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
     // Never overwrite an existing regression test.
     let out = Destination::open_new(&arguments.folder.join(format!("{}.json", arguments.name)))?;
     let interrupted = interrupt::flag();
     let run = |scenario: &Scenario| {
-        run_once(scenario, KnownWeaknesses::Allow, &|| !interrupted.load(Ordering::Relaxed))
+        run_once(scenario, KnownWeaknesses::Allow, &servers, &|| !interrupted.load(Ordering::Relaxed))
     };
     let too_soon = || {
         terminal.interrupted("nothing was written");
         Ok(Exit::Interrupted)
     };
-    let Some(outcome) = run(&scenario) else { return too_soon() };
+    let Some(outcome) = run(&scenario)? else { return too_soon() };
     let signature = signature_of(&outcome, arguments.finding.as_deref())?;
     let found = choose(&outcome, Some(&signature.to_string())).expect("it was chosen from these");
     let pinned = pinned(&scenario, &arguments.name, found);
-    let Some(again) = run(&pinned) else { return too_soon() };
+    let Some(again) = run(&pinned)? else { return too_soon() };
     if again.ended.name() != Verdict::Passed.name() {
         let others: Vec<String> = again.findings.iter().map(|found| found.signature.to_string()).collect();
         let (ended, others) = (again.ended.name(), others.join("; "));
@@ -101,7 +104,7 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
     let path = out.path().to_owned();
     out.write(&pinned.to_json())?;
     terminal.note(&format!("{} expects {} and fails without it", path.display(), signature.id));
-    terminal.result(&to_run(&path))?;
+    terminal.result(&to_run(&path, &arguments.servers))?;
     Ok(Exit::Done)
 }
 

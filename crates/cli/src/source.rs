@@ -62,6 +62,12 @@ pub(crate) fn find(name: Option<&str>) -> Result<ScenarioSource, CommandError> {
     }
 }
 
+/// An embedded scenario that the command itself names, even if a file has the same name.
+pub(crate) fn embedded(name: &str) -> ScenarioSource {
+    let found = library::find(name).expect("the command names only embedded scenarios");
+    ScenarioSource { name: found.name.to_owned(), text: found.text.to_owned(), imported: None }
+}
+
 /// A file, or `-` for standard input.
 pub(crate) fn find_file(path: &Path) -> Result<ScenarioSource, CommandError> {
     if path == Path::new("-") { standard_input() } else { read(path) }

@@ -1,4 +1,4 @@
-//! The same seeds with other settings or versions, side by side.
+//! The same seeds with other settings, versions or server binaries, side by side.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -25,15 +25,20 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rcsim_runner::{Keep, KnownWeaknesses, Options};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, Servers};
 use rcsim_scenario::Scenario;
 
+use crate::binary_record::BinaryRecord;
+use crate::failed_run::{FailedRun, FirstFailure};
 use crate::seeds::Seeds;
 use crate::threads;
 pub use figures::{FailoverTimes, RunFigures};
 pub use merge::merge;
 pub use page::PageCommands;
 pub use results::{ResultsError, ResultsFile};
+
+/// The path that varies the server instead of a value of the scenario: `server` for all nodes, `server.n1` for some.
+pub const SERVER_PATH: &str = "server";
 
 /// A scenario with the values that were varied.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,6 +47,8 @@ pub struct Variant {
     pub values: Vec<(String, String)>,
     /// The scenario.
     pub scenario: Scenario,
+    /// The server binaries that run it; empty for the model.
+    pub binaries: Vec<BinaryRecord>,
 }
 
 /// What is compared.
@@ -60,18 +67,23 @@ pub type Compared = BTreeMap<(usize, u64), RunFigures>;
 
 impl Comparison {
     /// Runs what `done` does not have yet on `jobs` threads, until `interrupted` is set, and hands each result to
-    /// `take`.
+    /// `take`. `servers` has an entry for each variant.
+    ///
+    /// # Errors
+    /// A run ends in an error; no further run is started then.
     pub fn run(
         &self,
+        servers: &[Servers],
         jobs: usize,
         interrupted: &AtomicBool,
         done: &Compared,
         take: &mut dyn FnMut((usize, u64), RunFigures),
-    ) {
+    ) -> Result<(), FailedRun> {
         // Seed by seed, so that an early end leaves all variants with the same ones.
         let all = self.seeds.iter().flat_map(|seed| (0..self.variants.len()).map(move |index| (index, seed)));
         let left: Vec<(usize, u64)> = all.filter(|run| !done.contains_key(run)).collect();
         let go_on = || !interrupted.load(Ordering::Relaxed);
+        let failed_run = FirstFailure::default();
         let work = |(index, seed): &(usize, u64)| {
             let options = Options {
                 keep: Keep::Nothing,
@@ -80,17 +92,21 @@ impl Comparison {
             };
             let scenario = &self.variants[*index].scenario;
             let run = threads::guarded(|| {
-                RunFigures::of(&rcsim_runner::run_observed(scenario, &options, &go_on, &mut ()))
+                let run =
+                    rcsim_runner::run_with_servers(scenario, &options, &servers[*index], &go_on, &mut ());
+                run.map(|(summary, report)| RunFigures::of(&summary, &report))
             });
-            go_on().then(|| run.unwrap_or_else(|_| RunFigures::of_bug()))
+            let figures = go_on().then(|| run.unwrap_or_else(|_| Ok(RunFigures::of_bug())));
+            failed_run.catch(*seed, *index, figures.transpose())
         };
         threads::for_each(
             jobs,
             &left,
-            &go_on,
+            &|| go_on() && failed_run.is_empty(),
             &work,
             &mut |index, figures| take(left[index], figures),
             &mut || {},
         );
+        failed_run.into_result()
     }
 }

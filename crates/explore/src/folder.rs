@@ -2,7 +2,7 @@
 //!
 //! | File | Contents |
 //! |---|---|
-//! | `sweep.json` | the definition: version, command of one run, seeds, shard, options |
+//! | `sweep.json` | the definition: version, command of one run, seeds, shard, options, releases and hashes of binaries |
 //! | `scenario.json` | the scenario, with all options of the command line applied |
 //! | `results.jsonl` | a line per completed seed; sorted by seed once the sweep is complete |
 //! | `failures/seed-N.json` | the scenario of a seed that did not pass, for `rcsim run` |
@@ -97,6 +97,22 @@ pub enum FolderError {
         first: PathBuf,
         /// The one that differs.
         other: PathBuf,
+    },
+    /// The folders to merge were made with different servers.
+    #[error(
+        "{} was made with {other_servers}, and {} with {first_servers}: results of different servers cannot be merged",
+        other.display(),
+        first.display()
+    )]
+    OtherServers {
+        /// The first folder.
+        first: PathBuf,
+        /// The servers of the first folder, in words.
+        first_servers: String,
+        /// The folder that differs.
+        other: PathBuf,
+        /// The servers of that folder, in words.
+        other_servers: String,
     },
     /// A seed has two different results, although the input was the same.
     #[error("seed {seed} has a result in {} that differs from the one elsewhere", path.display())]
@@ -259,10 +275,16 @@ impl Folder {
             fs::remove_dir_all(&failures).map_err(|error| io("empty", &failures, &error))?;
         }
         for seed in kept.seeds() {
-            make(&failures)?;
-            write(&failures.join(format!("seed-{seed}.json")), &scenario_of(seed).to_json())?;
+            self.keep_scenario(seed, &scenario_of(seed))?;
         }
         write(&self.path.join(SUMMARY), summary)
+    }
+
+    /// Writes the scenario of a seed into `failures/`.
+    pub(crate) fn keep_scenario(&self, seed: u64, scenario: &Scenario) -> Result<(), FolderError> {
+        let failures = self.path.join(FAILURES);
+        make(&failures)?;
+        write(&failures.join(format!("seed-{seed}.json")), &scenario.to_json())
     }
 
     /// Like [`Folder::read`], with the position and length of each line.

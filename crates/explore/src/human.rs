@@ -7,6 +7,7 @@ use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
 use rcsim_report::{Interest, Paint, Style};
 
+use crate::binary_record::BinaryRecord;
 use crate::coverage::Runs;
 use crate::outcome::{RunConclusion, Weight};
 use crate::signature::Signature;
@@ -47,6 +48,7 @@ pub fn human(
             page.weaknesses(),
             page.findings("findings that the scenario expects", Weight::Expected),
         ]);
+        sections.push(page.limits_of_binaries());
         sections.push(page.coverage(level > Some(Interest::Story)));
     }
     sections.push(page.verdict());
@@ -81,7 +83,10 @@ impl SweepReport<'_> {
                 format!("{} s, {} events", self.swept.tally.sim_ns / 1_000_000_000, self.swept.tally.events),
             ),
         ];
-        let rows: Vec<Vec<String>> = rows.map(|(name, value)| vec![name.to_owned(), value]).to_vec();
+        let mut rows: Vec<Vec<String>> = rows.map(|(name, value)| vec![name.to_owned(), value]).to_vec();
+        if !self.description.binaries.is_empty() {
+            rows.insert(1, vec!["servers".to_owned(), BinaryRecord::describe(&self.description.binaries)]);
+        }
         table(&rows, &[Align::Left, Align::Left])
     }
 
@@ -120,6 +125,17 @@ impl SweepReport<'_> {
             }
         }
         self.section("known weaknesses of real servers (docs/known-weaknesses.md)", lines)
+    }
+
+    fn limits_of_binaries(&self) -> Vec<String> {
+        let tally = &self.swept.tally;
+        let unjudged =
+            tally.unjudged.iter().map(|(id, runs)| format!("{id} was not judged in {}", often(*runs)));
+        let notes = tally.notes.iter().map(|(note, runs)| match runs.count == tally.runs {
+            true => note.clone(),
+            false => format!("{note} ({})", often(*runs)),
+        });
+        self.section("limits of these runs (`rcsim run` prints the reasons)", unjudged.chain(notes).collect())
     }
 
     fn example(&self, group: &FindingGroup) -> String {

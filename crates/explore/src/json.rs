@@ -5,6 +5,7 @@
 
 use serde_json::{Map, Value, json};
 
+use crate::binary_record::BinaryRecord;
 use crate::coverage::Runs;
 use crate::outcome::{RunConclusion, Weight};
 use crate::signature::{Cause, Signature};
@@ -22,7 +23,7 @@ pub fn to_json(description: &SweepDefinition, swept: &Swept, command: &dyn Fn(u6
     let of_weight = |weight| -> Value {
         tally.of_weight(weight).map(|(signature, group)| finding(signature, group, command)).collect()
     };
-    json!({
+    let mut object = json!({
         "format": FORMAT,
         "scenario": description.scenario.name,
         "first_seed": seeds.first().to_string(),
@@ -39,7 +40,13 @@ pub fn to_json(description: &SweepDefinition, swept: &Swept, command: &dyn Fn(u6
         "events": tally.events,
         "coverage": coverage(tally),
         "damage": tally.damage.to_json(),
-    })
+    });
+    if !description.binaries.is_empty() {
+        object["binaries"] = BinaryRecord::list_to_json(&description.binaries);
+        object["unjudged"] = tally.unjudged.iter().map(|(id, runs)| (id.clone(), seen(*runs))).collect();
+        object["notes"] = tally.notes.keys().cloned().collect();
+    }
+    object
 }
 
 fn verdicts(tally: &Tally) -> Value {

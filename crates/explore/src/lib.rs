@@ -17,18 +17,21 @@
 //! | [`difference`] | runs two scenarios and finds the first difference |
 //! | [`exhaustive`] | all orders of one election |
 //! | [`folder`], [`sweep_definition`], `lock` | the folder of a sweep, to resume it and to keep failing scenarios |
+//! | [`BinaryRecord`], [`FailedRun`] | the server binaries in stored results, and a run that they could not finish |
 //! | [`shrink`] | shrinks a scenario while it still shows the same finding |
 //! | [`pin`] | converts a scenario to a regression test |
 //! | [`human`], [`json`] | the report of a sweep |
 //! | `threads`, `sweep_timer` | worker threads and real time, which do not affect the results |
 
 pub mod ablation;
+mod binary_record;
 pub mod compare;
 pub mod coverage;
 pub mod damage;
 pub mod difference;
 pub mod earlier_results;
 pub mod exhaustive;
+mod failed_run;
 pub mod folder;
 pub mod guided;
 pub mod human;
@@ -51,8 +54,10 @@ pub mod tally;
 mod testing;
 mod threads;
 
+pub use binary_record::BinaryRecord;
 pub use earlier_results::EarlierResults;
 pub use exhaustive::{Exhaustive, NoElection, Searched, ShortestRun};
+pub use failed_run::FailedRun;
 pub use folder::{Folder, FolderError};
 pub use merge::merge;
 pub use outcome::{RunConclusion, SeedResult, Weight};

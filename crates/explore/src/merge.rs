@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use crate::binary_record::BinaryRecord;
 use crate::folder::{Folder, FolderError};
 use crate::sweep::{SweepStop, Swept};
 use crate::sweep_definition::SweepDefinition;
@@ -23,6 +24,14 @@ pub fn merge(parts: &[PathBuf], out: &Path) -> Result<(Folder, SweepDefinition, 
     let mut opened = vec![folder];
     for path in rest {
         let (folder, description) = Folder::open_to_read(path)?;
+        if description.binaries != whole.binaries {
+            return Err(FolderError::OtherServers {
+                first: first.clone(),
+                first_servers: BinaryRecord::describe(&whole.binaries),
+                other: path.clone(),
+                other_servers: BinaryRecord::describe(&description.binaries),
+            });
+        }
         if description.whole() != whole {
             return Err(FolderError::OtherSweep { first: first.clone(), other: path.clone() });
         }

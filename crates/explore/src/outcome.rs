@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::{FindingKind, Summary, Verdict};
+use rcsim_observe::{BinaryReport, FindingKind, Summary, Verdict};
 use rcsim_runner::{Excuse, Options, excuse};
 use rcsim_scenario::Scenario;
 use serde_json::{Map, Value, json};
@@ -33,6 +33,10 @@ pub struct SeedResult {
     pub coverage: Coverage,
     /// Damage that the verdict does not show.
     pub damage: Damage,
+    /// The ids of the invariants and expectations that could not be judged with the server binaries.
+    pub unjudged: Vec<String>,
+    /// The notes of the [`BinaryReport`].
+    pub notes: Vec<String>,
 }
 
 /// How a run ended.
@@ -102,7 +106,14 @@ impl SeedResult {
             findings: groups.into_values().collect(),
             coverage,
             damage: Damage::of(run),
+            unjudged: Vec::new(),
+            notes: Vec::new(),
         }
+    }
+
+    /// Adds the limits of a run with server binaries.
+    pub(crate) fn with_limits(self, report: BinaryReport) -> SeedResult {
+        SeedResult { unjudged: unjudged_ids(&report).collect(), notes: report.notes, ..self }
     }
 
     /// The result of a run that ended in a panic.
@@ -124,6 +135,8 @@ impl SeedResult {
             findings: vec![found],
             coverage: Coverage::default(),
             damage: Damage::default(),
+            unjudged: Vec::new(),
+            notes: Vec::new(),
         }
     }
 
@@ -134,7 +147,7 @@ impl SeedResult {
 
     /// The line for the results file, without the line feed.
     pub fn to_line(&self) -> String {
-        json!({
+        let mut line = json!({
             "seed": self.seed.to_string(),
             "verdict": self.ended.name(),
             "fingerprint": self.fingerprint,
@@ -143,8 +156,13 @@ impl SeedResult {
             "findings": self.findings.iter().map(GroupedFinding::to_json).collect::<Vec<_>>(),
             "coverage": self.coverage.to_json(),
             "damage": self.damage.to_json(),
-        })
-        .to_string()
+        });
+        for (key, texts) in [("unjudged", &self.unjudged), ("notes", &self.notes)] {
+            if !texts.is_empty() {
+                line[key] = json!(texts);
+            }
+        }
+        line.to_string()
     }
 
     /// Parses a line; `None` if it is invalid, for example incomplete.
@@ -163,8 +181,20 @@ impl SeedResult {
                 .collect::<Option<_>>()?,
             coverage: Coverage::from_json(&value["coverage"])?,
             damage: Damage::from_json(&value["damage"]),
+            unjudged: texts(&value["unjudged"]).collect(),
+            notes: texts(&value["notes"]).collect(),
         })
     }
+}
+
+/// The ids of all invariants and expectations that a run could not judge.
+pub(crate) fn unjudged_ids(report: &BinaryReport) -> impl Iterator<Item = String> {
+    report.unjudged_invariants.iter().chain(&report.unjudged_expectations).map(|it| it.id.clone())
+}
+
+/// The strings of a JSON array; none if it is missing.
+pub(crate) fn texts(list: &Value) -> impl Iterator<Item = String> {
+    list.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned)
 }
 
 fn text<'a>(value: &'a Value, key: &str) -> Option<&'a str> {
@@ -262,7 +292,10 @@ mod tests {
 
     #[test]
     fn a_line_reads_back_to_the_same_outcome() {
-        for outcome in [testing::failing_outcome(3), SeedResult::of_bug(u64::MAX, "a state that cannot be")] {
+        let (unjudged, notes) = (vec!["S14".to_owned()], vec!["A note.".to_owned()]);
+        let limited = SeedResult { unjudged, notes, ..testing::failing_outcome(4) };
+        let panicked = SeedResult::of_bug(u64::MAX, "a state that cannot be");
+        for outcome in [testing::failing_outcome(3), limited, panicked] {
             let line = outcome.to_line();
             assert!(!line.contains('\n'));
             assert_eq!(SeedResult::from_line(&line), Some(outcome));

@@ -5,7 +5,7 @@
 //! removed, then clients, settings and nodes. Then targets are reduced to single nodes, times are rounded, and a
 //! small seed is tried. This repeats until nothing changes any more.
 //!
-//! The result only depends on the scenario, the seed, the signature and the number of runs.
+//! The result only depends on the scenario, the seed, the servers, the signature and the number of runs.
 
 mod parts;
 mod shrink_state;
@@ -14,13 +14,13 @@ mod times;
 mod topology;
 
 use rcsim_protocol::RuleSet;
-use rcsim_runner::{Keep, KnownWeaknesses, Options};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, ServerError, Servers};
 use rcsim_scenario::{Scenario, Span};
 
 use crate::ablation::with;
 use crate::outcome::{GroupedFinding, SeedResult, Weight};
 use crate::signature::Signature;
-use crate::sweep::outcome_of;
+use crate::sweep::outcome_with_servers;
 use shrink_state::ShrinkState;
 
 /// The options for shrinking a scenario.
@@ -35,6 +35,8 @@ pub struct Shrink {
     /// The finding must disappear if these rules are switched on. Empty if the finding does not depend on missing
     /// rules.
     pub due_to: RuleSet,
+    /// The servers that make the runs. A smaller scenario that they cannot run does not show the finding.
+    pub servers: Servers,
 }
 
 /// The size of a scenario.
@@ -107,14 +109,18 @@ pub fn choose<'a>(outcome: &'a SeedResult, id: Option<&str>) -> Option<&'a Group
 }
 
 /// Runs a scenario once with its own seed, for [`choose`]. `None` if it was aborted.
+///
+/// # Errors
+/// The servers cannot run the scenario.
 pub fn run_once(
     scenario: &Scenario,
     known_weaknesses: KnownWeaknesses,
+    servers: &Servers,
     go_on: &dyn Fn() -> bool,
-) -> Option<SeedResult> {
+) -> Result<Option<SeedResult>, ServerError> {
     let seed = scenario.seed.unwrap_or(1);
     let options = Options { keep: Keep::Nothing, known_weaknesses, ..Options::seeded(seed) };
-    outcome_of(scenario, &options, go_on)
+    outcome_with_servers(scenario, &options, servers, go_on)
 }
 
 impl Shrink {
@@ -127,8 +133,10 @@ impl Shrink {
         progress: &mut dyn FnMut(ScenarioSize, u64),
     ) -> Option<Shrunk> {
         let find = |candidate: &Scenario| {
-            let outcome = run_once(candidate, self.known_weaknesses, go_on)?;
-            Some(outcome.findings.into_iter().find(|found| found.signature == self.signature))
+            let Ok(outcome) = run_once(candidate, self.known_weaknesses, &self.servers, go_on) else {
+                return Some(None);
+            };
+            Some(outcome?.findings.into_iter().find(|found| found.signature == self.signature))
         };
         // Explicit faults can be removed one by one.
         let planned = rcsim_runner::plan(scenario, scenario.seed.unwrap_or(1));

@@ -1,7 +1,7 @@
 //! Runs a scenario with many seeds on several threads, and collects the results.
 //!
-//! The results depend only on the scenario, the seeds and the version. Threads, the time budget and Ctrl-C only
-//! determine how many runs are completed and when. An aborted run has no result, and can be repeated later.
+//! The results depend only on the scenario, the seeds, the version and the servers. Threads, the time budget and
+//! Ctrl-C only determine how many runs are completed and when. An aborted run has no result, and can be repeated later.
 
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -10,11 +10,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rcsim_observe::Verdict;
-use rcsim_runner::{Keep, KnownWeaknesses, Options};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, ServerError, Servers};
 use rcsim_scenario::Scenario;
 use thiserror::Error;
 
 use crate::coverage::Coverage;
+use crate::failed_run::{FailedRun, FirstFailure};
 use crate::folder::{Folder, FolderError};
 use crate::guided::{Guide, GuidedPlan, ROUND};
 use crate::outcome::{RunConclusion, SeedResult, Weight};
@@ -137,8 +138,8 @@ impl Sweep {
     }
 
     /// Runs one seed of a sweep that is not guided; `None` if it was aborted.
-    pub fn outcome(&self, seed: u64, go_on: &dyn Fn() -> bool) -> Option<SeedResult> {
-        outcome_of(&self.varied(seed), &self.options(seed), go_on)
+    fn outcome(&self, seed: u64, servers: &Servers, go_on: &dyn Fn() -> bool) -> RunResult {
+        outcome_with_servers(&self.varied(seed), &self.options(seed), servers, go_on)
     }
 
     fn varied(&self, seed: u64) -> Cow<'_, Scenario> {
@@ -152,9 +153,11 @@ impl Sweep {
     /// runs.
     ///
     /// # Errors
-    /// The folder cannot be read or written, or the method needs a nemesis and the scenario has none.
+    /// The folder cannot be read or written, the method needs a nemesis and the scenario has none, or a run ends in an
+    /// error.
     pub fn run(
         &self,
+        servers: &Servers,
         control: &Control<'_>,
         folder: Option<&mut Folder>,
         progress: &mut dyn FnMut(&Progress),
@@ -165,10 +168,10 @@ impl Sweep {
         let mut book = SweepRecorder::new(self, control, folder)?;
         let grown = match self.method {
             Method::Plain | Method::Swarm => {
-                book.make_all(progress)?;
+                book.make_all(servers, progress)?;
                 BTreeMap::new()
             }
-            Method::Guided => book.grow_all(progress)?,
+            Method::Guided => book.grow_all(servers, progress)?,
         };
         let (tally, fresh, wall) = (book.tally, book.fresh, book.watch.elapsed());
         let stop = match (tally.runs == self.seeds.count(), control.interrupted.load(Ordering::Relaxed)) {
@@ -189,10 +192,16 @@ pub enum SweepError {
     /// The method needs a nemesis.
     #[error(transparent)]
     NoNemesis(#[from] NoNemesis),
+    /// A run ended in an error. The folder keeps the results of the other runs.
+    #[error(transparent)]
+    Run(#[from] FailedRun),
 }
 
-/// Executes one run, and regularly checks whether to abort it.
-type WorkFn<'w, T> = dyn Fn(&T, &dyn Fn() -> bool) -> Option<SeedResult> + Sync + 'w;
+/// The result of one run; `None` if it was aborted.
+pub(crate) type RunResult = Result<Option<SeedResult>, ServerError>;
+
+/// Executes one run, and regularly checks whether to abort it. Returns the seed with the result.
+type WorkFn<'w, T> = dyn Fn(&T, &dyn Fn() -> bool) -> (u64, RunResult) + Sync + 'w;
 
 /// A sweep in progress: the results so far, and the folder.
 struct SweepRecorder<'a> {
@@ -226,16 +235,17 @@ impl<'a> SweepRecorder<'a> {
         Ok(SweepRecorder { sweep, control, folder, watch, tally, done, fresh: 0, shown })
     }
 
-    fn make_all(&mut self, progress: &mut dyn FnMut(&Progress)) -> Result<(), FolderError> {
+    fn make_all(&mut self, servers: &Servers, progress: &mut dyn FnMut(&Progress)) -> Result<(), SweepError> {
         let sweep = self.sweep;
         let seeds: Vec<u64> = sweep.seeds.iter().filter(|seed| !self.done.contains_key(seed)).collect();
-        let work = |seed: &u64, go_on: &dyn Fn() -> bool| sweep.outcome(*seed, go_on);
+        let work = |seed: &u64, go_on: &dyn Fn() -> bool| (*seed, sweep.outcome(*seed, servers, go_on));
         self.make(&seeds, &work, &mut |_| {}, progress)
     }
 
     /// Creates and runs plans, one round after the other; returns the failing ones.
     fn grow_all(
         &mut self,
+        servers: &Servers,
         progress: &mut dyn FnMut(&Progress),
     ) -> Result<BTreeMap<u64, Scenario>, SweepError> {
         let sweep = self.sweep;
@@ -253,13 +263,15 @@ impl<'a> SweepRecorder<'a> {
             let missing: Vec<&GuidedPlan> =
                 round.iter().filter(|candidate| !results.contains_key(&candidate.number)).collect();
             let work = |candidate: &&GuidedPlan, go_on: &dyn Fn() -> bool| {
-                let outcome = outcome_of(&candidate.scenario, &sweep.options(candidate.seed()), go_on)?;
-                Some(SeedResult { seed: candidate.number, ..outcome })
+                let (seed, options) = (candidate.number, sweep.options(candidate.seed()));
+                let run = outcome_with_servers(&candidate.scenario, &options, servers, go_on);
+                (seed, run.map(|outcome| Some(SeedResult { seed, ..outcome? })))
             };
             let mut note = |outcome: &SeedResult| {
                 results.insert(outcome.seed, (outcome.coverage.clone(), outcome.failed()));
             };
-            self.make(&missing, &work, &mut note, progress)?;
+            let made = self.make(&missing, &work, &mut note, progress);
+            made.or_else(|error| self.keep_failed_plan(&error, &round).and(Err(error)))?;
             for candidate in &round {
                 if results.get(&candidate.number).is_some_and(|(_, failed)| *failed) {
                     grown.insert(candidate.number, candidate.scenario.clone());
@@ -274,6 +286,16 @@ impl<'a> SweepRecorder<'a> {
         Ok(grown)
     }
 
+    /// Writes the plan that ended in an error into the folder, because its number alone cannot repeat it.
+    fn keep_failed_plan(&self, error: &SweepError, round: &[GuidedPlan]) -> Result<(), SweepError> {
+        if let (SweepError::Run(run), Some(folder)) = (error, &self.folder)
+            && let Some(plan) = round.iter().find(|plan| plan.number == run.seed)
+        {
+            folder.keep_scenario(run.seed, &plan.scenario)?;
+        }
+        Ok(())
+    }
+
     /// Runs the given items on all threads, and stores the results.
     fn make<T: Sync>(
         &mut self,
@@ -281,18 +303,21 @@ impl<'a> SweepRecorder<'a> {
         work: &WorkFn<'_, T>,
         note: &mut dyn FnMut(&SeedResult),
         progress: &mut dyn FnMut(&Progress),
-    ) -> Result<(), FolderError> {
+    ) -> Result<(), SweepError> {
         let (control, watch) = (self.control, self.watch);
         let go_on = || !control.interrupted.load(Ordering::Relaxed);
         let in_budget = || control.budget.is_none_or(|budget| watch.elapsed() < budget);
         let cannot_write = AtomicBool::new(false);
-        let mut failure = None;
+        let (mut failure, failed_run) = (None, FirstFailure::default());
         let book = RefCell::new(self);
         threads::for_each(
             control.jobs,
             items,
-            &|| go_on() && in_budget() && !cannot_write.load(Ordering::Relaxed),
-            &|item| work(item, &go_on),
+            &|| go_on() && in_budget() && !cannot_write.load(Ordering::Relaxed) && failed_run.is_empty(),
+            &|item| {
+                let (seed, run) = work(item, &go_on);
+                failed_run.catch(seed, 0, run)
+            },
             &mut |_, outcome| {
                 note(&outcome);
                 let written = book.borrow_mut().write_down(&outcome);
@@ -301,7 +326,8 @@ impl<'a> SweepRecorder<'a> {
             },
             &mut || book.borrow_mut().show(progress),
         );
-        failure.map_or(Ok(()), Err)
+        failure.map_or(Ok(()), Err)?;
+        Ok(failed_run.into_result()?)
     }
 
     fn write_down(&mut self, outcome: &SeedResult) -> Result<(), FolderError> {
@@ -334,19 +360,31 @@ impl Sweep {
     }
 }
 
-/// Executes one run and returns its result with the coverage; `None` if it was aborted.
+/// Executes one run of the model and returns its result with the coverage; `None` if it was aborted.
 pub(crate) fn outcome_of(
     scenario: &Scenario,
     options: &Options,
     go_on: &dyn Fn() -> bool,
 ) -> Option<SeedResult> {
+    outcome_with_servers(scenario, options, &Servers::default(), go_on)
+        .expect("the model runs every scenario")
+}
+
+/// Executes one run and returns its result with the coverage.
+pub(crate) fn outcome_with_servers(
+    scenario: &Scenario,
+    options: &Options,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+) -> RunResult {
     let run = threads::guarded(|| {
         let mut coverage = Coverage::default();
-        let summary = rcsim_runner::run_observed(scenario, options, go_on, &mut coverage);
-        SeedResult::of(scenario, options, &summary, coverage)
+        let (summary, report) =
+            rcsim_runner::run_with_servers(scenario, options, servers, go_on, &mut coverage)?;
+        Ok(SeedResult::of(scenario, options, &summary, coverage).with_limits(report))
     });
-    let outcome = run.unwrap_or_else(|message| SeedResult::of_bug(options.seed, &message));
-    go_on().then_some(outcome)
+    let outcome = run.unwrap_or_else(|message| Ok(SeedResult::of_bug(options.seed, &message)));
+    go_on().then_some(outcome).transpose()
 }
 
 #[cfg(test)]

@@ -7,19 +7,22 @@ use rcsim_runner::KnownWeaknesses;
 use rcsim_scenario::{Scenario, Severity};
 use serde_json::{Value, json};
 
+use crate::binary_record::BinaryRecord;
 use crate::folder::{FolderError, damaged};
 use crate::seeds::{Seeds, SeedsError, Shard};
 use crate::sweep::{Method, Sweep};
 
 /// The version of the file format.
 const FORMAT: u64 = 1;
+/// The version for a sweep with server binaries. Earlier releases refuse it; they would resume the sweep with the model.
+const FORMAT_WITH_BINARIES: u64 = 2;
 
 /// The definition of a sweep.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SweepDefinition {
     /// The version of rcsim that makes the runs.
     pub version: String,
-    /// The words of the command that runs one seed, without the seed.
+    /// The words of the command that runs one seed, without the seed and without `--server`.
     pub command: Vec<String>,
     /// The scenario, with all options of the command line applied.
     pub scenario: Scenario,
@@ -31,6 +34,8 @@ pub struct SweepDefinition {
     pub method: Method,
     /// How to treat findings that are known weaknesses.
     pub known_weaknesses: KnownWeaknesses,
+    /// The server binaries that make the runs; empty for the model.
+    pub binaries: Vec<BinaryRecord>,
 }
 
 impl SweepDefinition {
@@ -62,7 +67,7 @@ impl SweepDefinition {
 
     /// The contents of `sweep.json`.
     pub(crate) fn to_json(&self) -> String {
-        let value = json!({
+        let mut value = json!({
             "format": FORMAT,
             "rcsim": self.version,
             "command": self.command,
@@ -72,6 +77,10 @@ impl SweepDefinition {
             "method": method_word(self.method),
             "known-weaknesses": word(self.known_weaknesses),
         });
+        if !self.binaries.is_empty() {
+            value["format"] = FORMAT_WITH_BINARIES.into();
+            value["binaries"] = BinaryRecord::list_to_json(&self.binaries);
+        }
         format!("{value:#}")
     }
 
@@ -80,7 +89,7 @@ impl SweepDefinition {
         let path = folder.join("sweep.json");
         let value: Value = serde_json::from_str(sweep).map_err(|error| damaged(&path, &error.to_string()))?;
         let version = value["rcsim"].as_str().unwrap_or("?").to_owned();
-        if value["format"] != FORMAT {
+        if value["format"] != FORMAT && value["format"] != FORMAT_WITH_BINARIES {
             return Err(FolderError::OtherFormat { path: folder.to_owned(), version });
         }
         let parsed = rcsim_scenario::parse(scenario, "scenario.json", &rcsim_runner::vocabulary());
@@ -102,15 +111,18 @@ impl SweepDefinition {
                 },
                 method: from_method_word(value["method"].as_str()?)?,
                 known_weaknesses: from_word(value["known-weaknesses"].as_str()?)?,
+                binaries: BinaryRecord::list_from_json(&value["binaries"])?,
             })
         };
         fields().ok_or_else(|| damaged(&path, "a key is missing or has no such value"))
     }
 }
 
-/// Whether the words begin as rcsim writes them. They are printed for pasting, and the folder may come from others.
+/// Whether the words begin as rcsim writes them, and name no binary. They are printed for pasting, and the folder may come
+/// from others.
 fn is_run_command(words: &[String]) -> bool {
     matches!(words, [program, command, ..] if program == "rcsim" && command == "run")
+        && !words.iter().any(|word| word == "--server" || word.starts_with("--server="))
 }
 
 const fn word(known_weaknesses: KnownWeaknesses) -> &'static str {
@@ -134,4 +146,34 @@ const fn method_word(method: Method) -> &'static str {
 
 fn from_method_word(text: &str) -> Option<Method> {
     [Method::Plain, Method::Swarm, Method::Guided].into_iter().find(|method| method_word(*method) == text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing;
+
+    fn read_back(definition: &SweepDefinition) -> Result<SweepDefinition, FolderError> {
+        SweepDefinition::read(Path::new("found"), &definition.to_json(), &definition.scenario.to_json())
+    }
+
+    #[test]
+    fn only_a_sweep_with_binaries_has_the_new_format() {
+        let (mut definition, _) = testing::swept(&[1]);
+        assert!(
+            definition.to_json().contains(r#""format": 1"#) && !definition.to_json().contains("binaries")
+        );
+        definition.binaries.push(testing::binary_record('a'));
+        assert!(definition.to_json().contains(r#""format": 2"#));
+        assert_eq!(read_back(&definition).map(|read| read.binaries), Ok(definition.binaries));
+    }
+
+    #[test]
+    fn a_stored_command_may_not_name_a_binary() {
+        for option in ["--server", "--server=./program"] {
+            let (mut definition, _) = testing::swept(&[1]);
+            definition.command.push(option.to_owned());
+            assert!(matches!(read_back(&definition), Err(FolderError::Damaged { .. })), "{option}");
+        }
+    }
 }

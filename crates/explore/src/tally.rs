@@ -35,6 +35,10 @@ pub struct Tally {
     pub coverage: CoverageTotals,
     /// Damage that the verdicts do not show.
     pub damage: DamageTotals,
+    /// The invariants and expectations that could not be judged with the server binaries, by id.
+    pub unjudged: BTreeMap<String, Runs>,
+    /// The notes about the server binaries, each with the runs that had it.
+    pub notes: BTreeMap<String, Runs>,
 }
 
 /// The findings with the same signature.
@@ -78,6 +82,11 @@ impl Tally {
         }
         self.coverage.add(seed, &outcome.coverage);
         self.damage.add(seed, outcome.damage);
+        for (totals, texts) in [(&mut self.unjudged, &outcome.unjudged), (&mut self.notes, &outcome.notes)] {
+            for text in texts {
+                totals.entry(text.clone()).and_modify(|runs| runs.add(seed)).or_insert(Runs::one(seed));
+            }
+        }
     }
 
     /// The worst end of a run; `None` without runs.
@@ -118,6 +127,10 @@ impl Tally {
         let hidden = known.len().saturating_sub(WEAKNESSES_NAMED);
         clauses
             .extend((hidden > 0).then(|| format!("known weaknesses caused findings of {hidden} more kinds")));
+        if !self.unjudged.is_empty() {
+            let ids: Vec<&str> = self.unjudged.keys().map(String::as_str).collect();
+            clauses.push(format!("not judged with these binaries: {}", ids.join(", ")));
+        }
         clauses
     }
 

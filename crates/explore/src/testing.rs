@@ -8,6 +8,7 @@ use rcsim_runner::KnownWeaknesses;
 use rcsim_scenario::Scenario;
 use serde_json::json;
 
+use crate::binary_record::BinaryRecord;
 use crate::coverage::Coverage;
 use crate::outcome::{GroupedFinding, RunConclusion, SeedResult, Weight};
 use crate::seeds::Seeds;
@@ -52,6 +53,8 @@ pub(crate) fn failing_outcome(seed: u64) -> SeedResult {
                 format!("n{seed} voted twice in epoch {seed}."),
             ),
         ],
+        unjudged: Vec::new(),
+        notes: Vec::new(),
         coverage: Coverage::from_json(&coverage).expect("an object as a line has it"),
     }
 }
@@ -69,9 +72,16 @@ pub(crate) fn swept(seeds: &[u64]) -> (SweepDefinition, Swept) {
         shard: None,
         method: Method::Plain,
         known_weaknesses: KnownWeaknesses::Allow,
+        binaries: Vec::new(),
     };
     let (fresh, wall) = (seeds.len() as u64, Duration::from_secs(2));
     (description, Swept { tally, stop: SweepStop::Complete, fresh, wall, grown: BTreeMap::new() })
+}
+
+/// A binary for all nodes, whose hash repeats one digit.
+pub(crate) fn binary_record(digit: char) -> BinaryRecord {
+    let (product, release) = ("Valkey".to_owned(), "9.1.0".to_owned());
+    BinaryRecord { nodes: None, product, release, sha256: digit.to_string().repeat(64) }
 }
 
 /// A scenario of twenty seconds with a nemesis that uses four kinds of faults.

@@ -7,11 +7,15 @@ export function isRecorded() {
   return document.body.dataset.recorded !== undefined;
 }
 
-/** @param {{ again: string, live: string }} commands */
-export function showCommands({ again, live }) {
+/** @param {{ again: string, live: string | null, binaries: string[] }} commands */
+export function showCommands({ again, live, binaries }) {
   document.body.dataset.recorded = "";
   byId("command").textContent = again;
+  byId("live-group").hidden = false;
+  if (live === null) {
+    byId("live-group").textContent = `This page holds one run of ${binaries.join(" and ")}, with the messages around its events. The lab cannot repeat it, because it runs only the model.`;
+    return;
+  }
   byId("live").textContent = live;
   byId("live").title = live.startsWith("rcsim lab lab.json") ? "Save the scenario as lab.json first: Share, Save the scenario" : "";
-  byId("live-group").hidden = false;
 }

@@ -28,7 +28,7 @@ export async function ask(request) {
     case "why":
       return answerTo(request, why) ?? (why.isWhole && request.belief ? trust(request) : unknown(start.recorded.live));
     default:
-      throw new Error(`This page holds one run. To change it: ${start.recorded.live}`);
+      throw new Error(`This page holds one run. To change it: ${start.recorded.live ?? start.recorded.again}`);
   }
 }
 
@@ -68,9 +68,9 @@ function trust({ node, belief }) {
   return plain(`why ${node} does not think that ${belief} is down`, `No PING of ${node} to ${belief} has waited for an answer as long as the node timeout.`);
 }
 
-/** @param {string} live */
+/** @param {string | null} live */
 function unknown(live) {
-  return plain("why", `This page does not hold the answer. The lab has it: ${live}`);
+  return plain("why", `This page does not hold the answer.${live === null ? "" : ` The lab has it: ${live}`}`);
 }
 
 /**

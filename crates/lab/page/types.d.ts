@@ -178,7 +178,7 @@ export interface Start {
   /** The versions that a node can be: their names in scenarios, and what they stand for. */
   servers: [string, string][];
   /** The page holds one run: the commands that repeat it, and that open it in the lab. */
-  recorded?: { again: string; live: string };
+  recorded?: { again: string; live: string | null; binaries: string[] };
 }
 
 /** An entry of a timeline. */

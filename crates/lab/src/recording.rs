@@ -4,9 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{Observer, Packet, Record, Summary, WorldView};
+use rcsim_observe::{BinaryReport, Observer, Packet, Record, Summary, WorldView};
 use rcsim_report::NodeStates;
-use rcsim_runner::RunReplay;
+use rcsim_runner::{RunReplay, Servers};
 use rcsim_scenario::Scenario;
 use serde_json::{Map, Value, json};
 
@@ -45,8 +45,9 @@ pub struct Recording {
 pub struct Commands {
     /// Repeats the run.
     pub again: String,
-    /// Opens it in the lab, where it can be changed.
-    pub live: String,
+    /// Opens it in the lab, where it can be changed. `None` for a run of server binaries: the lab would show a run of the
+    /// model instead.
+    pub live: Option<String>,
 }
 
 impl Observer for Recording {
@@ -77,12 +78,13 @@ impl Recording {
         }
     }
 
-    /// The page of a run that kept all its records. The messages in it are taken from an equal run, as long as `go_on` says
-    /// so.
+    /// The page of a run that kept all its records. The messages in it are taken from an equal run with the same
+    /// servers, as long as `go_on` says so.
     pub fn page(
         self,
         run: Summary,
         scenario: Scenario,
+        (servers, report): (&Servers, &BinaryReport),
         commands: &Commands,
         go_on: &dyn Fn() -> bool,
     ) -> String {
@@ -93,9 +95,14 @@ impl Recording {
         let mut start = plan("", &run.of.scenario, run.of.seed);
         (start["lessons"], start["pieces"]) = (json!([]), json!([]));
         start["glossary"] = glossary::to_json();
-        start["recorded"] = json!({ "again": commands.again, "live": commands.live });
+        let binaries: Vec<String> = report
+            .binaries
+            .iter()
+            .map(|it| format!("{} {} (sha256 {:.12})", it.product, it.release, it.sha256))
+            .collect();
+        start["recorded"] = json!({ "again": commands.again, "live": commands.live, "binaries": binaries });
         let packets = match run.summary.names.places.len() {
-            0..=NODES_WITH_PACKETS => packets(&run, &seconds(&told), go_on),
+            0..=NODES_WITH_PACKETS => packets(&run, servers, &seconds(&told), go_on),
             _ => Value::Null,
         };
         let why = answers(&run, told["lines"].as_array().map(Vec::as_slice).unwrap_or_default());
@@ -121,8 +128,11 @@ fn seconds(told: &Value) -> BTreeSet<u64> {
 }
 
 /// The messages of these seconds: of each its µs in the second, how many µs it takes (-1: for ever), from, to, and kind.
-fn packets(run: &FinishedRun, seconds: &BTreeSet<u64>, go_on: &dyn Fn() -> bool) -> Value {
-    let (mut replay, mut all, mut count) = (RunReplay::new(&run.of.scenario, run.of.seed), Map::new(), 0);
+fn packets(run: &FinishedRun, servers: &Servers, seconds: &BTreeSet<u64>, go_on: &dyn Fn() -> bool) -> Value {
+    let Ok(mut replay) = RunReplay::with_servers(&run.of.scenario, run.of.seed, servers) else {
+        return Value::Null;
+    };
+    let (mut all, mut count) = (Map::new(), 0);
     for second in seconds {
         let from_ns = second * SECOND_NS;
         if !go_on() || count > PACKETS || from_ns > run.summary.sim_ns {

@@ -28,7 +28,8 @@ pub(super) struct Alarms {
 
 /// The findings of the invariants in one run, and its panic. Expectations are left out: drawn ones are mostly wrong.
 pub(super) fn findings(scenario: &Scenario) -> Vec<GroupedFinding> {
-    let result = shrink::run_once(scenario, KnownWeaknesses::Allow, &|| true).expect("nothing stops the run");
+    let result = shrink::run_once(scenario, KnownWeaknesses::Allow, &Default::default(), &|| true);
+    let result = result.expect("the model runs every scenario").expect("nothing stops the run");
     result.findings.into_iter().filter(|found| found.kind != FindingKind::Expectation).collect()
 }
 
@@ -82,6 +83,7 @@ impl Alarms {
                 known_weaknesses: KnownWeaknesses::Allow,
                 runs: SHRINK_RUNS,
                 due_to: Default::default(),
+                servers: Default::default(),
             };
             for seed in seeds.iter().take(shrunk) {
                 // Shrinking plans the nemesis outside of a guarded run.

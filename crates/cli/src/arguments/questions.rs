@@ -8,7 +8,9 @@ use rcsim_observe::event_names;
 use rcsim_protocol::Rule;
 use rcsim_scenario::Span;
 
-use super::{KnownWeaknessMode, ScenarioArguments, TableFormat, assignment, rule, seed, span};
+use super::{
+    KnownWeaknessMode, ScenarioArguments, ServerArguments, TableFormat, assignment, rule, seed, span,
+};
 
 pub(super) const EXPLAIN_EXAMPLES: &str = "\
 Examples:
@@ -135,6 +137,8 @@ pub(crate) struct ExplainArguments {
     pub(crate) scenario: String,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
     /// The finding, such as S11 or 'L4 as EL-05' [default: the most serious one; without findings the lost writes,
     /// or else the last promotion]
     #[arg(long, value_name = "ID", conflicts_with = "event")]

@@ -7,7 +7,10 @@ use rcsim_explore::{Shard, cores};
 use rcsim_protocol::Rule;
 use rcsim_scenario::Span;
 
-use super::{KnownWeaknessMode, ScenarioArguments, TableFormat, assignment, rule, seed, span};
+use super::{
+    KnownWeaknessMode, ScenarioArguments, ServerArguments, ServerChoice, TableFormat, assignment, rule, seed,
+    span,
+};
 
 pub(super) const EXPLORE_EXAMPLES: &str = "\
 Examples:
@@ -15,6 +18,7 @@ Examples:
   rcsim explore my.json --budget 10m --seeds 1000000 --out found
   rcsim explore library/nemesis-3+3 --swarm        whole families of faults on and off
   rcsim explore library/two-candidates-three-voters --exhaustive --depth 2
+  rcsim explore my.json --server ./valkey-server   with a real server binary; --resume needs it again
   rcsim explore --resume found                     go on where it stopped
   rcsim explore my.json --seeds 1000000 --shard 3/8 --out part-3
   rcsim merge part-* --out found                   the parts of eight machines
@@ -28,6 +32,7 @@ pub(super) const SHRINK_EXAMPLES: &str = "\
 Examples:
   rcsim shrink found/failures/seed-17.json --out small.json
   rcsim shrink library/nemesis-3+3 --seed 17 --finding S11
+  rcsim shrink found/failures/seed-17.json --server ./valkey-server
   rcsim pin small.json --name EL-99-two-votes";
 
 pub(super) const SHRINK_EXIT_CODES: &str = "\
@@ -45,7 +50,9 @@ pub(super) const COMPARE_EXAMPLES: &str = "\
 Examples:
   rcsim compare lessons/kill-a-master --vary cluster.version=redis-7.0,valkey-9.1
   rcsim compare my.json --vary cluster.settings.cluster-node-timeout=1s,2s,5s --seeds 500 --html compared.html
-  rcsim compare my.json --vary cluster.version=redis-8,valkey-9.1 --out results.jsonl   the same command goes on later";
+  rcsim compare my.json --vary cluster.version=redis-8,valkey-9.1 --out results.jsonl   the same command goes on later
+  rcsim compare my.json --vary server=base/valkey-server,patched/valkey-server          a patch against its base
+  rcsim compare my.json --vary server=model,redis-server                                the model against a binary";
 
 pub(super) const COMPARE_EXIT_CODES: &str = "\
 Exit codes: 0 all runs are in the table, whatever they found; 2 usage or scenario error; 130 after Ctrl-C, with a table of \
@@ -71,7 +78,10 @@ pub(crate) struct CompareArguments {
     pub(crate) scenario: String,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
-    /// A value of the scenario, and what to try for it, separated by commas; repeatable: all combinations are compared
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
+    /// A value of the scenario, and what to try for it, separated by commas; repeatable: all combinations are compared.
+    /// The path `server` (or server.n1, server.valkey-9.1) takes paths of binaries, and the word `model`
     #[arg(long, value_name = "PATH=VALUE,VALUE", value_parser = assignment, required = true)]
     pub(crate) vary: Vec<(String, String)>,
     /// The number of seeds for each combination, starting with --seed
@@ -96,6 +106,21 @@ pub(crate) struct CompareArguments {
     pub(crate) format: TableFormat,
 }
 
+impl CompareArguments {
+    /// The options of one combination: each varied value becomes a `--set` or a `--server`.
+    pub(crate) fn of_variant(&self, values: &[(String, String)]) -> (ScenarioArguments, ServerArguments) {
+        let (mut common, mut servers) = (self.common.clone(), self.servers.clone());
+        for (path, value) in values {
+            match ServerChoice::of_varied(path, value) {
+                None => common.set.push((path.clone(), value.clone())),
+                Some(choice) if choice.is_model() => {}
+                Some(choice) => servers.choices.push(choice),
+            }
+        }
+        (common, servers)
+    }
+}
+
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ExploreArguments {
     /// A scenario or compose file, `-` for standard input, or a name from `rcsim list scenarios`
@@ -103,6 +128,8 @@ pub(crate) struct ExploreArguments {
     pub(crate) scenario: Option<String>,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
     /// The number of seeds, starting with --seed
     #[arg(long, value_name = "N", default_value = "1000", conflicts_with = "resume")]
     pub(crate) seeds: u64,
@@ -151,6 +178,9 @@ pub(crate) struct MergeArguments {
     /// The folder for the merged sweep, or the file for the merged comparison
     #[arg(long, required = true, value_name = "PATH")]
     pub(crate) out: PathBuf,
+    /// A server binary of the sweep, as `rcsim explore` got it. Nothing is run; the printed commands get its path
+    #[arg(long = "server", value_name = "[NODES=]PATH", value_parser = ServerChoice::parse)]
+    pub(crate) servers: Vec<ServerChoice>,
     /// The output format: a report, one JSON object, a file of JUnit, or annotations of GitHub
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: ExploreFormat,
@@ -162,6 +192,8 @@ pub(crate) struct ShrinkArguments {
     pub(crate) scenario: String,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
     /// The finding that must remain, such as S11 or 'L4 as EL-05' [default: the most serious one]
     #[arg(long, value_name = "ID")]
     pub(crate) finding: Option<String>,
@@ -182,6 +214,8 @@ pub(crate) struct PinArguments {
     pub(crate) scenario: String,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
     /// The name of the new file, without extension
     #[arg(long, value_name = "NAME", value_parser = file_name)]
     pub(crate) name: String,

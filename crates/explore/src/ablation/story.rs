@@ -5,7 +5,7 @@ use rcsim_observe::Summary;
 use rcsim_protocol::RuleSet;
 use rcsim_report::escape::in_line;
 use rcsim_report::{Interest, Plain, narrate, narration};
-use rcsim_runner::KnownWeaknesses;
+use rcsim_runner::{KnownWeaknesses, Servers};
 
 use super::{BrokenSeed, Trial, with, without};
 use crate::difference::part;
@@ -27,7 +27,13 @@ pub fn shrink(
     let mut scenario = without(&trial.scenario, rules);
     scenario.seed = Some(broken.seed);
     let signature = broken.findings[0].signature.clone();
-    let shrink = Shrink { signature, known_weaknesses: KnownWeaknesses::Allow, runs: RUNS, due_to: rules };
+    let shrink = Shrink {
+        signature,
+        known_weaknesses: KnownWeaknesses::Allow,
+        runs: RUNS,
+        due_to: rules,
+        servers: Servers::default(),
+    };
     shrink.run(&scenario, go_on, progress)
 }
 

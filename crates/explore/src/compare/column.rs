@@ -1,11 +1,12 @@
 //! What all runs of one combination say together.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::summary::Availability;
 use rcsim_runner::KnownWeaknesses;
 
-use super::{Compared, Comparison, FailoverTimes, RunFigures, Variant};
+use super::{Compared, Comparison, FailoverTimes, RunFigures, SERVER_PATH, Variant};
+use crate::binary_record::BinaryRecord;
 
 /// A combination with its runs.
 #[derive(Clone, Debug)]
@@ -136,6 +137,14 @@ impl Column<'_> {
     }
 }
 
+impl Column<'_> {
+    /// The ids of the invariants and expectations that some run could not judge.
+    pub(super) fn unjudged(&self) -> Vec<&str> {
+        let ids = self.runs.iter().flat_map(|(_, run)| &run.unjudged).map(String::as_str);
+        ids.collect::<BTreeSet<_>>().into_iter().collect()
+    }
+}
+
 impl Comparison {
     /// The combinations with their runs, in order.
     pub(super) fn columns<'a>(&'a self, runs: &'a Compared) -> Vec<Column<'a>> {
@@ -147,6 +156,35 @@ impl Comparison {
             known_weaknesses: self.known_weaknesses,
         };
         self.variants.iter().enumerate().map(column).collect()
+    }
+
+    /// Whether any variant runs a server binary.
+    pub(super) fn has_binaries(&self) -> bool {
+        self.variants.iter().any(|variant| !variant.binaries.is_empty())
+    }
+
+    /// A line for each different choice of servers: releases, hashes, and the checks that they made impossible. There are no
+    /// lines if only the model runs.
+    pub(super) fn describe_servers(&self, runs: &Compared) -> Vec<String> {
+        let mut lines = Vec::new();
+        for column in self.columns(runs).iter().filter(|_| self.has_binaries()) {
+            let variant = column.variant;
+            let varied = variant.values.iter().filter(|(path, _)| path.starts_with(SERVER_PATH));
+            let label = varied.map(|(_, value)| value.as_str()).collect::<Vec<_>>().join(", ");
+            let mut line = if label.is_empty() { "servers: ".to_owned() } else { format!("{label}: ") };
+            line.push_str(&BinaryRecord::describe(&variant.binaries));
+            if variant.binaries.is_empty() {
+                line.push_str(&format!(" of {} (cluster.version)", variant.scenario.cluster.version));
+            }
+            let unjudged = column.unjudged();
+            if !unjudged.is_empty() {
+                line.push_str(&format!("; not judged: {}", unjudged.join(", ")));
+            }
+            if !lines.contains(&line) {
+                lines.push(line);
+            }
+        }
+        lines
     }
 
     /// The names of all clients, in the order of the scenario.
@@ -164,7 +202,10 @@ impl Comparison {
 impl Variant {
     /// What is varied, with the last name of its path, and its value here.
     pub(super) fn short(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.values.iter().map(|(path, value)| (path.rsplit('.').next().unwrap_or(path), &**value))
+        self.values.iter().map(|(path, value)| match path.starts_with(SERVER_PATH) {
+            true => (&**path, &**value),
+            false => (path.rsplit('.').next().unwrap_or(path), &**value),
+        })
     }
 }
 
@@ -193,7 +234,7 @@ mod tests {
         let failovers = (0..=100).map(|ms| FailoverTimes { fail: Some(ms), ..Default::default() });
         let run = RunFigures { failovers: failovers.collect(), ..RunFigures::default() };
         let scenario = rcsim_scenario::Scenario::named("x");
-        let variant = Variant { values: Vec::new(), scenario };
+        let variant = Variant { values: Vec::new(), scenario, binaries: Vec::new() };
         let column = Column {
             index: 0,
             variant: &variant,

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::Summary;
 use rcsim_observe::summary::{Availability, Failover, Millis};
+use rcsim_observe::{BinaryReport, Summary};
 use serde_json::{Value, json};
 
+use crate::outcome::{texts, unjudged_ids};
 use crate::signature::BUG;
 
 /// When the stages of a failover came, in microseconds since the master was gone; `None` if they never came.
@@ -36,6 +37,8 @@ pub struct RunFigures {
     pub findings: BTreeSet<String>,
     /// What was found and is a known weakness of Redis: `L4 as EL-05`.
     pub known_weaknesses: BTreeSet<String>,
+    /// The ids of the invariants and expectations that could not be judged with the server binaries.
+    pub unjudged: BTreeSet<String>,
 }
 
 /// The cause of a failover without a fault, and without an operator.
@@ -55,7 +58,7 @@ impl FailoverTimes {
 
 impl RunFigures {
     /// The figures of a finished run.
-    pub fn of(run: &Summary) -> RunFigures {
+    pub fn of(run: &Summary, report: &BinaryReport) -> RunFigures {
         let is_needless = |failover: &&Failover| failover.cause == NO_FAULT;
         let mut findings = BTreeSet::new();
         let mut known_weaknesses = BTreeSet::new();
@@ -73,6 +76,7 @@ impl RunFigures {
             clients: run.availability.clone(),
             findings,
             known_weaknesses,
+            unjudged: unjudged_ids(report).collect(),
         }
     }
 
@@ -85,7 +89,7 @@ impl RunFigures {
     pub(super) fn to_json(&self) -> Value {
         let times = |it: &FailoverTimes| json!([it.fail, it.promoted, it.served]);
         let client = |it: &Availability| json!([it.client, it.answered, it.operations]);
-        json!({
+        let mut object = json!({
             "failovers": self.failovers.iter().map(times).collect::<Vec<_>>(),
             "needless": self.needless,
             "lost": self.lost,
@@ -93,7 +97,11 @@ impl RunFigures {
             "clients": self.clients.iter().map(client).collect::<Vec<_>>(),
             "findings": self.findings,
             "known_weaknesses": self.known_weaknesses,
-        })
+        });
+        if !self.unjudged.is_empty() {
+            object["unjudged"] = json!(self.unjudged);
+        }
+        object
     }
 
     /// From a line of a file; `None` if it is none.
@@ -120,6 +128,7 @@ impl RunFigures {
             clients: value["clients"].as_array()?.iter().map(client).collect::<Option<_>>()?,
             findings: names("findings")?,
             known_weaknesses: names("known_weaknesses")?,
+            unjudged: texts(&value["unjudged"]).collect(),
         })
     }
 }

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::results::{definition, read, whole_lines};
 use super::{Compared, Comparison, ResultsError, ResultsFile, Variant};
+use crate::binary_record::BinaryRecord;
 use crate::limited::read_results;
 use crate::seeds::Seeds;
 
@@ -63,6 +64,7 @@ fn planned(head: &Value) -> Option<Comparison> {
         Some(Variant {
             values: serde_json::from_value(plan["values"][index].clone()).ok()?,
             scenario: rcsim_scenario::parse(&scenario.to_string(), "variant", &vocabulary).ok()?,
+            binaries: BinaryRecord::list_from_json(&head["binaries"][index])?,
         })
     };
     let scenarios = head["variants"].as_array().filter(|all| !all.is_empty())?;

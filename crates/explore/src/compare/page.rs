@@ -97,12 +97,14 @@ impl Comparison {
         let columns = self.columns(runs);
         let scenario = self.variants.first().map_or("", |variant| &variant.scenario.name);
         let head = self.head().join(", ");
+        let servers: String =
+            self.describe_servers(runs).iter().map(|line| format!("<p>{}</p>\n", text(line))).collect();
         format!(
             "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
              <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
              <title>{} compared: {}</title>\n<style>\n{COLORS}{STYLE}</style>\n</head>\n<body>\n<main>\n\
-             <h1>{} compared</h1>\n<p>Scenario: {}. {}</p>\n{}{}{}{}{}{}{}</main>\n</body>\n</html>\n",
+             <h1>{} compared</h1>\n<p>Scenario: {}. {}</p>\n{servers}{}{}{}{}{}{}{}</main>\n</body>\n</html>\n",
             text(&head),
             text(scenario),
             text(&head),

@@ -12,6 +12,7 @@ use thiserror::Error;
 
 use super::merge::plan;
 use super::{Compared, Comparison, RunFigures};
+use crate::binary_record::BinaryRecord;
 use crate::limited::read_results;
 
 /// A file with results.
@@ -41,6 +42,16 @@ pub enum ResultsError {
     /// It belongs to another comparison.
     #[error("{path}, line {line}, is of another comparison, or of another version of rcsim: name a new file")]
     Other {
+        /// The file.
+        path: String,
+        /// The line, counted from 1.
+        line: usize,
+    },
+    /// Its runs were made with other servers.
+    #[error(
+        "{path}, line {line}, was made with other servers: give the same binaries as then, or name a new file"
+    )]
+    OtherServers {
         /// The file.
         path: String,
         /// The line, counted from 1.
@@ -77,7 +88,16 @@ pub(super) fn definition(comparison: &Comparison) -> Value {
     let scenario =
         |text: String| serde_json::from_str::<Value>(&text).expect("a scenario is written as JSON");
     let variants = comparison.variants.iter().map(|variant| scenario(variant.scenario.to_json()));
-    json!({ "comparison": 1, "version": crate::VERSION, "variants": variants.collect::<Vec<_>>() })
+    let mut definition =
+        json!({ "comparison": 1, "version": crate::VERSION, "variants": variants.collect::<Vec<_>>() });
+    if comparison.has_binaries() {
+        // Earlier releases refuse this number; they would add runs of the model to the file.
+        definition["comparison"] = 2.into();
+        let binaries =
+            comparison.variants.iter().map(|variant| BinaryRecord::list_to_json(&variant.binaries));
+        definition["binaries"] = binaries.collect();
+    }
+    definition
 }
 
 impl ResultsFile {
@@ -133,6 +153,9 @@ pub(super) fn read(text: &str, definition: &Value, path: &str) -> Result<Compare
     for (index, line) in text.lines().enumerate() {
         let (path, line_number) = (path.to_owned(), index + 1);
         let value: Value = serde_json::from_str(line).unwrap_or_default();
+        if value.get("comparison").is_some() && value["binaries"] != definition["binaries"] {
+            return Err(ResultsError::OtherServers { path, line: line_number });
+        }
         if value.get("comparison").is_some()
             && ["comparison", "version", "variants"].iter().any(|key| value[key] != definition[key])
         {

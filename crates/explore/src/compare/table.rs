@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 
 use super::column::{Column, FAIL, PROMOTED, Percentiles, SERVED, STAGES, share};
 use super::{Compared, Comparison};
+use crate::binary_record::BinaryRecord;
 
 const LEGEND: &str = "\
 Median [5th..95th percentile] in ms since a master was gone. never: masters that no replica replaced; needless: \
@@ -23,6 +24,7 @@ impl Comparison {
         if clients.len() > 1 {
             parts.push(format!("Answered, by client:\n{}", self.availability(&clients, &columns)));
         }
+        parts.extend(self.has_binaries().then(|| self.describe_servers(runs).join("\n")));
         format!("{}\n\n{LEGEND}\n", parts.join("\n\n"))
     }
 
@@ -102,7 +104,7 @@ fn column_json(column: &Column<'_>) -> Value {
         .into_iter()
         .map(|it| json!({ "name": it.client, "answered": it.answered, "operations": it.operations }));
     let (answered, operations) = column.answered();
-    json!({
+    let mut object = json!({
         "values": column.variant.values.iter().cloned().collect::<BTreeMap<_, _>>(),
         "runs": column.runs.len(),
         "fail_ms": times(FAIL),
@@ -117,7 +119,12 @@ fn column_json(column: &Column<'_>) -> Value {
         "clients": clients.collect::<Vec<_>>(),
         "findings": counts(column.findings()),
         "known_weaknesses": counts(column.known_weaknesses()),
-    })
+    });
+    if !column.variant.binaries.is_empty() {
+        object["binaries"] = BinaryRecord::list_to_json(&column.variant.binaries);
+        object["unjudged"] = json!(column.unjudged());
+    }
+    object
 }
 
 fn millis(spread: Percentiles) -> String {

@@ -19,6 +19,7 @@ fn compared(name: &str) -> (Comparison, Compared) {
     let variant = |value: &str| Variant {
         values: vec![(TIMEOUT.to_owned(), value.to_owned())],
         scenario: scenario.clone(),
+        binaries: Vec::new(),
     };
     let comparison = Comparison {
         variants: vec![variant("1s"), variant("5s")],
@@ -43,6 +44,7 @@ fn compared(name: &str) -> (Comparison, Compared) {
             clients: vec![client("app", 990 - seed), client(name, 1000)],
             findings: names(&["S1"]),
             known_weaknesses: names(&["L4 as EL-05"]),
+            unjudged: BTreeSet::new(),
         };
         ((index, seed), figures)
     };

@@ -113,6 +113,7 @@ fn a_real_finding_is_kept_with_its_signature() {
         known_weaknesses: KnownWeaknesses::Allow,
         runs: 500,
         due_to: RuleSet::NONE,
+        servers: Servers::default(),
     };
     let mut told = 0;
     let shrunk = shrink.run(&scenario, &|| true, &mut |_, _| told += 1).expect("it shows FD-02");

@@ -1,0 +1,134 @@
+//! Opens the server binaries of a command line. No other part of the command turns a path into a binary, so a scenario or
+//! a stored sweep cannot make rcsim execute a file.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use rcsim_explore::BinaryRecord;
+use rcsim_protocol::Version;
+use rcsim_runner::{Binary, ServerError, Servers};
+use rcsim_scenario::Scenario;
+
+use crate::arguments::{ServerArguments, ServerChoice};
+use crate::exit::CommandError;
+
+/// The binaries of a command line, each with the nodes that run it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OpenBinaries(Vec<(ServerChoice, Arc<dyn Binary>)>);
+
+impl OpenBinaries {
+    /// Finds and identifies the binaries.
+    pub(crate) fn open(arguments: &ServerArguments) -> Result<OpenBinaries, CommandError> {
+        OpenBinaries::default().reopen(arguments)
+    }
+
+    /// Like [`OpenBinaries::open`], without reading and hashing the binaries of `self` again.
+    pub(crate) fn reopen(&self, arguments: &ServerArguments) -> Result<OpenBinaries, CommandError> {
+        let mut opened: Vec<(ServerChoice, Arc<dyn Binary>)> = Vec::new();
+        for choice in &arguments.choices {
+            if opened.iter().any(|(other, _)| other.nodes == choice.nodes) {
+                return Err(CommandError::Message(format!(
+                    "--server names two binaries for {}; give one, or use `rcsim compare --vary server=A,B`",
+                    choice.nodes.as_deref().unwrap_or("all nodes")
+                )));
+            }
+            let binary = match opened.iter().chain(&self.0).find(|(other, _)| other.path == choice.path) {
+                Some((_, binary)) => Arc::clone(binary),
+                None => open(&choice.path)?,
+            };
+            opened.push((choice.clone(), binary));
+        }
+        Ok(OpenBinaries(opened))
+    }
+
+    /// Assigns the binaries to the nodes of a scenario, and checks that they can run it.
+    pub(crate) fn servers_for(&self, scenario: &Scenario) -> Result<Servers, CommandError> {
+        let node_names = scenario.node_names();
+        let mut servers = Servers::default();
+        for (choice, binary) in &self.0 {
+            let binary = Arc::clone(binary);
+            servers = match choice.nodes.as_deref() {
+                None => servers.on_all_nodes(binary),
+                Some(name) if node_names.iter().any(|node| node == name) => servers.on_node(name, binary),
+                Some(name) => match Version::named(name) {
+                    Some(version) => servers.on_version(version, binary),
+                    None => return Err(unknown_nodes(name, &choice.path, &node_names)),
+                },
+            };
+        }
+        servers.check(scenario)?;
+        Ok(servers)
+    }
+
+    /// The releases and hashes, for the files of sweeps and comparisons.
+    pub(crate) fn records(&self) -> Vec<BinaryRecord> {
+        BinaryRecord::sorted(
+            self.0.iter().map(|(choice, binary)| (choice.nodes.as_deref(), binary.identity())),
+        )
+    }
+}
+
+/// The servers that a command line chooses for a scenario; the model if it has no `--server`.
+pub(crate) fn for_scenario(
+    arguments: &ServerArguments,
+    scenario: &Scenario,
+) -> Result<Servers, CommandError> {
+    OpenBinaries::open(arguments)?.servers_for(scenario)
+}
+
+impl From<ServerError> for CommandError {
+    fn from(error: ServerError) -> CommandError {
+        CommandError::from_lines(&error.to_string())
+    }
+}
+
+/// Opens one binary. As in a shell, a name without a slash is looked up in `PATH`.
+fn open(name: &str) -> Result<Arc<dyn Binary>, CommandError> {
+    let path = match name.contains(std::path::is_separator) {
+        true => PathBuf::from(name),
+        false => find_in_path(name).ok_or_else(|| not_in_path(name))?,
+    };
+    rcsim_driver::open(&path).map_err(|error| CommandError::Message(error.to_string()))
+}
+
+fn find_in_path(name: &str) -> Option<PathBuf> {
+    let folders = std::env::var_os("PATH")?;
+    // An empty entry means the working directory.
+    let candidate = |folder: PathBuf| Path::new(".").join(folder).join(name);
+    std::env::split_paths(&folders).map(candidate).find(|path| is_executable(path))
+}
+
+#[cfg(unix)]
+fn is_executable(path: &Path) -> bool {
+    use std::os::unix::fs::PermissionsExt;
+    path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+}
+
+#[cfg(not(unix))]
+fn is_executable(path: &Path) -> bool {
+    path.is_file()
+}
+
+fn not_in_path(name: &str) -> CommandError {
+    let next_step = if Path::new(name).is_file() {
+        format!("for the file in this folder, write ./{name}")
+    } else if Version::named(name).is_some() {
+        format!("to run the model of this version, write --set cluster.version={name}")
+    } else {
+        "give the path of a redis-server or valkey-server".to_owned()
+    };
+    CommandError::Message(format!("there is no server {name} in PATH; {next_step}"))
+}
+
+fn unknown_nodes(name: &str, path: &str, node_names: &[String]) -> CommandError {
+    let nodes = match node_names {
+        [first, _, _, _, _, _, _, _, .., last] => format!("{first} to {last}"),
+        few => few.join(", "),
+    };
+    let versions: Vec<&str> = Version::ALL.iter().map(|(_, name, _)| *name).collect();
+    CommandError::Message(format!(
+        "--server {name}={path}: {name} is neither a node of the scenario ({nodes}) nor a version ({}); begin a path \
+         that contains = with ./",
+        versions.join(", ")
+    ))
+}
