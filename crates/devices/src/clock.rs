@@ -67,6 +67,12 @@ impl WallClock {
         *self = Self { anchor_ns: self.wall_ns(now), since: now, drift_ppm };
     }
 
+    /// Continues the clock after virtual time has been set back by `by`.
+    pub fn shift_time_back(&mut self, by: Span) {
+        let since = self.since.max(Nanos::ZERO + by);
+        *self = Self { anchor_ns: self.wall_ns(since), since: since - by, ..*self };
+    }
+
     /// The drift in microseconds per second.
     pub fn drift_ppm(&self) -> i32 {
         self.drift_ppm

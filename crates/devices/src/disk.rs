@@ -177,6 +177,24 @@ impl Disk {
         self.names.durable.insert(name.to_owned(), file);
     }
 
+    /// Removes a file durably, without taking time or triggering faults.
+    pub fn uninstall(&mut self, name: &str) {
+        // A pending change could bring the name back.
+        self.names.settle(self.names.count());
+        self.names.seen.remove(name);
+        self.names.durable.remove(name);
+        self.drop_nameless();
+    }
+
+    /// Adapts the disk after virtual time has been set back by `by`. Earlier changes count as made at time zero.
+    pub fn shift_time_back(&mut self, by: Span) {
+        self.files.values_mut().for_each(|file| file.shift_time_back(by));
+        for (_, fsync) in self.pending.iter_mut() {
+            fsync.file.iter_mut().for_each(|(_, sync)| sync.shift_time_back(by));
+        }
+        self.names.shift_time_back(by);
+    }
+
     /// Removes all files.
     pub fn wipe(&mut self) {
         self.pending.clear();

@@ -112,6 +112,12 @@ impl<P: Clone> Network<P> {
         }
     }
 
+    /// Adapts the network after virtual time has been set back by `by`.
+    pub fn shift_time_back(&mut self, by: Span) {
+        self.connections.shift_time_back(by);
+        self.backlogs.values_mut().for_each(|queue| queue.busy_until = queue.busy_until - by);
+    }
+
     /// Adds a host. Active rules do not affect it.
     pub fn add_host(&mut self) -> HostIx {
         self.hosts.push(NetworkHost { up: true, listening: Vec::new() });

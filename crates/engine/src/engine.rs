@@ -149,6 +149,17 @@ impl<W: EventHandler> Engine<W> {
         self.schedule.fingerprint.finish()
     }
 
+    /// Makes the present moment time zero, and the number of handled events zero. Scheduled events keep their order and
+    /// their distance from now. The world must shift the times that it stores itself.
+    pub fn restart_time(&mut self) {
+        let Schedule { queue, now, .. } = &mut self.schedule;
+        let mut old = std::mem::take(queue);
+        while let Some((at, _, event)) = old.pop() {
+            queue.push(Nanos::ZERO + (at - *now), event);
+        }
+        (*now, self.handled) = (Nanos::ZERO, 0);
+    }
+
     /// Handles one event and returns its time; `None` if there is none.
     #[inline(always)]
     pub fn step(&mut self) -> Option<Nanos> {

@@ -21,6 +21,10 @@ pub(super) struct Sync {
 }
 
 impl Sync {
+    pub(super) fn shift_time_back(&mut self, by: Span) {
+        self.pages.values_mut().chain(&mut self.length_since).for_each(|since| *since = *since - by);
+    }
+
     /// Adds the work of another fsync of the same file.
     pub(super) fn include(&mut self, earlier: &Sync) {
         self.pages.extend(&earlier.pages);
@@ -59,6 +63,10 @@ impl CachedFile {
     pub(super) fn durable(content: FileContent) -> Self {
         let cached = content.clone();
         Self { cached, durable: content, dirty: BTreeMap::new(), length_since: None, shortest: None }
+    }
+
+    pub(super) fn shift_time_back(&mut self, by: Span) {
+        self.dirty.values_mut().chain(&mut self.length_since).for_each(|since| *since = *since - by);
     }
 
     fn shortest(&self) -> usize {

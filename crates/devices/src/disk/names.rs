@@ -33,6 +33,10 @@ impl NameTable {
         self.commit(now, journal_works);
     }
 
+    pub(super) fn shift_time_back(&mut self, by: Span) {
+        self.changes.iter_mut().for_each(|(at, _)| *at = *at - by);
+    }
+
     /// The number of changes since the start.
     pub(super) fn count(&self) -> u64 {
         self.settled + self.changes.len() as u64

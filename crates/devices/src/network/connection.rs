@@ -4,7 +4,7 @@
 //! half-open.
 
 use prefetch_index::prefetch_index;
-use rcsim_engine::Nanos;
+use rcsim_engine::{Nanos, Span};
 
 use crate::hosts::HostIx;
 
@@ -201,6 +201,11 @@ impl Connections {
         // A connection may end in the cache line in which the next one begins.
         prefetch_index(&self.places, conn.place as usize);
         prefetch_index(&self.places, conn.place as usize + 1);
+    }
+
+    pub(super) fn shift_time_back(&mut self, by: Span) {
+        let arrivals = self.places.iter_mut().flat_map(|connection| &mut connection.last_arrival);
+        arrivals.for_each(|at| *at = *at - by);
     }
 
     pub(super) fn reserve(&mut self, connections: usize) {

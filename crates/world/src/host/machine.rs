@@ -244,6 +244,22 @@ impl Machine {
         self.disk.install(&self.settings.cluster_config_file, text.into_bytes());
     }
 
+    /// Puts an RDB file on the disk, already synced, or removes it.
+    pub(crate) fn install_snapshot(&mut self, snapshot: Option<Vec<u8>>) {
+        match snapshot {
+            Some(snapshot) => self.disk.install(&self.settings.dbfilename, snapshot),
+            None => self.disk.uninstall(&self.settings.dbfilename),
+        }
+    }
+
+    /// Adapts the machine after virtual time has been set back by `by`, and counts disk operations from there.
+    pub(super) fn shift_time_back(&mut self, by: Span) {
+        self.clock.shift_time_back(by);
+        self.disk.shift_time_back(by);
+        self.last_stall_end = self.last_stall_end - by;
+        self.disk_operations = 0;
+    }
+
     /// Whether nodes.conf had unsynced changes at the last power loss.
     pub(crate) fn config_was_unsynced(&self) -> bool {
         self.config_was_unsynced

@@ -21,7 +21,7 @@ mod process;
 use std::ops::{Index, IndexMut};
 
 use rcsim_devices::HostIx;
-use rcsim_engine::Nanos;
+use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{NodeView, Place, Process, StoredValue};
 
 use crate::event::Schedule;
@@ -31,7 +31,7 @@ pub(crate) use context::{EventListener, record_event};
 pub(crate) use handle::HostHandle;
 pub use machine::DiskTrap;
 pub(crate) use machine::Machine;
-pub(crate) use model::ModelProcess;
+pub(crate) use model::{INITIAL_OFFSET, ModelProcess};
 use process::ServerProcess;
 pub(crate) use process::Socket;
 
@@ -81,6 +81,16 @@ impl Hosts {
         let (before, rest) = self.hosts.split_at_mut(place.index());
         let (Host { process, machine }, after) = rest.split_first_mut().expect("every place has a host");
         HostHandle::new(process, HostContext { machine, io, schedule, before, after, listener })
+    }
+
+    /// Adapts all machines and processes after virtual time has been set back by `by`.
+    pub(crate) fn shift_time_back(&mut self, by: Span) {
+        for host in &mut self.hosts {
+            host.machine.shift_time_back(by);
+            if let Some(process) = host.model_process_mut() {
+                process.shift_time_back(by);
+            }
+        }
     }
 
     pub(crate) fn as_read_only_list(&self) -> HostList<'_> {

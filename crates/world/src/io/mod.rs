@@ -24,7 +24,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use rcsim_devices::{ConnId, End, HostIx, Network, Path, Sent};
-use rcsim_engine::Streams;
+use rcsim_engine::{Span, Streams};
 use rcsim_node::Effects;
 use rcsim_observe::{Packet, Place};
 use rcsim_protocol::Registry;
@@ -94,6 +94,13 @@ impl Io {
             #[cfg(test)]
             forbids_fast_paths: false,
         }
+    }
+
+    /// Forgets the output of the warm-up, after virtual time has been set back by its duration.
+    pub(crate) fn forget_warm_up(&mut self, duration: Span) {
+        self.network.shift_time_back(duration);
+        self.node_ids.forget_first_starts();
+        self.journal = Journal::default();
     }
 
     /// Whether messages and timers may take their fast paths. Always true outside of tests.

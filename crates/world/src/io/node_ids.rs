@@ -40,6 +40,11 @@ impl NodeIds {
         self.latest.get(&place).copied()
     }
 
+    /// Lets all node IDs so far count as running since before time 0.
+    pub(crate) fn forget_first_starts(&mut self) {
+        self.first_start_ns.clear();
+    }
+
     pub(crate) fn first_start_times_ns(&self) -> &BTreeMap<NodeIx, u64> {
         &self.first_start_ns
     }

@@ -200,7 +200,8 @@ impl Binaries {
         report
     }
 
-    fn add_note(&mut self, note: String) {
+    /// Adds a sentence to the report, unless the report has it already.
+    pub(crate) fn add_note(&mut self, note: String) {
         if !self.notes.contains(&note) {
             self.notes.push(note);
         }

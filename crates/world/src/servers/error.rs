@@ -27,6 +27,14 @@ pub enum ServerError {
 }
 
 impl ServerError {
+    /// Dates an error of the warm-up to time 0.
+    pub(crate) fn before_time_zero(mut self) -> ServerError {
+        if let ServerError::Failed { at_ns, .. } = &mut self {
+            *at_ns = 0;
+        }
+        self
+    }
+
     /// The log and the files of each node that ran a binary, if the run was asked to keep them.
     pub fn files(&self) -> &[NodeFiles] {
         match self {

@@ -5,12 +5,14 @@
 //! | `formation` | starts the nodes of a cluster that is already formed and stable |
 //! | `recorded_state` | starts the nodes whose nodes.conf the scenario provides |
 //! | `mesh` | connects the nodes that are already running at time 0 |
+//! | `warm_up` | replaces these three if a binary is among the nodes: they boot before time 0 |
 //!
 //! All other nodes boot at time 0 with an empty disk.
 
 mod formation;
 mod mesh;
 mod recorded_state;
+mod warm_up;
 
 use rcsim_devices::{Disk, DiskSettings, WallClock};
 use rcsim_engine::{DurationSampler, Nanos, Span};
@@ -24,12 +26,13 @@ use crate::io::{HostRole, Io, Ports, host_of};
 use crate::quantities::duration_sampler;
 use crate::servers::closest_version;
 use crate::timeline::ClusterContext;
+pub(crate) use warm_up::{Readiness, WarmUp};
 
 /// The client port of every node, unless its settings differ.
 const DEFAULT_PORT: u16 = 6379;
 
-/// Creates the hosts of all nodes and starts their processes. With `unix_ms`, clocks show that time at virtual time 0.
-pub(crate) fn start_nodes(unix_ms: Option<i64>, cx: &mut ClusterContext<'_>) {
+/// Creates the hosts of all nodes. With `unix_ms`, clocks show that time at virtual time 0.
+pub(crate) fn add_node_hosts(unix_ms: Option<i64>, cx: &mut ClusterContext<'_>) {
     let members = cx.io.scenario.cluster.members();
     let part_of_second = cx.io.streams.stream("part of the second", &[]).below(1_000);
     let start_ms = unix_ms.unwrap_or(WallClock::START_MS + i64::from(part_of_second));
@@ -37,10 +40,19 @@ pub(crate) fn start_nodes(unix_ms: Option<i64>, cx: &mut ClusterContext<'_>) {
         add_node_host(&member.name, start_ms, cx.hosts, cx.io);
     }
     cx.io.register_host_names();
+}
+
+/// Starts the model on the nodes that are already running at time 0: those of a formed cluster, and recorded nodes.
+pub(crate) fn start_long_running_models(cx: &mut ClusterContext<'_>) {
     if cx.io.scenario.cluster.formed {
-        formation::start_formed_cluster(&members, cx);
+        formation::start_formed_cluster(&cx.io.scenario.cluster.members(), cx);
     }
     recorded_state::start_recorded_nodes(cx);
+}
+
+/// Boots the nodes that have an empty disk at time 0.
+pub(crate) fn start_empty_nodes(cx: &mut ClusterContext<'_>) {
+    let members = cx.io.scenario.cluster.members();
     for (place, member) in cx.io.directory.places().zip(&members) {
         let is_recorded =
             cx.io.scenario.cluster.node(&member.name).is_some_and(|it| !it.nodes_conf.is_empty());

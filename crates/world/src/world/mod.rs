@@ -4,6 +4,7 @@
 //! process handles the input, its effects are applied in order, and the journal records its decisions.
 
 mod dispatch;
+mod start;
 #[cfg(test)]
 mod tests;
 
@@ -12,7 +13,7 @@ use std::mem::take;
 use std::net::{IpAddr, SocketAddr};
 
 use rcsim_client::Program;
-use rcsim_engine::{Engine, Nanos};
+use rcsim_engine::Nanos;
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
 use rcsim_observe::{ClientFailure, DetailKinds, Details, Operation, Packet, Place, Record};
@@ -25,11 +26,11 @@ use crate::faults::Faults;
 use crate::host::{DiskTrap, Hosts};
 use crate::io::{CommandResult, EntryEdge, Io, RealServer, WireEncoder, host_of};
 use crate::real_servers::{RealServers, RealServersHandle};
-use crate::servers::{Binaries, RunningBinary, ServerError, Servers};
-use crate::setup;
+use crate::servers::{RunningBinary, ServerError};
 use crate::terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle, Terminals};
 use crate::timeline::{ClusterContext, Ledger, Triggers};
 use crate::view::At;
+pub use start::{start, start_at, start_with_servers};
 
 /// A running simulation of a scenario.
 #[derive(Clone, Debug)]
@@ -43,51 +44,6 @@ pub struct World {
     ledger: Ledger,
     faults: Faults,
     capture_encoder: WireEncoder,
-}
-
-/// Creates the world of a scenario and schedules its first events.
-pub fn start(scenario: &Scenario, seed: u64) -> Engine<World> {
-    start_at(scenario, seed, None)
-}
-
-/// Like [`start`], but with `unix_ms` the clocks show that Unix time at virtual time 0 instead of a fixed date.
-pub fn start_at(scenario: &Scenario, seed: u64, unix_ms: Option<i64>) -> Engine<World> {
-    build(Io::new(scenario, seed, Binaries::default()), scenario, unix_ms)
-}
-
-/// Like [`start_at`], but nodes run the binaries that `servers` selects.
-///
-/// # Errors
-/// The scenario needs the model, or a binary does not start.
-pub fn start_with_servers(
-    scenario: &Scenario,
-    seed: u64,
-    unix_ms: Option<i64>,
-    servers: &Servers,
-) -> Result<Engine<World>, ServerError> {
-    let engine = build(Io::new(scenario, seed, Binaries::new(servers, scenario)?), scenario, unix_ms);
-    engine.world().server_error().map_or(Ok(engine), Err)
-}
-
-fn build(io: Io, scenario: &Scenario, unix_ms: Option<i64>) -> Engine<World> {
-    let mut engine = Engine::new(World {
-        io,
-        hosts: Hosts::default(),
-        clients: Clients::default(),
-        terminals: Terminals::default(),
-        real_servers: RealServers::default(),
-        triggers: Triggers::new(&scenario.timeline),
-        ledger: Ledger::new(&scenario.timeline),
-        faults: Faults::default(),
-        capture_encoder: WireEncoder::default(),
-    });
-    let (world, schedule) = engine.parts();
-    setup::start_nodes(unix_ms, &mut world.split_into_parts(schedule).1.cluster);
-    world.hosts.start_prefetching(schedule);
-    world.clients = Clients::start(&mut world.io, schedule);
-    world.terminals = Terminals::for_timeline(&mut world.io);
-    world.triggers.schedule_initial_entries(scenario, schedule);
-    engine
 }
 
 /// The output of the run. Each `take_` method returns the items since its last call, in order.

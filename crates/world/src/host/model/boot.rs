@@ -18,7 +18,7 @@ use crate::host::machine::ProcessState;
 use crate::io::SocketUse;
 
 /// The replication offset of a cluster that already exists at time 0: twenty replication PINGs (RP-3).
-const INITIAL_OFFSET: Offset = Offset(280);
+pub(crate) const INITIAL_OFFSET: Offset = Offset(280);
 /// serverCron first runs 1 ms after a process has booted.
 const FIRST_CRON_DELAY: Span = Span::from_millis(1);
 
@@ -112,6 +112,12 @@ impl ModelProcess {
             connecting_links: BTreeSet::new(),
             unsent_messages: Vec::new(),
         })
+    }
+
+    /// Adapts the process after virtual time has been set back by `by`.
+    pub(in crate::host) fn shift_time_back(&mut self, by: Span) {
+        self.blocked_at = self.blocked_at - by;
+        self.event_loop.shift_time_back(by);
     }
 
     // ---- connections that already exist at time 0 -------------------------------------------------------------

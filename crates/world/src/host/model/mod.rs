@@ -42,6 +42,7 @@ use super::{HostContext, ServerProcess, Socket};
 use crate::event::Wakeup;
 use crate::io::SocketUse;
 use crate::payload::Payload;
+pub(crate) use boot::INITIAL_OFFSET;
 use disk_work::DiskTask;
 use holds::Hold;
 use sockets::Sockets;

@@ -53,6 +53,10 @@ pub(super) struct EventLoop {
 }
 
 impl EventLoop {
+    pub(super) fn shift_time_back(&mut self, by: Span) {
+        self.busy_until = self.busy_until - by;
+    }
+
     /// The number of the current or last event loop iteration.
     pub(super) fn iteration_number(&self) -> u16 {
         self.turn
