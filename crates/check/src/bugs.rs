@@ -8,9 +8,12 @@
 mod data;
 mod elections;
 mod membership;
+mod observed;
 mod rules;
 mod slots;
 mod versions;
+
+pub use observed::Observed;
 
 /// Whether a version has a bug: Redis 7.0.15, unless another one is named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! The list of all invariants: id, statement, the rules behind it, and the cost of checking it.
 
-use rcsim_observe::{EventKind, FindingKind};
+use rcsim_observe::{EventKind, FindingKind, Observable};
 
 use crate::{ledger, liveness, recovery, safety};
 
@@ -43,12 +43,16 @@ pub struct InvariantInfo {
     pub weaknesses: &'static [&'static str],
     /// The cost of checking it.
     pub cost: Cost,
+    /// The events and facts without which its checker would miss violations or invent them. If a server binary does not
+    /// show one of them, the invariant is not judged. The evidence for known weaknesses is not listed: without it, a
+    /// finding counts.
+    pub needs: &'static [Observable],
     /// The events that its checker receives.
     pub events: &'static [EventKind],
 }
 
 /// Invariants that one node keeps or breaks alone, or two nodes with the same data.
-const ABOUT_SINGLE_NODES: [&str; 9] = ["S1", "S2", "S3", "S5", "S6", "S7", "S14", "S15", "S17"];
+const ABOUT_SINGLE_NODES: [&str; 10] = ["S1", "S2", "S3", "S5", "S6", "S7", "S14", "S15", "S17", "S21"];
 
 impl InvariantInfo {
     /// Whether it can only be judged if all members of the cluster are simulated.
@@ -57,7 +61,7 @@ impl InvariantInfo {
     }
 }
 
-static ALL: [InvariantInfo; 32] = [
+static ALL: [InvariantInfo; 33] = [
     safety::one_vote::DESCRIPTION,
     safety::durable_vote::DESCRIPTION,
     safety::elected_epoch::DESCRIPTION,
@@ -78,6 +82,7 @@ static ALL: [InvariantInfo; 32] = [
     safety::cycles::DESCRIPTION,
     safety::founded_fail::DESCRIPTION,
     safety::manual_gate::DESCRIPTION,
+    safety::no_crash::DESCRIPTION,
     liveness::convergence::DESCRIPTION,
     liveness::state_ok::DESCRIPTION,
     liveness::detection::DESCRIPTION,

@@ -5,8 +5,10 @@
 //! which any record may change; and [`Checks::finish`] at the end. Time must not decrease. A record that no checker
 //! needs costs one table lookup.
 
-use rcsim_observe::{EventKind, Finding, Record, WorldView};
+use rcsim_observe::{EventKind, Finding, Record, Unjudged, WorldView};
 
+use crate::blind_spots::BlindSpots;
+use crate::catalogue::{InvariantInfo, invariants};
 use crate::facts::Facts;
 use crate::facts::time_limits::TimeLimits;
 use crate::findings::Findings;
@@ -120,6 +122,27 @@ impl Checks {
         self.unjudged.clone()
     }
 
+    /// Reads the blind spots of the server binaries again: reading their keys can reveal new ones.
+    pub fn refresh_blind_spots(&mut self, world: &dyn WorldView) {
+        self.facts.blind_spots.read_all(world);
+    }
+
+    /// The events and facts that the server binaries have not shown so far.
+    pub fn blind_spots(&self) -> &BlindSpots {
+        &self.facts.blind_spots
+    }
+
+    /// The invariants of the catalogue that are not judged, or not on all nodes, because a server binary does not show
+    /// what they need.
+    pub fn unobservable(&self, world: &dyn WorldView) -> Vec<Unjudged> {
+        let entry = |invariant: &InvariantInfo| {
+            let obstacle = self.facts.blind_spots.obstacle(invariant.needs, None, world);
+            let reason = obstacle.or_else(|| self.findings.doubt(invariant.id).map(str::to_owned))?;
+            Some(Unjudged::new(invariant.id, invariant.name, reason))
+        };
+        invariants().iter().filter_map(entry).collect()
+    }
+
     fn find_deadline(&mut self) {
         self.next_deadline_ns =
             self.invariants.iter().filter_map(|invariant| invariant.due_ns(&self.facts)).min();
@@ -147,6 +170,7 @@ fn all() -> Vec<Box<dyn Invariant>> {
         Box::<safety::cycles::Cycles>::default(),
         Box::<safety::founded_fail::FoundedFail>::default(),
         Box::<safety::manual_gate::ManualGate>::default(),
+        Box::<safety::no_crash::NoCrash>::default(),
         Box::<WhenSettled<liveness::convergence::Convergence>>::default(),
         Box::<WhenSettled<liveness::state_ok::StateOk>>::default(),
         Box::<liveness::detection::Detection>::default(),
@@ -164,7 +188,7 @@ fn all() -> Vec<Box<dyn Invariant>> {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::Event;
+    use rcsim_observe::{BlindSpot, Event};
 
     use super::*;
     use crate::testing::{CheckBench, SECOND};
@@ -198,6 +222,33 @@ mod tests {
             bench.checks.unjudged(),
             ["S12", "L1", "L2", "L3", "L4", "L5", "L6", "L8", "L9", "L10", "L11", "L12"]
         );
+    }
+
+    fn unobservable(bench: &CheckBench) -> Vec<(String, String)> {
+        bench.checks.unobservable(&bench.world).into_iter().map(|it| (it.id, it.reason)).collect()
+    }
+
+    #[test]
+    fn an_invariant_whose_event_is_hidden_is_named_and_still_judged_on_other_nodes() {
+        let mut bench = CheckBench::new(3, 3);
+        bench.run_binary(1).blind_spots = vec![BlindSpot::event(EventKind::VoteSent, "it is encrypted")];
+        for voter in [1, 2] {
+            bench.event(voter, Event::VoteSent { epoch: rcsim_protocol::Epoch(9) });
+        }
+        assert_eq!(bench.findings.iter().map(|it| it.places[0].0).collect::<Vec<_>>(), [2]);
+        let (ids, reasons): (Vec<_>, Vec<_>) = unobservable(&bench).into_iter().unzip();
+        assert_eq!(ids, ["S1", "S2", "S5", "S15"]);
+        assert_eq!(reasons[0], "the event vote-sent cannot be observed on host-1: it is encrypted");
+    }
+
+    #[test]
+    fn a_violation_by_a_guessed_event_is_no_finding_but_leaves_its_invariant_unjudged() {
+        let mut bench = CheckBench::new(3, 3);
+        bench.run_binary(1).guessed = Some(EventKind::VoteSent);
+        assert_eq!(unobservable(&bench), []);
+        bench.event(1, Event::VoteSent { epoch: rcsim_protocol::Epoch(9) });
+        assert_eq!(bench.findings, []);
+        assert!(matches!(&unobservable(&bench)[..], [(id, why)] if id == "S2" && why.contains("guessed")));
     }
 
     #[test]

@@ -34,6 +34,7 @@ use self::trail::Trail;
 use self::unaccepted::Unaccepted;
 use self::unowned::Unowned;
 use self::unsaved_votes::UnsavedVotes;
+use crate::blind_spots::BlindSpots;
 use crate::known;
 
 /// A process that does not respond: dead, without power, or stopped.
@@ -47,6 +48,7 @@ pub(crate) struct SilentProcess {
 #[derive(Clone)]
 pub(crate) struct Facts {
     pub(crate) timing: TimeLimits,
+    pub(crate) blind_spots: BlindSpots,
     pub(crate) disturbances: Disturbances,
     pub(crate) claims: Claims,
     pub(crate) moves: MigrationHistory,
@@ -77,6 +79,7 @@ impl Facts {
     pub(crate) fn new(timing: TimeLimits) -> Facts {
         Facts {
             timing,
+            blind_spots: BlindSpots::default(),
             disturbances: Disturbances::default(),
             claims: Claims::default(),
             moves: MigrationHistory::default(),
@@ -109,13 +112,15 @@ impl Facts {
         for place in (self.identities.len() as u32..count).map(Place) {
             let node = world.node(place);
             self.identities.push(node.map(|node| node.me()));
+            self.blind_spots.read(place, world);
             self.servers.note_start(place, world);
             self.update_claim(place, world);
         }
     }
 
-    /// Reads the state that changes without events: settings, clocks and stalls.
+    /// Reads the state that changes without events: settings, clocks, stalls and blind spots.
     pub(crate) fn refresh(&mut self, world: &dyn WorldView) {
+        self.blind_spots.read_all(world);
         self.setups.read_all(&mut self.timing, &mut self.disturbances, world);
     }
 
@@ -125,6 +130,7 @@ impl Facts {
         self.disturbances.observe(record);
         self.setups.observe(record, &mut self.timing, &mut self.disturbances, world);
         self.trail.observe(record);
+        self.blind_spots.observe(record, world);
         let Some(place) = record.place.filter(|place| place.index() < self.identities.len()) else { return };
         self.note_process(place, record, world);
         self.unsaved_votes.observe(place, record);
@@ -133,6 +139,7 @@ impl Facts {
         }
         if let Event::Started { node, .. } | Event::IdentityChanged { node } = record.event {
             self.identities[place.index()] = Some(node);
+            self.blind_spots.read(place, world);
             self.servers.note_start(place, world);
         }
         let me = self.identity(place);

@@ -29,8 +29,8 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use rcsim_observe::reason::{BindCause, EpochCause};
 use rcsim_observe::{
-    Event, EventKind, Finding, FindingKind, Loss, LossCause, NodeView, Operation, OperationKind, Place,
-    Process, Record, Unreachable, WorldView,
+    Event, EventKind, Fact, Finding, FindingKind, Loss, LossCause, NodeView, Observable, Operation,
+    OperationKind, Place, Process, Record, Unreachable, WorldView,
 };
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{NodeIx, Slot, key_slot};
@@ -53,6 +53,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
     weaknesses: &[],
     cost: Cost::PerChange,
+    needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::Keys)],
     events: &[
         EventKind::Promoted,
         EventKind::Reconfigured,

@@ -17,13 +17,15 @@
 //! | [`service`] | which slots are served, and since when others are not |
 //! | [`history`] | whether the history of the clients is linearizable |
 //! | [`mod@stale_reads`] | reads that missed an acknowledged write |
+//! | `blind_spots` | the events and facts that the server binaries of a run do not show |
 //! | `facts` | state that several checkers need: quiet periods, deaths, claims, time limits, recent events |
-//! | `safety` | what must never happen: S1 to S9, S11 to S16, S18 to S20 |
+//! | `safety` | what must never happen: S1 to S9, S11 to S16, S18 to S21 |
 //! | `liveness` | what must happen after the last fault: L1 to L12 |
 //!
 //! Checkers never access the internals of a node or of the world. If an invariant cannot observe something, its
 //! module says so.
 
+mod blind_spots;
 pub mod bugs;
 pub mod catalogue;
 mod change;
@@ -43,7 +45,8 @@ mod safety;
 #[cfg(test)]
 mod testing;
 
-pub use bugs::{Bug, Demonstration, Presence, bug, bugs};
+pub use blind_spots::BlindSpots;
+pub use bugs::{Bug, Demonstration, Observed, Presence, bug, bugs};
 pub use catalogue::{Cost, InvariantInfo, describe, invariants};
 pub use checks::{Checks, Setup};
 pub use ledger::{Evictions, WriteLedger};

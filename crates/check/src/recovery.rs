@@ -14,7 +14,9 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{DamageCause, DataSource};
-use rcsim_observe::{Event, EventKind, Finding, FindingKind, Operation, Place, Record, WorldView};
+use rcsim_observe::{
+    Event, EventKind, Fact, Finding, FindingKind, Observable, Operation, Place, Record, WorldView,
+};
 use rcsim_protocol::settings::AppendFsync;
 use rcsim_protocol::{NodeFlags, Slot, key_slot};
 
@@ -33,6 +35,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["AO-2", "AO-5", "AO-6", "AO-10", "AO-13", "AO-15"],
     weaknesses: &[known::SWALLOWED_LOG, known::TORN_BEHIND, known::CLOCK_JUMP, known::FOREIGN_BASE],
     cost: Cost::PerChange,
+    needs: &[Observable::Fact(Fact::Keys), Observable::Event(EventKind::DataLoaded)],
     events: &[
         EventKind::Started,
         EventKind::DataLoaded,

@@ -16,6 +16,7 @@ pub(crate) mod key_placement;
 pub(crate) mod legal_vote;
 pub(crate) mod majority;
 pub(crate) mod manual_gate;
+pub(crate) mod no_crash;
 pub(crate) mod one_vote;
 pub(crate) mod restartability;
 pub(crate) mod sane_successor;

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::reason::{BindCause, OpenCause, PromotionCause, SlotMark};
 use rcsim_observe::{
-    DataPoint, Event, Finding, MovedSlots, NodeView, Operation, PeerView, Place, Process, Record, StoredData,
-    StoredValue, WorldView,
+    BlindSpot, CrashReport, DataPoint, Event, EventKind, Finding, MovedSlots, NodeView, Operation, PeerView,
+    Place, Process, Record, StoredData, StoredValue, WorldView,
 };
 use rcsim_protocol::{
     AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, RuleSet, SLOT_COUNT, Settings, Slot, SlotSet,
@@ -27,6 +27,9 @@ pub(crate) struct FakeNode {
     pub(crate) settings: Settings,
     pub(crate) version: Version,
     pub(crate) missing_rules: RuleSet,
+    pub(crate) is_binary: bool,
+    pub(crate) blind_spots: Vec<BlindSpot>,
+    pub(crate) guessed: Option<EventKind>,
     pub(crate) current_epoch: Epoch,
     pub(crate) last_vote_epoch: Epoch,
     pub(crate) state_ok: bool,
@@ -119,6 +122,15 @@ impl NodeView for FakeNode {
     fn missing_rules(&self) -> RuleSet {
         self.missing_rules
     }
+    fn is_binary(&self) -> bool {
+        self.is_binary
+    }
+    fn blind_spots(&self) -> &[BlindSpot] {
+        &self.blind_spots
+    }
+    fn has_guessed(&self, kind: EventKind) -> bool {
+        self.guessed == Some(kind)
+    }
     fn current_epoch(&self) -> Epoch {
         self.current_epoch
     }
@@ -173,6 +185,7 @@ pub(crate) struct FakePlace {
     pub(crate) process: Process,
     pub(crate) node: FakeNode,
     pub(crate) durable_vote: Option<Epoch>,
+    pub(crate) crash_report: Option<CrashReport>,
     pub(crate) stalled_until_ns: u64,
     pub(crate) emptied: u32,
     pub(crate) disk_troubled_until_ns: u64,
@@ -208,6 +221,7 @@ impl FakeWorld {
             process: Process::Running,
             node: healthy_view(place, masters, replicas),
             durable_vote: None,
+            crash_report: None,
             stalled_until_ns: 0,
             emptied: 0,
             disk_troubled_until_ns: 0,
@@ -273,6 +287,9 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         last_vote_epoch: Epoch::ZERO,
         version: Version::default(),
         missing_rules: RuleSet::NONE,
+        is_binary: false,
+        blind_spots: Vec::new(),
+        guessed: None,
         state_ok: true,
         cluster_size: masters,
         replication_up: place >= masters,
@@ -322,6 +339,9 @@ impl WorldView for FakeWorld {
     fn node(&self, place: Place) -> Option<&dyn NodeView> {
         let found = &self.places[place.index()];
         matches!(found.process, Process::Running | Process::Paused).then_some(&found.node as &dyn NodeView)
+    }
+    fn crash_report(&self, place: Place) -> Option<&CrashReport> {
+        self.places[place.index()].crash_report.as_ref()
     }
     fn durable_last_vote_epoch(&self, place: Place) -> Option<Epoch> {
         self.places[place.index()].durable_vote
@@ -426,6 +446,13 @@ impl CheckBench {
     pub(crate) fn restart(&mut self, place: u32) {
         let node = self.world.places[place as usize].node.me;
         self.event(place, Event::Started { node, fresh: false });
+    }
+
+    /// Restarts the node at a place as a server binary.
+    pub(crate) fn run_binary(&mut self, place: u32) -> &mut FakeNode {
+        self.world.places[place as usize].node.is_binary = true;
+        self.restart(place);
+        &mut self.world.places[place as usize].node
     }
 
     /// Changes the id of the node at a place, in its own view.

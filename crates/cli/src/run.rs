@@ -85,7 +85,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
         }
     }
     for file in event_files {
-        file.write_by(|sink| write_ndjson(sink, &summary, wall_ms))?;
+        file.write_by(|sink| write_ndjson(sink, &summary, &binaries, wall_ms))?;
     }
     if let Some(history) = history {
         // The extension selects the format.
@@ -107,23 +107,23 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             let options = header::options(&scenario, &source.name, seed, arguments.until);
             let reproduction = reproduction::of_run(arguments, seed);
             let comparison = if compared.is_empty() { Vec::new() } else { comparison::lines(&compared) };
-            let about = RunInfo { options, wall_ms, reproduction, comparison };
+            let about = RunInfo { options, wall_ms, reproduction, comparison, binaries };
             terminal.result(&human(&summary, &about, terminal.level, &Ansi))?;
         }
         RunFormat::Json => {
-            let mut object = to_json(&summary, wall_ms);
+            let mut object = to_json(&summary, &binaries, wall_ms);
             if !compared.is_empty() {
                 object["log"] = comparison::to_json(&compared);
             }
             terminal.exact(&format!("{object}\n"))?;
         }
-        RunFormat::Ndjson => terminal.exactly(|stream| write_ndjson(stream, &summary, wall_ms))?,
+        RunFormat::Ndjson => terminal.exactly(|stream| write_ndjson(stream, &summary, &binaries, wall_ms))?,
         RunFormat::Junit | RunFormat::Github => {
             let reproduction = reproduction::of_run(arguments, seed);
-            let about = RunInfo { wall_ms, reproduction, ..RunInfo::default() };
+            let has_concerns = !VerdictText::of(&summary).with_binaries(&binaries).concerns.is_empty();
+            let about = RunInfo { wall_ms, reproduction, binaries, ..RunInfo::default() };
             let details = human(&summary, &about, None, &Plain);
             let verdict = (summary.verdict != Verdict::Passed).then(|| summary.verdict.name());
-            let has_concerns = !VerdictText::of(&summary).concerns.is_empty();
             let check =
                 checks::of_run(format!("seed {seed}"), source.file(), verdict, has_concerns, &details);
             let is_junit = arguments.format == RunFormat::Junit;

@@ -3,6 +3,7 @@
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 
 mod context;
+mod crash_log;
 mod data;
 mod log_line;
 mod server;

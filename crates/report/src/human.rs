@@ -5,8 +5,9 @@
 //! violation, `·` others), results have ✓ (satisfied), ✗ (violated) and – (undecided).
 
 use rcsim_observe::summary::{ExpectationResult, Failover, FaultLedger, Millis, NodeSummary};
-use rcsim_observe::{Event, Finding, Record, Summary};
+use rcsim_observe::{BinaryReport, Event, Finding, Record, Summary};
 
+use crate::binaries;
 use crate::client_failures;
 use crate::escape::in_line;
 use crate::history;
@@ -39,6 +40,8 @@ pub struct RunInfo {
     pub reproduction: String,
     /// The run beside the logs of a real cluster, if the scenario has them.
     pub comparison: Vec<String>,
+    /// The server binaries of the run; empty for the model.
+    pub binaries: BinaryReport,
 }
 
 /// The report as text, with a line feed after every line. `level` is the detail of the story; `None` shows only
@@ -59,6 +62,7 @@ pub fn human(summary: &Summary, about: &RunInfo, level: Option<Interest>, paint:
         sections.extend(programs::sections(summary, level, paint));
         sections.extend([page.clients(), page.history(), page.nodes()]);
     }
+    sections.push(page.section("servers", binaries::lines(&about.binaries, &summary.names)));
     sections.push(page.verdict());
     joined(sections)
 }
@@ -113,6 +117,8 @@ impl RunReport<'_> {
         let head = format!("{} {}", self.paint.paint(Style::Bad, &head), nodes.join(" "));
         let mut lines = vec![head.trim_end().to_owned()];
         lines.push(format!("    {}", finding.text));
+        let crash = binaries::crash_lines(&self.about.binaries, finding, self.has_details());
+        lines.extend(crash.into_iter().map(|line| format!("    {line}")));
         if self.has_details() {
             let other = |other: &&Finding| format!("    {} {}", stamp(other.at_ns, digits), other.text);
             lines.extend(similar_findings.others.iter().map(other));
@@ -273,7 +279,7 @@ impl RunReport<'_> {
 
     fn verdict(&self) -> Vec<String> {
         let summary = self.summary;
-        let text = VerdictText::of(summary);
+        let text = VerdictText::of(summary).with_binaries(&self.about.binaries);
         let wall_ns = (self.about.wall_ms.max(0.0) * 1e6) as u64;
         let speed = summary.sim_ns.checked_div(wall_ns).map(|times| format!(", {times} x real time"));
         let mut lines = vec![format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail())];
@@ -405,7 +411,7 @@ mod tests {
             options: vec![("scenario".into(), "a master dies".into()), ("seed".into(), "7".into())],
             wall_ms: 1.25,
             reproduction: "rcsim run x.json --seed 7".into(),
-            comparison: Vec::new(),
+            ..RunInfo::default()
         }
     }
 

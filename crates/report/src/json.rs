@@ -5,7 +5,7 @@
 //! decimals. Stages that were not reached are `null`. Slots are ranges as in CLUSTER NODES (`"0-5460"`).
 
 use rcsim_observe::summary::{ExpectationResult, Failover, FaultLedger, Millis, NodeSummary, ProgramRun};
-use rcsim_observe::{Finding, Names, Summary};
+use rcsim_observe::{BinaryReport, Finding, Names, Summary};
 use serde_json::{Value, json};
 
 use crate::client_failures;
@@ -19,9 +19,9 @@ use crate::verdict::{Membership, VerdictText};
 pub const FORMAT: u32 = 1;
 
 /// The run as a JSON object. `wall_ms` is the real duration in milliseconds, rounded to three decimals here.
-pub fn to_json(summary: &Summary, wall_ms: f64) -> Value {
+pub fn to_json(summary: &Summary, binaries: &BinaryReport, wall_ms: f64) -> Value {
     let each = |values: Vec<Value>| Value::Array(values);
-    json!({
+    let mut object = json!({
         "format": FORMAT,
         "scenario": summary.scenario,
         "seed": summary.seed.to_string(),
@@ -53,8 +53,12 @@ pub fn to_json(summary: &Summary, wall_ms: f64) -> Value {
         "nodes": each(summary.nodes.iter().map(node).collect()),
         "expectations": each(summary.expectations.iter().map(expectation).collect()),
         "ending": ending(summary),
-        "verdict_text": VerdictText::of(summary).sentence(),
-    })
+        "verdict_text": VerdictText::of(summary).with_binaries(binaries).sentence(),
+    });
+    if !binaries.is_empty() {
+        object["servers"] = crate::binaries::json(binaries, &summary.names);
+    }
+    object
 }
 
 fn ending(summary: &Summary) -> Value {
@@ -141,7 +145,8 @@ mod tests {
     #[test]
     fn the_object_has_exactly_the_promised_shape() {
         let text =
-            serde_json::to_string_pretty(&to_json(&example::summary(), 1.234_567)).expect("a value is JSON");
+            serde_json::to_string_pretty(&to_json(&example::summary(), &BinaryReport::default(), 1.234_567))
+                .expect("a value is JSON");
         example::check("summary.json", &text);
     }
 }

@@ -20,6 +20,7 @@
 //! | `results` | findings, lost writes and the output of programs, for a page |
 //! | [`difference`] | compares two runs |
 //! | [`mod@human`] | the complete report for users |
+//! | [`binaries`] | the server binaries of a run, their crashes, and the checks that were not judged |
 //! | [`paint`] | styles for text, so that the caller decides about colours |
 //! | [`json`] | the JSON object of `--format json` |
 //! | [`checks`] | results for continuous integration: JUnit, annotations of GitHub |
@@ -40,6 +41,7 @@
 //! the last step, where times become JSON numbers.
 
 pub mod aspect;
+pub mod binaries;
 pub mod candidacy;
 pub mod causality;
 pub mod checks;

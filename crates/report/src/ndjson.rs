@@ -7,7 +7,7 @@
 use std::io::{self, Write};
 
 use rcsim_observe::summary::{FaultLedger, Millis};
-use rcsim_observe::{Event, Names, Record, Summary};
+use rcsim_observe::{BinaryReport, Event, Names, Record, Summary};
 use serde_json::{Map, Value};
 
 use crate::fields::fields;
@@ -35,11 +35,16 @@ pub fn event_to_json(record: &Record, names: &Names, faults: &[FaultLedger]) -> 
 }
 
 /// Writes all records that the summary kept, then the summary. Returns the errors of `sink`.
-pub fn write_ndjson(sink: &mut dyn Write, summary: &Summary, wall_ms: f64) -> io::Result<()> {
+pub fn write_ndjson(
+    sink: &mut dyn Write,
+    summary: &Summary,
+    binaries: &BinaryReport,
+    wall_ms: f64,
+) -> io::Result<()> {
     for record in &summary.records {
         writeln!(sink, "{}", record_to_json(record, summary))?;
     }
-    writeln!(sink, "{}", to_json(summary, wall_ms))
+    writeln!(sink, "{}", to_json(summary, binaries, wall_ms))
 }
 
 #[cfg(test)]
@@ -51,12 +56,15 @@ mod tests {
     fn every_record_is_a_line_and_the_summary_is_the_last() {
         let summary = example::summary();
         let mut bytes = Vec::new();
-        write_ndjson(&mut bytes, &summary, 1.0).expect("a vector takes everything");
+        write_ndjson(&mut bytes, &summary, &BinaryReport::default(), 1.0).expect("a vector takes everything");
         let text = String::from_utf8(bytes).expect("JSON is text");
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines.len(), summary.records.len() + 1);
         assert_eq!(lines[0], r#"{"at_ms":20000,"node":null,"event":"fault-started","fault":"crash-1"}"#);
         assert_eq!(lines[2], r#"{"at_ms":25102,"node":"n2","event":"pfail","subject":"n1"}"#);
-        assert_eq!(lines.last().copied(), Some(to_json(&summary, 1.0).to_string().as_str()));
+        assert_eq!(
+            lines.last().copied(),
+            Some(to_json(&summary, &BinaryReport::default(), 1.0).to_string().as_str())
+        );
     }
 }

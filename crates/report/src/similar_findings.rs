@@ -11,6 +11,8 @@ use rcsim_observe::{Finding, Names, Place, Summary};
 
 const NAME: &str = "N";
 const NUMBER: &str = "#";
+/// The words between the node and the signature in a finding of S21.
+const CRASHED: &str = " crashed: ";
 
 /// Similar findings, in order of time.
 pub(crate) struct SimilarFindings<'a> {
@@ -53,6 +55,12 @@ pub(crate) fn similar_findings(run: &Summary) -> Vec<SimilarFindings<'_>> {
 
 /// The text of a finding without names, numbers and quotations.
 pub fn statement(text: &str, names: &Names) -> String {
+    // The signature of a crash has no details of the run, and its line number tells two assertions apart.
+    if let Some((node, signature)) = text.split_once(CRASHED)
+        && contains_a_name(node, names)
+    {
+        return format!("{NAME}{CRASHED}{signature}");
+    }
     let mut words: Vec<String> = Vec::new();
     for word in without_quotations(text).split_whitespace() {
         let word = without_accidents(word, names);

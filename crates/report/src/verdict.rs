@@ -7,7 +7,7 @@ mod idle_faults;
 mod membership;
 mod violations;
 
-use rcsim_observe::{FindingKind, LossCause, Summary, Verdict};
+use rcsim_observe::{BinaryReport, FindingKind, LossCause, Summary, Verdict};
 
 use crate::ending::remarks;
 use crate::narration::enumerated;
@@ -50,6 +50,18 @@ impl VerdictText {
             reasons.extend(concerns.pop());
         }
         VerdictText { verdict: run.verdict, reason: reasons.join("; "), concerns, details }
+    }
+
+    /// Adds the invariants that could not be judged on the server binaries of the run.
+    #[must_use]
+    pub fn with_binaries(mut self, binaries: &BinaryReport) -> VerdictText {
+        self.concerns.extend(crate::binaries::unjudged_clause(binaries));
+        if !binaries.crashes.is_empty() {
+            self.details.push(
+                "next: `--logs FOLDER` keeps each server's log, with its whole crash report".to_owned(),
+            );
+        }
+        self
     }
 
     /// The reason and the concerns as one sentence.

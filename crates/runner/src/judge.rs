@@ -2,8 +2,8 @@
 //!
 //! The checkers never change the world. The expectations of a scenario are not evaluated here.
 
-use rcsim_check::{Checks, Recovery, Setup, SlotService, WriteLedger};
-use rcsim_observe::{Ending, Finding, Loss, Operation, Record, WorldView};
+use rcsim_check::{BlindSpots, Checks, Recovery, Setup, SlotService, WriteLedger};
+use rcsim_observe::{Crash, Ending, Event, Finding, Loss, Operation, Record, Unjudged, WorldView};
 use rcsim_scenario::Scenario;
 
 /// The invariant checkers of one run. A clone is independent, which is needed to fork a run.
@@ -16,6 +16,7 @@ pub(crate) struct Judge {
     findings: Vec<Finding>,
     /// The number of findings of the recovery checker that are already in `findings`.
     recoveries_collected: usize,
+    crashes: Vec<Crash>,
 }
 
 impl Judge {
@@ -29,6 +30,7 @@ impl Judge {
             service: SlotService::default(),
             findings: Vec::new(),
             recoveries_collected: 0,
+            crashes: Vec::new(),
         };
         judge.checks.tick(view);
         judge.ledger.start(view);
@@ -44,6 +46,10 @@ impl Judge {
         self.ledger.observe(record, operations, view);
         self.recovery.observe(record, operations, view);
         self.service.observe(record, view);
+        if let (Event::Exited { .. }, Some(place)) = (&record.event, record.place) {
+            let report = view.crash_report(place).cloned();
+            self.crashes.extend(report.map(|report| Crash::new(record.at_ns, place, report)));
+        }
     }
 
     /// The next deadline in virtual ns, at which [`Judge::tick`] must be called.
@@ -88,8 +94,12 @@ impl Judge {
         // Among findings of the same time, lost writes come before those of the recovery checker.
         let (mut findings, recoveries) = (std::mem::take(&mut self.findings), self.recovery.findings());
         findings.retain(|finding| !recoveries.contains(finding));
-        findings.extend(self.ledger.findings());
-        findings.extend(recoveries);
+        self.checks.refresh_blind_spots(view);
+        let is_observable = |finding: &Finding| {
+            let needs = rcsim_check::describe(&finding.id).map_or(&[][..], |invariant| invariant.needs);
+            self.blind_spots().obstacle(needs, Some(&finding.places), view).is_none()
+        };
+        findings.extend(self.ledger.findings().into_iter().chain(recoveries).filter(is_observable));
         findings.sort_by_key(|finding| finding.at_ns);
         findings
     }
@@ -98,6 +108,21 @@ impl Judge {
     /// of [`Judge::count_losses`] or [`Judge::finish`].
     pub(crate) fn ending(&self, view: &dyn WorldView) -> Ending {
         self.service.ending(&self.ledger, view)
+    }
+
+    /// The crashes of server binaries so far.
+    pub(crate) fn crashes(&self) -> &[Crash] {
+        &self.crashes
+    }
+
+    /// The events and facts that the server binaries have not shown so far.
+    pub(crate) fn blind_spots(&self) -> &BlindSpots {
+        self.checks.blind_spots()
+    }
+
+    /// The invariants that need one of the blind spots.
+    pub(crate) fn unjudged_invariants(&self, view: &dyn WorldView) -> Vec<Unjudged> {
+        self.checks.unobservable(view)
     }
 
     /// The acknowledged writes.

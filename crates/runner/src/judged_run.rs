@@ -10,7 +10,7 @@
 mod summary;
 
 use rcsim_engine::{Engine, Nanos, Schedule};
-use rcsim_observe::{Finding, Observer, Operation, Record};
+use rcsim_observe::{Finding, Observer, Operation, Record, Unjudged};
 use rcsim_scenario::{Pacing, Scenario};
 use rcsim_world::{CommandResult, ServerError, Servers, World, WorldEvent, start_with_servers};
 
@@ -29,6 +29,8 @@ pub struct JudgedRun {
     judge: Judge,
     /// `None` in a run that code steers: that code has its own assertions.
     expectations: Option<Expectations>,
+    /// The expectations that a server binary made impossible to judge; known at the end of the run.
+    unjudged_expectations: Vec<Unjudged>,
     failovers: Failovers,
     records: Vec<Record>,
     story: StoryFilter,
@@ -94,6 +96,7 @@ impl JudgedRun {
             engine,
             options,
             expectations: None,
+            unjudged_expectations: Vec::new(),
             failovers: Failovers::default(),
             records: Vec::new(),
             story: StoryFilter::default(),

@@ -47,7 +47,7 @@ pub use options::{Keep, KnownWeaknesses, Options};
 pub use program::{call_program, call_program_with_servers};
 pub use random_fault::{Choices, FaultGenerator, RandomFault};
 pub use rcsim_check::known::{WeaknessConditions, conditions};
-pub use rcsim_check::{Bug, Demonstration, InvariantInfo, Presence, bug, bugs, invariants};
+pub use rcsim_check::{Bug, Demonstration, InvariantInfo, Observed, Presence, bug, bugs, invariants};
 pub use rcsim_world::{Binary, Identity, RunningBinary, ServerError, Servers, closest_version, holds};
 pub use replay::RunReplay;
 pub use run::{run, run_observed, run_with_servers};

@@ -9,7 +9,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::ReconfigureCause;
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, PeerView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, PeerView, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -31,6 +31,11 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["RM-1", "RM-2", "RM-3", "RM-4", "RM-5", "RM-6", "CR-10"],
     weaknesses: &[known::DEAD_CANDIDATE, known::RUNAWAY_REPLICA, known::CLOCK_JUMP],
     cost: Cost::PerQuietTime,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Fact(Fact::ClusterState),
+        Observable::Reason(EventKind::Reconfigured),
+    ],
     events: &[EventKind::Promoted, EventKind::Reconfigured],
 };
 

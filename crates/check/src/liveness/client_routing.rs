@@ -5,7 +5,7 @@
 //! equal and each owner agrees, one redirection is enough, so the full simulation only runs if views differ. Left
 //! out: slots whose owner is dead (L4) or that have none (L11), and whether the owner reports `ok` (L2).
 
-use rcsim_observe::{EventKind, FindingKind, NodeView};
+use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable};
 use rcsim_protocol::{NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -30,6 +30,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["RD-11", "SO-2", "PK-16"],
     weaknesses: &[known::STALE_MARK, known::ASSIGNED_BY_HAND, known::TWO_MOVES, known::UNSYNCED_MARKS],
     cost: Cost::PerQuietTime,
+    needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::SlotsMoved],
 };
 

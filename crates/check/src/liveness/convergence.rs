@@ -4,7 +4,7 @@
 //! groups. A node learns an owner from that owner, or from an UPDATE that answers its own claim (PK-16). So a node that
 //! does not claim a slot need not know an owner that is silent.
 
-use rcsim_observe::{EventKind, FindingKind, NodeView};
+use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable};
 use rcsim_protocol::{NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -38,6 +38,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::CLOCK_JUMP,
     ],
     cost: Cost::PerQuietTime,
+    needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::SlotsMoved],
 };
 

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::LinkDown;
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -33,6 +33,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["CR-6", "FD-1", "FD-6", "FD-11", "GS-5", "TL-1", "TL-2"],
     weaknesses: &[known::SINGLE_REPORTER, known::PONG_FROM_THE_FUTURE, known::CLOCK_JUMP],
     cost: Cost::PerChange,
+    needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::Fail)],
     events: &[
         EventKind::Crashed,
         EventKind::PoweredOff,

@@ -1,7 +1,7 @@
 //! L9: masters that know each other get distinct config epochs.
 
 use litemap::LiteMap;
-use rcsim_observe::{EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeFlags};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -20,6 +20,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["EP-6", "EP-7"],
     weaknesses: &[],
     cost: Cost::PerQuietTime,
+    needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::EpochCollision],
 };
 

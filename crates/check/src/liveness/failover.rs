@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{CannotFailover, VoteDenied};
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -42,6 +42,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::CLOCK_JUMP,
     ],
     cost: Cost::PerChange,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Fact(Fact::Replication),
+        Observable::Event(EventKind::Promoted),
+        Observable::Event(EventKind::CannotFailover),
+    ],
     events: &[
         EventKind::Crashed,
         EventKind::PoweredOff,

@@ -6,7 +6,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::ManualFailoverKind;
-use rcsim_observe::{Event, EventKind, FindingKind, Place, Record};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::NodeIx;
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -24,6 +24,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["MF-2", "MF-3", "MF-11", "MF-12", "MF-13", "CR-9"],
     weaknesses: &[known::TWO_REQUESTS, known::CLOCK_JUMP],
     cost: Cost::PerEvent,
+    needs: &[
+        Observable::Event(EventKind::ManualFailoverRequested),
+        Observable::Event(EventKind::ManualFailoverPaused),
+        Observable::Event(EventKind::ManualFailoverTimedOut),
+        Observable::Event(EventKind::ManualFailoverEnded),
+    ],
     events: &[
         EventKind::ManualFailoverRequested,
         EventKind::ManualFailoverPaused,

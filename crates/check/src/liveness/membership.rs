@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::reason::{Arrival, Departure};
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::NodeIx;
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -25,6 +25,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["HS-1", "HS-6", "HS-8", "GS-11"],
     weaknesses: &[known::ONE_SIDED, known::FORGOTTEN, known::CLOCK_JUMP],
     cost: Cost::PerQuietTime,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Reason(EventKind::NodeAdded),
+        Observable::Reason(EventKind::NodeRemoved),
+        Observable::Event(EventKind::HandshakeCompleted),
+    ],
     events: &[
         EventKind::NodeAdded,
         EventKind::HandshakeCompleted,

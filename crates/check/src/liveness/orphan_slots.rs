@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{OpenCause, SlotMark};
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -42,6 +42,11 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::EMPTY_FILE,
     ],
     cost: Cost::PerQuietTime,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Event(EventKind::SlotOpened),
+        Observable::Event(EventKind::SlotClosed),
+    ],
     events: &[EventKind::SlotsMoved, EventKind::SlotOpened, EventKind::SlotClosed],
 };
 

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{BindCause, CannotFailover, Departure, ReconfigureCause};
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -36,6 +36,11 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::BACK_TO_THE_DEAD,
     ],
     cost: Cost::PerQuietTime,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Event(EventKind::Promoted),
+        Observable::Event(EventKind::Reconfigured),
+    ],
     events: &[
         EventKind::CannotFailover,
         EventKind::SlotsMoved,

@@ -3,7 +3,7 @@
 //! The time limit is that of L1 plus the delay after a start or rejoin. But a running owner may still be marked FAIL
 //! for as long as L5 allows, which makes the state fail too (FD-14, ST-3), so the later of the two counts.
 
-use rcsim_observe::{EventKind, FindingKind, NodeView, Place};
+use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable, Place};
 use rcsim_protocol::{NodeFlags, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -38,6 +38,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::CLOCK_JUMP,
     ],
     cost: Cost::PerQuietTime,
+    needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::ClusterState)],
     events: &[EventKind::SlotsMoved],
 };
 

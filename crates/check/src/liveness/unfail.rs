@@ -3,7 +3,7 @@
 //! There are two time limits: one for replicas and masters without slots, and a longer one for masters whose slots
 //! were not taken over. The time starts again when a running node is marked FAIL.
 
-use rcsim_observe::{Event, EventKind, FindingKind, PeerView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, PeerView, Place, Record};
 use rcsim_protocol::NodeFlags;
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -23,6 +23,11 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["FD-14"],
     weaknesses: &[known::PING_NOT_REPEATED, known::CLOCK_JUMP],
     cost: Cost::PerQuietTime,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Event(EventKind::Fail),
+        Observable::Event(EventKind::FailReceived),
+    ],
     events: &[EventKind::Fail, EventKind::FailReceived],
 };
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{Arrival, Departure};
-use rcsim_observe::{Event, EventKind, FindingKind, Place, Record};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -24,6 +24,11 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["GS-11", "GS-14", "CM-19", "HS-4", "DV-3"],
     weaknesses: &[],
     cost: Cost::PerEvent,
+    needs: &[
+        Observable::Reason(EventKind::NodeAdded),
+        Observable::Reason(EventKind::NodeRemoved),
+        Observable::Event(EventKind::HandshakeCompleted),
+    ],
     events: &[
         EventKind::NodeAdded,
         EventKind::NodeRemoved,

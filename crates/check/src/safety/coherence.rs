@@ -7,7 +7,9 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{Event, EventKind, FindingKind, MovedSlots, NodeView, PeerView, Place, Record};
+use rcsim_observe::{
+    Event, EventKind, Fact, FindingKind, MovedSlots, NodeView, Observable, PeerView, Place, Record,
+};
 use rcsim_protocol::{NodeFlags, NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -24,6 +26,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["ND-5", "PK-14"],
     weaknesses: &[known::SLOTS_STAY_BEHIND, known::TORN_FILE, known::LYING_DISK],
     cost: Cost::PerChange,
+    needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[
         EventKind::SlotsMoved,
         EventKind::RoleSeen,

@@ -7,7 +7,7 @@
 use litemap::LiteMap;
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::NodeIx;
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -25,6 +25,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["PK-14", "SO-10"],
     weaknesses: &[known::CIRCLE],
     cost: Cost::PerEvent,
+    needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::RoleSeen)],
     events: &[EventKind::RoleSeen, EventKind::Reconfigured, EventKind::Promoted, EventKind::Started],
 };
 

@@ -5,7 +5,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::BindCause;
-use rcsim_observe::{Event, EventKind, FindingKind, Place, Record};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -22,6 +22,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["SO-2", "SO-11"],
     weaknesses: &[known::STALE_MARK],
     cost: Cost::PerEvent,
+    needs: &[Observable::Event(EventKind::SlotsMoved), Observable::Event(EventKind::KeysDropped)],
     events: &[EventKind::SlotsMoved, EventKind::KeysDropped],
 };
 

@@ -9,7 +9,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{BindCause, EpochCause, LinkDown, PromotionCause};
-use rcsim_observe::{Event, EventKind, FindingKind, Place, Process, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Process, Record};
 use rcsim_protocol::{Epoch, NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -28,6 +28,15 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["ST-5", "ST-7", "ST-12", "EP-6", "TL-6"],
     weaknesses: &[known::EPOCH_WITHOUT_CONSENT, known::TAKEOVER, known::CLOCK_JUMP],
     cost: Cost::PerChange,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Fact(Fact::WriteAcceptance),
+        Observable::Event(EventKind::SlotsMoved),
+        Observable::Event(EventKind::StateOk),
+        Observable::Event(EventKind::StateFail),
+        Observable::Reason(EventKind::ConfigEpochChanged),
+        Observable::Reason(EventKind::Promoted),
+    ],
     events: &[
         EventKind::StateOk,
         EventKind::StateFail,

@@ -4,7 +4,7 @@
 //! (W-SL-01): that is the case if the owner has again claimed the slot for longer than all views need to learn of it.
 
 use rcsim_observe::reason::BindCause;
-use rcsim_observe::{Event, EventKind, FindingKind, Record};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 use rcsim_protocol::{NodeIx, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -21,6 +21,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["SO-2", "SO-3", "SO-4", "EP-5", "IV-3"],
     weaknesses: &[known::STALE_MARK],
     cost: Cost::PerEvent,
+    needs: &[Observable::Reason(EventKind::SlotsMoved)],
     events: &[EventKind::SlotsMoved],
 };
 

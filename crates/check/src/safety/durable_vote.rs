@@ -1,7 +1,7 @@
 //! S2: a vote is sent only after it is durable on the voter's disk. Real servers do not always ensure this
 //! (W-X-20), nor does a disk that lies about fsync (W-X-27).
 
-use rcsim_observe::{Event, EventKind, FindingKind, Record};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::findings::{Findings, Violation};
@@ -17,6 +17,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["LP-4", "BS-6"],
     weaknesses: &[known::UNSAVED_VOTE, known::LYING_DISK],
     cost: Cost::PerEvent,
+    needs: &[Observable::Event(EventKind::VoteSent)],
     events: &[EventKind::VoteSent],
 };
 

@@ -8,7 +8,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::PromotionCause;
-use rcsim_observe::{Event, EventKind, FindingKind, Place, Record};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -36,6 +36,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::LYING_DISK,
     ],
     cost: Cost::PerEvent,
+    needs: &[Observable::Reason(EventKind::Promoted)],
     events: &[EventKind::Promoted, EventKind::VoteGranted],
 };
 

@@ -8,7 +8,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::EpochCause;
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -27,6 +27,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["EP-1", "EP-6", "IV-5", "BS-6"],
     weaknesses: &[known::LOWERED_EPOCH, known::TORN_FILE, known::UNSAVED_VOTE, known::LYING_DISK],
     cost: Cost::PerEvent,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Fact(Fact::Epochs),
+        Observable::Event(EventKind::ConfigSaved),
+        Observable::Event(EventKind::VoteSent),
+        Observable::Event(EventKind::ConfigEpochChanged),
+    ],
     events: &[
         EventKind::ConfigSaved,
         EventKind::VoteGranted,
@@ -56,6 +63,8 @@ struct Look {
     vote: Epoch,
     config: Epoch,
     is_master: bool,
+    /// A server binary that is a replica shows its master's config epoch in place of its own.
+    shows_own_config: bool,
 }
 
 /// The minimum epochs after a restart.
@@ -153,12 +162,14 @@ impl Epochs {
 
 impl Look {
     fn at(node: &dyn NodeView) -> Option<Look> {
+        let is_master = node.peer(node.me())?.flags.any(NodeFlags::MASTER);
         Some(Look {
             node: node.me(),
             current: node.current_epoch(),
             vote: node.last_vote_epoch(),
             config: node.config_epoch(),
-            is_master: node.peer(node.me())?.flags.any(NodeFlags::MASTER),
+            is_master,
+            shows_own_config: is_master || !node.is_binary(),
         })
     }
 
@@ -168,7 +179,8 @@ impl Look {
             ("lastVoteEpoch", before.vote, self.vote),
             ("the own configEpoch", before.config, self.config),
         ];
-        let fallen = pairs.into_iter().find(|(_, was, is)| is < was);
+        let comparable = if self.shows_own_config && before.shows_own_config { 3 } else { 2 };
+        let fallen = pairs.into_iter().take(comparable).find(|(_, was, is)| is < was);
         fallen.map(|(name, was, is)| format!("{name} fell from {was} to {is}"))
     }
 
@@ -179,7 +191,8 @@ impl Look {
 
     fn incoherence(self) -> Option<String> {
         let Look { current, config, .. } = self;
-        (current < config).then(|| format!("currentEpoch {current} is below the own configEpoch {config}"))
+        (self.shows_own_config && current < config)
+            .then(|| format!("currentEpoch {current} is below the own configEpoch {config}"))
     }
 
     /// Reports an epoch that was taken without a vote although this node has voted in it.

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use litemap::LiteMap;
-use rcsim_observe::{DataDigest, DataPoint, Event, EventKind, FindingKind, Place, Record};
+use rcsim_observe::{DataDigest, DataPoint, Event, EventKind, Fact, FindingKind, Observable, Place, Record};
 use rcsim_protocol::settings::DisklessLoad;
 use rcsim_protocol::{Offset, ReplicationId};
 
@@ -26,6 +26,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["RP-4", "RP-17", "RP-28"],
     weaknesses: &[known::EMPTY_CANDIDATE, known::DROPPED_KEYS],
     cost: Cost::PerEvent,
+    needs: &[Observable::Fact(Fact::DataDigest)],
     events: &[
         EventKind::StreamMark,
         EventKind::KeysDropped,

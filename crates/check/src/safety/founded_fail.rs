@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{Arrival, StateHold};
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -28,6 +28,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["FD-5", "FD-6", "FD-7", "PK-19"],
     weaknesses: &[known::SLOTLESS_REPORTERS, known::COPIED_FLAGS, known::DEMOTED_REPORTER, known::STALE_SIZE],
     cost: Cost::PerChange,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Event(EventKind::Pfail),
+        Observable::Event(EventKind::FailureReport),
+        Observable::Event(EventKind::Fail),
+        Observable::Event(EventKind::FailReceived),
+    ],
     events: &[
         EventKind::Pfail,
         EventKind::PfailCleared,

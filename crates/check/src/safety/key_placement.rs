@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::ReconfigureCause;
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -34,6 +34,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::UNSYNCED_SUCCESSOR,
     ],
     cost: Cost::PerQuietTime,
+    needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::Keys)],
     events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::ReplicationUp],
 };
 

@@ -5,7 +5,7 @@
 //! asks the owner itself.
 
 use litemap::LiteMap;
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -23,6 +23,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["EL-14"],
     weaknesses: &[],
     cost: Cost::PerChange,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Fact(Fact::Epochs),
+        Observable::Event(EventKind::ElectionStarted),
+        Observable::Event(EventKind::VoteGranted),
+    ],
     events: &[EventKind::ElectionStarted, EventKind::VoteGranted],
 };
 

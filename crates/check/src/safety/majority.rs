@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::BindCause;
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -34,6 +34,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::FORGOTTEN_VOTERS,
     ],
     cost: Cost::PerChange,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Event(EventKind::VoteGranted),
+        Observable::Event(EventKind::VoteReceived),
+        Observable::Event(EventKind::ElectionWon),
+    ],
     events: &[
         EventKind::VoteGranted,
         EventKind::VoteReceived,

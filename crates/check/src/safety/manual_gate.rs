@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{ManualFailoverKind, PromotionCause};
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeIx, Offset};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -26,6 +26,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["MF-8", "MF-9", "MF-12", "MF-13"],
     weaknesses: &[known::MASTER_GAVE_UP, known::EMPTY_HANDOVER],
     cost: Cost::PerEvent,
+    needs: &[
+        Observable::Fact(Fact::Replication),
+        Observable::Reason(EventKind::ManualFailoverRequested),
+        Observable::Event(EventKind::ManualFailoverOffset),
+        Observable::Event(EventKind::ElectionStarted),
+    ],
     events: &[
         EventKind::ManualFailoverRequested,
         EventKind::ManualFailoverPaused,

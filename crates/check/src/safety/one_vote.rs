@@ -4,7 +4,7 @@
 //! lost the record of its vote because its nodes.conf was torn (W-X-6), or because it died before saving it (W-X-20).
 
 use litemap::LiteMap;
-use rcsim_observe::{Event, EventKind, FindingKind, Place, Record};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -21,6 +21,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["EL-14.3", "EL-17", "EP-10", "IV-1"],
     weaknesses: &[known::TORN_FILE, known::UNSAVED_VOTE, known::LYING_DISK],
     cost: Cost::PerEvent,
+    needs: &[Observable::Event(EventKind::VoteSent)],
     events: &[EventKind::VoteGranted, EventKind::VoteSent],
 };
 

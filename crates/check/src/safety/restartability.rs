@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::ExitCause;
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -33,6 +33,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::LYING_DISK,
     ],
     cost: Cost::PerEvent,
+    needs: &[
+        Observable::Fact(Fact::Epochs),
+        Observable::Event(EventKind::ConfigSaved),
+        Observable::Event(EventKind::VoteSent),
+        Observable::Event(EventKind::IdentityChanged),
+    ],
     events: &[
         EventKind::ConfigSaved,
         EventKind::VoteSent,

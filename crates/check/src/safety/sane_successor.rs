@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::PromotionCause;
-use rcsim_observe::{Event, EventKind, FindingKind, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::settings::DisklessLoad;
 use rcsim_protocol::{NodeFlags, NodeIx, Settings};
 
@@ -33,6 +33,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::UNSYNCED_SUCCESSOR,
     ],
     cost: Cost::PerEvent,
+    needs: &[
+        Observable::Fact(Fact::Replication),
+        Observable::Reason(EventKind::Promoted),
+        Observable::Event(EventKind::ReplicationUp),
+        Observable::Event(EventKind::ReplicationDown),
+    ],
     events: &[
         EventKind::Promoted,
         EventKind::Reconfigured,

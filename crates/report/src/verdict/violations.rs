@@ -30,6 +30,7 @@ pub fn violation_in_words(id: &str) -> Option<&'static str> {
         "S18" => "replicas replicated each other in a cycle",
         "S19" => "a node was marked FAIL without a proper majority",
         "S20" => "a manual failover went ahead without its safeguards",
+        "S21" => "a server crashed",
         "L1" => "the nodes did not agree on the slot owners in time",
         "L2" => "a node did not return to cluster_state:ok in time",
         "L3" => "a dead node was not detected in time",

@@ -8,6 +8,7 @@
 //! | `instant` | expectations that can be evaluated immediately: states, owners, roles |
 //! | `events` | counts events |
 //! | `miss` | the ways in which an expectation can be missed, and the resulting verdict |
+//! | `unobservable` | finds the expectations and triggers that need something which a server binary does not show |
 //! | `reply` | compares replies with patterns |
 //! | `order` | linearizability of the client history |
 //! | `sentence` | describes expectations in words |
@@ -25,10 +26,11 @@ mod programs;
 mod reply;
 mod sentence;
 mod time_limit;
+mod unobservable;
 
-use rcsim_check::{WriteLedger, history, stale_reads};
-use rcsim_observe::summary::ExpectationResult;
-use rcsim_observe::{Consistency, Finding, FindingKind, Loss, LossCause, Operation, Record};
+use rcsim_check::{BlindSpots, WriteLedger, history, stale_reads};
+use rcsim_observe::summary::{ExpectationResult, FaultLedger};
+use rcsim_observe::{Consistency, Finding, FindingKind, Loss, LossCause, Operation, Record, Unjudged};
 use rcsim_scenario::{Action, ClientSpec, Count, Edge, EventFilter, Expectation, Ratio, Scenario, Span};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
@@ -38,6 +40,9 @@ use miss::Miss;
 pub(crate) use miss::MissedExpectation;
 pub use of_finding::expectation_of_finding;
 use time_limit::TimeLimit;
+
+/// The id of findings about the reply to a command or the output of a program.
+const REPLY_ID: &str = "expect-reply";
 
 /// An expectation and its state.
 #[derive(Clone, Debug)]
@@ -213,41 +218,71 @@ impl Expectations {
     }
 
     /// Evaluates the remaining expectations, and returns all results.
-    pub(crate) fn finish(self, end: &RunEnd<'_>) -> (Vec<ExpectationResult>, Vec<MissedExpectation>) {
-        let mut results = Vec::new();
-        let mut missed = Vec::new();
+    pub(crate) fn finish(self, end: &RunEnd<'_>) -> ExpectationResults {
+        let mut all = ExpectationResults::default();
+        // Without that entry the run was not the one that the scenario describes, so no miss counts.
+        let derailed = unobservable::stalled_entry(end).map(|(id, reason)| {
+            let derailed = format!("{id} never acted, because {reason}");
+            all.add_unjudged(&id, format!("the trigger of {id} comes"), reason);
+            derailed
+        });
         for item in self.items {
             let (at_ns, miss, verdict) = item.verdict(end);
+            let obstacle = unobservable::obstacle_to_expectation(&item.spec, item.seen, end);
             let text = item.sentence();
-            let (held, seen) = match verdict {
-                Ok(seen) => (Some(true), seen),
-                Err(seen) => {
-                    let id = format!("{}{}", item.label, miss.suffix());
-                    let found = finding(id, at_ns, format!("{text}: {seen}"));
-                    let finding = match item.first_loss(end) {
+            match (verdict, obstacle, &derailed) {
+                (_, Some(reason), _) => all.add_unjudged(&item.label, text, reason),
+                (Ok(seen), None, _) => all.add_held(text, seen),
+                (Err(_), None, Some(reason)) => all.add_unjudged(&item.label, text, reason.clone()),
+                (Err(seen), None, None) => {
+                    let found = finding(format!("{}{}", item.label, miss.suffix()), at_ns, &text, &seen);
+                    let found = match item.first_loss(end) {
                         Some(loss) => because_of(&loss, found),
                         None => found,
                     };
-                    missed.push(MissedExpectation { finding, verdict: miss.verdict() });
-                    let is_open = matches!(miss, Miss::Unseen | Miss::Undecided);
-                    (if is_open { None } else { Some(false) }, seen)
+                    all.add_missed(text, seen, miss, found);
                 }
-            };
-            results.push(ExpectationResult { text, held, seen });
+            }
         }
         let programs = programs::judge(end.world.scenario(), end.world, end.now_ns);
         for Judged { text, at_ns, verdict } in self.replies.into_iter().chain(programs) {
-            let (held, seen) = match verdict {
-                Ok(seen) => (true, seen),
-                Err(seen) => {
-                    let finding = finding("expect-reply".to_owned(), at_ns, format!("{text}: {seen}"));
-                    missed.push(MissedExpectation { finding, verdict: Miss::Broken.verdict() });
-                    (false, seen)
+            match (verdict, &derailed) {
+                (Ok(seen), _) => all.add_held(text, seen),
+                (Err(_), Some(reason)) => all.add_unjudged(REPLY_ID, text, reason.clone()),
+                (Err(seen), None) => {
+                    let found = finding(REPLY_ID.to_owned(), at_ns, &text, &seen);
+                    all.add_missed(text, seen, Miss::Broken, found);
                 }
-            };
-            results.push(ExpectationResult { text, held: Some(held), seen });
+            }
         }
-        (results, missed)
+        all
+    }
+}
+
+/// The results of all expectations of a run.
+#[derive(Default)]
+pub(crate) struct ExpectationResults {
+    /// One entry for each expectation.
+    pub(crate) results: Vec<ExpectationResult>,
+    pub(crate) missed: Vec<MissedExpectation>,
+    pub(crate) unjudged: Vec<Unjudged>,
+}
+
+impl ExpectationResults {
+    fn add_held(&mut self, text: String, seen: String) {
+        self.results.push(ExpectationResult { text, held: Some(true), seen });
+    }
+
+    fn add_missed(&mut self, text: String, seen: String, miss: Miss, finding: Finding) {
+        let is_open = matches!(miss, Miss::Unseen | Miss::Undecided);
+        self.results.push(ExpectationResult { text, held: (!is_open).then_some(false), seen });
+        self.missed.push(MissedExpectation { finding, verdict: miss.verdict() });
+    }
+
+    fn add_unjudged(&mut self, id: &str, text: String, reason: String) {
+        let seen = format!("not judged: {reason}");
+        self.unjudged.push(Unjudged::new(id, &text, reason));
+        self.results.push(ExpectationResult { text, held: None, seen });
     }
 }
 
@@ -293,6 +328,9 @@ pub(crate) struct RunEnd<'a> {
     pub(crate) clients: &'a [ClientSpec],
     pub(crate) ledger: &'a WriteLedger,
     pub(crate) consistency: Option<&'a Consistency>,
+    pub(crate) faults: &'a [FaultLedger],
+    pub(crate) blind_spots: &'a BlindSpots,
+    pub(crate) unjudged_invariants: &'a [Unjudged],
 }
 
 impl TrackedExpectation {
@@ -439,7 +477,7 @@ fn shown(id: &str, findings: &[Finding]) -> Result<String, String> {
     }
 }
 
-fn finding(id: String, at_ns: u64, text: String) -> Finding {
-    let kind = FindingKind::Expectation;
+fn finding(id: String, at_ns: u64, expected: &str, seen: &str) -> Finding {
+    let (kind, text) = (FindingKind::Expectation, format!("{expected}: {seen}"));
     Finding { id, kind, at_ns, places: Vec::new(), text, known_as: None, led_by: Vec::new() }
 }

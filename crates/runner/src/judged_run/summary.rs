@@ -9,13 +9,17 @@ use rcsim_scenario::{Expectation, Scenario};
 
 use super::JudgedRun;
 use crate::clients::{availability, totals};
-use crate::expectations::RunEnd;
+use crate::expectations::{ExpectationResults, RunEnd};
 use crate::verdict::{excuse, is_void, verdict};
 
 impl JudgedRun {
     /// The server binaries that nodes have run so far, their crashes, and the invariants that could not be judged.
     pub fn binary_report(&self) -> BinaryReport {
-        self.world().binary_report()
+        let mut report = self.world().binary_report();
+        report.crashes = self.judge.crashes().to_vec();
+        report.unjudged_invariants = self.judge.unjudged_invariants(&self.world().at(self.now_ns()));
+        report.unjudged_expectations.clone_from(&self.unjudged_expectations);
+        report
     }
 
     /// Ends the run at the present time and judges it. No fault is healed first. The records, operations and findings
@@ -37,8 +41,7 @@ impl JudgedRun {
         let mut verdict = verdict(counting, &faults);
         let mut results = Vec::new();
         if let Some(expectations) = expectations.take() {
-            let missed;
-            (results, missed) = expectations.finish(&RunEnd {
+            let judged = expectations.finish(&RunEnd {
                 world,
                 now_ns,
                 findings: &findings,
@@ -46,9 +49,15 @@ impl JudgedRun {
                 clients: &scenario.clients,
                 ledger: judge.ledger(),
                 consistency: consistency.as_ref(),
+                faults: &faults,
+                blind_spots: judge.blind_spots(),
+                unjudged_invariants: &judge.unjudged_invariants(&view),
             });
+            let missed;
+            ExpectationResults { results, missed, unjudged: self.unjudged_expectations } = judged;
             // A run that was shortened on purpose may end before its cluster exists.
-            if options.until_ns.is_none() && is_void(&results, &ending, world.programs()) {
+            let is_void = options.until_ns.is_none() && is_void(&results, &ending, world.programs());
+            if is_void || !self.unjudged_expectations.is_empty() {
                 verdict = verdict.max(Verdict::Vacuous);
             }
             verdict = missed.iter().map(|missed| missed.verdict).fold(verdict, Verdict::max);

@@ -1,0 +1,284 @@
+//! Reads the crash report in a server's log, and names the cause of the crash.
+//!
+//! Only the lines with the cause and the stack of the crashed thread are kept. The rest of a report has the arguments of
+//! clients, the settings and raw memory, which may contain passwords.
+
+use rcsim_binary::Exit;
+use rcsim_observe::CrashReport;
+use rcsim_observe::reason::ExitCause;
+
+use crate::log_line::LogLine;
+
+/// The functions that write a crash report, which are on its stack above the place of the crash.
+const REPORTING_FUNCTIONS: [&str; 7] = [
+    "logStackTrace",
+    "printCrashReport",
+    "sigsegvHandler",
+    "writeStacktraces",
+    "_serverAssert",
+    "_serverAssertWithInfo",
+    "_serverPanic",
+];
+
+/// The crash report of one process, as far as it has been written.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct CrashLog {
+    report: Option<ParsedReport>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct ParsedReport {
+    section: Section,
+    failure: Option<Failure>,
+    /// The server's own lines about the cause.
+    lines: Vec<String>,
+    /// The crashed thread's frames in the server's own code, innermost first.
+    stack: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Section {
+    #[default]
+    Cause,
+    CrashedThread,
+    /// The stack of another thread, or the single frame that repeats the instruction pointer.
+    OtherFrames,
+    Dumps,
+}
+
+/// A check that the server itself found violated. `at` is the source file and line.
+#[derive(Clone, Debug)]
+enum Failure {
+    Assertion { condition: String, at: String },
+    Panic { message: String, at: String },
+}
+
+impl CrashLog {
+    /// Reads the next line of the log.
+    pub(crate) fn read_line(&mut self, line: &LogLine<'_>) {
+        if line.text.starts_with("=== ") && line.text.contains(" BUG REPORT START") {
+            self.report = Some(ParsedReport::default());
+        } else if let Some(report) = &mut self.report {
+            if line.role == b'C' && report.lines.is_empty() {
+                // A forked child has crashed, and the server continues.
+                self.report = None;
+            } else {
+                report.read_line(line.text);
+            }
+        }
+    }
+
+    /// The cause of the exit; `None` if the server did not crash. A crash that was ordered, or that is the server's
+    /// documented reaction to its disk, has no report.
+    pub(crate) fn finish(&self, exit: Exit) -> Option<(ExitCause, Option<CrashReport>)> {
+        let empty = ParsedReport::default();
+        let report = self.report.as_ref().unwrap_or(&empty);
+        let (cause, signature) = match (&report.failure, exit) {
+            (Some(failure), _) => (ExitCause::Assertion, failure.signature()),
+            (None, Exit::Signal(number)) => {
+                let place = report.stack.first().map(|function| format!(" in {function}"));
+                (ExitCause::Signal, format!("{}{}", signal_name(number), place.unwrap_or_default()))
+            }
+            (None, Exit::Spinning) => (
+                ExitCause::Watchdog,
+                "the watchdog ended it, because it computed without blocking".to_owned(),
+            ),
+            (None, Exit::Status(_)) => return None,
+        };
+        if let Some(intended) = report.intended_cause() {
+            return Some((intended, None));
+        }
+        let mut crash = CrashReport::new(signature);
+        (crash.stack, crash.lines) = (report.stack.clone(), report.lines.clone());
+        Some((report.modelled_cause().unwrap_or(cause), Some(crash)))
+    }
+}
+
+impl ParsedReport {
+    fn read_line(&mut self, text: &str) {
+        if let Some(title) = text.strip_prefix("------ ") {
+            let is_stack = self.section == Section::Cause && title.starts_with("STACK TRACE");
+            self.section = if is_stack { Section::CrashedThread } else { Section::Dumps };
+            return;
+        }
+        match self.section {
+            Section::Cause => self.read_cause(text),
+            Section::CrashedThread | Section::OtherFrames => self.read_stack(text),
+            Section::Dumps => {}
+        }
+    }
+
+    fn read_cause(&mut self, text: &str) {
+        let failure = Failure::parse(text);
+        if failure.is_some() || text.contains(" crashed by signal: ") {
+            self.lines.push(text.to_owned());
+            self.failure = self.failure.take().or(failure);
+        }
+    }
+
+    fn read_stack(&mut self, text: &str) {
+        if text.ends_with(']') {
+            self.stack.extend(own_function(text).filter(|_| self.section == Section::CrashedThread));
+        } else if !text.is_empty() {
+            // Servers that list all threads mark the crashed one with a star.
+            let is_crashed = text == "Backtrace:" || text.ends_with(" *");
+            self.section = if is_crashed { Section::CrashedThread } else { Section::OtherFrames };
+        }
+    }
+
+    fn has_frame(&self, function: &str) -> bool {
+        self.stack.iter().any(|frame| frame == function)
+    }
+
+    /// The cause of a crash that is no bug of the server.
+    fn intended_cause(&self) -> Option<ExitCause> {
+        let message = match &self.failure {
+            Some(Failure::Panic { message, .. }) => message.as_str(),
+            Some(Failure::Assertion { condition, .. }) => condition.as_str(),
+            None => "",
+        };
+        // DEBUG OOM crashes in the allocator; a crash below DEBUG RELOAD is a real one.
+        let is_ordered = self.stack.first().is_some_and(|function| function.starts_with("debugCommand"))
+            || (self.has_frame("debugCommand") && message.contains("OUT OF MEMORY"))
+            || message.starts_with("DEBUG PANIC")
+            || message == "1 == 2";
+        if is_ordered {
+            Some(ExitCause::DebugCommand)
+        } else if message.contains("unable to write command to disk") {
+            Some(ExitCause::ReplicaCannotPersist) // AO-11
+        } else if self.failure.is_some() && self.has_frame("clusterLoadConfig") {
+            Some(ExitCause::ConfigCorrupt) // NC-8
+        } else {
+            None
+        }
+    }
+
+    /// The cause of a crash that the model has as well.
+    fn modelled_cause(&self) -> Option<ExitCause> {
+        let Some(Failure::Assertion { condition, .. }) = &self.failure else { return None };
+        if condition == "myself->numslots == 0" {
+            Some(ExitCause::ReplicaWithSlots) // RP-27
+        } else if condition.contains("deny_blocking") && self.has_frame("execCommand") {
+            Some(ExitCause::WaitInTransaction) // DV-23
+        } else {
+            None
+        }
+    }
+}
+
+impl Failure {
+    fn parse(text: &str) -> Option<Failure> {
+        if let Some(assertion) = text.strip_prefix("==> ") {
+            let (at, condition) = assertion.strip_suffix("' is not true")?.split_once(" '")?;
+            return Some(Failure::Assertion { condition: condition.to_owned(), at: file_and_line(at) });
+        }
+        let (message, at) = text.strip_prefix("Guru Meditation: ")?.rsplit_once(" #")?;
+        Some(Failure::Panic { message: message.to_owned(), at: file_and_line(at) })
+    }
+
+    fn signature(&self) -> String {
+        match self {
+            Failure::Assertion { condition, at } => format!("assertion '{condition}' at {at}"),
+            Failure::Panic { message, at } => {
+                // Sizes, times and node IDs differ between runs.
+                let masked =
+                    |word| if str::contains(word, |c: char| c.is_ascii_digit()) { "#" } else { word };
+                let words: Vec<&str> = message.split(' ').map(masked).collect();
+                format!("panic '{}' at {at}", words.join(" "))
+            }
+        }
+    }
+}
+
+/// Removes the directory, which depends on the build.
+fn file_and_line(at: &str) -> String {
+    at.rsplit('/').next().unwrap_or(at).to_owned()
+}
+
+/// The function of a frame such as `redis-server *:6379(call+0xdb)[0x55d5536db6fb]`, or its offset in the file if it has
+/// no exported name. `None` for frames in libraries, and for those that write the report.
+fn own_function(frame: &str) -> Option<String> {
+    let (object, symbol) = frame.rsplit_once(")[")?.0.rsplit_once('(')?;
+    let is_library = object.ends_with(".so") || object.contains(".so.") || object.starts_with("/proc/");
+    let name = symbol.split_once('+').map(|(name, _)| name).filter(|name| !name.is_empty()).unwrap_or(symbol);
+    (!is_library && !name.is_empty() && !REPORTING_FUNCTIONS.contains(&name)).then(|| name.to_owned())
+}
+
+fn signal_name(number: i32) -> String {
+    match number {
+        4 => "SIGILL".to_owned(),
+        6 => "SIGABRT".to_owned(),
+        7 => "SIGBUS".to_owned(),
+        8 => "SIGFPE".to_owned(),
+        11 => "SIGSEGV".to_owned(),
+        _ => format!("signal {number}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START: &str = "=== SERVER BUG REPORT START ===";
+    const PREFIX: &str = "7:M 01 Jan 2024 00:00:00.000 # ";
+
+    fn finish(lines: &[&str], exit: Exit) -> Option<(ExitCause, Option<CrashReport>)> {
+        let mut log = CrashLog::default();
+        lines.iter().for_each(|line| log.read_line(&LogLine::parse(&line.replace("# ", PREFIX))));
+        log.finish(exit)
+    }
+
+    #[test]
+    fn an_assertion_keeps_its_condition_and_the_stack_of_its_thread_but_no_arguments() {
+        let lines = [
+            START,
+            "# client->argv[1] = \"secret\"",
+            "# ==> /build/src/db.c:42 'a == b' is not true",
+            "------ STACK TRACE ------",
+            "9 bio_aof",
+            "server *:6379 [cluster](bioProcessBackgroundJobs+0x1)[0x10]",
+            "",
+            "7 server *",
+            "server *:6379 [cluster](_serverAssert+0x1)[0x10]",
+            "server *:6379 [cluster](dbDelete+0x2)[0x20]",
+            "server *:6379 [cluster](+0xabc)[0x30]",
+            "/lib/libc.so.6(__libc_start_main+0x85)[0x40]",
+            "------ CLIENT LIST OUTPUT ------",
+            "argv[1]: f(secret+1)[0]",
+        ];
+        let Some((ExitCause::Assertion, Some(report))) = finish(&lines, Exit::Signal(6)) else { panic!() };
+        assert_eq!(report.signature, "assertion 'a == b' at db.c:42");
+        assert_eq!(report.stack, ["dbDelete", "+0xabc"]);
+        assert!(!format!("{report:?}").contains("secret"), "{report:?}");
+    }
+
+    #[test]
+    fn a_signal_is_named_with_its_function_unless_a_command_ordered_it() {
+        let crash_in = |function: &str| {
+            let frame = format!("server({function}+0x1)[0x10]");
+            let caller = "server(debugCommand+0x1)[0x20]";
+            let signal = "# Server 1.0 crashed by signal: 11, si_code: 1";
+            let lines =
+                [START, signal, "------ STACK TRACE ------", "EIP:", &frame, "Backtrace:", &frame, caller];
+            finish(&lines, Exit::Signal(11)).map(|(cause, report)| (cause, report.map(|it| it.signature)))
+        };
+        assert_eq!(crash_in("rdbSave"), Some((ExitCause::Signal, Some("SIGSEGV in rdbSave".to_owned()))));
+        assert_eq!(crash_in("debugCommand"), Some((ExitCause::DebugCommand, None)));
+    }
+
+    #[test]
+    fn the_signature_of_a_panic_has_no_numbers_of_the_run() {
+        let lines = [START, "# Guru Meditation: bad length 4711 #rdb.c:9"];
+        let report = finish(&lines, Exit::Status(1)).and_then(|(_, report)| report);
+        assert_eq!(report.expect("a crash").signature, "panic 'bad length #' at rdb.c:9");
+    }
+
+    #[test]
+    fn the_crash_of_a_child_is_not_the_crash_of_the_server() {
+        let mut log = CrashLog::default();
+        log.read_line(&LogLine { role: 0, text: START });
+        log.read_line(&LogLine { role: b'C', text: "==> rdb.c:1 'x' is not true" });
+        assert_eq!(log.finish(Exit::Status(0)), None);
+        assert_eq!(log.finish(Exit::Spinning).map(|(cause, _)| cause), Some(ExitCause::Watchdog));
+    }
+}

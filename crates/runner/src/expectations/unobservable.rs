@@ -1,0 +1,102 @@
+//! Finds the expectations and triggers that depend on an event or a fact which a server binary does not show.
+
+use rcsim_observe::{EventKind, Fact, Observable, Place};
+use rcsim_scenario::{Awaited, Count, EventFilter, Expectation, State, Target, When};
+
+use super::RunEnd;
+
+/// The reason why an expectation cannot be judged; `None` if it can. `seen` is the number of its events so far.
+pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEnd<'_>) -> Option<String> {
+    let fact = |fact, node| end.obstacle(&[Observable::Fact(fact)], node);
+    match spec {
+        Expectation::Event { .. } | Expectation::Never { .. } | Expectation::Seen { .. } => {
+            let (wanted, count) = spec.events()?;
+            let is_settled = wanted.reason.is_none() && is_settled_by(seen, count);
+            obstacle_to_events(&wanted, end).filter(|_| !is_settled)
+        }
+        Expectation::Eventually { state, node, .. } | Expectation::Now { state, node } => {
+            fact(fact_behind(*state), node.as_ref())
+        }
+        Expectation::Owner { .. } => fact(Fact::NodeTable, None),
+        Expectation::Role { node, .. } => fact(Fact::NodeTable, Some(node)),
+        Expectation::LostAcknowledgedWrites { .. } | Expectation::StaleReads { .. } => fact(Fact::Keys, None),
+        Expectation::Finding(id) if super::shown(id, end.findings).is_err() => obstacle_to_finding(id, end),
+        Expectation::Finding(_)
+        | Expectation::Answered { .. }
+        | Expectation::Availability { .. }
+        | Expectation::Linearizable(_) => None,
+    }
+}
+
+/// The first timeline entry that never acted although its trigger may have come unseen: its id, and the reason.
+pub(super) fn stalled_entry(end: &RunEnd<'_>) -> Option<(String, String)> {
+    let has_acted =
+        |id: &str| end.faults.iter().any(|ledger| ledger.id == id && !ledger.started_ns.is_empty());
+    let mut waiting = end.world.scenario().timeline.iter().filter(|entry| !has_acted(&entry.id));
+    waiting.find_map(|entry| Some((entry.id.clone(), obstacle_to_trigger(&entry.when, end)?)))
+}
+
+fn obstacle_to_trigger(when: &When, end: &RunEnd<'_>) -> Option<String> {
+    match when {
+        When::At(_) | When::Every { .. } | When::Following { awaits: Awaited::Nothing, .. } => None,
+        When::On { event, node, .. } => {
+            end.obstacle(&[Observable::Event(EventKind::named(event)?)], node.as_ref())
+        }
+        When::OnEvent { event, .. } | When::Following { awaits: Awaited::Event { event, .. }, .. } => {
+            obstacle_to_events(event, end)
+        }
+        When::Following { awaits: Awaited::States { states, node }, .. } => {
+            let needs: Vec<_> = states.iter().map(|state| Observable::Fact(fact_behind(*state))).collect();
+            end.obstacle(&needs, node.as_ref())
+        }
+    }
+}
+
+fn obstacle_to_events(wanted: &EventFilter, end: &RunEnd<'_>) -> Option<String> {
+    let kind = EventKind::named(&wanted.name)?;
+    let needed = if wanted.reason.is_some() { Observable::Reason(kind) } else { Observable::Event(kind) };
+    end.obstacle(&[needed], wanted.node.as_ref())
+}
+
+/// `id` is that of an invariant or of a known weakness.
+fn obstacle_to_finding(id: &str, end: &RunEnd<'_>) -> Option<String> {
+    let may_show_it = |invariant: &str| {
+        invariant == id || rcsim_check::describe(invariant).is_some_and(|it| it.weaknesses.contains(&id))
+    };
+    let unjudged = end.unjudged_invariants.iter().find(|it| may_show_it(&it.id))?;
+    Some(format!("{} was not judged: {}", unjudged.id, unjudged.reason))
+}
+
+/// Whether further events could not change the result. The events that were seen are true even if others are missing.
+fn is_settled_by(seen: u64, count: Count) -> bool {
+    count.at_most.map_or(seen >= count.at_least, |at_most| seen > at_most)
+}
+
+const fn fact_behind(state: State) -> Fact {
+    match state {
+        State::ClusterOk | State::ClusterFail | State::SlotsCovered => Fact::ClusterState,
+        State::ReplicasAttached => Fact::Replication,
+        State::Converged | State::EpochsDistinct => Fact::NodeTable,
+    }
+}
+
+impl RunEnd<'_> {
+    fn obstacle(&self, needs: &[Observable], node: Option<&Target>) -> Option<String> {
+        let among: Option<Vec<Place>> = node.map(|node| self.world.nodes_of_target(node));
+        self.blind_spots.obstacle(needs, among.as_deref(), &self.world.at(self.now_ns))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_events_matter_until_those_that_were_seen_decide() {
+        let (at_least_two, exactly_two) =
+            (Count { at_least: 2, at_most: None }, Count { at_least: 2, at_most: Some(2) });
+        assert_eq!([1, 2, 3].map(|seen| is_settled_by(seen, at_least_two)), [false, true, true]);
+        assert_eq!([1, 2, 3].map(|seen| is_settled_by(seen, exactly_two)), [false, false, true]);
+        assert_eq!([0, 1].map(|seen| is_settled_by(seen, Count::NONE)), [false, true]);
+    }
+}
