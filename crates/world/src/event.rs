@@ -1,5 +1,6 @@
 //! The events in the engine's queue.
 
+use rcsim_binary::{RequestId, SocketId};
 use rcsim_devices::{HostIx, NetworkEvent};
 use rcsim_node::{ConnectionId, Work};
 use rcsim_observe::Place;
@@ -79,6 +80,21 @@ pub enum Wakeup {
     DiskTask(u32),
     /// Time-consuming work of the process or of its forked child has finished.
     Work(FinishedWork),
+    /// A wakeup of a server binary; all other wakeups belong to the model.
+    Binary(BinaryWakeup),
+}
+
+/// The reason why the process of a server binary is woken up.
+#[derive(Clone, Copy, Debug)]
+pub enum BinaryWakeup {
+    /// A timeout of the server may have expired.
+    Timer,
+    /// This fork has completed.
+    Forked(RequestId),
+    /// This file request can take its next step.
+    Disk(RequestId),
+    /// The full send buffer of this connection may have room again.
+    SendBuffer(SocketId),
 }
 
 /// Work of a server process that took virtual time and has now finished.

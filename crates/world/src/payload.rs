@@ -28,6 +28,8 @@ pub enum Payload {
     Feed(Feed),
     /// A real client has closed its side of the connection, and may still read.
     EndOfInput,
+    /// The original bytes from one server binary to another: one cluster bus packet, or any part of another stream.
+    Bytes(Box<[u8]>, MessageClass),
 }
 
 impl Payload {
@@ -42,6 +44,7 @@ impl Payload {
             Payload::Replies(replies) => REPLY_BYTES * replies.len() as u64,
             Payload::Feed(feed) => feed.wire_len(),
             Payload::EndOfInput => 1,
+            Payload::Bytes(bytes, _) => bytes.len() as u64,
         };
         u32::try_from(length).unwrap_or(u32::MAX)
     }
@@ -54,6 +57,7 @@ impl Payload {
             Payload::Command(_) | Payload::Pipeline(_) | Payload::EndOfInput => Traffic::Command,
             Payload::Reply(_) | Payload::Replies(_) => Traffic::Reply,
             Payload::Feed(_) => Traffic::Replication,
+            Payload::Bytes(_, class) => return *class,
         })
     }
 
@@ -72,6 +76,8 @@ impl Payload {
             Payload::Pipeline(commands) => [6 << 40, self.len().into(), commands.len() as u64],
             Payload::Replies(replies) => [7 << 40, replies.len() as u64, 0],
             Payload::EndOfInput => [8 << 40, 0, 0],
+            // The receiving binary adds the bytes themselves.
+            Payload::Bytes(_, class) => [9 << 40, class.0.into(), 0],
         }
     }
 }

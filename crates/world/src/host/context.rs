@@ -93,12 +93,19 @@ impl HostContext<'_> {
 
     /// Opens the client port and the cluster bus port.
     pub(super) fn listen(&mut self) {
-        let (host, ports) = (host_of(self.place()), self.io.addresses.ports(self.place()));
-        self.io.network.set_listening(host, ports.client, true);
-        self.io.network.set_listening(host, ports.bus, true);
-        // Cluster bus connections have a TCP keepalive of twice the node timeout (LK-8).
-        let keepalive = (2 * self.machine.settings.cluster_node_timeout / 1000).max(1) as u64;
-        self.io.network.set_keepalive(ports.bus, Span::from_secs(keepalive));
+        let ports = self.io.addresses.ports(self.place());
+        self.set_listening(ports.client, true);
+        self.set_listening(ports.bus, true);
+    }
+
+    /// Opens or closes a listening port.
+    pub(super) fn set_listening(&mut self, port: u16, is_open: bool) {
+        self.io.network.set_listening(host_of(self.place()), port, is_open);
+        if port == self.io.addresses.ports(self.place()).bus {
+            // Cluster bus connections have a TCP keepalive of twice the node timeout (LK-8).
+            let keepalive = (2 * self.machine.settings.cluster_node_timeout / 1000).max(1) as u64;
+            self.io.network.set_keepalive(port, Span::from_secs(keepalive));
+        }
     }
 
     /// Opens a connection. Returns `None` if no host has the address; the process then runs into its own timeout.
@@ -119,12 +126,34 @@ impl HostContext<'_> {
     /// but not read.
     pub(super) fn bytes_unread_by_peer(&self, sender: &dyn ServerProcess, conn: ConnId, end: End) -> u64 {
         let Some(peer) = self.io.node_at_end(conn, end.other()) else { return 0 };
-        let host = match peer.index().checked_sub(self.before.len()) {
-            None => &self.before[peer.index()],
-            Some(0) => return sender.unread_bytes(conn),
-            Some(distance) => &self.after[distance - 1],
-        };
-        host.process.as_ref().map_or(0, |process| process.unread_bytes(conn))
+        let receiver = self.other_host(peer).map_or(Some(sender), |host| host.process.get());
+        receiver.map_or(0, |process| process.unread_bytes(conn))
+    }
+
+    /// The number of bytes that `sender` has sent from this end and that wait in a kernel buffer on either side.
+    pub(super) fn buffered_bytes(&self, sender: &dyn ServerProcess, conn: ConnId, end: End) -> u64 {
+        self.io.network.send_buffer(self.now(), conn, end)
+            + self.bytes_unread_by_peer(sender, conn, end)
+            + self.io.real_hosts.unread_bytes(conn)
+    }
+
+    /// The host of another node; `None` for this host.
+    pub(super) fn other_host(&self, place: Place) -> Option<&Host> {
+        match place.index().checked_sub(self.before.len()) {
+            None => Some(&self.before[place.index()]),
+            Some(distance) => self.after.get(distance.checked_sub(1)?),
+        }
+    }
+
+    /// Counts a disk operation that is about to begin. Returns `false` if a disk trap has killed the process instead.
+    pub(super) fn survives_disk_operation(&mut self) -> bool {
+        let Some(trap) = self.machine.count_disk_operation() else { return true };
+        match trap.power {
+            true => _ = self.cut_power(),
+            false => _ = self.kill_process(),
+        }
+        self.record(None, if trap.power { Event::PoweredOff } else { Event::Crashed });
+        false
     }
 
     /// Replaces the host's redis.conf, with which its next process starts.

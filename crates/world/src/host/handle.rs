@@ -12,7 +12,7 @@ use rcsim_scenario::{Address, DiskContents};
 use super::console::{PendingCommand, console_connection};
 use super::context::{HostContext, PowerLossDamage};
 use super::machine::ProcessState;
-use super::{ModelProcess, ServerProcess, Socket};
+use super::{HostProcess, HostedBinary, ModelProcess, ServerProcess, Socket};
 use crate::event::{Wakeup, WorldEvent};
 use crate::io::host_of;
 use crate::payload::Payload;
@@ -22,19 +22,19 @@ const STARTUP_TIME: Span = Span::from_millis(20);
 
 /// One mutably borrowed host, together with the context that its process needs.
 pub(crate) struct HostHandle<'a> {
-    process: &'a mut Option<Box<ModelProcess>>,
+    process: &'a mut HostProcess,
     cx: HostContext<'a>,
 }
 
 impl<'a> HostHandle<'a> {
     #[inline(always)]
-    pub(super) fn new(process: &'a mut Option<Box<ModelProcess>>, cx: HostContext<'a>) -> HostHandle<'a> {
+    pub(super) fn new(process: &'a mut HostProcess, cx: HostContext<'a>) -> HostHandle<'a> {
         HostHandle { process, cx }
     }
 
     /// Calls the process if the host has one, and drops the process if it ends during the call.
-    fn call_process(&mut self, call: impl FnOnce(&mut ModelProcess, &mut HostContext<'a>)) {
-        if let Some(process) = self.process.as_deref_mut() {
+    fn call_process(&mut self, call: impl FnOnce(&mut dyn ServerProcess, &mut HostContext<'a>)) {
+        if let Some(process) = self.process.get_mut() {
             call(process, &mut self.cx);
             self.drop_process_if_ended();
         }
@@ -49,11 +49,11 @@ impl<'a> HostHandle<'a> {
 
     #[cold]
     fn drop_process(&mut self) {
-        *self.process = None;
+        *self.process = HostProcess::None;
     }
 
     fn record(&mut self, event: Event) {
-        self.cx.record(self.process.as_ref().map(|process| process.node_view()), event);
+        self.cx.record(self.process.node_view(), event);
     }
 
     // ---- input ------------------------------------------------------------------------------------------------
@@ -71,10 +71,12 @@ impl<'a> HostHandle<'a> {
     pub(crate) fn receive_message(&mut self, socket: Socket, payload: Payload) {
         self.add_to_fingerprint(&payload);
         // This is the hottest path of a run, so it avoids `call_process`, whose closure the compiler does not inline.
-        if let Some(process) = self.process.as_deref_mut() {
-            process.receive_message(socket, payload, &mut self.cx);
-            self.drop_process_if_ended();
+        match self.process {
+            HostProcess::Model(model) => model.receive_message(socket, payload, &mut self.cx),
+            HostProcess::Binary(binary) => binary.receive_message(socket, payload, &mut self.cx),
+            HostProcess::None => return,
         }
+        self.drop_process_if_ended();
     }
 
     #[inline(always)]
@@ -86,19 +88,22 @@ impl<'a> HostHandle<'a> {
     /// Passes a wakeup to the process, unless the process that scheduled it has ended.
     #[inline(always)]
     pub(crate) fn wake_process(&mut self, incarnation: u32, wakeup: Wakeup) {
-        if self.cx.machine.incarnation == incarnation
-            && let Some(process) = self.process.as_deref_mut()
-        {
-            process.wake(wakeup, &mut self.cx);
-            self.drop_process_if_ended();
+        if self.cx.machine.incarnation != incarnation {
+            return;
         }
+        match self.process {
+            HostProcess::Model(model) => model.wake(wakeup, &mut self.cx),
+            HostProcess::Binary(binary) => binary.wake(wakeup, &mut self.cx),
+            HostProcess::None => return,
+        }
+        self.drop_process_if_ended();
     }
 
     /// Sends a command of a timeline entry directly to the process; the reply goes to the journal. `serial` must differ
     /// from command to command.
     pub(crate) fn run_console_command(&mut self, entry: u32, serial: u32, command: Command) {
         let pending = PendingCommand { entry, sent_ns: self.cx.now().0 };
-        if self.process.is_none() {
+        if self.process.get().is_none() {
             return pending.report_result(None, self.cx.place(), self.cx.io);
         }
         let connection = console_connection(serial);
@@ -148,7 +153,11 @@ impl<'a> HostHandle<'a> {
         }
         self.cx.machine.state = ProcessState::Down;
         self.update_ips_in_nodes_conf();
-        *self.process = ModelProcess::boot(&mut self.cx);
+        let process = match self.cx.io.binaries.binary_of(self.cx.place()).cloned() {
+            Some(binary) => HostedBinary::boot(&*binary, &mut self.cx).map(HostProcess::Binary),
+            None => ModelProcess::boot(&mut self.cx).map(HostProcess::Model),
+        };
+        *self.process = process.unwrap_or_default();
     }
 
     /// Creates a process that behaves as if it had been running long before time 0. `build` creates its node.
@@ -157,7 +166,8 @@ impl<'a> HostHandle<'a> {
         replication_id: ReplicationId,
         build: impl FnOnce(LongRunning, &mut Disk, &mut Context<'_>) -> Node,
     ) {
-        *self.process = ModelProcess::start_long_running(replication_id, build, &mut self.cx);
+        let model = ModelProcess::start_long_running(replication_id, build, &mut self.cx);
+        *self.process = model.map(HostProcess::Model).unwrap_or_default();
     }
 
     /// Replaces outdated IP addresses in nodes.conf, as some container images do, if the scenario asks for it.
@@ -196,11 +206,10 @@ impl<'a> HostHandle<'a> {
 
     /// Sends SIGTERM. A process that is still starting has no signal handler yet and ends at once.
     pub(crate) fn terminate(&mut self) {
-        match self.process {
-            Some(process) => process.terminate(),
-            None if self.cx.machine.state == ProcessState::Starting => _ = self.cx.kill_process(),
-            None => {}
+        if self.cx.machine.state == ProcessState::Starting {
+            self.cx.kill_process();
         }
+        self.call_process(|process, cx| process.terminate(cx));
     }
 
     /// Sends SIGSTOP. Returns `false` if the host has no running process.

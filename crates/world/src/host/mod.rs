@@ -8,10 +8,14 @@
 //! | `handle` | [`HostHandle`], everything that the rest of the world may do to a host |
 //! | `console` | commands that the timeline sends to a process directly |
 //! | `model` | the process that runs the simulated node: event loop, sockets, timer, disk requests |
+//! | `binary` | the process that runs a real server binary |
+//! | `costs` | the virtual time that the work of either process takes |
 //! | `prefetch` | CPU prefetching for large clusters |
 
+mod binary;
 mod console;
 mod context;
+mod costs;
 mod handle;
 mod machine;
 mod model;
@@ -26,14 +30,15 @@ use rcsim_observe::{NodeView, Place, Process, StoredValue};
 
 use crate::event::Schedule;
 use crate::io::Io;
+use binary::HostedBinary;
 use context::HostContext;
 pub(crate) use context::{EventListener, record_event};
 pub(crate) use handle::HostHandle;
 pub use machine::DiskTrap;
 pub(crate) use machine::Machine;
 pub(crate) use model::{INITIAL_OFFSET, ModelProcess};
-use process::ServerProcess;
 pub(crate) use process::Socket;
+use process::{HostProcess, ServerProcess};
 
 /// The hosts of all simulated nodes, indexed by `Place`.
 #[derive(Clone, Debug, Default)]
@@ -41,11 +46,11 @@ pub(crate) struct Hosts {
     hosts: Vec<Host>,
 }
 
-/// A machine and its server process. The fields that every input reads come first, in one cache line.
+/// A machine and its server process. The fields that every input reads come first.
 #[derive(Clone, Debug)]
 #[repr(C, align(64))]
 pub(crate) struct Host {
-    process: Option<Box<ModelProcess>>,
+    process: HostProcess,
     machine: Machine,
 }
 
@@ -66,7 +71,7 @@ pub(crate) struct HostList<'a> {
 
 impl Hosts {
     pub(crate) fn add(&mut self, machine: Machine) {
-        self.hosts.push(Host { process: None, machine });
+        self.hosts.push(Host { process: HostProcess::None, machine });
     }
 
     /// Borrows one host, together with everything that its process may use.
@@ -83,25 +88,21 @@ impl Hosts {
         HostHandle::new(process, HostContext { machine, io, schedule, before, after, listener })
     }
 
-    /// Adapts all machines and processes after virtual time has been set back by `by`.
-    pub(crate) fn shift_time_back(&mut self, by: Span) {
-        for host in &mut self.hosts {
-            host.machine.shift_time_back(by);
-            if let Some(process) = host.model_process_mut() {
-                process.shift_time_back(by);
-            }
-        }
-    }
-
     pub(crate) fn as_read_only_list(&self) -> HostList<'_> {
         HostList { before: &self.hosts, borrowed: None, after: &[] }
     }
 
+    /// Moves all times that the hosts and their processes store back by `by`, because virtual time is moved back.
+    pub(crate) fn shift_time_back(&mut self, by: Span) {
+        for Host { process, machine } in &mut self.hosts {
+            machine.shift_time_back(by);
+            process.get_mut().into_iter().for_each(|process| process.shift_time_back(by));
+        }
+    }
+
     /// Whether snapshots sent by this node have compressed strings; true if there is no such node or it is down.
     pub(crate) fn compresses_snapshots(&self, sender: Option<Place>) -> bool {
-        sender
-            .and_then(|place| self[place].model_process())
-            .is_none_or(|process| process.settings().rdbcompression)
+        sender.is_none_or(|place| self[place].compresses_snapshots())
     }
 }
 
@@ -131,36 +132,40 @@ impl Host {
         &mut self.machine
     }
 
-    /// A read-only view of the node; `None` while the host has no process.
+    /// A read-only view of the node; `None` while the host has no process, or its binary has no node table yet.
     #[inline]
     pub(crate) fn node(&self) -> Option<&dyn NodeView> {
-        Some(self.process.as_ref()?.node_view())
+        self.process.node_view()
     }
 
     /// The value of a key in the node's memory; `None` if the key or the process does not exist.
     pub(crate) fn stored_value(&self, key: &[u8]) -> Option<StoredValue> {
-        self.process.as_ref()?.stored_value(key)
+        self.process.get()?.stored_value(key)
     }
 
     /// The time at which the process last stopped being stalled, for example by a slow disk; `now` if it still is.
     pub(crate) fn stalled_until(&self, now: Nanos) -> Nanos {
-        self.machine.stalled_until(self.process.as_ref().and_then(|process| process.blocked_since()), now)
+        self.machine.stalled_until(self.process.get().and_then(|process| process.blocked_since()), now)
     }
 
     /// The process as a simulated node, for two features that only simulated nodes have: starting in a ready-made
     /// cluster, and talking to real sockets.
     pub(crate) fn model_process(&self) -> Option<&ModelProcess> {
-        self.process.as_deref()
+        if let HostProcess::Model(model) = &self.process { Some(model) } else { None }
     }
 
     /// Mutable access to the process as a simulated node, for the initial setup and for real sockets.
     pub(crate) fn model_process_mut(&mut self) -> Option<&mut ModelProcess> {
-        self.process.as_deref_mut()
+        if let HostProcess::Model(model) = &mut self.process { Some(model) } else { None }
     }
 
-    /// The real process ID of the host's binary; `None` if no binary is running.
+    /// The real process ID of the host's binary; `None` if the host runs the model or has no process.
     pub(crate) fn real_process_id(&self) -> Option<u32> {
-        None
+        if let HostProcess::Binary(binary) = &self.process { Some(binary.real_process_id()) } else { None }
+    }
+
+    fn compresses_snapshots(&self) -> bool {
+        self.model_process().is_none_or(|model| model.settings().rdbcompression)
     }
 
     fn status(&self) -> HostStatus<'_> {

@@ -8,7 +8,7 @@ use rcsim_devices::{ConnId, End};
 use rcsim_node::{LinkId, prefetch_value};
 use rcsim_protocol::bus::Message;
 
-use super::{Host, Hosts};
+use super::{Host, HostProcess, Hosts};
 use crate::event::{Schedule, WorldEvent};
 use crate::io::{Io, SocketUse};
 use crate::payload::Payload;
@@ -42,13 +42,15 @@ impl Hosts {
             prefetch_value(message);
         }
         if let Some((conn, end, _)) = as_bus_message(schedule.ahead(1))
-            && let Some((Host { process: Some(process), machine }, _)) = self.receiving_link(conn, end, io)
+            && let Some((Host { process: HostProcess::Model(process), machine }, _)) =
+                self.receiving_link(conn, end, io)
         {
             prefetch_value(&machine.random);
             process.prefetch_tables();
         }
         if let Some((conn, end, message)) = as_bus_message(schedule.ahead(0))
-            && let Some((Host { process: Some(process), .. }, link)) = self.receiving_link(conn, end, io)
+            && let Some((Host { process: HostProcess::Model(process), .. }, link)) =
+                self.receiving_link(conn, end, io)
         {
             process.prefetch_link(link, message);
         }

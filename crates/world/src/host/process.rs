@@ -4,12 +4,13 @@
 //! the network, the disk and the clock through its [`HostContext`]. The event loop is the process's own business.
 
 use rcsim_devices::{ConnId, Delivery, End, FsyncOp, Label};
-use rcsim_engine::Nanos;
+use rcsim_engine::{Nanos, Span};
 use rcsim_node::ConnectionId;
 use rcsim_observe::{NodeView, StoredValue};
 use rcsim_protocol::Command;
 
 use super::context::HostContext;
+use super::{HostedBinary, ModelProcess};
 use crate::event::Wakeup;
 use crate::payload::Payload;
 
@@ -30,7 +31,7 @@ pub(super) trait ServerProcess {
     fn resume(&mut self, cx: &mut HostContext<'_>);
 
     /// Handles SIGTERM: the process begins to shut down.
-    fn terminate(&mut self);
+    fn terminate(&mut self, cx: &mut HostContext<'_>);
 
     /// Continues disk requests after a disk fault has ended. `fsyncs` has the completion time of each stalled fsync.
     fn resume_disk_requests(&mut self, fsyncs: &[(FsyncOp, Nanos)], cx: &mut HostContext<'_>);
@@ -38,8 +39,8 @@ pub(super) trait ServerProcess {
     /// Runs a command that bypasses the network. The process replies with [`HostContext::answer_console`].
     fn run_console_command(&mut self, connection: ConnectionId, command: Command, cx: &mut HostContext<'_>);
 
-    /// The node's view of the cluster, for checkers and reports.
-    fn node_view(&self) -> &dyn NodeView;
+    /// The node's view of the cluster, for checkers and reports. `None` while a binary has no node table yet.
+    fn node_view(&self) -> Option<&dyn NodeView>;
 
     /// The value of a key in the node's memory.
     fn stored_value(&self, key: &[u8]) -> Option<StoredValue>;
@@ -49,6 +50,47 @@ pub(super) trait ServerProcess {
 
     /// The number of bytes that have arrived on a connection and that the process has not read.
     fn unread_bytes(&self, conn: ConnId) -> u64;
+
+    /// Moves all stored times back by `by`, because virtual time is moved back. The server must not notice.
+    fn shift_time_back(&mut self, by: Span);
+}
+
+/// The server process of a host. Frequent inputs match on the variant, which is cheaper than a call through the trait.
+#[derive(Clone, Debug, Default)]
+pub(super) enum HostProcess {
+    Model(Box<ModelProcess>),
+    Binary(Box<HostedBinary>),
+    #[default]
+    None,
+}
+
+impl HostProcess {
+    #[inline]
+    pub(super) fn get(&self) -> Option<&dyn ServerProcess> {
+        match self {
+            HostProcess::Model(model) => Some(&**model),
+            HostProcess::Binary(binary) => Some(&**binary),
+            HostProcess::None => None,
+        }
+    }
+
+    #[inline]
+    pub(super) fn get_mut(&mut self) -> Option<&mut dyn ServerProcess> {
+        match self {
+            HostProcess::Model(model) => Some(&mut **model),
+            HostProcess::Binary(binary) => Some(&mut **binary),
+            HostProcess::None => None,
+        }
+    }
+
+    #[inline]
+    pub(super) fn node_view(&self) -> Option<&dyn NodeView> {
+        match self {
+            HostProcess::Model(model) => model.node_view(),
+            HostProcess::Binary(binary) => binary.node_view(),
+            HostProcess::None => None,
+        }
+    }
 }
 
 /// One end of a connection, with the label that the end had when some input arrived on it.

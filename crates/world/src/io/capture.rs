@@ -76,6 +76,7 @@ impl WireEncoder {
                 replies.iter().for_each(|reply| self.encode_reply(conn, reply, &mut bytes));
             }
             Payload::EndOfInput => {}
+            Payload::Bytes(original, _) => bytes.extend_from_slice(original),
             Payload::Feed(Feed::KeepAlive) => bytes.push(b'\n'),
             Payload::Feed(Feed::Stream(chunk)) => {
                 chunk.commands.iter().for_each(|command| command.write_resp(&mut bytes));

@@ -18,6 +18,13 @@ pub(crate) enum HostRole {
     RealServer(u32),
 }
 
+impl HostRole {
+    /// Whether the host's writes appear in no client history, so that a node has to report them as events.
+    pub(crate) fn has_no_client_history(self) -> bool {
+        matches!(self, HostRole::Terminal(_) | HostRole::RealServer(_))
+    }
+}
+
 /// The network host on which a node runs.
 #[inline]
 pub(crate) fn host_of(place: Place) -> HostIx {

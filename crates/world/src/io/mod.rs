@@ -10,25 +10,27 @@
 //! | `replies` | batches the replies to a pipeline |
 //! | `journal` | everything that a run outputs |
 //! | `capture` | encodes messages as the bytes on the wire |
+//! | `decoder`, `master_stream` | decodes the bytes of binaries and real servers into messages |
 
 mod addresses;
 mod capture;
+mod decoder;
 mod directory;
 mod journal;
+mod master_stream;
 mod node_ids;
 mod real_hosts;
 mod replies;
 mod socket_use;
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
 
 use rcsim_devices::{ConnId, End, HostIx, Network, Path, Sent};
 use rcsim_engine::{Span, Streams};
 use rcsim_node::Effects;
 use rcsim_observe::{Packet, Place};
 use rcsim_protocol::Registry;
-use rcsim_protocol::bus::Message;
+use rcsim_protocol::bus::MessageKind;
 use rcsim_scenario::Scenario;
 
 use crate::event::Schedule;
@@ -38,6 +40,7 @@ use crate::servers::Binaries;
 use addresses::Addresses;
 pub(crate) use addresses::{Ports, ephemeral_port};
 pub(crate) use capture::WireEncoder;
+pub(crate) use decoder::{Decoded, Decoder, take_packet};
 use directory::Directory;
 pub(crate) use directory::{HostRole, host_of};
 use journal::Journal;
@@ -169,23 +172,23 @@ impl Io {
         let (bytes, class) = (payload.len(), payload.class());
         match payload {
             Payload::Bus(message) if self.journal.packets.is_some() => {
-                self.send_and_record_packet(conn, from, message, schedule);
+                self.send_bus_packet(conn, from, message.kind(), Payload::Bus(message), schedule);
             }
             payload => _ = self.network.send(conn, from, bytes, class, payload, schedule),
         }
     }
 
-    /// Sends a cluster bus message, and records it in the journal with its expected arrival time.
+    /// Sends a cluster bus message. If the caller of the world asked for packets, records it with its expected arrival.
     #[inline(never)]
-    fn send_and_record_packet(
+    pub(crate) fn send_bus_packet(
         &mut self,
         conn: ConnId,
         from: End,
-        message: Arc<Message>,
+        kind: MessageKind,
+        payload: Payload,
         schedule: &mut Schedule,
     ) {
         let places = self.node_at_end(conn, from).zip(self.node_at_end(conn, from.other()));
-        let (kind, payload) = (message.kind(), Payload::Bus(message));
         let arrives_ns =
             match self.network.send(conn, from, payload.len(), payload.class(), payload, schedule) {
                 Sent::InTransit(at) => Some(at.0),
@@ -194,7 +197,9 @@ impl Io {
             };
         let packet =
             places.map(|(from, to)| Packet { sent_ns: schedule.now().0, arrives_ns, from, to, kind });
-        self.journal.packets.get_or_insert_default().extend(packet);
+        if let Some(packets) = &mut self.journal.packets {
+            packets.extend(packet);
+        }
     }
 
     /// The node at one end of a connection; `None` if the connection is closed or that end is not a simulated node.

@@ -5,9 +5,6 @@
 //! data for a real server comes out as a [`SocketTask`], and the caller passes in the bytes that the server sends. None
 //! of this affects a run without real servers.
 
-mod decoder;
-mod master_stream;
-
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
@@ -17,15 +14,13 @@ use rcsim_node::replication::Feed;
 use rcsim_observe::{EventKind, Place};
 use rcsim_protocol::Command;
 use rcsim_protocol::bus::{Header, codec};
-use rcsim_protocol::resp::{CommandDecoder, ReplyDecoder};
+use rcsim_protocol::resp::CommandDecoder;
 
 use crate::host::Socket;
 pub use crate::io::RealServer;
-use crate::io::{Ports, SocketUse, WireEncoder, host_of};
+use crate::io::{Decoded, Decoder, Ports, SocketUse, WireEncoder, host_of};
 use crate::payload::Payload;
 use crate::timeline::{ClusterContext, TriggerEvent};
-use decoder::{Decoded, Decoder};
-use master_stream::MasterStream;
 
 /// An operation that the caller has to perform on a socket to a real server.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -252,12 +247,8 @@ impl RealServersHandle<'_> {
     fn choose_decoder(&self, conn: ConnId, opener: HostIx) -> Decoder {
         let process =
             self.cx.io.directory.place_of(opener).and_then(|place| self.cx.hosts[place].model_process());
-        match process.and_then(|it| it.socket_use(Socket { conn, end: End::Opener, label: Label::default() }))
-        {
-            Some(SocketUse::Link(_)) => Decoder::Bus(Vec::new()),
-            Some(SocketUse::Master) => Decoder::Master(MasterStream::default()),
-            _ => Decoder::Replies(ReplyDecoder::default()),
-        }
+        let socket = Socket { conn, end: End::Opener, label: Label::default() };
+        Decoder::for_connection_opened_as(process.and_then(|it| it.socket_use(socket)))
     }
 
     /// Forwards a real server's complete messages to the node, and closes the connection on a protocol error.

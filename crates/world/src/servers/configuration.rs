@@ -6,7 +6,7 @@ use rcsim_protocol::settings::{Release, Unit};
 use rcsim_scenario::Scenario;
 
 /// The path of redis.conf, if the scenario gives the nodes one.
-pub(super) const CONFIG_FILE: &str = "/etc/redis.conf";
+pub(crate) const CONFIG_FILE: &str = "/etc/redis.conf";
 
 /// The directives that precede those of the scenario.
 const DEFAULTS: [(&str, &str); 4] = [

@@ -15,5 +15,6 @@ mod refusals;
 mod selection;
 
 pub(crate) use binaries::Binaries;
+pub(crate) use configuration::CONFIG_FILE;
 pub use error::ServerError;
 pub use selection::{RunningBinary, Servers, closest_version};

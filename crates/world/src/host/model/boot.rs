@@ -114,12 +114,6 @@ impl ModelProcess {
         })
     }
 
-    /// Adapts the process after virtual time has been set back by `by`.
-    pub(in crate::host) fn shift_time_back(&mut self, by: Span) {
-        self.blocked_at = self.blocked_at - by;
-        self.event_loop.shift_time_back(by);
-    }
-
     // ---- connections that already exist at time 0 -------------------------------------------------------------
 
     /// Adds an established cluster bus link to `peer`, and returns the purpose with which to label the connection.

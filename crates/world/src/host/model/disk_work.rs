@@ -7,11 +7,11 @@
 use std::collections::VecDeque;
 
 use rcsim_devices::{Disk, FileError, FsyncAnswer, FsyncOp, FsyncOutcome};
-use rcsim_engine::Nanos;
+use rcsim_engine::{Nanos, Span};
 use rcsim_node::{
     DiskAnswer, DiskError, DiskFailure, DiskRequest, DiskStep, DiskWaiter, Effect, Input, Work,
 };
-use rcsim_observe::{Event, Fsync, FsyncCaller};
+use rcsim_observe::{Fsync, FsyncCaller};
 
 use super::{Hold, ModelProcess};
 use crate::event::Wakeup;
@@ -97,6 +97,14 @@ impl ModelProcess {
         self.disk_tasks.retain(|_, task| !matches!(task.request.wait, DiskWaiter::Child { .. }));
     }
 
+    /// Moves the start times of all fsyncs in progress back by `by`.
+    pub(super) fn shift_disk_tasks_back(&mut self, by: Span) {
+        let blocking = if let Hold::Disk(wait) = &mut self.hold { Some(&mut wait.task) } else { None };
+        for task in self.disk_tasks.iter_mut().map(|(_, task)| task).chain(blocking) {
+            task.fsync_started = task.fsync_started - by;
+        }
+    }
+
     /// Advances the disk request that blocks the main thread. Returns whether the process can continue.
     pub(super) fn advance_blocking_disk_task(
         &mut self,
@@ -169,12 +177,7 @@ impl ModelProcess {
                     if task.step == task.request.steps.len() {
                         return TaskProgress::Done(DiskAnswer { job: task.request.job, result: Ok(()) });
                     }
-                    if let Some(trap) = cx.machine.count_disk_operation() {
-                        match trap.power {
-                            true => _ = cx.cut_power(),
-                            false => _ = cx.kill_process(),
-                        }
-                        cx.record(None, if trap.power { Event::PoweredOff } else { Event::Crashed });
+                    if !cx.survives_disk_operation() {
                         return TaskProgress::ProcessDied;
                     }
                     if let Some(progress) = self.begin_disk_step(task, cx) {

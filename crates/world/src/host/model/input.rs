@@ -10,7 +10,7 @@ use rcsim_node::{BusInput, ClientInput, Input, MasterInput};
 
 use super::{InboxItem, ModelProcess};
 use crate::host::{HostContext, Socket};
-use crate::io::{HostRole, SocketUse, ephemeral_port};
+use crate::io::{SocketUse, ephemeral_port};
 use crate::payload::Payload;
 
 impl ModelProcess {
@@ -155,8 +155,7 @@ impl ModelProcess {
         cx.io.network.set_label(conn, end, SocketUse::Client(client).to_label());
         let remote = SocketAddr::new(remote, ephemeral_port(conn));
         self.handle_new_input(Input::Client(client, ClientInput::Opened { remote }), cx);
-        // Writes by programs and real servers appear in no client history, so the node reports them as events.
-        if matches!(cx.io.directory.role(from), HostRole::Terminal(_) | HostRole::RealServer(_)) {
+        if cx.io.directory.role(from).has_no_client_history() {
             self.node.record_writes_of_client(client);
         }
         if let Some(stacks) = cx.io.directory.script_stacks_of_real_clients(from) {

@@ -31,7 +31,7 @@ use std::sync::Arc;
 
 use litemap::LiteMap;
 use rcsim_devices::{ConnId, Delivery, FsyncOp, What};
-use rcsim_engine::Nanos;
+use rcsim_engine::{Nanos, Span};
 use rcsim_node::replication::BulkPiece;
 use rcsim_node::{ClientInput, ConnectionId, Context, LinkId, Node, prefetch_fields};
 use rcsim_observe::{Event, NodeView, StoredValue};
@@ -123,6 +123,7 @@ impl ServerProcess for ModelProcess {
             Wakeup::Unblock(number) => self.on_unblock_due(number, cx),
             Wakeup::DiskTask(number) => self.advance_background_disk_task(number, cx),
             Wakeup::Work(work) => self.on_work_finished(work, cx),
+            Wakeup::Binary(_) => unreachable!("the model never schedules a wakeup of a binary"),
         }
     }
 
@@ -130,7 +131,7 @@ impl ServerProcess for ModelProcess {
         self.continue_after_pause(cx);
     }
 
-    fn terminate(&mut self) {
+    fn terminate(&mut self, _: &mut HostContext<'_>) {
         self.node.terminate();
     }
 
@@ -146,8 +147,8 @@ impl ServerProcess for ModelProcess {
     }
 
     #[inline]
-    fn node_view(&self) -> &dyn NodeView {
-        self.node.observed()
+    fn node_view(&self) -> Option<&dyn NodeView> {
+        Some(self.node.observed())
     }
 
     fn stored_value(&self, key: &[u8]) -> Option<StoredValue> {
@@ -165,6 +166,12 @@ impl ServerProcess for ModelProcess {
         };
         self.inbox.iter().map(bytes).sum()
     }
+
+    fn shift_time_back(&mut self, by: Span) {
+        self.blocked_at = self.blocked_at - by;
+        self.event_loop.shift_time_back(by);
+        self.shift_disk_tasks_back(by);
+    }
 }
 
 impl ModelProcess {
@@ -177,7 +184,7 @@ impl ModelProcess {
     }
 
     fn record(&self, event: Event, cx: &mut HostContext<'_>) {
-        cx.record(Some(self.node_view()), event);
+        cx.record(self.node_view(), event);
     }
 
     /// Prefetches the fields that every message reads into the CPU cache.

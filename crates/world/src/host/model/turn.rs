@@ -15,11 +15,8 @@ use rcsim_observe::{Event, Record};
 
 use super::{Hold, InboxItem, ModelProcess};
 use crate::host::HostContext;
+use crate::host::costs::ITERATION_DURATION;
 use crate::io::SocketUse;
-
-/// The time for which one event loop iteration keeps a process busy. On real Redis 7.0.15, a vote that arrives 25 to
-/// 60 µs after a PUBLISH is handled in the same iteration.
-const ITERATION_DURATION: Span = Span::from_micros(50);
 
 /// The phase of an event loop iteration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -53,10 +50,6 @@ pub(super) struct EventLoop {
 }
 
 impl EventLoop {
-    pub(super) fn shift_time_back(&mut self, by: Span) {
-        self.busy_until = self.busy_until - by;
-    }
-
     /// The number of the current or last event loop iteration.
     pub(super) fn iteration_number(&self) -> u16 {
         self.turn
@@ -85,6 +78,10 @@ impl EventLoop {
 
     pub(super) fn set_busy_until(&mut self, time: Nanos) {
         self.busy_until = time;
+    }
+
+    pub(super) fn shift_time_back(&mut self, by: Span) {
+        self.busy_until = self.busy_until - by;
     }
 
     /// Makes a due serverCron run before the sockets are read again.

@@ -1,7 +1,6 @@
 //! Work that takes time apart from the disk: forking, producing and loading a snapshot, waiting for a full socket.
 //!
-//! Rules: RP-18 … RP-22. The rates were measured with Redis 7.0.15 and 1.5 million short strings on a machine of
-//! 2026. A fork copies the page tables, so its duration grows with memory, and the process is blocked meanwhile.
+//! Rules: RP-18 … RP-22. The durations come from `costs`.
 
 use std::collections::VecDeque;
 
@@ -13,13 +12,8 @@ use rcsim_node::{ClientInput, ConnectionId, Effect, Input, Work};
 use super::{Hold, ModelProcess};
 use crate::event::{FinishedWork, Wakeup};
 use crate::host::HostContext;
+use crate::host::costs::{LOAD_NS_PER_BYTE, SAVE_NS_PER_BYTE, fork_duration, key_delay_ns};
 
-/// The duration of a fork without any data. A fork takes longer with more memory: 12.4 ms were measured for 429 MB.
-const FORK_BASE_DURATION: Span = Span::from_micros(100);
-/// The time to produce one byte of a snapshot, on top of a time per key. 1.9 s were measured for 1.5 million keys.
-const SAVE_NS_PER_BYTE: u64 = 5;
-/// The time to load one byte of a snapshot, on top of a time per key. 2.4 s were measured for 1.5 million keys.
-const LOAD_NS_PER_BYTE: u64 = 5;
 /// The time to delete one old key before a snapshot is loaded. 1.0 s were measured for 1.5 million keys.
 const FLUSH_NS_PER_KEY: u64 = 660;
 /// The retry interval while a socket is full, or while a process is too busy to learn that work has finished.
@@ -30,8 +24,7 @@ const SCRIPT_RETRY_INTERVAL: Span = Span::from_micros(70);
 impl ModelProcess {
     /// Blocks the process for the duration of a fork; the `deferred` effects are applied afterwards.
     pub(super) fn fork_child(&mut self, memory: u64, deferred: VecDeque<Effect>, cx: &mut HostContext<'_>) {
-        let per_gib = u128::from(cx.io.scenario.process.fork_per_gib.as_nanos());
-        let duration = FORK_BASE_DURATION + Span(((u128::from(memory) * per_gib) >> 30) as u64);
+        let duration = fork_duration(memory, &cx.io.scenario.process);
         self.node.set_last_fork_duration(duration.0 / 1000);
         self.block_process_for(Hold::Blocked(deferred), duration, cx);
     }
@@ -76,9 +69,7 @@ impl ModelProcess {
     /// Tells a master that a replica's socket is writable once its buffer is half empty; until then polls again.
     fn poll_replica_socket(&mut self, replica: ConnectionId, cx: &mut HostContext<'_>) {
         let Some(&conn) = self.sockets.clients.get(&replica) else { return };
-        let buffered = cx.io.network.send_buffer(cx.now(), conn, End::Acceptor)
-            + cx.bytes_unread_by_peer(self, conn, End::Acceptor)
-            + cx.io.real_hosts.unread_bytes(conn);
+        let buffered = cx.buffered_bytes(self, conn, End::Acceptor);
         if buffered > SOCKET_ROOM / 2 {
             return cx.wake_after(RETRY_INTERVAL, Wakeup::Work(FinishedWork::Socket(replica)));
         }
@@ -86,13 +77,5 @@ impl ModelProcess {
             Input::Client(replica, ClientInput::Writable { room: SOCKET_ROOM - buffered }),
             cx,
         );
-    }
-}
-
-/// Converts `rdb-key-save-delay` or `key-load-delay` to ns per key. A value of -N means 1 µs every N keys (CF-41).
-fn key_delay_ns(setting: i32) -> u64 {
-    match setting {
-        micros @ 0.. => u64::from(micros.unsigned_abs()) * 1000,
-        every => 1000 / u64::from(every.unsigned_abs()),
     }
 }

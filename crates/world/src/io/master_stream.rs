@@ -18,7 +18,7 @@ const EOF_MARK_LEN: usize = 40;
 
 /// The decoder for one replication link from a real master.
 #[derive(Clone, Debug, Default)]
-pub(super) struct MasterStream {
+pub(crate) struct MasterStream {
     unread: Vec<u8>,
     /// Whether bytes have arrived since the last keepalive was passed to the replica.
     has_new_bytes: bool,

@@ -1,17 +1,18 @@
-//! Decodes the bytes that a real server sends on one connection into messages of the simulated network.
+//! Decodes the bytes that a real server or a binary sends on one connection into messages of the simulated network.
 
 use std::sync::Arc;
 
 use rcsim_protocol::Registry;
-use rcsim_protocol::bus::codec;
+use rcsim_protocol::bus::codec::{self, FrameError};
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ReplyDecoder};
 
+use super::SocketUse;
 use super::master_stream::MasterStream;
 use crate::payload::Payload;
 
 /// The decoder for a real server's bytes; the variant depends on the connection's purpose.
 #[derive(Clone, Debug)]
-pub(super) enum Decoder {
+pub(crate) enum Decoder {
     /// The server sends cluster bus packets; these are the bytes not decoded yet.
     Bus(Vec<u8>),
     /// The server is a client of the node, or its replica.
@@ -24,7 +25,7 @@ pub(super) enum Decoder {
 
 /// A complete message or snapshot from a real server.
 #[derive(Clone, Debug)]
-pub(super) enum Decoded {
+pub(crate) enum Decoded {
     /// A message that can be forwarded to the node as it is.
     Message(Payload),
     /// A real master's snapshot, which the simulated replica still has to parse.
@@ -37,7 +38,16 @@ pub(super) enum Decoded {
 }
 
 impl Decoder {
-    pub(super) fn append_bytes(&mut self, bytes: &[u8]) {
+    /// The decoder for the bytes of a server that has accepted a connection, by the purpose that a model opened it for.
+    pub(crate) fn for_connection_opened_as(purpose: Option<SocketUse>) -> Decoder {
+        match purpose {
+            Some(SocketUse::Link(_)) => Decoder::Bus(Vec::new()),
+            Some(SocketUse::Master) => Decoder::Master(MasterStream::default()),
+            _ => Decoder::Replies(ReplyDecoder::default()),
+        }
+    }
+
+    pub(crate) fn append_bytes(&mut self, bytes: &[u8]) {
         match self {
             Decoder::Bus(unread) => unread.extend_from_slice(bytes),
             Decoder::Commands(decoder) => decoder.feed(bytes),
@@ -47,7 +57,7 @@ impl Decoder {
     }
 
     /// Decodes the next message; `None` if it is incomplete. After an error the connection has to be closed.
-    pub(super) fn decode_next(&mut self, registry: &mut Registry) -> Result<Option<Decoded>, String> {
+    pub(crate) fn decode_next(&mut self, registry: &mut Registry) -> Result<Option<Decoded>, String> {
         let payload = match self {
             Decoder::Bus(unread) => decode_next_packet(unread, registry)?,
             Decoder::Commands(decoder) => {
@@ -66,16 +76,19 @@ impl Decoder {
 
 /// Decodes the next cluster bus packet. Invalid packets are skipped, as Redis does (PK-3 … PK-6).
 fn decode_next_packet(unread: &mut Vec<u8>, registry: &mut Registry) -> Result<Option<Payload>, String> {
-    while let Some(length) = codec::frame_len(unread).map_err(|error| error.to_string())? {
-        let length = length as usize;
-        if unread.len() < length {
-            break;
-        }
-        let message = codec::decode(&unread[..length], registry);
-        unread.drain(..length);
-        if let Ok(message) = message {
+    while let Some(packet) = take_packet(unread).map_err(|error| error.to_string())? {
+        if let Ok(message) = codec::decode(&packet, registry) {
             return Ok(Some(Payload::Bus(Arc::new(message))));
         }
     }
     Ok(None)
+}
+
+/// Removes the first cluster bus packet from the bytes of a link; `None` if the packet is incomplete.
+pub(crate) fn take_packet(bytes: &mut Vec<u8>) -> Result<Option<Vec<u8>>, FrameError> {
+    Ok(match codec::frame_len(bytes)?.map(|length| length as usize) {
+        Some(length) if length == bytes.len() => Some(std::mem::take(bytes)),
+        Some(length) if length < bytes.len() => Some(bytes.drain(..length).collect()),
+        _ => None,
+    })
 }

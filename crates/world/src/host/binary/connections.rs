@@ -1,0 +1,249 @@
+//! The listening ports and TCP connections of a binary, including the connections of its console.
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use litemap::LiteMap;
+use rcsim_binary::{BinaryError, Input, SocketError, SocketId};
+use rcsim_devices::{ConnId, Delivery, End, Ended, HostIx, What};
+use rcsim_engine::Span;
+use rcsim_inspect::InspectedServer;
+use rcsim_node::ConnectionId;
+use rcsim_node::replication::SOCKET_ROOM;
+use rcsim_protocol::Command;
+use rcsim_protocol::resp::ReplyDecoder;
+
+use super::translator::Translator;
+use crate::event::{BinaryWakeup, Wakeup};
+use crate::host::{HostContext, ServerProcess};
+use crate::io::{SocketUse, WireEncoder, ephemeral_port};
+use crate::payload::Payload;
+
+/// The time after which a full send buffer is first checked. The bytes that filled it have arrived by then on a usual
+/// network, so that a peer that does not read is noticed.
+const FIRST_POLL_DELAY: Span = Span::from_millis(1);
+/// The interval of the further checks.
+const POLL_INTERVAL: Span = Span::from_millis(10);
+/// The source port of all console connections.
+const CONSOLE_PORT: u16 = 61_000;
+
+/// The sockets of one process.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Connections {
+    by_socket: LiteMap<SocketId, Connection>,
+    sockets: LiteMap<(ConnId, End), SocketId>,
+    /// The console connections that wait for their reply.
+    consoles: LiteMap<SocketId, (ConnectionId, ReplyDecoder)>,
+    /// Console commands that wait until the server listens.
+    queued_console_commands: Vec<(ConnectionId, Command)>,
+    /// The port on which the server accepts clients; `None` until it listens.
+    client_port: Option<u16>,
+    accepted_count: u32,
+    /// Encodes the messages of models, clients and programs for the binary.
+    encoder: WireEncoder,
+}
+
+/// The binary's end of a network connection.
+#[derive(Clone, Debug)]
+struct Connection {
+    conn: ConnId,
+    end: End,
+    /// `None` until the TCP handshake has completed.
+    translator: Option<Translator>,
+}
+
+impl Connections {
+    /// The sockets that belong to a network connection: two if the server has connected to itself.
+    pub(super) fn sockets_of(&self, conn: ConnId) -> impl Iterator<Item = SocketId> {
+        [End::Opener, End::Acceptor]
+            .into_iter()
+            .filter_map(move |end| self.sockets.get(&(conn, end)).copied())
+    }
+
+    // ---- input ------------------------------------------------------------------------------------------------
+
+    /// Passes network input to the server's kernel. Input for a socket that the server has closed is dropped.
+    pub(super) fn pass_network_input(
+        &mut self,
+        Delivery { conn, end, what, .. }: Delivery<Payload>,
+        server: &mut InspectedServer,
+        cx: &mut HostContext<'_>,
+    ) -> Result<(), BinaryError> {
+        let input = match (what, self.sockets.get(&(conn, end)).copied()) {
+            (What::Accepted { port, from }, _) => return self.accept(conn, port, from, server, cx),
+            (_, None) => return Ok(()),
+            (What::Connected, Some(socket)) => {
+                let translator = Some(Translator::for_connection(conn, end, cx)?);
+                self.by_socket.insert(socket, Connection { conn, end, translator });
+                Input::Connected { socket, local: SocketAddr::new(cx.own_ip(), ephemeral_port(conn)) }
+            }
+            (What::Message(Payload::EndOfInput), Some(socket)) => Input::EndOfStream(socket),
+            (What::Message(payload), Some(socket)) => {
+                Input::Data(socket, self.bytes_of_message(socket, (conn, end), payload, cx))
+            }
+            (What::Closed(why) | What::ConnectFailed(why), Some(socket)) => match why {
+                Ended::Finished => Input::EndOfStream(socket),
+                Ended::Reset => Input::Failed(socket, SocketError::Reset),
+                Ended::Refused => Input::Failed(socket, SocketError::Refused),
+                Ended::TimedOut => Input::Failed(socket, SocketError::TimedOut),
+            },
+        };
+        server.push(input);
+        Ok(())
+    }
+
+    fn accept(
+        &mut self,
+        conn: ConnId,
+        port: u16,
+        from: HostIx,
+        server: &mut InspectedServer,
+        cx: &HostContext<'_>,
+    ) -> Result<(), BinaryError> {
+        let (socket, end) = (self.next_accepted_socket(), End::Acceptor);
+        let translator = Some(Translator::for_connection(conn, end, cx)?);
+        self.add(socket, Connection { conn, end, translator });
+        let remote = SocketAddr::new(cx.io.addresses.ip(from), ephemeral_port(conn));
+        server.push(Input::Accepted { socket, local: SocketAddr::new(cx.own_ip(), port), remote });
+        if cx.io.directory.role(from).has_no_client_history() {
+            server.record_writes_of(socket);
+        }
+        Ok(())
+    }
+
+    fn bytes_of_message(
+        &mut self,
+        socket: SocketId,
+        (conn, end): (ConnId, End),
+        payload: Payload,
+        cx: &mut HostContext<'_>,
+    ) -> Vec<u8> {
+        let Payload::Bytes(bytes, _) = payload else {
+            let sender = || cx.other_host(cx.io.node_at_end(conn, end.other())?);
+            let compresses =
+                matches!(payload, Payload::Feed(_)) && sender().is_none_or(|it| it.compresses_snapshots());
+            return self.encoder.encode(conn, &payload, compresses, &cx.io.registry);
+        };
+        cx.schedule.fingerprint().mix_bytes(&bytes);
+        if let Some(Connection { translator: Some(translator), .. }) = self.by_socket.get_mut(&socket) {
+            translator.note_received_bytes(&bytes);
+        }
+        bytes.into_vec()
+    }
+
+    // ---- output -----------------------------------------------------------------------------------------------
+
+    pub(super) fn set_listening(&mut self, port: u16, is_open: bool, cx: &mut HostContext<'_>) {
+        cx.set_listening(port, is_open);
+        if !is_open {
+            self.client_port.take_if(|client_port| *client_port == port);
+        } else if port != cx.io.addresses.ports(cx.place()).bus {
+            self.client_port = Some(port);
+            if let Ok(seconds @ 1..) = u64::try_from(cx.machine.settings.tcp_keepalive) {
+                cx.io.network.set_keepalive(port, Span::from_secs(seconds));
+            }
+        }
+    }
+
+    /// Opens a connection. If no host has the address, nothing answers, and the server runs into its own timeout.
+    pub(super) fn connect(&mut self, socket: SocketId, to: SocketAddr, cx: &mut HostContext<'_>) {
+        if let Some(conn) = cx.connect(to, SocketUse::ClientSide(0)) {
+            self.add(socket, Connection { conn, end: End::Opener, translator: None });
+        }
+    }
+
+    /// Sends bytes that the server has written. Returns the end of the stream if they complete a reply to the console.
+    pub(super) fn send(
+        &mut self,
+        socket: SocketId,
+        bytes: Vec<u8>,
+        cx: &mut HostContext<'_>,
+    ) -> Result<Option<Input>, BinaryError> {
+        match self.by_socket.get_mut(&socket) {
+            Some(Connection { conn, end, translator: Some(translator) }) => {
+                translator.send(bytes, *conn, *end, cx).map(|()| None)
+            }
+            _ => self.answer_console(socket, &bytes, cx),
+        }
+    }
+
+    pub(super) fn close(&mut self, socket: SocketId, cx: &mut HostContext<'_>) {
+        self.consoles.remove(&socket);
+        if let Some(Connection { conn, end, .. }) = self.by_socket.remove(&socket) {
+            self.sockets.remove(&(conn, end));
+            self.encoder.forget_connection(conn);
+            cx.close(conn, end);
+        }
+    }
+
+    /// Returns the room in a full send buffer once the buffer is half empty; until then polls again.
+    pub(super) fn poll_send_buffer(
+        &self,
+        socket: SocketId,
+        sender: &dyn ServerProcess,
+        cx: &mut HostContext<'_>,
+    ) -> Option<Input> {
+        let buffered = self.by_socket.get(&socket).map_or(0, |it| cx.buffered_bytes(sender, it.conn, it.end));
+        if buffered > SOCKET_ROOM / 2 {
+            cx.wake_after(POLL_INTERVAL, Wakeup::Binary(BinaryWakeup::SendBuffer(socket)));
+            return None;
+        }
+        Some(Input::SendBufferRoom(socket, SOCKET_ROOM - buffered))
+    }
+
+    // ---- the console ------------------------------------------------------------------------------------------
+
+    pub(super) fn queue_console_command(&mut self, connection: ConnectionId, command: Command) {
+        self.queued_console_commands.push((connection, command));
+    }
+
+    /// Passes each queued console command on a new local connection, if the server listens. Returns whether it did so.
+    pub(super) fn pass_console_commands(&mut self, server: &mut InspectedServer) -> bool {
+        let Some(port) = self.client_port.filter(|_| !self.queued_console_commands.is_empty()) else {
+            return false;
+        };
+        let [local, remote] = [port, CONSOLE_PORT].map(|port| (Ipv4Addr::LOCALHOST, port).into());
+        for (connection, command) in std::mem::take(&mut self.queued_console_commands) {
+            let (socket, mut bytes) = (self.next_accepted_socket(), Vec::new());
+            command.write_resp(&mut bytes);
+            self.consoles.insert(socket, (connection, ReplyDecoder::default()));
+            server.push(Input::Accepted { socket, local, remote });
+            server.record_writes_of(socket);
+            server.push(Input::Data(socket, bytes));
+        }
+        true
+    }
+
+    fn answer_console(
+        &mut self,
+        socket: SocketId,
+        bytes: &[u8],
+        cx: &mut HostContext<'_>,
+    ) -> Result<Option<Input>, BinaryError> {
+        let Some((connection, decoder)) = self.consoles.get_mut(&socket) else { return Ok(None) };
+        decoder.feed(bytes);
+        let reply = decoder.decode().map_err(|error| {
+            BinaryError::Unsupported(format!(
+                "rcsim cannot read the reply to a `command` entry ({error}); use another command"
+            ))
+        })?;
+        let Some(reply) = reply else { return Ok(None) };
+        cx.answer_console(*connection, reply);
+        self.consoles.remove(&socket);
+        Ok(Some(Input::EndOfStream(socket)))
+    }
+
+    fn add(&mut self, socket: SocketId, connection: Connection) {
+        self.sockets.insert((connection.conn, connection.end), socket);
+        self.by_socket.insert(socket, connection);
+    }
+
+    fn next_accepted_socket(&mut self) -> SocketId {
+        self.accepted_count += 1;
+        SocketId::Accepted(self.accepted_count)
+    }
+}
+
+/// Schedules the first check of a send buffer that the server has filled.
+pub(super) fn wait_for_send_buffer(socket: SocketId, cx: &mut HostContext<'_>) {
+    cx.wake_after(FIRST_POLL_DELAY, Wakeup::Binary(BinaryWakeup::SendBuffer(socket)));
+}

@@ -1,0 +1,156 @@
+//! The file requests of a binary in virtual time: their durations, disk faults, disk traps and fsync.
+//!
+//! Rules: LP-4. A request blocks the thread or child that made it until it is answered. The kernel completes a request
+//! even while the process is paused.
+
+use litemap::LiteMap;
+use rcsim_binary::{FileAnswer, FileError, FileRequest, Input, RequestId, Task};
+use rcsim_devices::{FsyncAnswer, FsyncOp, FsyncOutcome};
+use rcsim_engine::{Nanos, Span};
+use rcsim_observe::{Fsync, FsyncCaller};
+
+use super::data_costs;
+use super::files::Files;
+use crate::event::{BinaryWakeup, Wakeup};
+use crate::host::HostContext;
+
+/// The open files of one process, and its file requests that have not been answered yet.
+#[derive(Clone, Debug, Default)]
+pub(super) struct DiskRequests {
+    files: Files,
+    pending: LiteMap<RequestId, (Task, Stage)>,
+}
+
+/// The state of a request after it has run as far as it can.
+pub(super) enum DiskProgress {
+    Done {
+        answer: Input,
+        unblocks_main_thread: bool,
+    },
+    /// The request takes time or waits for the end of a fault, or a disk trap has killed the process.
+    Unanswered,
+}
+
+#[derive(Clone, Debug)]
+enum Stage {
+    /// The request has not begun, because a fault stalls all writes.
+    Stalled(FileRequest),
+    /// The request has been executed, but the virtual time that it takes has not passed yet.
+    Executed(FileAnswer),
+    Syncing {
+        op: FsyncOp,
+        /// The name of the file on the disk; `None` for a directory.
+        file: Option<String>,
+        since: Nanos,
+    },
+}
+
+impl DiskRequests {
+    pub(super) fn start(
+        &mut self,
+        id: RequestId,
+        task: Task,
+        request: FileRequest,
+        cx: &mut HostContext<'_>,
+    ) -> DiskProgress {
+        let (now, uses_disk) = (cx.now(), self.files.writes_to_data_disk(&request, cx.machine));
+        if uses_disk && !cx.survives_disk_operation() {
+            return DiskProgress::Unanswered;
+        }
+        let (stage, due) = match request {
+            FileRequest::Sync { .. } if !uses_disk => return done(id, task, Ok(FileAnswer::Done)),
+            FileRequest::Sync { file } => match self.files.start_fsync(file, &mut cx.machine.disk, now) {
+                (FsyncAnswer::At(op, at), file) => (Stage::Syncing { op, file, since: now }, Some(at)),
+                (FsyncAnswer::Stalled(op), file) => (Stage::Syncing { op, file, since: now }, None),
+            },
+            request if uses_disk && cx.machine.disk.write_stalls() => (Stage::Stalled(request), None),
+            request => match self.execute(&request, cx) {
+                Ok((answer, at)) if at > now => (Stage::Executed(answer), Some(at)),
+                result => return done(id, task, result.map(|(answer, _)| answer)),
+            },
+        };
+        if let Some(at) = due {
+            cx.wake_after(at - now, Wakeup::Binary(BinaryWakeup::Disk(id)));
+        }
+        self.pending.insert(id, (task, stage));
+        DiskProgress::Unanswered
+    }
+
+    /// Continues a request whose wakeup is due.
+    pub(super) fn advance(&mut self, id: RequestId, cx: &mut HostContext<'_>) -> DiskProgress {
+        let Some((task, stage)) = self.pending.remove(&id) else { return DiskProgress::Unanswered };
+        match stage {
+            Stage::Stalled(request) => self.start(id, task, request, cx),
+            Stage::Executed(answer) => done(id, task, Ok(answer)),
+            Stage::Syncing { op, file, since } => {
+                record_fsync(task, file, since, cx);
+                match cx.machine.disk.complete(op) {
+                    FsyncOutcome::Done | FsyncOutcome::Gone => done(id, task, Ok(FileAnswer::Done)),
+                    FsyncOutcome::Failed => done(id, task, Err(FileError::Io)),
+                }
+            }
+        }
+    }
+
+    /// Schedules the requests that a disk fault had stalled. `fsyncs` has the completion time of each fsync.
+    pub(super) fn reschedule_stalled(&self, fsyncs: &[(FsyncOp, Nanos)], cx: &mut HostContext<'_>) {
+        for (id, (_, stage)) in self.pending.iter() {
+            let due = match stage {
+                Stage::Stalled(_) => Some(cx.now()),
+                Stage::Syncing { op, .. } => fsyncs.iter().find(|(other, _)| other == op).map(|(_, at)| *at),
+                Stage::Executed(_) => None,
+            };
+            if let Some(at) = due {
+                cx.wake_after(at - cx.now(), Wakeup::Binary(BinaryWakeup::Disk(*id)));
+            }
+        }
+    }
+
+    pub(super) fn shift_time_back(&mut self, by: Span) {
+        for (_, (_, stage)) in self.pending.iter_mut() {
+            if let Stage::Syncing { since, .. } = stage {
+                *since = *since - by;
+            }
+        }
+    }
+
+    /// Executes a request. Its completion time includes the time to produce or to load the keys in its bytes.
+    fn execute(
+        &mut self,
+        request: &FileRequest,
+        cx: &mut HostContext<'_>,
+    ) -> Result<(FileAnswer, Nanos), FileError> {
+        let now = cx.now();
+        let (answer, at) = self.files.execute(request, cx.machine, now)?;
+        let process = &cx.io.scenario.process;
+        let work = match (request, &answer) {
+            (FileRequest::Write { file, bytes, .. }, _) => {
+                data_costs::save_duration(self.files.content(*file, cx.machine)?, bytes, process)
+            }
+            (FileRequest::Read { file, .. }, FileAnswer::Bytes(bytes)) => {
+                data_costs::load_duration(self.files.content(*file, cx.machine)?, bytes, process)
+            }
+            _ => Span::ZERO,
+        };
+        Ok((answer, at + work))
+    }
+}
+
+fn done(id: RequestId, task: Task, result: Result<FileAnswer, FileError>) -> DiskProgress {
+    DiskProgress::Done {
+        answer: Input::FileAnswer(id, result),
+        unblocks_main_thread: task == Task::MainThread,
+    }
+}
+
+/// Adds an fsync that has just completed to the journal, if the caller of the world asked for fsyncs.
+fn record_fsync(task: Task, file: Option<String>, since: Nanos, cx: &mut HostContext<'_>) {
+    let (place, to_ns) = (cx.place(), cx.now().0);
+    let Some(fsyncs) = &mut cx.io.journal.fsyncs else { return };
+    let caller = match task {
+        Task::MainThread => FsyncCaller::Process,
+        Task::BackgroundThread => FsyncCaller::Thread,
+        Task::Child => FsyncCaller::Child,
+    };
+    fsyncs.push(Fsync { place, from_ns: since.0, to_ns, file, caller });
+}

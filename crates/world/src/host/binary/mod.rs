@@ -1,0 +1,300 @@
+//! The server process that runs a real binary: it connects the binary to the simulated network, disk and clock.
+//!
+//! The binary is a state machine like the model. Each simulation event becomes an [`Input`]; the binary then runs until
+//! all its threads are blocked, and its [`Output`]s are carried out in order. No virtual time passes while it runs.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `connections` | listening ports, TCP connections, send buffers, and the console |
+//! | `translator` | converts the binary's bytes to the messages that the other end of a connection understands |
+//! | `files` | paths, directories and open files on the host's disk |
+//! | `disk_requests` | the time that file requests take, disk faults, fsync |
+//! | `data_costs` | the time that saving and loading keys takes |
+//! | `timer` | the clocks, and the wakeups at which the binary's timeouts expire |
+
+mod connections;
+mod data_costs;
+mod disk_requests;
+mod files;
+#[cfg(test)]
+mod tests;
+mod timer;
+mod translator;
+
+use rcsim_binary::{Binary, BinaryError, Input, Launch, Output, Wait};
+use rcsim_devices::{ConnId, Delivery, FsyncOp, What};
+use rcsim_engine::{Nanos, Span};
+use rcsim_inspect::{InspectedServer, Start, Step};
+use rcsim_node::ConnectionId;
+use rcsim_observe::{NodeView, StoredValue};
+use rcsim_protocol::Command;
+use rcsim_scenario::ConfigFile;
+
+use super::costs::{ITERATION_DURATION, fork_duration};
+use super::machine::ProcessState;
+use super::{HostContext, ServerProcess, Socket};
+use crate::event::{BinaryWakeup, Wakeup};
+use crate::io::host_of;
+use crate::payload::Payload;
+use connections::Connections;
+use disk_requests::{DiskProgress, DiskRequests};
+use timer::Timer;
+
+/// A process of a server binary, and the state that the host's kernel keeps for it.
+#[derive(Clone, Debug)]
+pub(crate) struct HostedBinary {
+    server: InspectedServer,
+    connections: Connections,
+    disk_requests: DiskRequests,
+    timer: Timer,
+    /// The duration of an event loop iteration that the server was last given.
+    iteration_duration: Span,
+    /// The time since which the main thread has been blocked inside an event loop iteration.
+    blocked_since: Option<Nanos>,
+    /// An empty buffer for the server's outputs, kept for its capacity.
+    steps: Vec<Step>,
+}
+
+impl ServerProcess for HostedBinary {
+    fn receive(&mut self, delivery: Delivery<Payload>, cx: &mut HostContext<'_>) {
+        cx.machine.inputs_while_paused += u64::from(cx.machine.is_paused());
+        match self.connections.pass_network_input(delivery, &mut self.server, cx) {
+            Ok(()) => self.run_until_blocked(cx),
+            Err(error) => end_run_with_error(&error, cx),
+        }
+    }
+
+    #[inline(never)]
+    fn receive_message(&mut self, socket: Socket, payload: Payload, cx: &mut HostContext<'_>) {
+        let (Socket { conn, end, label }, host) = (socket, host_of(cx.place()));
+        self.receive(Delivery { host, conn, end, label, what: What::Message(payload) }, cx);
+    }
+
+    #[inline(never)]
+    fn wake(&mut self, wakeup: Wakeup, cx: &mut HostContext<'_>) {
+        let Wakeup::Binary(wakeup) = wakeup else { unreachable!("a binary never schedules {wakeup:?}") };
+        let input = match wakeup {
+            BinaryWakeup::Timer => return self.on_timer(cx),
+            BinaryWakeup::Forked(request) => {
+                self.end_blocking_call(cx);
+                Some(Input::Forked(request))
+            }
+            BinaryWakeup::Disk(request) => {
+                let progress = self.disk_requests.advance(request, cx);
+                self.answer_of_disk(progress, cx)
+            }
+            BinaryWakeup::SendBuffer(socket) => self.connections.poll_send_buffer(socket, &*self, cx),
+        };
+        if let Some(input) = input {
+            self.server.push(input);
+            self.run_until_blocked(cx);
+        }
+    }
+
+    fn resume(&mut self, cx: &mut HostContext<'_>) {
+        self.server.push(Input::Continue);
+        self.run_until_blocked(cx);
+    }
+
+    fn terminate(&mut self, cx: &mut HostContext<'_>) {
+        self.server.push(Input::Terminate);
+        self.run_until_blocked(cx);
+    }
+
+    fn resume_disk_requests(&mut self, fsyncs: &[(FsyncOp, Nanos)], cx: &mut HostContext<'_>) {
+        self.disk_requests.reschedule_stalled(fsyncs, cx);
+    }
+
+    fn run_console_command(&mut self, connection: ConnectionId, command: Command, cx: &mut HostContext<'_>) {
+        self.connections.queue_console_command(connection, command);
+        self.connections.pass_console_commands(&mut self.server);
+        self.run_until_blocked(cx);
+    }
+
+    fn node_view(&self) -> Option<&dyn NodeView> {
+        self.server.node_view()
+    }
+
+    fn stored_value(&self, key: &[u8]) -> Option<StoredValue> {
+        self.server.stored_value(key)
+    }
+
+    fn blocked_since(&self) -> Option<Nanos> {
+        self.blocked_since
+    }
+
+    fn unread_bytes(&self, conn: ConnId) -> u64 {
+        self.connections.sockets_of(conn).map(|socket| self.server.process().unread_bytes(socket)).sum()
+    }
+
+    fn shift_time_back(&mut self, by: Span) {
+        self.timer.shift_time_back(by);
+        self.disk_requests.shift_time_back(by);
+        self.blocked_since = self.blocked_since.map(|since| since - by);
+    }
+}
+
+impl HostedBinary {
+    /// Starts a process of the binary. Returns `None` if the process ends before it blocks for the first time.
+    pub(super) fn boot(binary: &dyn Binary, cx: &mut HostContext<'_>) -> Option<Box<HostedBinary>> {
+        let process = match binary.start(describe_launch(cx)) {
+            Ok(process) => process,
+            Err(error) => {
+                end_run_with_error(&error, cx);
+                return None;
+            }
+        };
+        cx.io.binaries.note_start(cx.place());
+        if let Some((_, text)) = cx.io.binaries.config_file(cx.place()) {
+            cx.machine.install_config_file(text, cx.io.scenario.cluster.config_file == ConfigFile::Writable);
+        }
+        cx.machine.state = ProcessState::Running;
+        let start = Start { settings: cx.machine.settings.clone(), version: cx.machine.behaviour.version };
+        let mut hosted = Box::new(HostedBinary {
+            server: InspectedServer::new(process, start),
+            connections: Connections::default(),
+            disk_requests: DiskRequests::default(),
+            timer: Timer::default(),
+            iteration_duration: Span::ZERO,
+            blocked_since: None,
+            steps: Vec::new(),
+        });
+        hosted.run_until_blocked(cx);
+        cx.machine.has_process().then_some(hosted)
+    }
+
+    /// The real process ID, for attaching a debugger.
+    pub(super) fn real_process_id(&self) -> u32 {
+        self.server.process().real_process_id()
+    }
+
+    fn on_timer(&mut self, cx: &mut HostContext<'_>) {
+        if !self.timer.has_expired_at_wakeup(cx) || cx.machine.is_paused() {
+            return;
+        }
+        if let Some(fault) = cx.machine.slow_loops.last_mut() {
+            fault.delayed_turns += 1;
+            let began = cx.now() - self.iteration_duration;
+            cx.machine.last_stall_end = cx.machine.stalled_until(Some(began), cx.now());
+        }
+        self.run_until_blocked(cx);
+    }
+
+    /// Runs the server and carries out its outputs, until it waits for something that takes virtual time. A paused
+    /// server does not run: its input waits in its kernel.
+    fn run_until_blocked(&mut self, cx: &mut HostContext<'_>) {
+        while cx.machine.state == ProcessState::Running {
+            match self.run_once(cx) {
+                Ok(None) => {}
+                Ok(Some(wait)) => return self.begin_waiting(wait, cx),
+                Err(error) => return end_run_with_error(&error, cx),
+            }
+        }
+    }
+
+    /// Returns `None` if the server has ended, or if it has to run again because an output was answered at once.
+    fn run_once(&mut self, cx: &mut HostContext<'_>) -> Result<Option<Wait>, BinaryError> {
+        self.update_iteration_duration(cx);
+        let mut steps = std::mem::take(&mut self.steps);
+        let wait = self.server.run(self.timer.read_clocks(cx), &mut cx.io.registry, &mut steps);
+        let (mut has_answers, mut has_exited) = (false, false);
+        for step in steps.drain(..) {
+            match step {
+                // A disk trap has killed the process, which never got this far.
+                _ if !cx.machine.has_process() && !has_exited => break,
+                Step::Event(event) => cx.record(self.server.node_view(), event),
+                Step::Output(output) => {
+                    has_exited |= matches!(output, Output::Exit(_));
+                    if let Some(answer) = self.carry_out(output, cx)? {
+                        self.server.push(answer);
+                        has_answers = true;
+                    }
+                }
+            }
+        }
+        self.steps = steps;
+        has_answers |= self.connections.pass_console_commands(&mut self.server);
+        Ok(Some(wait?).filter(|_| !has_answers && cx.machine.has_process()))
+    }
+
+    /// Carries out an output of the server, and returns its answer if that takes no time.
+    fn carry_out(&mut self, output: Output, cx: &mut HostContext<'_>) -> Result<Option<Input>, BinaryError> {
+        match output {
+            Output::Listen { port, is_open } => self.connections.set_listening(port, is_open, cx),
+            Output::Connect(socket, to) => self.connections.connect(socket, to, cx),
+            Output::Send(socket, bytes) => return self.connections.send(socket, bytes, cx),
+            Output::SendBufferFull(socket) => connections::wait_for_send_buffer(socket, cx),
+            Output::Read(..) => {}
+            Output::Close(socket) => self.connections.close(socket, cx),
+            Output::File(request, task, operation) => {
+                let progress = self.disk_requests.start(request, task, operation, cx);
+                return Ok(self.answer_of_disk(progress, cx));
+            }
+            Output::Resolve(request, name) => {
+                return Ok(Some(Input::Resolved(request, cx.io.registry.ip_of_name(&name))));
+            }
+            Output::Fork { request, memory } => {
+                let duration = fork_duration(memory, &cx.io.scenario.process);
+                cx.wake_after(duration, Wakeup::Binary(BinaryWakeup::Forked(request)));
+            }
+            Output::Log(bytes) => cx.io.binaries.append_log(cx.place(), &bytes),
+            Output::Exit(exit) => {
+                cx.io.binaries.note_exit(cx.place(), cx.now(), exit);
+                cx.kill_process();
+            }
+        }
+        Ok(None)
+    }
+
+    fn answer_of_disk(&mut self, progress: DiskProgress, cx: &mut HostContext<'_>) -> Option<Input> {
+        let DiskProgress::Done { answer, unblocks_main_thread } = progress else { return None };
+        if unblocks_main_thread {
+            self.end_blocking_call(cx);
+        }
+        Some(answer)
+    }
+
+    fn begin_waiting(&mut self, wait: Wait, cx: &mut HostContext<'_>) {
+        if wait.is_polling {
+            self.end_blocking_call(cx);
+        } else {
+            self.blocked_since.get_or_insert(cx.now());
+        }
+        self.timer.set_deadline(wait.until_ns, cx);
+    }
+
+    /// Notes that the main thread is not blocked any more. A long block is recorded as a stall.
+    fn end_blocking_call(&mut self, cx: &mut HostContext<'_>) {
+        cx.machine.last_stall_end = cx.machine.stalled_until(self.blocked_since.take(), cx.now());
+    }
+
+    /// Tells the server when a fault that slows down its event loop has begun or ended.
+    fn update_iteration_duration(&mut self, cx: &HostContext<'_>) {
+        let duration = cx.machine.slow_loops.last().map_or(ITERATION_DURATION, |fault| fault.delay);
+        if std::mem::replace(&mut self.iteration_duration, duration) != duration {
+            self.server.push(Input::IterationDuration(duration.0));
+        }
+    }
+}
+
+/// Collects everything that the host's next process depends on.
+fn describe_launch(cx: &HostContext<'_>) -> Launch {
+    let (io, place) = (&*cx.io, cx.place());
+    let host_name = io.directory.name(host_of(place));
+    let mut arguments = io.binaries.arguments(place);
+    arguments.extend(data_costs::delay_arguments(&io.scenario.process, &cx.machine.settings));
+    Launch {
+        host_name: host_name.to_owned(),
+        ip: cx.own_ip(),
+        arguments,
+        seed: io.streams.oracle("server binary", &[host_name]).draw(0, cx.machine.incarnation.into()),
+        keeps_inputs: io.binaries.keeps_inputs(),
+    }
+}
+
+/// Kills a process that cannot be simulated any further. The runner then ends the run with the error.
+#[cold]
+fn end_run_with_error(error: &BinaryError, cx: &mut HostContext<'_>) {
+    cx.io.binaries.fail(cx.place(), cx.now(), error);
+    cx.kill_process();
+}
