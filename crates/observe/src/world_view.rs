@@ -111,6 +111,10 @@ pub trait WorldView {
     }
     /// The data that a new process would load from this disk; empty if that is impossible. This reads all files.
     fn stored_data(&self, place: Place) -> StoredData;
+    /// Whether [`WorldView::stored_data`] is known. A server binary may write files that rcsim cannot read.
+    fn can_read_stored_data(&self, _place: Place) -> bool {
+        true
+    }
 }
 
 /// One node's state and beliefs.
@@ -184,6 +188,11 @@ pub trait NodeView {
     fn migrating(&self) -> Vec<(Slot, NodeIx)>;
     /// The slots that it imports from other nodes, each with the source.
     fn importing(&self) -> Vec<(Slot, NodeIx)>;
+    /// Whether its keys can be read now. Otherwise [`WorldView::stored_value`] returns `None` for every key. For a server
+    /// binary this takes a snapshot.
+    fn can_read_keys(&self) -> bool {
+        true
+    }
     /// The slots of which it has keys, expired ones included.
     fn slots_with_keys(&self) -> Vec<Slot>;
     /// How many keys of a slot it has, expired ones included.

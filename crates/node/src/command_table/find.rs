@@ -225,6 +225,17 @@ pub fn is_known_in_stream(command: &Command) -> bool {
     look_up_any(command).is_some()
 }
 
+/// Whether a command may change keys: a write other than MIGRATE, a script, or a command that the table lacks.
+pub fn may_change_keys(command: &Command) -> bool {
+    let is_script = |name| ["eval", "evalsha", "fcall"].contains(&name);
+    look_up_any(command).is_none_or(|declaration| declaration.is_data_write() || is_script(declaration.name))
+}
+
+/// The keys among the arguments of a command; `None` if the table lacks the command.
+pub fn keys_of(command: &Command) -> Option<Vec<&[u8]>> {
+    look_up_any(command).map(|declaration| declaration.keys.of(command).collect())
+}
+
 /// The names of all commands and subcommands of a version, the latter like `config|get`.
 pub fn command_names(version: Version) -> impl Iterator<Item = &'static str> {
     let later = LATER.into_iter().flatten().filter(move |(change, _)| version.has(*change));

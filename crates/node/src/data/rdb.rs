@@ -24,6 +24,6 @@ mod ziplist;
 pub use aux_fields::{Aux, StreamPosition};
 pub use dump::{RestoreError, dump, dump_functions, restore, restore_functions};
 pub use error::{RdbError, RdbFault};
-pub use load::{Loaded, LoadedKey, load};
+pub use load::{Loaded, LoadedKey, load, load_any};
 pub use save::{RecordRef, encoded_len, save};
 pub use writer::RdbOptions;

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use rcsim_observe::{StoredData, StoredValue};
-use rcsim_protocol::{Behaviour, ReplicationId, Settings};
+use rcsim_protocol::{Behaviour, ReplicationId, Settings, Version};
 
 use super::damage::DataDamage;
 use super::files::FileNames;
@@ -13,11 +13,46 @@ use super::source::{Files, Source, read_data_files};
 use crate::clock::Clock;
 use crate::data::Data;
 use crate::data::keyspace::Keyspace;
+use crate::data::rdb::RdbFault;
 
 /// The keys that a starting process would load from these files, expired keys included; empty if the files cannot be
 /// loaded.
 pub fn stored_data(settings: &Settings, behaviour: Behaviour, disk: &Files) -> StoredData {
-    let data = read(settings, behaviour, disk).unwrap_or_default();
+    values(&read(settings, behaviour, disk).unwrap_or_default())
+}
+
+/// As [`stored_data`], for the files of a server binary. `None` if the files contain a format, type or command that the
+/// model does not know but the binary may.
+pub fn stored_data_of_binary(settings: &Settings, version: Version, disk: &Files) -> Option<StoredData> {
+    match read(settings, Behaviour { version, ..Behaviour::default() }, disk) {
+        Ok(data) => Some(values(&data)),
+        Err(damage) => (!is_beyond_the_model(&damage)).then(StoredData::new),
+    }
+}
+
+fn is_beyond_the_model(damage: &DataDamage) -> bool {
+    match damage {
+        DataDamage::Snapshot(error) => match error.fault {
+            RdbFault::Version(number) => {
+                let reads =
+                    |version: Version| u16::try_from(number).is_ok_and(|it| version.reads_snapshots(it));
+                !Version::ALL.iter().any(|(version, ..)| reads(*version))
+            }
+            RdbFault::Truncated | RdbFault::Signature | RdbFault::Checksum { .. } => false,
+            _ => true,
+        },
+        DataDamage::UnknownCommand { .. } | DataDamage::Library(_) => true,
+        DataDamage::BadManifest
+        | DataDamage::MissingFile(_)
+        | DataDamage::BadFormat(_)
+        | DataDamage::ForeignSnapshot(_)
+        | DataDamage::EndsEarly(_)
+        | DataDamage::EndsEarlyBeforeOthers
+        | DataDamage::Crash(_) => false,
+    }
+}
+
+fn values(data: &Keyspace) -> StoredData {
     data.entries().map(|(key, entry)| (key.to_vec(), StoredValue::from(&entry.value))).collect()
 }
 

@@ -43,6 +43,35 @@ pub struct LoadedKey {
 pub fn load(bytes: &[u8], skip_expired_before_ms: Option<i64>, server: Version) -> Result<Loaded, RdbError> {
     let mut reader = RdbReader::new(bytes);
     let version = read_header(&mut reader, server)?;
+    load_after_header(reader, bytes, version, skip_expired_before_ms, server)
+}
+
+/// Loads an RDB file of any release, even of one that is newer than every simulated version, with its expired keys. The
+/// signature selects the dialect.
+///
+/// # Errors
+/// The file is damaged, or has a type or section that is not modelled.
+pub fn load_any(bytes: &[u8]) -> Result<Loaded, RdbError> {
+    let mut reader = RdbReader::new(bytes);
+    let head: [u8; 9] = reader.array()?;
+    if !head.starts_with(b"REDIS") && !head.starts_with(b"VALKEY") {
+        return Err(reader.fault(RdbFault::Signature));
+    }
+    let names_valkey = head.starts_with(b"VALKEY");
+    let mut versions = Version::ALL.iter().rev().map(|(version, ..)| *version);
+    let newest = versions
+        .find(|version| version.has(Change::RdbSignatureIsValkey) == names_valkey && version.is_newest());
+    let server = newest.expect("each signature has a newest version");
+    load_after_header(reader, bytes, server.snapshots().into(), None, server)
+}
+
+fn load_after_header(
+    mut reader: RdbReader<'_>,
+    bytes: &[u8],
+    version: i64,
+    skip_expired_before_ms: Option<i64>,
+    server: Version,
+) -> Result<Loaded, RdbError> {
     let mut aux = AuxReader::default();
     let mut keys = BTreeSet::new();
     let mut functions = Functions::default();
@@ -64,6 +93,12 @@ pub fn load(bytes: &[u8], skip_expired_before_ms: Option<i64>, server: Version) 
             },
             opcode::SLOT if server.has(Change::RdbHasSlotSizes) => {
                 let _ = (reader.length()?, reader.length()?, reader.length()?);
+            }
+            opcode::SLOT_IMPORT if server.has(Change::SlotsMoveWhole) => {
+                let _name = reader.string()?;
+                for _ in 0..reader.length()? {
+                    let (_first, _last) = (reader.length()?, reader.length()?);
+                }
             }
             opcode::END => break,
             opcode::FUNCTION => {
@@ -145,6 +180,8 @@ pub(super) fn read_value(reader: &mut RdbReader<'_>, kind: u8, server: Version) 
         opcode::STREAM | opcode::STREAM_2 => stream::read(reader, kind)?.into(),
         opcode::SET_LISTPACK if knows_later => collections::read_set(reader, kind)?.into(),
         opcode::STREAM_3 if knows_later => stream::read(reader, kind)?.into(),
+        opcode::STREAM_4 if server.reads_snapshots(13) => stream::read(reader, kind)?.into(),
+        opcode::STREAM_5 if server.reads_snapshots(14) => stream::read(reader, kind)?.into(),
         _ if timed_hash::is_read_by(kind, server) => timed_hash::read(reader, kind)?.into(),
         _ if opcode::MODULE.contains(&kind) || knows_later && kind > opcode::STREAM_3 => {
             return Err(reader.fault(RdbFault::UnmodelledType(kind)));

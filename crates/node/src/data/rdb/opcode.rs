@@ -1,5 +1,7 @@
 //! The opcodes and value types of the RDB format.
 
+/// A running atomic slot import, with its name and slots; written by Valkey since 9.0.
+pub(super) const SLOT_IMPORT: u8 = 0xf3;
 /// The slot of the following keys, and their number; written by cluster nodes since Redis 7.4.
 pub(super) const SLOT: u8 = 0xf4;
 /// A library of functions.
@@ -63,6 +65,10 @@ pub(super) const TIMED_HASH_OF_VALKEY: u8 = 22;
 pub(super) const TIMED_HASH: u8 = 24;
 /// A hash as one listpack of fields, values and times: Redis since 7.4.
 pub(super) const TIMED_HASH_LISTPACK: u8 = 25;
+/// A stream with the state of idempotent producers: Redis since RDB version 13.
+pub(super) const STREAM_4: u8 = 26;
+/// A stream whose groups also list the entries that consumers have released: Redis since RDB version 14.
+pub(super) const STREAM_5: u8 = 27;
 
 /// A quicklist node that holds one plain element.
 pub(super) const PLAIN: u64 = 1;

@@ -93,6 +93,11 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<StreamValue, 
     for _ in 0..reader.length()? {
         read_group(reader, kind, &mut stream)?;
     }
+    if kind >= opcode::STREAM_4 {
+        let (_duration, _capacity) = (reader.length()?, reader.length()?);
+        expect_empty_list(reader, kind)?;
+        let (_added, _duplicates) = (reader.length()?, reader.length()?);
+    }
     Ok(stream)
 }
 
@@ -112,7 +117,7 @@ fn read_group(reader: &mut RdbReader<'_>, kind: u8, stream: &mut StreamValue) ->
     }
     for _ in 0..reader.length()? {
         let (consumer, seen_ms) = (reader.string()?, i64::from_le_bytes(reader.array()?));
-        let active_ms = if kind == opcode::STREAM_3 { i64::from_le_bytes(reader.array()?) } else { seen_ms };
+        let active_ms = if kind >= opcode::STREAM_3 { i64::from_le_bytes(reader.array()?) } else { seen_ms };
         stream.restore_consumer(&name, &consumer, StreamConsumer { seen_ms, active_ms });
         for _ in 0..reader.length()? {
             let id = read_raw_id(reader)?;
@@ -121,5 +126,13 @@ fn read_group(reader: &mut RdbReader<'_>, kind: u8, stream: &mut StreamValue) ->
             stream.deliver(&name, id, PendingEntry { consumer: consumer.clone(), delivered_ms, count });
         }
     }
-    Ok(())
+    if kind >= opcode::STREAM_5 { expect_empty_list(reader, kind) } else { Ok(()) }
+}
+
+/// Reads the length of a list that is not modelled: idempotent producers, or released entries.
+fn expect_empty_list(reader: &mut RdbReader<'_>, kind: u8) -> Result<(), RdbError> {
+    match reader.length()? {
+        0 => Ok(()),
+        _ => Err(reader.fault(RdbFault::UnmodelledType(kind))),
+    }
 }
