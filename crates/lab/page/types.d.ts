@@ -26,6 +26,8 @@ export interface Run {
   findings: Finding[];
   /** Which acknowledged writes were lost, and why. */
   losses: string[];
+  /** The server binaries that ran, and the invariants that could not be judged on them. */
+  servers?: string[];
   frames: Frame[];
 }
 
@@ -39,6 +41,8 @@ export interface Finding {
   text: string;
   /** Its entry in docs/known-weaknesses.md. */
   known: string | null;
+  /** The report of a server binary that crashed. */
+  crash?: string[];
   /** Its number in a question. */
   number: number;
 }

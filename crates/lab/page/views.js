@@ -19,7 +19,7 @@ const VIEWS = [
   { id: "Slots", title: "Who owns the slots, and who says so", has: () => true, draw: drawSlots },
   { id: "Nodes", title: "What each node is, as it sees itself", has: () => true, draw: drawNodes },
   { id: "Terminal", title: "What was typed last", has: (run) => run.programs.length > 0, draw: drawTerminal },
-  { id: "Findings", title: "Promises that were broken", has: (run) => run.findings.length + run.losses.length > 0, draw: drawFindings },
+  { id: "Findings", title: "Promises that were broken", has: (run) => run.findings.length + run.losses.length > 0 || run.servers !== undefined, draw: drawFindings },
 ];
 
 export class Views {
@@ -154,6 +154,11 @@ function drawFindings(parent, { run, seek, ask }) {
     addButton(item, clock(finding.t), () => seek(finding.t), { title: "Go to this moment" });
     item.append(` ${finding.id}: ${finding.text}`);
     if (finding.known) add(item, "small", {}, ` A known weakness of Redis: ${finding.known} in docs/known-weaknesses.md`);
+    if (finding.crash) add(item, "pre", {}, finding.crash.join("\n"));
+  }
+  if (run.servers) {
+    add(parent, "h3", {}, "Server binaries");
+    add(parent, "pre", {}, run.servers.join("\n"));
   }
   if (!run.losses.length) return;
   add(parent, "h3", {}, "What clients lost");

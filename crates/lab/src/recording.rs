@@ -90,16 +90,12 @@ impl Recording {
     ) -> String {
         let Recording { frames, elections, states, .. } = self;
         let of = RunInput { scenario, seed: run.seed };
-        let run = FinishedRun { of, summary: run, frames, elections, states };
+        let run = FinishedRun { of, summary: run, binaries: report.clone(), frames, elections, states };
         let told = run.until(run.summary.sim_ns);
         let mut start = plan("", &run.of.scenario, run.of.seed);
         (start["lessons"], start["pieces"]) = (json!([]), json!([]));
         start["glossary"] = glossary::to_json();
-        let binaries: Vec<String> = report
-            .binaries
-            .iter()
-            .map(|it| format!("{} {} (sha256 {:.12})", it.product, it.release, it.sha256))
-            .collect();
+        let binaries: Vec<String> = report.binaries.iter().map(rcsim_report::binaries::identity).collect();
         start["recorded"] = json!({ "again": commands.again, "live": commands.live, "binaries": binaries });
         let packets = match run.summary.names.places.len() {
             0..=NODES_WITH_PACKETS => packets(&run, servers, &seconds(&told), go_on),

@@ -1,6 +1,6 @@
 //! A whole run as JSON: its story, its elections, its faults, and what the nodes believed at each moment.
 
-use rcsim_observe::{ActionSubject, Event, Record, Summary};
+use rcsim_observe::{ActionSubject, BinaryReport, Event, Record, Summary};
 use rcsim_report::narration::story;
 use rcsim_report::{Interest, NodeStates, RecordedRun, StoryLine, Symbol, VerdictText, results, sentence};
 use rcsim_runner::{Keep, Options, run_observed};
@@ -15,6 +15,7 @@ use crate::request::RunInput;
 pub(crate) struct FinishedRun {
     pub(crate) of: RunInput,
     pub(crate) summary: Summary,
+    pub(crate) binaries: BinaryReport,
     pub(crate) frames: StateFrames,
     pub(crate) elections: Elections,
     pub(crate) states: NodeStates,
@@ -27,7 +28,7 @@ impl FinishedRun {
         let options = Options { keep: Keep::All, ..Options::seeded(of.seed) };
         let summary = run_observed(&of.scenario, &options, go_on, &mut recording);
         let Recording { frames, elections, states, .. } = recording;
-        FinishedRun { of, summary, frames, elections, states }
+        FinishedRun { of, summary, binaries: BinaryReport::default(), frames, elections, states }
     }
 
     /// The run for explanations.
@@ -45,7 +46,7 @@ impl FinishedRun {
         let run = &self.summary;
         let lines = story(run, Interest::Story);
         let shown = lines.iter().filter(|line| line.at_ns <= end_ns);
-        let verdict = VerdictText::of(run);
+        let verdict = VerdictText::of(run).with_binaries(&self.binaries);
         let mut told = json!({
             "name": run.scenario,
             "about": self.of.scenario.description,
@@ -64,7 +65,9 @@ impl FinishedRun {
             "lost": run.clients.lost_acknowledged,
             "frames": self.frames.to_json(end_ns),
         });
-        if let (Value::Object(told), Value::Object(results)) = (&mut told, results(run, end_ns)) {
+        if let (Value::Object(told), Value::Object(results)) =
+            (&mut told, results(run, &self.binaries, end_ns))
+        {
             told.extend(results);
         }
         told

@@ -1,38 +1,48 @@
 //! What came of a run, as JSON for a page: the findings, the lost writes, and what programs printed.
 
-use rcsim_observe::Summary;
 use rcsim_observe::summary::{Millis, ProgramRun};
+use rcsim_observe::{BinaryReport, Summary};
 use serde_json::{Value, json};
 
+use crate::binaries;
 use crate::losses;
 use crate::programs::{LINES_AT_EACH_END, printed};
 use crate::similar_findings::{SimilarFindings, similar_findings};
 use crate::time::{millis_json, second_digits};
 
 /// What came of a run up to a time. Similar findings are one, and of a long output only both ends are there.
-pub fn results(run: &Summary, until_ns: u64) -> Value {
+pub fn results(run: &Summary, binaries: &BinaryReport, until_ns: u64) -> Value {
     let findings = similar_findings(run);
     let findings = findings.iter().filter(|finding| finding.first.at_ns <= until_ns);
-    json!({
-        "findings": findings.map(|finding| finding_json(finding, run)).collect::<Vec<_>>(),
+    let mut results = json!({
+        "findings": findings.map(|finding| finding_json(finding, run, binaries)).collect::<Vec<_>>(),
         "losses": losses::lines(run, second_digits(run.sim_ns)),
         "programs": run.programs.iter().filter_map(|program| program_json(program, until_ns)).collect::<Vec<_>>(),
-    })
+    });
+    if !binaries.is_empty() {
+        results["servers"] = json!(binaries::lines(binaries, &run.names));
+    }
+    results
 }
 
-fn finding_json(similar: &SimilarFindings<'_>, run: &Summary) -> Value {
+fn finding_json(similar: &SimilarFindings<'_>, run: &Summary, binaries: &BinaryReport) -> Value {
     let finding = similar.first;
     let text = match similar.others.len() {
         0 => finding.text.clone(),
         others => format!("{} (and {others} more like this)", finding.text),
     };
-    json!({
+    let mut object = json!({
         "t": millis_json(Millis::from_ns(finding.at_ns)),
         "id": finding.id,
         "text": text,
         "known": finding.known_as,
         "number": run.findings.iter().position(|other| std::ptr::eq(other, finding)),
-    })
+    });
+    let crash = binaries::crash_lines(binaries, finding, true);
+    if !crash.is_empty() {
+        object["crash"] = json!(crash);
+    }
+    object
 }
 
 /// A program with its output, if it has ended.
@@ -54,10 +64,10 @@ mod tests {
         let first = run.findings[0].clone();
         run.findings.insert(0, rcsim_observe::Finding { text: "another".to_owned(), ..first.clone() });
         run.findings.push(first);
-        let results = results(&run, u64::MAX);
+        let results = results(&run, &BinaryReport::default(), u64::MAX);
         let last = results["findings"].as_array().and_then(|findings| findings.last()).expect("findings");
         assert_eq!(last["number"], 1);
         assert!(last["text"].as_str().is_some_and(|text| text.ends_with("(and 1 more like this)")), "{last}");
-        assert_eq!(super::results(&run, 0)["findings"], json!([]));
+        assert_eq!(super::results(&run, &BinaryReport::default(), 0)["findings"], json!([]));
     }
 }
