@@ -85,7 +85,7 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows(
         "rcsim",
-        &["protocol", "observe", "client", "scenario", "world", "check", "report", "runner"],
+        &["protocol", "observe", "client", "scenario", "world", "check", "report", "runner", "driver"],
         &["proptest", "serde_json", "thiserror"],
     ),
     arrows(

@@ -101,6 +101,12 @@ impl Builder {
     /// setting that a server of the version would refuse, and for `cluster-enabled no`.
     /// [`Error::UnknownNode`] if a master without slots does not exist.
     pub fn build(self) -> Result<Simulation, Error> {
+        let (scenario, seed) = self.into_checked_scenario()?;
+        Ok(Simulation::from_scenario(&scenario, seed))
+    }
+
+    /// Checks the cluster, and returns it as a scenario with its seed.
+    pub(crate) fn into_checked_scenario(self) -> Result<(Scenario, u64), Error> {
         let cluster = &self.scenario.cluster;
         let (masters, replicas) = (cluster.masters, cluster.replicas);
         if check_size(masters, replicas).is_err() {
@@ -112,7 +118,7 @@ impl Builder {
         }
         check_settings(&cluster.settings, cluster.version).map_err(Error::Setting)?;
         check_numbers(&self.scenario).map_err(Error::Scenario)?;
-        Ok(Simulation::from_scenario(&self.scenario, self.seed))
+        Ok((self.scenario, self.seed))
     }
 }
 

@@ -8,6 +8,7 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
+use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::{Finding, FindingKind, Summary, Verdict};
 use rcsim_report::{Interest, Plain, RunInfo, human, shell};
 use rcsim_scenario::{Colour, Scenario, Span, When};
@@ -34,12 +35,26 @@ pub struct Failure {
     pub file: Result<PathBuf, String>,
     /// What was expected; `None` if the verdict of the run says it.
     assertion: Option<String>,
+    pub(crate) servers: Box<UsedServers>,
+}
+
+/// The server binaries of a failed run; the default is the model.
+#[derive(Default)]
+pub(crate) struct UsedServers {
+    pub(crate) report: BinaryReport,
+    /// The `--server` options of the command that repeats the run.
+    pub(crate) options: Vec<String>,
 }
 
 impl Failure {
     /// The failure of a run, whose scenario is written to a file named after the test.
-    pub(crate) fn new(assertion: Option<String>, summary: Summary, scenario: &Scenario) -> Failure {
-        Failure { file: write(scenario), summary: Box::new(summary), assertion }
+    pub(crate) fn new(
+        assertion: Option<String>,
+        summary: Summary,
+        scenario: &Scenario,
+        servers: UsedServers,
+    ) -> Failure {
+        Failure { file: write(scenario), summary: Box::new(summary), assertion, servers: Box::new(servers) }
     }
 }
 
@@ -53,11 +68,13 @@ impl fmt::Display for Failure {
                     Some(_) => "\nthe line above repeats the faults, without the test's own connections",
                     None => "\nthe line above repeats the run",
                 };
-                (shell::command(&["rcsim", "run", &path, "--seed", &seed]), remark)
+                let mut words = vec!["rcsim", "run", &path, "--seed", &seed];
+                words.extend(self.servers.options.iter().map(String::as_str));
+                (shell::command(&words), remark)
             }
             Err(why) => (format!("the scenario could not be written: {why}"), ""),
         };
-        let about = RunInfo { reproduction, ..RunInfo::default() };
+        let about = RunInfo { reproduction, binaries: self.servers.report.clone(), ..RunInfo::default() };
         if let Some(assertion) = &self.assertion {
             write!(formatter, "{assertion}\n\n")?;
         }
@@ -102,7 +119,8 @@ impl Simulation {
             known_as: None,
             led_by: Vec::new(),
         });
-        Failure::new(Some(text), summary, &self.scenario())
+        let servers = UsedServers { report: self.run.binary_report(), options: self.server_options.clone() };
+        Failure::new(Some(text), summary, &self.scenario(), servers)
     }
 
     /// The scenario with all actions of the test so far in its timeline.

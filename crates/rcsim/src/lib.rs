@@ -45,7 +45,12 @@
 //!
 //! Equal inputs give equal runs: a `Simulation` with the same cluster, seed and calls ends with the same fingerprint,
 //! on every machine. It has no threads, reads no clock and no file.
+//!
+//! With the feature `binaries`, nodes can run unmodified binaries of Redis or Valkey instead of the model; see the module
+//! of that name.
 
+#[cfg(feature = "binaries")]
+pub mod binaries;
 mod builder;
 mod error;
 mod external_clients;

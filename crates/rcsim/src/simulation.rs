@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use rcsim_observe::summary::{FaultLedger, NodeSummary, Summary};
+use rcsim_observe::summary::{FaultLedger, NodeSummary, Summary, Verdict};
 use rcsim_observe::{Finding, Names, Operation, Place, Record, WorldView};
 use rcsim_protocol::Reply;
 use rcsim_runner::JudgedRun;
@@ -15,7 +15,8 @@ use crate::{Builder, Error, ForkError, failure};
 const REPLY_LIMIT: Span = Span::from_secs(1);
 
 /// A simulated cluster that test code controls step by step. A clone is a fork: both continue independently from the
-/// same state. Real servers fall silent in a clone; [`Simulation::fork`] refuses to make such a copy.
+/// same state. Real servers fall silent in a clone; [`Simulation::fork`] refuses to make such a copy. Server binaries
+/// are copied by replaying their inputs, which takes as long as the run so far.
 ///
 /// The invariants are checked all the time; violations are in [`Simulation::findings`].
 ///
@@ -29,6 +30,8 @@ pub struct Simulation {
     pub(crate) connections: u32,
     /// Whether a panic prints a report.
     reports_panics: bool,
+    /// The `--server` options of a command that repeats the run.
+    pub(crate) server_options: Vec<String>,
 }
 
 impl Simulation {
@@ -51,8 +54,12 @@ impl Simulation {
     }
 
     fn start(scenario: &Scenario, seed: u64, unix_ms: Option<i64>) -> Simulation {
-        let run = JudgedRun::steered(scenario, seed, unix_ms);
-        Simulation { names: run.world().scenario().node_names(), run, connections: 0, reports_panics: true }
+        Simulation::from_run(JudgedRun::steered(scenario, seed, unix_ms), Vec::new())
+    }
+
+    pub(crate) fn from_run(run: JudgedRun, server_options: Vec<String>) -> Simulation {
+        let names = run.world().scenario().node_names();
+        Simulation { names, run, connections: 0, reports_panics: true, server_options }
     }
 
     /// A copy that continues independently from the same state.
@@ -198,7 +205,8 @@ impl Simulation {
 
     /// The violations of invariants so far, in order of time.
     pub fn findings(&self) -> &[Finding] {
-        self.run.findings()
+        let findings = self.run.findings();
+        &findings[..count_valid_findings(findings, &self.run)]
     }
 
     /// The fingerprint of the run so far, as 32 hex digits.
@@ -229,7 +237,18 @@ fn summary_of(run: &mut JudgedRun) -> Summary {
     let completed = run.operations().len();
     let mut summary = run.finish();
     summary.operations.truncate(completed);
+    if run.world().has_server_error() {
+        summary.findings.truncate(count_valid_findings(&summary.findings, run));
+        summary.losses.clear();
+        summary.verdict = Verdict::Unknown;
+    }
     summary
+}
+
+/// The number of findings before a binary could no longer be simulated. Later findings may only show its absence.
+fn count_valid_findings(findings: &[Finding], run: &JudgedRun) -> usize {
+    let failed_ns = run.world().server_error_time_ns().unwrap_or(u64::MAX);
+    findings.iter().take_while(|finding| finding.at_ns < failed_ns).count()
 }
 
 impl fmt::Debug for Simulation {

@@ -42,6 +42,9 @@ impl Simulation {
     fn wait_for(&mut self, states: &[State], limit: Span, otherwise: &str) -> Result<Span, Failure> {
         let (start, end) = (self.now(), self.now().saturating_add(limit));
         loop {
+            if let Some(error) = self.run.world().server_error() {
+                return Err(self.failure(error));
+            }
             let Err(why) = states.iter().try_for_each(|state| self.holds(*state)) else {
                 return Ok(self.now() - start);
             };

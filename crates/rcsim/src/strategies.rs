@@ -30,6 +30,8 @@ mod timeline;
 mod topology;
 mod workload;
 
+#[cfg(feature = "binaries")]
+pub use case::hold_with;
 pub use case::{Case, cases, hold, nemesis, small};
 pub use random_action::Family;
 pub use timeline::{Timeline, swarms, timelines};

@@ -148,6 +148,7 @@ macro_rules! implements {
     )*};
 }
 
+mod binaries;
 mod gateway;
 mod library;
 mod names;

@@ -9,6 +9,7 @@ use rcsim_scenario::{ClientSpec, Scenario, Span};
 
 use super::{Family, Settings, Timeline, Topology, settings, swarms, timelines, topologies, workloads};
 use crate::Failure;
+use crate::failure::UsedServers;
 
 /// Time for the clients after the last fault. Recovery is judged later still: the run continues until the time limits
 /// of the invariants have passed.
@@ -41,8 +42,26 @@ pub fn hold(case: &Case) -> Result<Summary, Failure> {
     let summary = rcsim_runner::run(&case.scenario, &Options::seeded(case.seed));
     match summary.verdict {
         Verdict::Passed => Ok(summary),
-        _ => Err(Failure::new(None, summary, &case.scenario)),
+        _ => Err(Failure::new(None, summary, &case.scenario, UsedServers::default())),
     }
+}
+
+/// Like [`hold`], but nodes run the binaries of `servers`. Feature `binaries`.
+///
+/// # Errors
+/// A failed test case whose text is the report of the run, as that of [`Failure`], or the
+/// [`Error`](crate::binaries::Error) that prevented the run.
+#[cfg(feature = "binaries")]
+pub fn hold_with(
+    case: &Case,
+    servers: &crate::binaries::Servers,
+) -> Result<crate::binaries::Run, TestCaseError> {
+    let run = crate::binaries::run(&case.scenario, &Options::seeded(case.seed), servers)?;
+    if run.summary.verdict == Verdict::Passed {
+        return Ok(run);
+    }
+    let servers = UsedServers { report: run.binaries, options: servers.to_options() };
+    Err(Failure::new(None, run.summary, &case.scenario, servers).into())
 }
 
 /// Combines strategies for clusters, settings, clients and faults.

@@ -11,7 +11,7 @@ use rcsim_protocol::settings::Release;
 use rcsim_scenario::{ConfigFile, Scenario};
 
 use super::configuration::{CONFIG_FILE, Configuration, settings_of_node};
-use super::refusals::{check_model_is_not_needed, initial_version};
+use super::refusals::{check_model_is_not_needed, check_node, initial_version};
 use super::{ServerError, Servers, closest_version};
 
 /// The number of log bytes that are kept at least.
@@ -74,6 +74,10 @@ impl Binaries {
         let Some(node) = self.nodes.get_mut(place.index()) else { return version };
         node.binary = self.servers.binary_for(&node.name, version).cloned();
         let Some(binary) = node.binary.clone() else { return version };
+        // Code that steers a run can give a node a version that the check before the run did not expect.
+        if let Err(refusal) = check_node(scenario, &node.name) {
+            self.error.get_or_insert(refusal);
+        }
         let (identity, closest) = (binary.identity(), closest_version(&*binary));
         let known_release = Release::of_server(&identity.product, &identity.release);
         let release =
@@ -176,6 +180,16 @@ impl Binaries {
 
     pub(crate) fn has_failed(&self) -> bool {
         self.error.is_some()
+    }
+
+    pub(crate) fn failure_time_ns(&self) -> Option<u64> {
+        self.error
+            .as_ref()
+            .map(|error| if let ServerError::Failed { at_ns, .. } = error { *at_ns } else { 0 })
+    }
+
+    pub(crate) fn log(&self, place: Place) -> &[u8] {
+        self.nodes.get(place.index()).map_or(&[], |node| &node.log)
     }
 
     /// The fatal error of the run, with the report so far.

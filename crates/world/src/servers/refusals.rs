@@ -39,7 +39,7 @@ pub(super) fn check_model_is_not_needed(servers: &Servers, scenario: &Scenario) 
     for node in scenario.node_names() {
         let mut versions = upgrades.iter().copied().chain([initial_version(scenario, &node)]);
         if versions.any(|version| servers.binary_for(&node, version).is_some()) {
-            check_node(scenario, &node).map_err(ServerError::Refused)?;
+            check_node(scenario, &node)?;
         }
     }
     Ok(())
@@ -59,7 +59,12 @@ fn upgrade_versions(scenario: &Scenario) -> Vec<Version> {
     of_timeline.chain(scenario.nemesis.iter().flat_map(|nemesis| nemesis.versions.iter().copied())).collect()
 }
 
-fn check_node(scenario: &Scenario, node: &str) -> Result<(), String> {
+/// Refuses a binary on this node if the scenario asks something of the node that only the model can do.
+pub(super) fn check_node(scenario: &Scenario, node: &str) -> Result<(), ServerError> {
+    check_rules_and_settings(scenario, node).map_err(ServerError::Refused)
+}
+
+fn check_rules_and_settings(scenario: &Scenario, node: &str) -> Result<(), String> {
     let cluster = &scenario.cluster;
     if !cluster.without.is_empty() || cluster.node(node).is_some_and(|node| !node.without.is_empty()) {
         return Err(format!(

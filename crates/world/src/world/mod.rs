@@ -290,6 +290,16 @@ impl World {
         self.io.binaries.error(|| self.binary_report())
     }
 
+    /// The virtual time of [`World::server_error`], in ns.
+    pub fn server_error_time_ns(&self) -> Option<u64> {
+        self.io.binaries.failure_time_ns()
+    }
+
+    /// The log of a node's binaries: all of it if the run keeps files, otherwise its end.
+    pub fn server_log(&self, place: Place) -> &[u8] {
+        self.io.binaries.log(place)
+    }
+
     /// The binaries that nodes have run so far, with notes and kept files.
     pub fn binary_report(&self) -> BinaryReport {
         self.io.binaries.report(|place| self.hosts[place].machine().read_all_files().into_iter().collect())

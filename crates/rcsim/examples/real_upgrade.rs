@@ -1,0 +1,48 @@
+//! Does a cluster of real servers keep its data through a rolling upgrade?
+//!
+//! Six nodes run the old binary. Each node is stopped and started with the new binary, replicas first; a master hands its
+//! slots over before it stops. All of it happens in virtual time, and a seed always gives the same run.
+//!
+//! ```text
+//! cargo run --release --features binaries --example real_upgrade -- /usr/bin/redis-server ./valkey-server
+//! ```
+
+use std::error::Error;
+
+use rcsim::binaries::Servers;
+use rcsim::prelude::*;
+
+/// The version that stands for the new binary, whatever its real release is.
+const NEW: Version = Version::Valkey91;
+const TIME_LIMIT: Duration = Duration::from_secs(30);
+
+fn upgrade(cluster: &mut Simulation, node: &str) -> Result<(), Box<dyn Error>> {
+    cluster.crash(node)?;
+    cluster.restart_as(node, NEW)?;
+    cluster.run_for(Duration::from_secs(1));
+    cluster.reaches(State::ReplicasAttached, TIME_LIMIT)?;
+    Ok(())
+}
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let paths: Vec<String> = std::env::args().skip(1).collect();
+    let [old, new] = &paths[..] else { return Err("give the paths of the old and the new server".into()) };
+    let servers = Servers::all(old)?.version(NEW, new)?;
+    let mut cluster = Simulation::builder().client(ClientSpec::named("writer")).build_with(&servers)?;
+    cluster.run_for(Duration::from_secs(1));
+
+    for (master, replica) in [("n1", "n4"), ("n2", "n5"), ("n3", "n6")] {
+        upgrade(&mut cluster, replica)?;
+        cluster.command(replica, ["CLUSTER", "FAILOVER"])?;
+        cluster.run_for(Duration::from_secs(2));
+        upgrade(&mut cluster, master)?;
+        println!("{}: {master} and {replica} run the new binary", cluster.now());
+    }
+
+    cluster.check_servers()?;
+    for binary in cluster.binary_report().binaries {
+        println!("{} {} ran on {} nodes", binary.product, binary.release, binary.places.len());
+    }
+    println!("{}", rcsim::verdict_line(&cluster.into_summary()));
+    Ok(())
+}
