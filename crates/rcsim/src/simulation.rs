@@ -216,12 +216,13 @@ impl Simulation {
 
     /// The summary of the run so far, as [`run`](crate::run) returns it. The simulation can go on.
     pub fn summary(&self) -> Summary {
-        summary_of(&mut self.run.clone())
+        restrict_summary(self.run.summary(), self.operations().len(), &self.run)
     }
 
     /// Ends the simulation and judges it, like [`finish`](Simulation::finish), and returns the complete summary.
     pub fn into_summary(mut self) -> Summary {
-        summary_of(&mut self.run)
+        let completed = self.operations().len();
+        restrict_summary(self.run.finish(), completed, &self.run)
     }
 
     /// Whether the simulation prints a report when it is dropped by a panic. It does, unless this says otherwise.
@@ -232,10 +233,8 @@ impl Simulation {
     }
 }
 
-/// Ends a run and returns its summary, with the completed operations only.
-fn summary_of(run: &mut JudgedRun) -> Summary {
-    let completed = run.operations().len();
-    let mut summary = run.finish();
+/// Keeps only the first `completed` operations of a summary, and withdraws its verdict if a binary has failed.
+fn restrict_summary(mut summary: Summary, completed: usize, run: &JudgedRun) -> Summary {
     summary.operations.truncate(completed);
     if run.world().has_server_error() {
         summary.findings.truncate(count_valid_findings(&summary.findings, run));

@@ -6,6 +6,8 @@
 //! RCSIM_BINARIES=/usr/bin/redis-server cargo test --workspace -- --ignored binary_
 //! ```
 
+mod setup;
+
 use std::path::PathBuf;
 
 /// The server binaries to test with; at least one.

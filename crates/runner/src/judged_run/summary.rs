@@ -3,13 +3,19 @@
 use std::mem::take;
 
 use rcsim_check::{history, stale_reads};
-use rcsim_observe::binaries::BinaryReport;
+use rcsim_engine::Engine;
+use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::summary::{Summary, Verdict};
+use rcsim_observe::{Operation, Record};
 use rcsim_scenario::{Expectation, Scenario};
+use rcsim_world::World;
 
 use super::JudgedRun;
 use crate::clients::{availability, totals};
-use crate::expectations::{ExpectationResults, RunEnd};
+use crate::expectations::{ExpectationResults, Expectations, RunEnd};
+use crate::failovers::Failovers;
+use crate::judge::Judge;
+use crate::options::Options;
 use crate::verdict::{excuse, is_void, verdict};
 
 impl JudgedRun {
@@ -25,8 +31,47 @@ impl JudgedRun {
     /// Ends the run at the present time and judges it. No fault is healed first. The records, operations and findings
     /// move to the summary, so the run cannot continue.
     pub fn finish(&mut self) -> Summary {
-        let JudgedRun { engine, options, judge, expectations, failovers, records, operations, .. } = self;
-        let operations = take(operations);
+        let collected = Collected {
+            expectations: self.expectations.take(),
+            failovers: take(&mut self.failovers),
+            records: take(&mut self.records),
+            operations: take(&mut self.operations),
+        };
+        let summary;
+        (summary, self.unjudged_expectations) =
+            collected.summarize(&self.engine, &self.options, &mut self.judge);
+        summary
+    }
+
+    /// The summary that [`JudgedRun::finish`] would return now. The run can continue, and its world is not copied.
+    pub fn summary(&self) -> Summary {
+        let collected = Collected {
+            expectations: self.expectations.clone(),
+            failovers: self.failovers.clone(),
+            records: self.records.clone(),
+            operations: self.operations.clone(),
+        };
+        collected.summarize(&self.engine, &self.options, &mut self.judge.clone()).0
+    }
+}
+
+/// The parts of a run that its summary consumes.
+struct Collected {
+    expectations: Option<Expectations>,
+    failovers: Failovers,
+    records: Vec<Record>,
+    operations: Vec<Operation>,
+}
+
+impl Collected {
+    /// Does the final checks. Returns the summary, and the expectations that could not be judged.
+    fn summarize(
+        self,
+        engine: &Engine<World>,
+        options: &Options,
+        judge: &mut Judge,
+    ) -> (Summary, Vec<Unjudged>) {
+        let Collected { expectations, failovers, records, operations } = self;
         let (now_ns, world) = (engine.now().0, engine.world());
         let (scenario, view) = (world.scenario(), world.at(now_ns));
         let mut findings = judge.finish(&operations, &view);
@@ -39,8 +84,8 @@ impl JudgedRun {
 
         let counting = findings.iter().filter(|finding| excuse(scenario, options, finding).is_none());
         let mut verdict = verdict(counting, &faults);
-        let mut results = Vec::new();
-        if let Some(expectations) = expectations.take() {
+        let (mut results, mut unjudged) = (Vec::new(), Vec::new());
+        if let Some(expectations) = expectations {
             let judged = expectations.finish(&RunEnd {
                 world,
                 now_ns,
@@ -54,10 +99,10 @@ impl JudgedRun {
                 unjudged_invariants: &judge.unjudged_invariants(&view),
             });
             let missed;
-            ExpectationResults { results, missed, unjudged: self.unjudged_expectations } = judged;
+            ExpectationResults { results, missed, unjudged } = judged;
             // A run that was shortened on purpose may end before its cluster exists.
             let is_void = options.until_ns.is_none() && is_void(&results, &ending, world.programs());
-            if is_void || !self.unjudged_expectations.is_empty() {
+            if is_void || !unjudged.is_empty() {
                 verdict = verdict.max(Verdict::Vacuous);
             }
             verdict = missed.iter().map(|missed| missed.verdict).fold(verdict, Verdict::max);
@@ -65,7 +110,7 @@ impl JudgedRun {
             findings.sort_by_key(|finding| finding.at_ns);
         }
 
-        Summary {
+        let summary = Summary {
             scenario: scenario.name.clone(),
             seed: options.seed,
             verdict,
@@ -82,17 +127,18 @@ impl JudgedRun {
             losses,
             ending,
             consistency,
-            failovers: take(failovers).finish(world),
+            failovers: failovers.finish(world),
             nodes: world.node_summaries(),
             expectations: results,
-            records: take(records),
+            records,
             operations: match options.operations {
                 true => operations.into_iter().chain(unfinished).collect(),
                 false => Vec::new(),
             },
             names: world.names(),
             findings,
-        }
+        };
+        (summary, unjudged)
     }
 }
 
