@@ -88,7 +88,7 @@ impl Alarms {
             for seed in seeds.iter().take(shrunk) {
                 // Shrinking plans the nemesis outside of a guarded run.
                 let run = || shrink.run(&judge(*seed).0, &|| true, &mut |_, _| ());
-                if let Ok(Some(small)) = std::panic::catch_unwind(run) {
+                if let Ok(Some(small)) = std::panic::catch_unwind(std::panic::AssertUnwindSafe(run)) {
                     write(format!("{}-{seed}.json", signature.id), &small.scenario);
                 }
             }
