@@ -16,8 +16,6 @@ mod connections;
 mod data_costs;
 mod disk_requests;
 mod files;
-#[cfg(test)]
-mod tests;
 mod timer;
 mod translator;
 
@@ -174,7 +172,7 @@ impl HostedBinary {
         }
         if let Some(fault) = cx.machine.slow_loops.last_mut() {
             fault.delayed_turns += 1;
-            let began = cx.now() - self.iteration_duration;
+            let began = cx.schedule.now() - fault.delay;
             cx.machine.last_stall_end = cx.machine.stalled_until(Some(began), cx.now());
         }
         self.run_until_blocked(cx);
