@@ -2,6 +2,7 @@
 //!
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 
+mod commands;
 mod context;
 mod crash_log;
 mod data;

@@ -1,0 +1,108 @@
+//! The writes of operators and programs, and the keys that a server deletes with their slots.
+
+use rcsim_binary::BinaryProcess;
+use rcsim_observe::Event;
+use rcsim_protocol::{Command, Reply, Slot, SlotSet, key_slot};
+
+use super::info::{KeyTotals, WriteCount};
+use super::state::DataState;
+use crate::context::Context;
+
+/// Reports the writes that appear in no client history. The reply shows that a command was executed, and the server's
+/// counters show that it changed something.
+#[derive(Clone, Debug, Default)]
+pub(super) struct RecordedWrites {
+    /// The counters before the first unanswered write could be executed.
+    before: Option<(WriteCount, KeyTotals)>,
+    /// The counters were unknown for a write.
+    has_missed_write: bool,
+}
+
+impl RecordedWrites {
+    /// Reads the counters in advance while a recorded write is unanswered.
+    #[inline]
+    pub(super) fn prepare(&mut self, has_unanswered_write: bool, process: &dyn BinaryProcess) {
+        if !has_unanswered_write {
+            self.before = None;
+        } else if self.before.is_none() {
+            self.before = query_counters(process);
+        }
+    }
+
+    pub(super) fn report(
+        &mut self,
+        command: &Command,
+        reply: &Reply,
+        state: &DataState,
+        cx: &mut Context<'_>,
+    ) {
+        let is_script = ["eval", "evalsha", "fcall"].iter().any(|name| command.is(0, name));
+        // A script may fail after it has written.
+        if !rcsim_node::may_change_keys(command) || (reply.is_error() && !is_script) {
+            return;
+        }
+        let (Some((writes_before, totals_before)), Some((writes, totals))) =
+            (&mut self.before, query_counters(cx.process))
+        else {
+            self.has_missed_write = true;
+            return;
+        };
+        let deleted = match reply {
+            Reply::Integer(count) if command.is(0, "del") || command.is(0, "unlink") => {
+                Some(count.unsigned_abs())
+            }
+            _ => None,
+        };
+        let gone = deleted.unwrap_or(totals_before.keys.saturating_sub(totals.keys));
+        totals_before.keys = totals_before.keys.saturating_sub(gone);
+        if deleted == Some(0) || (gone == 0 && writes == *writes_before) {
+            return;
+        }
+        let key = rcsim_node::keys_of(command).map_or(command.word(1), |keys| keys.first().copied());
+        let has_ttl = |key| state.keys(cx.process).and_then(|keys| keys.get(key)?.expires_at_ms).is_some();
+        let ends = totals.keys_with_ttl > 0 && key.is_some_and(has_ttl);
+        cx.emit(Event::KeysChanged { slot: key.map(key_slot), gone, ends });
+    }
+
+    pub(super) fn has_missed_write(&self) -> bool {
+        self.has_missed_write
+    }
+}
+
+fn query_counters(process: &dyn BinaryProcess) -> Option<(WriteCount, KeyTotals)> {
+    WriteCount::query(process).zip(KeyTotals::query(process))
+}
+
+/// Reports the keys that a server deletes because it loses their slots or is reset (SO-11, AO-19).
+#[derive(Clone, Debug, Default)]
+pub(super) struct DroppedKeys {
+    /// The slots that the server may lose in this run, each with its number of keys before the run.
+    endangered: Vec<(Slot, usize)>,
+}
+
+impl DroppedKeys {
+    pub(super) fn count_keys(&mut self, slots: &SlotSet, state: &DataState, process: &dyn BinaryProcess) {
+        let (Some(first), Some(last)) = (slots.iter().next(), slots.iter().last()) else { return };
+        self.endangered = state.key_counts(process, first, last).unwrap_or_default();
+        self.endangered.retain(|(slot, _)| slots.contains(*slot));
+    }
+
+    #[inline]
+    pub(super) fn end_run(&mut self, state: &DataState, cx: &mut Context<'_>) {
+        if !self.endangered.is_empty() {
+            self.report(state, cx);
+        }
+    }
+
+    fn report(&mut self, state: &DataState, cx: &mut Context<'_>) {
+        let before = std::mem::take(&mut self.endangered);
+        let Some(after) = state.key_counts(cx.process, before[0].0, before[before.len() - 1].0) else {
+            return;
+        };
+        let is_emptied = |slot: &Slot| after.binary_search_by_key(slot, |(slot, _)| *slot).is_err();
+        let keys: usize = before.iter().filter(|(slot, _)| is_emptied(slot)).map(|(_, count)| count).sum();
+        if keys > 0 {
+            cx.emit(Event::KeysDropped { keys: keys as u64 });
+        }
+    }
+}

@@ -1,0 +1,256 @@
+//! A replica's connections to its master.
+//!
+//! The main connection is the one that the server opens with PING. Redis 8 and Valkey may receive the snapshot on a second
+//! connection. A partial resync is complete when the server has read `+CONTINUE`; the end of a full sync is seen in INFO.
+
+use std::collections::BTreeMap;
+
+use rcsim_binary::SocketId;
+use rcsim_observe::Event;
+use rcsim_observe::reason::ReplicationDown;
+use rcsim_protocol::Offset;
+use rcsim_protocol::resp::{CommandDecoder, CommandLimits};
+
+use super::state::DataState;
+use super::sync_reply::{SyncReply, SyncReplyParser, ends_with_ping};
+use crate::context::Context;
+
+/// Parts of the log lines that explain why a replica closes its link.
+const LOGGED_CAUSES: [(&str, ReplicationDown); 9] = [
+    ("timeout: no data nor PING received", ReplicationDown::Timeout),
+    ("Timeout receiving bulk data", ReplicationDown::Timeout),
+    ("Write error or short write writing to the DB dump file", ReplicationDown::NotKept),
+    ("Opening the temp file needed for", ReplicationDown::NotKept),
+    ("Failed trying to sync the temp DB", ReplicationDown::NotKept),
+    ("Failed trying to rename the temp DB", ReplicationDown::NotKept),
+    ("Can't handle RDB format version", ReplicationDown::Unreadable),
+    ("Wrong signature trying to load DB", ReplicationDown::Unreadable),
+    ("Bad protocol from", ReplicationDown::Refused),
+];
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct MasterLink {
+    main: Option<MainConnection>,
+    /// The connections that were opened during a full sync; one of them may carry the snapshot.
+    others: BTreeMap<SocketId, Download>,
+    /// The link came up, or the server has read up to a PING of the stream, since the last call of `take_progress`.
+    progress: Option<LinkProgress>,
+}
+
+/// A point of the replication stream that the master also knows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LinkProgress {
+    CameUp,
+    ReadPing,
+}
+
+#[derive(Clone, Debug)]
+struct MainConnection {
+    socket: SocketId,
+    /// The host and port of the master when the connection was opened.
+    master: Option<(String, u16)>,
+    stage: Stage,
+    download: Download,
+    /// The offset after which the stream continues, according to PSYNC or the master's reply.
+    start: Option<Offset>,
+    requests: CommandDecoder,
+    /// The number of bytes up to the end of the last PING of the stream.
+    ping_end: u64,
+    logged_cause: Option<ReplicationDown>,
+    has_logged_success: bool,
+    /// The server has read or logged something since INFO was last asked.
+    has_news: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Handshake,
+    FullSync,
+    Up,
+}
+
+/// The master's bytes on one connection.
+#[derive(Clone, Debug, Default)]
+struct Download {
+    parser: SyncReplyParser,
+    /// The decisive lines, each with the number of bytes up to its end.
+    replies: Vec<(SyncReply, u64)>,
+    arrived_bytes: u64,
+    read_bytes: u64,
+}
+
+impl Download {
+    fn receive(&mut self, bytes: &[u8]) {
+        self.arrived_bytes += bytes.len() as u64;
+        self.parser.feed(bytes, |reply, end| self.replies.push((reply, end)));
+    }
+
+    fn read_replies(&self) -> impl Iterator<Item = SyncReply> {
+        self.replies.iter().filter(|(_, end)| *end <= self.read_bytes).map(|(reply, _)| *reply)
+    }
+
+    fn snapshot_offset(&self) -> Option<Offset> {
+        self.read_replies().find_map(|reply| match reply {
+            SyncReply::Snapshot(offset) => Some(offset),
+            _ => None,
+        })
+    }
+
+    fn snapshot_bytes(&self) -> u64 {
+        let header = self.replies.iter().find(|(reply, _)| *reply == SyncReply::SnapshotHeader);
+        header.map_or(0, |(_, end)| self.read_bytes.saturating_sub(*end))
+    }
+}
+
+impl MasterLink {
+    pub(super) fn is_up(&self) -> bool {
+        self.is_at(Stage::Up)
+    }
+
+    pub(super) fn is_in_full_sync(&self) -> bool {
+        self.is_at(Stage::FullSync)
+    }
+
+    /// Whether the link is in its handshake or in a full sync.
+    pub(super) fn is_connecting(&self) -> bool {
+        self.main.is_some() && !self.is_up()
+    }
+
+    fn is_at(&self, stage: Stage) -> bool {
+        self.main.as_ref().is_some_and(|main| main.stage == stage)
+    }
+
+    pub(super) fn take_progress(&mut self) -> Option<LinkProgress> {
+        self.progress.take()
+    }
+
+    /// Handles bytes that the server writes to a connection that it has opened.
+    pub(super) fn send(&mut self, socket: SocketId, bytes: &[u8], state: &DataState, cx: &Context<'_>) {
+        match &mut self.main {
+            Some(main) if main.socket == socket => main.note_requests(bytes),
+            Some(main) if main.stage == Stage::FullSync => _ = self.others.entry(socket).or_default(),
+            None if ends_with_ping(bytes) => {
+                let master = state.replication(cx.process).and_then(|info| info.master.clone());
+                self.main = Some(MainConnection::new(socket, master));
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn receive(&mut self, socket: SocketId, bytes: &[u8]) {
+        if let Some(main) = self.main.as_mut().filter(|main| main.socket == socket) {
+            main.download.receive(bytes);
+            if ends_with_ping(bytes) {
+                main.ping_end = main.download.arrived_bytes;
+            }
+        } else if let Some(download) = self.others.get_mut(&socket) {
+            download.receive(bytes);
+        }
+    }
+
+    pub(super) fn read(&mut self, socket: SocketId, count: u64, cx: &mut Context<'_>) {
+        let Some(main) = &mut self.main else { return };
+        main.has_news = true;
+        if let Some(download) = self.others.get_mut(&socket) {
+            download.read_bytes += count;
+        }
+        if main.socket != socket {
+            return;
+        }
+        main.download.read_bytes += count;
+        let first_reply = main.download.read_replies().next();
+        match (main.stage, first_reply) {
+            (Stage::Handshake, Some(SyncReply::Continue)) => self.come_up(cx),
+            (Stage::Handshake, Some(_)) => main.stage = Stage::FullSync,
+            (Stage::Up, _) if main.download.read_bytes == main.ping_end => {
+                self.progress = Some(LinkProgress::ReadPing);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn read_log(&mut self, text: &str) {
+        let Some(main) = &mut self.main else { return };
+        main.has_news = true;
+        main.has_logged_success |= text.ends_with("REPLICA sync: Finished with success");
+        let cause = LOGGED_CAUSES.iter().find(|(part, _)| text.contains(part));
+        main.logged_cause = main.logged_cause.or(cause.map(|(_, cause)| *cause));
+    }
+
+    pub(super) fn close(&mut self, socket: SocketId, state: &DataState, cx: &mut Context<'_>) {
+        let Some(main) = self.main.as_ref().filter(|main| main.socket == socket) else { return };
+        // If the master died right after the snapshot, the link was up for less than one run, and INFO never showed it.
+        if main.stage == Stage::FullSync && main.has_logged_success {
+            self.come_up(cx);
+        }
+        let Some(main) = self.main.take() else { return };
+        let others = std::mem::take(&mut self.others);
+        let why = match state.replication(cx.process) {
+            Some(info) if info.master != main.master => ReplicationDown::Repointed,
+            _ => main.logged_cause.unwrap_or(ReplicationDown::Lost),
+        };
+        match main.stage {
+            Stage::Handshake => {}
+            Stage::FullSync => {
+                let received = others.values().chain([&main.download]).map(Download::snapshot_bytes).sum();
+                cx.emit(Event::SyncAborted { why, received });
+            }
+            Stage::Up => cx.emit(Event::ReplicationDown { why }),
+        }
+    }
+
+    /// Asks INFO whether a full sync is complete.
+    #[inline]
+    pub(super) fn end_run(&mut self, state: &DataState, cx: &mut Context<'_>) {
+        let Some(main) = self.main.as_mut().filter(|main| main.stage == Stage::FullSync) else { return };
+        if std::mem::take(&mut main.has_news)
+            && state.replication(cx.process).map_or(main.has_logged_success, |info| info.is_link_up)
+        {
+            self.come_up(cx);
+        }
+    }
+
+    fn come_up(&mut self, cx: &mut Context<'_>) {
+        let Some(main) = &mut self.main else { return };
+        let full = std::mem::replace(&mut main.stage, Stage::Up) == Stage::FullSync;
+        let others = std::mem::take(&mut self.others);
+        let of_snapshot = others.values().chain([&main.download]).find_map(Download::snapshot_offset);
+        main.logged_cause = None;
+        self.progress = Some(LinkProgress::CameUp);
+        if let Some(master) = cx.cluster.master {
+            cx.emit(Event::ReplicationUp {
+                master,
+                full,
+                offset: of_snapshot.or(main.start).unwrap_or_default(),
+            });
+        }
+    }
+}
+
+impl MainConnection {
+    fn new(socket: SocketId, master: Option<(String, u16)>) -> MainConnection {
+        MainConnection {
+            socket,
+            master,
+            stage: Stage::Handshake,
+            download: Download::default(),
+            start: None,
+            requests: CommandDecoder::default(),
+            ping_end: 0,
+            logged_cause: None,
+            has_logged_success: false,
+            has_news: false,
+        }
+    }
+
+    /// Looks for PSYNC among the replica's commands.
+    fn note_requests(&mut self, bytes: &[u8]) {
+        if self.stage != Stage::Handshake {
+            return;
+        }
+        self.requests.feed(bytes);
+        while let Ok(Some(command)) = self.requests.decode(&CommandLimits::default()) {
+            self.start = super::replicas::requested_offset(&command).or(self.start);
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! The snapshots and append-only files that a running server writes, and its shutdown.
+
+use rcsim_binary::Task;
+use rcsim_observe::Event;
+
+use super::files::{FileFact, FileKind};
+use super::info::Info;
+use crate::context::Context;
+
+/// The beginnings of log lines, each with its event. No checker depends on these events.
+const LOGGED_EVENTS: [(&str, Event); 9] = [
+    ("Background saving error", Event::RdbSaveFailed),
+    ("Can't save in background: fork", Event::RdbSaveFailed),
+    ("Error trying to save the DB", Event::RdbSaveFailed),
+    ("Background AOF rewrite terminated with error", Event::AofRewriteFailed),
+    ("Can't rewrite append only file in background", Event::AofRewriteFailed),
+    // The server waits for the fsync for 2 s (AO-7).
+    ("Asynchronous AOF fsync is taking too long", Event::AofWriteDelayed { for_s: 2 }),
+    ("Waiting for replicas before shutting down", Event::ShutdownWaits),
+    ("Shutdown manually aborted", Event::ShutdownCancelled),
+    ("Errors trying to shut down the server", Event::ShutdownCancelled),
+];
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Saving {
+    /// The size of a new AOF base that the manifest does not list yet.
+    new_base: Option<u64>,
+    /// The size of a new AOF base that the manifest lists. It is durable when the server is back in its event loop.
+    listed_base: Option<u64>,
+    /// A file request has failed since INFO was last asked.
+    has_failed_request: bool,
+    has_aof_error: bool,
+}
+
+impl Saving {
+    /// `is_in_full_sync`: a replica renames the snapshot from its master to the RDB file too.
+    pub(super) fn note(&mut self, fact: &FileFact, is_in_full_sync: bool, cx: &mut Context<'_>) {
+        match *fact {
+            FileFact::Renamed { ref path, size, by } => match FileKind::of(path, cx.settings) {
+                FileKind::Snapshot if by == Task::Child || !is_in_full_sync => {
+                    cx.emit(Event::RdbSaved { size })
+                }
+                FileKind::AofBase => self.new_base = Some(size),
+                FileKind::AofManifest => self.listed_base = self.new_base.take().or(self.listed_base),
+                _ => {}
+            },
+            FileFact::Failed => self.has_failed_request = true,
+            _ => {}
+        }
+    }
+
+    pub(super) fn read_log(&mut self, text: &str, cx: &mut Context<'_>) {
+        let Some((_, event)) = LOGGED_EVENTS.iter().find(|(start, _)| text.starts_with(start)) else {
+            return;
+        };
+        cx.emit(event.clone());
+    }
+
+    /// Reports the results of an iteration of the event loop.
+    #[inline]
+    pub(super) fn end_iteration(&mut self, cx: &mut Context<'_>) {
+        // A base that the manifest does not list by now has been given up.
+        self.new_base = None;
+        if let Some(size) = self.listed_base.take() {
+            cx.emit(Event::AofRewritten { size });
+        }
+        if std::mem::take(&mut self.has_failed_request) || self.has_aof_error {
+            self.query_aof_status(cx);
+        }
+    }
+
+    fn query_aof_status(&mut self, cx: &mut Context<'_>) {
+        let field = "aof_last_write_status";
+        let Some(info) = Info::query(cx.process, "persistence", &[field]) else { return };
+        let has_error = info.text(field) == Some("err");
+        if std::mem::replace(&mut self.has_aof_error, has_error) != has_error {
+            cx.emit(if has_error { Event::AofError } else { Event::AofErrorOver });
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! The keys of a server, read from snapshots.
+//!
+//! A snapshot forks the process and takes about a millisecond. It is therefore taken only when a key is needed, and is
+//! kept until the server's counters show a change.
+
+use std::sync::{Arc, OnceLock};
+
+use rcsim_binary::{BinaryProcess, Query};
+use rcsim_node::keyspace::{KeyEntry, Keyspace};
+use rcsim_node::rdb;
+
+use super::info::{KeyTotals, RemovalCounts, WriteCount};
+
+/// The reason why the keys of a server are unknown, as a clause for users.
+pub(super) type Obstacle = &'static str;
+
+const NO_SNAPSHOT: Obstacle = "the server cannot write a snapshot for rcsim";
+const UNREADABLE: Obstacle = "the server's snapshot has a format or a data type that rcsim cannot read";
+
+/// The counters of which at least one changes with the keys, unless the server loads a data set.
+type Counters = (KeyTotals, WriteCount, RemovalCounts);
+
+#[derive(Clone, Debug)]
+struct Snapshot {
+    keys: Arc<Keyspace>,
+    counters: Option<Counters>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Snapshots {
+    /// The result for the present state of the process.
+    current: OnceLock<Result<Snapshot, Obstacle>>,
+    /// The last snapshot before the process ran again.
+    previous: Option<Snapshot>,
+    /// The reason for the first failure.
+    obstacle: OnceLock<Obstacle>,
+}
+
+impl Snapshots {
+    /// The server's keys now; `None` if they are unknown.
+    pub(super) fn keys(&self, process: &dyn BinaryProcess) -> Option<&Keyspace> {
+        match self.current.get_or_init(|| self.take(process)) {
+            Ok(snapshot) => Some(&snapshot.keys),
+            Err(obstacle) => {
+                self.obstacle.get_or_init(|| obstacle);
+                None
+            }
+        }
+    }
+
+    /// The reason why the keys were unknown when they were needed, if they ever were.
+    pub(super) fn obstacle(&self) -> Option<Obstacle> {
+        self.obstacle.get().copied()
+    }
+
+    /// Notes that the process runs again.
+    #[inline]
+    pub(super) fn expire(&mut self) {
+        if let Some(current) = self.current.take() {
+            self.previous = current.ok();
+        }
+    }
+
+    /// Notes that the keys may have changed without a change of the counters.
+    pub(super) fn distrust_counters(&mut self) {
+        self.previous = None;
+    }
+
+    fn take(&self, process: &dyn BinaryProcess) -> Result<Snapshot, Obstacle> {
+        let totals = KeyTotals::query(process);
+        if totals.is_some_and(|totals| totals.keys == 0) {
+            return Ok(Snapshot { keys: Arc::default(), counters: None });
+        }
+        let counters =
+            totals.and_then(|it| Some((it, WriteCount::query(process)?, RemovalCounts::query(process)?)));
+        if let Some(previous) =
+            self.previous.as_ref().filter(|it| counters.is_some() && it.counters == counters)
+        {
+            return Ok(previous.clone());
+        }
+        let bytes = process.query(Query::Snapshot).ok_or(NO_SNAPSHOT)?;
+        let mut keys = Keyspace::default();
+        for record in rdb::load_any(&bytes).map_err(|_| UNREADABLE)?.records {
+            keys.insert(&record.key, KeyEntry { value: record.value, expires_at_ms: record.expires_at_ms });
+        }
+        Ok(Snapshot { keys: Arc::new(keys), counters })
+    }
+}

@@ -1,0 +1,104 @@
+//! The load of the append-only file or the RDB file when a server starts.
+
+use std::collections::BTreeMap;
+
+use rcsim_observe::Event;
+use rcsim_observe::reason::{DamageCause, DataSource};
+use rcsim_protocol::Settings;
+
+use super::files::{FileFact, FileKind};
+use super::info::KeyTotals;
+use crate::context::Context;
+
+/// Parts of the log lines with which a server refuses its files.
+const LOGGED_DAMAGE: [(&str, DamageCause); 14] = [
+    ("while reading the AOF manifest file", DamageCause::BadManifest),
+    ("FATAL AOF MANIFEST FILE ERROR", DamageCause::BadManifest),
+    ("Unable to obtain the AOF file", DamageCause::MissingFile),
+    ("Bad file format reading the append only file", DamageCause::BadFormat),
+    ("Unexpected end of file reading the append only file", DamageCause::EndsEarly),
+    ("the truncated file is not the last file", DamageCause::EndsEarlyBeforeOthers),
+    ("' reading the append only file", DamageCause::UnknownCommand),
+    ("Error reading the RDB base file", DamageCause::Snapshot),
+    ("Error reading the RDB preamble", DamageCause::Snapshot),
+    ("Fatal error loading the DB", DamageCause::Snapshot),
+    ("Internal error in RDB reading", DamageCause::Snapshot),
+    ("Short read or OOM loading DB", DamageCause::Snapshot),
+    ("Wrong RDB checksum", DamageCause::Snapshot),
+    ("keys in a DB different than DB 0", DamageCause::Snapshot),
+];
+
+/// The progress of a server that does not accept connections yet.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Startup {
+    /// The sizes of the data files that the server has measured.
+    sizes: BTreeMap<String, u64>,
+    /// The kind of the first data file from which the server has read.
+    source: Option<DataSource>,
+    /// The number of bytes that the server has cut from the append-only file.
+    cut: u64,
+    damage: Option<DamageCause>,
+    has_logged_ready: bool,
+    has_reported_loading: bool,
+}
+
+impl Startup {
+    pub(super) fn note(&mut self, fact: &FileFact, settings: &Settings) {
+        match fact {
+            FileFact::Measured { path, size } if source_of(path, settings).is_some() => {
+                self.sizes.insert(path.clone(), *size);
+            }
+            FileFact::Read { path } => self.source = self.source.or_else(|| source_of(path, settings)),
+            FileFact::Truncated { path, size } => {
+                self.cut += self.sizes.get(path).map_or(0, |before| before.saturating_sub(*size));
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn read_log(&mut self, text: &str) {
+        self.has_logged_ready |= text.starts_with("Ready to accept connections");
+        let damage = LOGGED_DAMAGE.iter().find(|(part, _)| text.contains(part));
+        self.damage = self.damage.or(damage.map(|(_, cause)| *cause));
+    }
+
+    /// Whether it is known that the server loads data, or that it has none.
+    pub(super) fn is_decided(&self) -> bool {
+        self.source.is_some() || self.has_logged_ready
+    }
+
+    pub(super) fn has_logged_ready(&self) -> bool {
+        self.has_logged_ready
+    }
+
+    /// Reports the start of the load, once.
+    pub(super) fn report_loading(&mut self, cx: &mut Context<'_>) {
+        if self.source.is_some() && !std::mem::replace(&mut self.has_reported_loading, true) {
+            cx.emit(Event::LoadingStarted { bytes: self.sizes.values().sum() });
+        }
+    }
+
+    /// Reports the loaded data, when the server accepts connections. Returns `false` if the number of keys is unknown.
+    pub(super) fn report_success(&self, cx: &mut Context<'_>) -> bool {
+        let Some(from) = self.source else { return true };
+        let Some(KeyTotals { keys, .. }) = KeyTotals::query(cx.process) else { return false };
+        cx.emit(Event::DataLoaded { from, keys, cut: self.cut });
+        true
+    }
+
+    /// Reports the damage for which the server exits, if it has logged any.
+    pub(super) fn report_exit(&mut self, cx: &mut Context<'_>) {
+        self.report_loading(cx);
+        if let Some(why) = self.damage.take() {
+            cx.emit(Event::DataDamaged { why });
+        }
+    }
+}
+
+fn source_of(path: &str, settings: &Settings) -> Option<DataSource> {
+    match FileKind::of(path, settings) {
+        FileKind::Snapshot if !settings.appendonly => Some(DataSource::Snapshot),
+        FileKind::AofBase | FileKind::AofIncrement if settings.appendonly => Some(DataSource::Log),
+        _ => None,
+    }
+}

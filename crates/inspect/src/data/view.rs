@@ -1,0 +1,98 @@
+//! The data half of the node's view. The methods have the meanings of those of `NodeView`.
+
+use rcsim_binary::BinaryProcess;
+use rcsim_observe::{BlindSpot, DataDigest, DataPoint, EventKind, StoredValue};
+use rcsim_protocol::{Offset, Slot};
+
+use super::DataInspector;
+
+impl DataInspector {
+    pub(crate) fn is_loading(&self, process: &dyn BinaryProcess) -> bool {
+        // Outside of a full sync, only a command such as DEBUG RELOAD loads, and it blocks the event loop.
+        let may_load = self.master_link.is_in_full_sync() || !self.is_polling;
+        self.startup.is_some() || (may_load && self.state.is_loading(process))
+    }
+
+    pub(crate) fn offset(&self, process: &dyn BinaryProcess) -> Offset {
+        let info = self.startup.is_none().then(|| self.state.replication(process)).flatten();
+        info.map_or(Offset::ZERO, |info| info.offset)
+    }
+
+    pub(crate) fn announced_offset(&self, process: &dyn BinaryProcess) -> Offset {
+        let info = self.startup.is_none().then(|| self.state.replication(process)).flatten();
+        info.map_or(Offset::ZERO, |info| info.announced_offset)
+    }
+
+    /// `None` inside an iteration of the event loop, where a write may be applied but not yet propagated.
+    pub(crate) fn data(&self, process: &dyn BinaryProcess) -> Option<DataPoint> {
+        self.is_polling.then(|| self.data_point(process)).flatten()
+    }
+
+    pub(super) fn data_point(&self, process: &dyn BinaryProcess) -> Option<DataPoint> {
+        if self.may_diverge || self.is_loading(process) {
+            return None;
+        }
+        let info = self.state.replication(process).filter(|info| info.has_backlog && !info.is_syncing)?;
+        Some(DataPoint {
+            stream: info.id,
+            offset: info.offset,
+            data: DataDigest(self.state.keys(process)?.digest()),
+        })
+    }
+
+    pub(crate) fn replication_up(&self, _process: &dyn BinaryProcess) -> bool {
+        self.master_link.is_up()
+    }
+
+    pub(crate) fn slots_with_keys(&self, process: &dyn BinaryProcess) -> Vec<Slot> {
+        self.key_counts(process, Slot::FIRST, Slot::LAST).into_iter().map(|(slot, _)| slot).collect()
+    }
+
+    pub(crate) fn key_count(&self, process: &dyn BinaryProcess, slot: Slot) -> usize {
+        self.key_counts(process, slot, slot).first().map_or(0, |(_, count)| *count)
+    }
+
+    /// A server that loads its files has no keys yet, like the model.
+    fn key_counts(&self, process: &dyn BinaryProcess, first: Slot, last: Slot) -> Vec<(Slot, usize)> {
+        let counts = self.startup.is_none().then(|| self.state.key_counts(process, first, last));
+        counts.flatten().unwrap_or_default()
+    }
+
+    pub(crate) fn are_writes_paused(&self, process: &dyn BinaryProcess) -> bool {
+        self.startup.is_some() || self.state.are_writes_paused(process)
+    }
+
+    pub(crate) fn can_read_keys(&self, process: &dyn BinaryProcess) -> bool {
+        self.startup.is_some() || self.state.keys(process).is_some()
+    }
+
+    pub(crate) fn stored_value(&self, process: &dyn BinaryProcess, key: &[u8]) -> Option<StoredValue> {
+        let keys = self.startup.is_none().then(|| self.state.keys(process))??;
+        keys.get(key).map(|entry| StoredValue::from(&entry.value))
+    }
+
+    /// The events and facts that have been missed so far.
+    pub(crate) fn blind_spots(&self) -> impl Iterator<Item = BlindSpot> {
+        let keys = &self.keys;
+        let has_missed_write = self.clients.has_missed_write() || keys.writes.has_missed_write();
+        let has_missed_job = keys.slot_migrations.has_missed_job();
+        let unknown_wording = "the server logs its slot migrations in unknown words";
+        let events = [
+            (self.has_missed_load, EventKind::DataLoaded, "rcsim cannot read INFO inside this server"),
+            (
+                has_missed_write,
+                EventKind::KeysChanged,
+                "the result of a write by an operator or a program is unknown",
+            ),
+            (
+                keys.evictions.has_missed_eviction(),
+                EventKind::KeyEvicted,
+                "rcsim could not tell which keys were evicted",
+            ),
+            (has_missed_job, EventKind::SlotMigration, unknown_wording),
+            (has_missed_job, EventKind::SlotMigrationFailed, unknown_wording),
+        ];
+        let missed = events.into_iter().filter(|(is_missed, ..)| *is_missed);
+        missed.map(|(_, kind, cause)| BlindSpot::event(kind, cause)).chain(self.state.blind_spots())
+    }
+}
