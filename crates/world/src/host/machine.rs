@@ -1,15 +1,15 @@
 //! The machine of a host: its disk, clock and power, and all other state that outlives a process.
 
 use litemap::LiteMap;
-use rcsim_devices::{Disk, DiskFault, DiskFaultId, DiskSettings, PowerLoss, WallClock};
+use rcsim_devices::{Disk, DiskFault, DiskFaultId, PowerLoss, WallClock};
 use rcsim_engine::{Nanos, Span, Stream, Streams};
 use rcsim_node::{Chance, ConnectionId, Files};
 use rcsim_observe::Process;
 use rcsim_protocol::{Behaviour, Settings};
 use rcsim_scenario::DiskContents;
 
+use super::config_volume::ConfigVolume;
 use super::console::PendingCommand;
-use crate::servers::CONFIG_FILE;
 
 /// A process counts as stalled once it has been blocked for this long, which is one period of serverCron.
 const STALL_THRESHOLD: Span = Span::from_millis(100);
@@ -55,15 +55,6 @@ pub(crate) struct Machine {
     pub(super) console_commands: LiteMap<ConnectionId, PendingCommand>,
     /// `None` unless the host's binary starts from a redis.conf.
     pub(super) config_volume: Option<Box<ConfigVolume>>,
-}
-
-/// The storage of a binary's redis.conf. Like the model's settings, it is safe from disk faults, power losses and wipes.
-#[derive(Clone, Debug)]
-pub(super) struct ConfigVolume {
-    pub(super) disk: Disk,
-    pub(super) is_writable: bool,
-    /// The text of redis.conf before any CONFIG REWRITE.
-    installed: String,
 }
 
 /// The life cycle of a host's server process.
@@ -271,21 +262,6 @@ impl Machine {
         self.disk.shift_time_back(by);
         self.last_stall_end = self.last_stall_end - by;
         self.disk_operations = 0;
-    }
-
-    /// Provides the redis.conf of the host's binary, unless an earlier process has rewritten that file.
-    pub(super) fn install_config_file(&mut self, text: String, is_writable: bool) {
-        if self
-            .config_volume
-            .as_ref()
-            .is_some_and(|it| it.disk.read(CONFIG_FILE) != Some(it.installed.as_bytes()))
-        {
-            return;
-        }
-        // No operation on this disk takes time or fails, so its random streams are never used.
-        let mut disk = Disk::new(&Streams::new(0), CONFIG_FILE, DiskSettings::default());
-        disk.install(CONFIG_FILE, text.clone().into_bytes());
-        self.config_volume = Some(Box::new(ConfigVolume { disk, is_writable, installed: text }));
     }
 
     /// Whether nodes.conf had unsynced changes at the last power loss.

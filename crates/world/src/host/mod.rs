@@ -3,6 +3,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `machine` | the devices of a host, and the state that outlives a process |
+//! | `config_volume` | the storage of a binary's redis.conf |
 //! | `process` | [`ServerProcess`], the interface between a host and its process |
 //! | `context` | [`HostContext`], everything that a process may use |
 //! | `handle` | [`HostHandle`], everything that the rest of the world may do to a host |
@@ -13,6 +14,7 @@
 //! | `prefetch` | CPU prefetching for large clusters |
 
 mod binary;
+mod config_volume;
 mod console;
 mod context;
 mod costs;

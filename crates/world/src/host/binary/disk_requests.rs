@@ -13,6 +13,7 @@ use super::data_costs;
 use super::files::Files;
 use crate::event::{BinaryWakeup, Wakeup};
 use crate::host::HostContext;
+use crate::servers::CONFIG_FILE;
 
 /// The open files of one process, and its file requests that have not been answered yet.
 #[derive(Clone, Debug, Default)]
@@ -122,6 +123,12 @@ impl DiskRequests {
     ) -> Result<(FileAnswer, Nanos), FileError> {
         let now = cx.now();
         let (answer, at) = self.files.execute(request, cx.machine, now)?;
+        // CONFIG REWRITE ends with this rename. The host's settings are those with which its next process starts.
+        if matches!(request, FileRequest::Rename { to, .. } if to == CONFIG_FILE)
+            && let Some(volume) = &cx.machine.config_volume
+        {
+            cx.set_settings(volume.read_settings(cx.machine.behaviour.version));
+        }
         let process = &cx.io.scenario.process;
         let work = match (request, &answer) {
             (FileRequest::Write { file, bytes, .. }, _) => {

@@ -290,14 +290,13 @@ fn read<'a>(path: &str, machine: &'a Machine) -> Option<&'a [u8]> {
 }
 
 fn disk_of<'a>(path: &str, machine: &'a Machine) -> &'a Disk {
-    machine.config_volume.as_ref().filter(|_| is_config_path(path)).map_or(&machine.disk, |it| &it.disk)
+    machine.config_volume.as_ref().filter(|_| is_config_path(path)).map_or(&machine.disk, |it| it.disk())
 }
 
 fn writable_disk<'a>(path: &str, machine: &'a mut Machine) -> Result<&'a mut Disk, FileError> {
-    match &mut machine.config_volume {
-        _ if !is_config_path(path) => Ok(&mut machine.disk),
-        Some(volume) if volume.is_writable => Ok(&mut volume.disk),
-        _ => Err(FileError::ReadOnly),
+    match is_config_path(path) {
+        true => machine.config_volume.as_mut().and_then(|it| it.disk_mut()).ok_or(FileError::ReadOnly),
+        false => Ok(&mut machine.disk),
     }
 }
 

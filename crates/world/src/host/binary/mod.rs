@@ -28,6 +28,7 @@ use rcsim_observe::{NodeView, StoredValue};
 use rcsim_protocol::Command;
 use rcsim_scenario::ConfigFile;
 
+use super::config_volume::ConfigVolume;
 use super::costs::{ITERATION_DURATION, fork_duration};
 use super::machine::ProcessState;
 use super::{HostContext, ServerProcess, Socket};
@@ -143,9 +144,7 @@ impl HostedBinary {
             }
         };
         cx.io.binaries.note_start(cx.place());
-        if let Some((_, text)) = cx.io.binaries.config_file(cx.place()) {
-            cx.machine.install_config_file(text, cx.io.scenario.cluster.config_file == ConfigFile::Writable);
-        }
+        provide_config_file(cx);
         cx.machine.state = ProcessState::Running;
         let start = Start { settings: cx.machine.settings.clone(), version: cx.machine.behaviour.version };
         let mut hosted = Box::new(HostedBinary {
@@ -272,6 +271,16 @@ impl HostedBinary {
         if std::mem::replace(&mut self.iteration_duration, duration) != duration {
             self.server.push(Input::IterationDuration(duration.0));
         }
+    }
+}
+
+/// Gives the host a redis.conf if the scenario asks for one, unless an earlier process has rewritten that file.
+fn provide_config_file(cx: &mut HostContext<'_>) {
+    if let Some((_, text)) = cx.io.binaries.config_file(cx.place())
+        && !cx.machine.config_volume.as_ref().is_some_and(|volume| volume.is_rewritten())
+    {
+        let is_writable = cx.io.scenario.cluster.config_file == ConfigFile::Writable;
+        cx.machine.config_volume = Some(Box::new(ConfigVolume::new(text, is_writable)));
     }
 }
 
