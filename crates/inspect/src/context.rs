@@ -34,12 +34,12 @@ pub(crate) struct Context<'a> {
 
 impl Context<'_> {
     /// Records an event.
-    pub fn emit(&mut self, event: Event) {
+    pub(crate) fn emit(&mut self, event: Event) {
         self.steps.push(Step::Event(event));
     }
 
     /// Tells the cluster inspector that the server has read a CLUSTER, DEBUG or SHUTDOWN command.
-    pub fn report_command(&mut self, words: &[Vec<u8>]) {
+    pub(crate) fn report_command(&mut self, words: &[Vec<u8>]) {
         self.commands.push(words.to_vec());
     }
 }

@@ -2,11 +2,13 @@
 //!
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 
+mod cluster;
 mod commands;
 mod context;
 mod crash_log;
 mod data;
 mod log_line;
+pub mod log_pattern;
 mod server;
 
 pub use server::{InspectedServer, Start, Step};

@@ -11,7 +11,7 @@ pub(crate) struct LogLine<'a> {
 
 impl<'a> LogLine<'a> {
     /// Splits a line such as `7:M 01 Jan 2024 00:00:00.000 * Ready`. Crash reports also have lines without a prefix.
-    pub fn parse(line: &'a str) -> LogLine<'a> {
+    pub(crate) fn parse(line: &'a str) -> LogLine<'a> {
         Self::parse_prefixed(line).unwrap_or(LogLine { role: 0, text: line })
     }
 
@@ -36,7 +36,7 @@ pub(crate) struct LineSplitter {
 
 impl LineSplitter {
     /// Calls `on_line` for each line that these bytes complete.
-    pub fn split(&mut self, bytes: &[u8], mut on_line: impl FnMut(&LogLine<'_>)) {
+    pub(crate) fn split(&mut self, bytes: &[u8], mut on_line: impl FnMut(&LogLine<'_>)) {
         self.unfinished.extend_from_slice(bytes);
         let Some(end) = self.unfinished.iter().rposition(|byte| *byte == b'\n') else { return };
         for line in String::from_utf8_lossy(&self.unfinished[..end]).lines() {

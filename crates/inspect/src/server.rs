@@ -1,8 +1,16 @@
 //! A real server process together with everything that is known about it.
 
-use rcsim_binary::{BinaryError, BinaryProcess, Clock, Input, Output, SocketId, Wait};
-use rcsim_observe::{Event, NodeView, StoredValue};
+mod view;
+
+use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Output, SocketId, Wait};
+use rcsim_observe::{BlindSpot, CrashReport, Event, NodeView, StoredValue};
 use rcsim_protocol::{Registry, Settings, Version};
+
+use crate::cluster::ClusterInspector;
+use crate::context::Context;
+use crate::crash_log::CrashLog;
+use crate::data::DataInspector;
+use crate::log_line::LineSplitter;
 
 /// The facts about a server that are known before it starts.
 #[derive(Clone, Debug)]
@@ -26,57 +34,187 @@ pub enum Step {
 #[derive(Debug)]
 pub struct InspectedServer {
     process: Box<dyn BinaryProcess>,
-    start: Start,
+    inspectors: Inspectors,
+    /// An empty buffer for the outputs of a run.
+    outputs: Vec<Output>,
+}
+
+/// Everything that is known about the process.
+#[derive(Clone, Debug)]
+struct Inspectors {
+    settings: Settings,
+    version: Version,
+    log: LineSplitter,
+    cluster: ClusterInspector,
+    data: DataInspector,
+    crash_log: CrashLog,
+    crash_report: Option<CrashReport>,
+    blind_spots: Vec<BlindSpot>,
 }
 
 impl Clone for InspectedServer {
     fn clone(&self) -> InspectedServer {
-        InspectedServer { process: self.process.replay(), start: self.start.clone() }
+        InspectedServer {
+            process: self.process.replay(),
+            inspectors: self.inspectors.clone(),
+            outputs: Vec::new(),
+        }
     }
 }
 
 impl InspectedServer {
     /// Begins to inspect a process that has not run yet.
     pub fn new(process: Box<dyn BinaryProcess>, start: Start) -> InspectedServer {
-        InspectedServer { process, start }
+        let inspectors = Inspectors {
+            data: DataInspector::new(&start),
+            settings: start.settings,
+            version: start.version,
+            log: LineSplitter::default(),
+            cluster: ClusterInspector::default(),
+            crash_log: CrashLog::default(),
+            crash_report: None,
+            blind_spots: Vec::new(),
+        };
+        InspectedServer { process, inspectors, outputs: Vec::new() }
     }
 
     /// See [`BinaryProcess::push`].
     pub fn push(&mut self, input: Input) {
+        let Inspectors { cluster, data, settings, .. } = &mut self.inspectors;
+        if !cluster.on_input(&input, settings) {
+            data.on_input(&input);
+        }
         self.process.push(input);
     }
 
     /// Reports the writes on this connection as events, because they appear in no client history.
-    pub fn record_writes_of(&mut self, _socket: SocketId) {}
+    pub fn record_writes_of(&mut self, socket: SocketId) {
+        self.inspectors.data.record_writes_of(socket);
+    }
 
-    /// Like [`BinaryProcess::run`], with the events among the outputs.
+    /// Like [`BinaryProcess::run`], with the events among the outputs. The events of the cluster protocol precede the
+    /// outputs, so a vote is judged before a later fsync of the same run takes effect.
     ///
     /// # Errors
     /// The process has left the simulation, and must be dropped.
     pub fn run(
         &mut self,
         clock: Clock,
-        _registry: &mut Registry,
+        registry: &mut Registry,
         steps: &mut Vec<Step>,
     ) -> Result<Wait, BinaryError> {
-        let mut outputs = Vec::new();
-        let wait = self.process.run(clock, &mut outputs)?;
-        steps.extend(outputs.into_iter().map(Step::Output));
+        self.inspectors.before_run(&*self.process, clock, registry, steps);
+        self.outputs.clear();
+        let wait = self.process.run(clock, &mut self.outputs)?;
+        self.inspectors.inspect(&*self.process, (clock, wait), &mut self.outputs, registry, steps);
+        self.inspectors.update_blind_spots();
         Ok(wait)
     }
 
     /// The node's view of the cluster; `None` until the server has read or created its node table.
     pub fn node_view(&self) -> Option<&dyn NodeView> {
-        None
+        self.inspectors.cluster.table().map(|_| self as &dyn NodeView)
     }
 
     /// The value of a key in the server's memory.
-    pub fn stored_value(&self, _key: &[u8]) -> Option<StoredValue> {
-        None
+    pub fn stored_value(&self, key: &[u8]) -> Option<StoredValue> {
+        self.inspectors.data.stored_value(self.process(), key)
+    }
+
+    /// The report that the server wrote when it crashed.
+    pub fn crash_report(&self) -> Option<&CrashReport> {
+        self.inspectors.crash_report.as_ref()
     }
 
     /// The process, for the methods that do not change it.
     pub fn process(&self) -> &dyn BinaryProcess {
         &*self.process
+    }
+}
+
+impl Inspectors {
+    fn before_run(
+        &mut self,
+        process: &dyn BinaryProcess,
+        clock: Clock,
+        registry: &mut Registry,
+        steps: &mut Vec<Step>,
+    ) {
+        let contested = self.cluster.before_run(registry);
+        let (version, settings, cluster) = (self.version, &mut self.settings, self.cluster.facts());
+        let mut cx = Context {
+            process,
+            clock,
+            registry,
+            version,
+            settings,
+            cluster,
+            steps,
+            commands: &mut Vec::new(),
+        };
+        self.data.before_run(contested.as_ref(), &mut cx);
+    }
+
+    /// Moves the outputs of a run to `steps`, together with the events that they show.
+    fn inspect(
+        &mut self,
+        process: &dyn BinaryProcess,
+        (clock, wait): (Clock, Wait),
+        outputs: &mut Vec<Output>,
+        registry: &mut Registry,
+        steps: &mut Vec<Step>,
+    ) {
+        let first_step = steps.len();
+        let (version, settings, cluster) = (self.version, &mut self.settings, self.cluster.facts());
+        let mut cx = Context {
+            process,
+            clock,
+            registry,
+            version,
+            settings,
+            cluster,
+            steps,
+            commands: &mut Vec::new(),
+        };
+        let mut exit = None;
+        for output in outputs.drain(..) {
+            match &output {
+                Output::Exit(how) => {
+                    exit = Some(*how);
+                    break;
+                }
+                Output::Log(bytes) => self.log.split(bytes, |line| {
+                    self.crash_log.read_line(line);
+                    self.cluster.on_log_line(line, cx.registry);
+                    self.data.on_log_line(line, &mut cx);
+                }),
+                _ if self.cluster.on_output(&output, cx.settings, cx.registry) => (),
+                _ => self.data.on_output(&output, &mut cx),
+            }
+            cx.steps.push(Step::Output(output));
+        }
+        let events = self.cluster.end_run(wait, exit.is_some(), self.data.has_booted(), &mut cx);
+        cx.steps.splice(first_step..first_step, events.map(Step::Event));
+        cx.cluster = self.cluster.facts();
+        match exit {
+            None => self.data.end_run(wait, &mut cx),
+            Some(exit) => {
+                self.data.on_exit(&mut cx);
+                self.report_exit(exit, steps);
+            }
+        }
+    }
+
+    fn report_exit(&mut self, exit: Exit, steps: &mut Vec<Step>) {
+        let (why, report) = self.crash_log.finish(exit).unwrap_or((self.cluster.cause_of(exit), None));
+        self.crash_report = report;
+        steps.extend([Step::Event(Event::Exited { why }), Step::Output(Output::Exit(exit))]);
+    }
+
+    fn update_blind_spots(&mut self) {
+        let current = || self.cluster.blind_spots().chain(self.data.blind_spots());
+        if current().count() != self.blind_spots.len() {
+            self.blind_spots = current().collect();
+        }
     }
 }

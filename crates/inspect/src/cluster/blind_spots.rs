@@ -1,0 +1,79 @@
+//! The events and facts of the cluster protocol that a server does not show, or shows only under some conditions.
+
+use rcsim_observe::{BlindSpot, EventKind, Fact};
+
+const NOT_SHOWN: &str = "the server neither logs nor sends it";
+const NO_TABLE: &str = "the binary does not export the function that describes its node table";
+const OTHER_WORDING: &str = "the server's log has a wording that rcsim does not know";
+const UNREADABLE_PACKETS: &str = "the server sends bus packets that rcsim cannot decode";
+
+/// No server shows these.
+pub(super) const ALWAYS: &[BlindSpot] = &[
+    BlindSpot::event(EventKind::PacketIgnored, NOT_SHOWN),
+    BlindSpot::event(EventKind::StateHeld, NOT_SHOWN),
+    BlindSpot::event(EventKind::MigrationDeclined, NOT_SHOWN),
+];
+
+/// Without the query, the table is only known as of the last write of nodes.conf.
+pub(super) const WITHOUT_TABLE_QUERY: &[BlindSpot] = &[
+    BlindSpot::fact(Fact::NodeTable, NO_TABLE),
+    BlindSpot::fact(Fact::WriteAcceptance, NO_TABLE),
+    BlindSpot::fact(Fact::Bans, NO_TABLE),
+    BlindSpot::event(EventKind::NodeAdded, NO_TABLE),
+    BlindSpot::event(EventKind::HandshakeCompleted, NO_TABLE),
+    BlindSpot::event(EventKind::NodeRemoved, NO_TABLE),
+    BlindSpot::event(EventKind::GossipBanned, NO_TABLE),
+    BlindSpot::event(EventKind::IdMismatch, NO_TABLE),
+    BlindSpot::event(EventKind::AddressChanged, NO_TABLE),
+    BlindSpot::event(EventKind::LinkUp, NO_TABLE),
+    BlindSpot::event(EventKind::LinkDown, NO_TABLE),
+    BlindSpot::event(EventKind::Pfail, NO_TABLE),
+    BlindSpot::event(EventKind::PfailCleared, NO_TABLE),
+    BlindSpot::event(EventKind::FailQuorumMissing, NO_TABLE),
+    BlindSpot::reason(EventKind::StateFail, NO_TABLE),
+    BlindSpot::reason(EventKind::SlotsMoved, NO_TABLE),
+    BlindSpot::reason(EventKind::SlotOpened, NO_TABLE),
+    BlindSpot::reason(EventKind::SlotClosed, NO_TABLE),
+];
+
+/// Only the log shows these.
+pub(super) const WITHOUT_LOG: &[BlindSpot] = &[
+    BlindSpot::fact(Fact::Candidacy, OTHER_WORDING),
+    BlindSpot::fact(Fact::FailureReports, OTHER_WORDING),
+    BlindSpot::event(EventKind::FailureReportWithdrawn, OTHER_WORDING),
+    BlindSpot::event(EventKind::StaleClaim, OTHER_WORDING),
+    BlindSpot::event(EventKind::CannotFailover, OTHER_WORDING),
+    BlindSpot::event(EventKind::ElectionScheduled, OTHER_WORDING),
+    BlindSpot::event(EventKind::RankWorsened, OTHER_WORDING),
+    BlindSpot::event(EventKind::ElectionHastened, OTHER_WORDING),
+    BlindSpot::event(EventKind::VoteDenied, OTHER_WORDING),
+    BlindSpot::event(EventKind::ManualFailoverRequested, OTHER_WORDING),
+    BlindSpot::event(EventKind::ManualFailoverPaused, OTHER_WORDING),
+    BlindSpot::event(EventKind::ManualFailoverOffset, OTHER_WORDING),
+    BlindSpot::event(EventKind::ManualFailoverCaughtUp, OTHER_WORDING),
+    BlindSpot::event(EventKind::ManualFailoverTimedOut, OTHER_WORDING),
+    BlindSpot::event(EventKind::ManualFailoverEnded, OTHER_WORDING),
+    BlindSpot::event(EventKind::HandedOver, OTHER_WORDING),
+    BlindSpot::reason(EventKind::Reconfigured, OTHER_WORDING),
+];
+
+/// The headers of packets show a change of the state only with the next heartbeat.
+pub(super) const WITHOUT_LOGGED_STATE: &[BlindSpot] = &[
+    BlindSpot::fact(Fact::ClusterState, OTHER_WORDING),
+    BlindSpot::fact(Fact::WriteAcceptance, OTHER_WORDING),
+];
+
+/// Only packets show these.
+pub(super) const WITHOUT_PACKETS: &[BlindSpot] = &[
+    BlindSpot::fact(Fact::Epochs, UNREADABLE_PACKETS),
+    BlindSpot::fact(Fact::FailureReports, UNREADABLE_PACKETS),
+    BlindSpot::event(EventKind::HandshakeCompleted, UNREADABLE_PACKETS),
+    BlindSpot::event(EventKind::IdMismatch, UNREADABLE_PACKETS),
+    BlindSpot::event(EventKind::LinkUp, UNREADABLE_PACKETS),
+    BlindSpot::event(EventKind::FailureReport, UNREADABLE_PACKETS),
+    BlindSpot::event(EventKind::VoteReceived, UNREADABLE_PACKETS),
+    BlindSpot::event(EventKind::VoteSent, UNREADABLE_PACKETS),
+    BlindSpot::event(EventKind::VoteUnsaved, UNREADABLE_PACKETS),
+    BlindSpot::reason(EventKind::NodeAdded, UNREADABLE_PACKETS),
+    BlindSpot::reason(EventKind::SlotsMoved, UNREADABLE_PACKETS),
+];

@@ -1,0 +1,157 @@
+//! Assigns bus connections to the nodes of the table, and derives the events of links.
+
+use std::net::SocketAddr;
+
+use litemap::LiteMap;
+use rcsim_binary::SocketId;
+use rcsim_observe::Event;
+use rcsim_observe::reason::LinkDown;
+use rcsim_protocol::bus::Body;
+use rcsim_protocol::{NodeFlags, NodeIx};
+
+use super::command::ClusterCommand;
+use super::evidence::{Ending, EventSink, Evidence, Observation, Packet};
+use super::statement::Statement;
+use super::table::Entry;
+
+/// The links of one process.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Links {
+    peers: LiteMap<SocketId, NodeIx>,
+    /// For each node, the connection that the server opened to it, and whether the server has written to it.
+    outbound: LiteMap<NodeIx, (SocketId, bool)>,
+    /// For each node that owes a PONG, the Unix ms of the oldest unanswered PING or connection attempt.
+    unanswered_since: LiteMap<NodeIx, i64>,
+}
+
+impl Links {
+    /// Follows one observation, and returns the node to which its connection belongs.
+    pub(super) fn observe(
+        &mut self,
+        observation: &Observation,
+        evidence: &Evidence<'_>,
+        sink: &mut EventSink,
+    ) -> Option<NodeIx> {
+        match observation {
+            Observation::Connecting(socket, remote) => self.on_connecting(*socket, *remote, evidence),
+            Observation::Read(packet) => self.on_read(packet, evidence),
+            Observation::Sent(packet) => self.on_sent(packet, evidence.now_ms, sink),
+            Observation::Closed(socket, ending) => self.on_closed(*socket, *ending, evidence, sink),
+            _ => None,
+        }
+    }
+
+    /// Gives the links of a node in handshake to its real ID.
+    pub(super) fn rename(&mut self, temporary: NodeIx, node: NodeIx) {
+        self.peers.iter_mut().filter(|(_, peer)| **peer == temporary).for_each(|(_, peer)| *peer = node);
+        if let Some(link) = self.outbound.remove(&temporary) {
+            self.outbound.insert(node, link);
+        }
+        self.unanswered_since.remove(&temporary);
+    }
+
+    pub(super) fn forget(&mut self, node: NodeIx) {
+        self.unanswered_since.remove(&node);
+    }
+
+    pub(super) fn has_outbound_link(&self, node: NodeIx) -> bool {
+        self.outbound.contains_key(&node)
+    }
+
+    /// The nodes that owe a PONG, each with the Unix ms since when.
+    pub(super) fn unanswered(&self) -> impl Iterator<Item = (NodeIx, i64)> {
+        self.unanswered_since.iter().map(|(node, since_ms)| (*node, *since_ms))
+    }
+
+    pub(super) fn unanswered_since_ms(&self, node: NodeIx) -> Option<i64> {
+        self.unanswered_since.get(&node).copied()
+    }
+
+    fn on_connecting(
+        &mut self,
+        socket: SocketId,
+        remote: SocketAddr,
+        evidence: &Evidence<'_>,
+    ) -> Option<NodeIx> {
+        let is_target = |entry: &&Entry| {
+            let address = evidence.registry.address_of(entry.address);
+            address.cport == remote.port()
+                && address.ip.and_then(|host| evidence.registry.resolve(host)) == Some(remote.ip())
+                && !self.has_outbound_link(entry.node)
+        };
+        let node = evidence.after.peers().chain(evidence.before.peers()).find(is_target)?.node;
+        self.peers.insert(socket, node);
+        self.outbound.insert(node, (socket, false));
+        self.unanswered_since.entry(node).or_insert(evidence.now_ms);
+        Some(node)
+    }
+
+    fn on_read(&mut self, packet: &Packet, evidence: &Evidence<'_>) -> Option<NodeIx> {
+        let Some(peer) = self.peers.get(&packet.socket).copied() else {
+            let is_inbound = matches!(packet.socket, SocketId::Accepted(_));
+            let sender = Some(packet.sender()).filter(|sender| is_inbound && evidence.knows(*sender))?;
+            self.peers.insert(packet.socket, sender);
+            return Some(sender);
+        };
+        if packet.is_answer() {
+            self.unanswered_since.remove(&peer);
+        }
+        Some(peer)
+    }
+
+    fn on_sent(&mut self, packet: &Packet, now_ms: i64, sink: &mut EventSink) -> Option<NodeIx> {
+        let peer = *self.peers.get(&packet.socket)?;
+        if let Some((_, is_up)) = self.outbound.get_mut(&peer).filter(|(socket, _)| *socket == packet.socket)
+        {
+            if !std::mem::replace(is_up, true) {
+                sink.emit(Event::LinkUp { peer });
+            }
+            if matches!(packet.message.body, Body::Ping(_)) {
+                self.unanswered_since.entry(peer).or_insert(now_ms);
+            }
+        }
+        Some(peer)
+    }
+
+    fn on_closed(
+        &mut self,
+        socket: SocketId,
+        ending: Ending,
+        evidence: &Evidence<'_>,
+        sink: &mut EventSink,
+    ) -> Option<NodeIx> {
+        let peer = self.peers.remove(&socket)?;
+        self.outbound.retain(|_, (outbound, _)| *outbound != socket);
+        let why = match ending {
+            // A refused connection is retried every 100 ms (CR-4), so an event for each would flood the run.
+            Ending::NeverConnected => return Some(peer),
+            Ending::Broken => LinkDown::Broken,
+            Ending::Garbled => LinkDown::BadFraming,
+            Ending::Intact => cause_of_closing(socket, peer, evidence),
+        };
+        sink.emit(Event::LinkDown { peer, why });
+        Some(peer)
+    }
+}
+
+/// The reason why the server closed a connection that was intact.
+fn cause_of_closing(socket: SocketId, peer: NodeIx, evidence: &Evidence<'_>) -> LinkDown {
+    let Some(entry) = evidence.after.get(peer) else { return LinkDown::PeerRemoved };
+    let has_moved = evidence.before.get(peer).is_some_and(|before| before.address != entry.address);
+    let is_meet = |packet: &Packet| packet.sender() == peer && matches!(packet.message.body, Body::Meet(_));
+    if evidence.has_command(&ClusterCommand::KillLinks) {
+        LinkDown::Killed
+    } else if evidence.statements().any(|statement| *statement == Statement::SendBufferExceeded) {
+        LinkDown::SendBufferLimit
+    } else if matches!(socket, SocketId::Accepted(_)) {
+        LinkDown::Replaced
+    } else if entry.flags.any(NodeFlags::NOADDR) {
+        LinkDown::IdMismatch
+    } else if has_moved {
+        LinkDown::AddressChanged
+    } else if evidence.packets().any(is_meet) {
+        LinkDown::MetAgain
+    } else {
+        LinkDown::Stale
+    }
+}

@@ -1,0 +1,96 @@
+//! Derives the events about changes of role from the difference of two tables.
+
+use rcsim_observe::Event;
+use rcsim_observe::reason::{ManualFailoverKind, PromotionCause, ReconfigureCause};
+use rcsim_protocol::NodeFlags;
+use rcsim_protocol::bus::Body;
+
+use super::command::ClusterCommand;
+use super::evidence::{EventSink, Evidence, Packet};
+use super::membership::was_reset;
+use super::statement::Statement;
+
+/// Emits the changes of role of other nodes.
+pub(super) fn emit_seen_roles(evidence: &Evidence<'_>, sink: &mut EventSink) {
+    for entry in evidence.after.peers() {
+        let (node, master, is_master) = (entry.node, entry.master, entry.is_master());
+        let before = evidence.before.get(node);
+        // A new node has a role from the start, but its master is only learned from its own heartbeat.
+        let was_master = before.map_or(is_master, |before| before.is_master());
+        let has_new_master = master.is_some() && master != before.and_then(|before| before.master);
+        if was_master != is_master || has_new_master {
+            sink.emit(Event::RoleSeen { node, master, is_master, was_master });
+        }
+    }
+}
+
+/// The cause of the node's promotion, if it was promoted in this run. A promotion that nothing else explains counts as an
+/// election, so that its votes are checked.
+pub(super) fn find_promotion(evidence: &Evidence<'_>, is_manual: bool) -> Option<PromotionCause> {
+    let (before, myself) = (evidence.before.myself(), evidence.after.myself());
+    if !before.flags.any(NodeFlags::SLAVE) || !myself.is_master() {
+        return None;
+    }
+    let election = if is_manual { PromotionCause::ManualFailover } else { PromotionCause::Election };
+    let takeover = Statement::ManualFailoverRequested(ManualFailoverKind::Takeover);
+    let names_me_as_master = |packet: &Packet| match &packet.message.body {
+        Body::Update(update) => update.node == myself.node,
+        _ => packet.message.header.master == Some(myself.node),
+    };
+    Some(if has_logged_win(evidence) {
+        election
+    } else if evidence.statements().any(|it| *it == takeover)
+        || evidence.has_command(&ClusterCommand::Takeover)
+    {
+        PromotionCause::Takeover
+    } else if was_reset(evidence) || evidence.after.peers().next().is_none() {
+        PromotionCause::Reset
+    } else if evidence.has_command(&ClusterCommand::LeaveMaster) {
+        PromotionCause::LeftMaster
+    } else if evidence.packets().any(names_me_as_master) {
+        PromotionCause::Update
+    } else {
+        election
+    })
+}
+
+pub(super) fn has_logged_win(evidence: &Evidence<'_>) -> bool {
+    evidence.statements().any(|statement| *statement == Statement::ElectionWon)
+}
+
+pub(super) fn emit_promotion(cause: PromotionCause, evidence: &Evidence<'_>, sink: &mut EventSink) {
+    let (old_master, myself) = (evidence.before.myself().master, evidence.after.myself());
+    sink.emit(Event::Promoted {
+        cause,
+        old_master,
+        epoch: myself.config_epoch,
+        slots: myself.slots.len().into(),
+    });
+}
+
+/// Emits the event for a node that has a new master, and returns whether it has one.
+pub(super) fn emit_reconfiguration(evidence: &Evidence<'_>, sink: &mut EventSink) -> bool {
+    let before = evidence.before.myself();
+    let Some(master) = evidence.after.myself().master.filter(|master| before.master != Some(*master)) else {
+        return false;
+    };
+    let logged = evidence.statements().rev().find_map(|statement| match statement {
+        Statement::Reconfigured(cause) => Some(*cause),
+        _ => None,
+    });
+    let shard_master = before.master.unwrap_or(before.node);
+    let has_slots =
+        |table: &super::table::NodeTable| table.get(shard_master).is_some_and(|entry| entry.is_voter());
+    let shown = if evidence.has_command(&ClusterCommand::Replicate) {
+        Some(ReconfigureCause::Command)
+    } else if has_slots(evidence.before) && !has_slots(evidence.after) {
+        Some(ReconfigureCause::SlotsTaken)
+    } else {
+        None
+    };
+    let cause = logged.or(shown);
+    let (was_master, is_certain) = (before.is_master(), cause.is_some());
+    let event = Event::Reconfigured { master, was_master, cause: cause.unwrap_or(ReconfigureCause::Command) };
+    sink.emit_or_guess(event, is_certain);
+    true
+}
