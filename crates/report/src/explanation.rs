@@ -13,11 +13,11 @@ mod refusal;
 mod text;
 
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{Finding, Place, Record};
+use rcsim_observe::{EventKind, Finding, Place, Record};
 use serde_json::{Value, json};
 
 use crate::causality::{Causality, Role, role_of};
-use crate::narration::narrate;
+use crate::narration::{enumerated, narrate};
 use crate::ndjson::record_to_json;
 use crate::node_states::RecordedRun;
 use crate::sentence::Interest;
@@ -122,7 +122,24 @@ impl<'a> Explanation<'a> {
                 }
                 answer
             }
-            None => Explanation::of_what_did_not(run, name, place, until_ns),
+            None => match EventKind::named(name).and_then(|kind| run.states.why_hidden(kind, place)) {
+                Some(cause) => Explanation::of_hidden_event(run, name, cause),
+                None => Explanation::of_what_did_not(run, name, place, until_ns),
+            },
+        }
+    }
+
+    fn of_hidden_event(run: RecordedRun<'a>, name: &str, cause: &str) -> Explanation<'a> {
+        Explanation {
+            run,
+            title: format!("whether {name} happened is unknown"),
+            remarks: vec![
+                format!("the event cannot be observed on a server binary: {cause}"),
+                "without `--server`, the model shows it".to_owned(),
+            ],
+            happened: false,
+            causality: Causality::behind(run, &[]),
+            refusals: Vec::new(),
         }
     }
 
@@ -163,7 +180,8 @@ impl<'a> Explanation<'a> {
             }
             None => "that goes back to:".to_owned(),
         };
-        let remarks = [obstacles.reasons, obstacles.advice, vec![how_far]].concat();
+        let caveat = missing_steps(run).filter(|_| refusal::is_candidacy(name)).into_iter().collect();
+        let remarks = [caveat, obstacles.reasons, obstacles.advice, vec![how_far]].concat();
         let at = place.map_or("anywhere".to_owned(), |place| format!("at {}", run.names.place(place)));
         let title = format!("why {name} did not happen {at}");
         Explanation { run, title, remarks, happened: false, causality, refusals }
@@ -205,6 +223,16 @@ impl<'a> Explanation<'a> {
             "sim_ms": millis_json(Millis::from_ns(self.run.sim_ns)),
         })
     }
+}
+
+/// A warning if a server binary does not show all the steps and refusals on the way to a promotion.
+fn missing_steps(run: RecordedRun<'_>) -> Option<String> {
+    let steps =
+        [EventKind::Pfail, EventKind::CannotFailover, EventKind::ElectionScheduled, EventKind::VoteDenied];
+    let hidden = steps.into_iter().filter(|kind| run.states.why_hidden(*kind, None).is_some());
+    let names: Vec<String> = hidden.map(|kind| kind.name().to_owned()).collect();
+    (!names.is_empty())
+        .then(|| format!("this answer may be wrong: a server binary does not show {}", enumerated(&names)))
 }
 
 /// An event as a question: `why n4 is a master now, config epoch 7`.

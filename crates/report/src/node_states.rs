@@ -3,9 +3,12 @@
 //!
 //! It follows a run as an observer. Without it an explanation leaves out the sentences that need these facts.
 
+use std::collections::BTreeMap;
 use std::ops::{Deref, Range};
 
-use rcsim_observe::{Event, Names, NodeView, Observer, Place, Process, Record, Summary, WorldView};
+use rcsim_observe::{
+    Event, EventKind, Names, NodeView, Observable, Observer, Place, Process, Record, Summary, WorldView,
+};
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Offset};
 
 use crate::time::{second_digits, stamp};
@@ -17,6 +20,8 @@ pub struct NodeStates {
     states: Vec<Vec<(u64, NodeState)>>,
     electorates: Vec<Electorate>,
     promotions: Vec<PromotionOffsets>,
+    /// The events that a server binary does not show, with the cause.
+    hidden_events: BTreeMap<(EventKind, Place), &'static str>,
 }
 
 /// Leaves out the states, because they contain passwords.
@@ -82,8 +87,12 @@ pub(crate) struct PromotionOffsets {
 impl NodeStates {
     /// No facts, for a run that was not observed.
     pub(crate) const fn none() -> &'static NodeStates {
-        static NONE: NodeStates =
-            NodeStates { states: Vec::new(), electorates: Vec::new(), promotions: Vec::new() };
+        static NONE: NodeStates = NodeStates {
+            states: Vec::new(),
+            electorates: Vec::new(),
+            promotions: Vec::new(),
+            hidden_events: BTreeMap::new(),
+        };
         &NONE
     }
 
@@ -108,12 +117,25 @@ impl NodeStates {
             .find(|it| it.at_ns == promotion.at_ns && Some(it.place) == promotion.place)
     }
 
+    /// The reason why events of this kind may be missing at a place, or at any place.
+    pub(crate) fn why_hidden(&self, kind: EventKind, place: Option<Place>) -> Option<&'static str> {
+        let is_meant =
+            |(hidden, at): &(EventKind, Place)| *hidden == kind && place.is_none_or(|place| place == *at);
+        self.hidden_events.iter().find(|(key, _)| is_meant(key)).map(|(_, cause)| *cause)
+    }
+
     fn read_all(&mut self, world: &dyn WorldView) {
         (0..world.place_count()).for_each(|place| self.read(Place(place), world));
     }
 
     fn read(&mut self, place: Place, world: &dyn WorldView) {
-        let Some(state) = world.node(place).and_then(NodeState::of) else { return };
+        let Some(node) = world.node(place) else { return };
+        for spot in node.blind_spots() {
+            if let Observable::Event(kind) = spot.hidden {
+                self.hidden_events.insert((kind, place), spot.cause);
+            }
+        }
+        let Some(state) = NodeState::of(node) else { return };
         if self.states.len() <= place.index() {
             self.states.resize(place.index() + 1, Vec::new());
         }

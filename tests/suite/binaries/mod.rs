@@ -6,6 +6,7 @@
 //! RCSIM_BINARIES=/usr/bin/redis-server cargo test --workspace -- --ignored binary_
 //! ```
 
+mod judge;
 mod setup;
 
 use std::path::PathBuf;

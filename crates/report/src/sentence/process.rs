@@ -1,6 +1,7 @@
 //! Sentences for processes, their files, and faults.
 
 use rcsim_observe::Event;
+use rcsim_observe::reason::ExitCause;
 use rcsim_observe::summary::FaultLedger;
 
 use super::{Interest, Sentence, Symbol, say};
@@ -21,6 +22,9 @@ pub(super) fn process(event: &Event, faults: &[FaultLedger]) -> Sentence {
             "the link was writable already",
         ),
         Event::VoteSent { epoch } => say(Rest, Trace, "sends", format!("its vote of epoch {epoch}"), ""),
+        Event::Exited { why: why @ (ExitCause::Assertion | ExitCause::Signal | ExitCause::DebugCommand) } => {
+            say(Down, Story, "dies", "in a crash", reason_text::exit(*why))
+        }
         Event::Exited { why } => say(Down, Story, "ends", "the process", reason_text::exit(*why)),
         Event::Started { fresh, .. } => {
             say(Up, Story, "is", "up", if *fresh { "a new identity" } else { "nodes.conf was read" })
