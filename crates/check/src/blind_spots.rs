@@ -54,8 +54,13 @@ impl BlindSpots {
         let Some(node) = world.node(place).filter(|node| node.is_binary()) else { return };
         self.binaries.insert(place);
         for spot in node.blind_spots() {
-            self.spots.entry(*spot).or_default().insert(place);
+            self.add(place, spot);
         }
+    }
+
+    /// Adds a blind spot, for example one of a place without a process.
+    pub(crate) fn add(&mut self, place: Place, spot: BlindSpot) {
+        self.spots.entry(spot).or_default().insert(place);
     }
 
     /// Reads the blind spots of all binaries, which can grow without an event.

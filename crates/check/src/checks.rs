@@ -5,7 +5,7 @@
 //! which any record may change; and [`Checks::finish`] at the end. Time must not decrease. A record that no checker
 //! needs costs one table lookup.
 
-use rcsim_observe::{EventKind, Finding, Record, Unjudged, WorldView};
+use rcsim_observe::{BlindSpot, EventKind, Fact, Finding, Place, Record, Unjudged, WorldView};
 
 use crate::blind_spots::BlindSpots;
 use crate::catalogue::{InvariantInfo, invariants};
@@ -127,6 +127,12 @@ impl Checks {
         self.facts.blind_spots.read_all(world);
     }
 
+    /// Notes that the data files of a server binary cannot be read.
+    pub fn note_unreadable_disk(&mut self, place: Place) {
+        let cause = "its files have a format or a command that rcsim cannot read";
+        self.facts.blind_spots.add(place, BlindSpot::fact(Fact::DataOnDisk, cause));
+    }
+
     /// The events and facts that the server binaries have not shown so far.
     pub fn blind_spots(&self) -> &BlindSpots {
         &self.facts.blind_spots
@@ -188,7 +194,7 @@ fn all() -> Vec<Box<dyn Invariant>> {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::{BlindSpot, Event};
+    use rcsim_observe::{BlindSpot, Event, Place};
 
     use super::*;
     use crate::testing::{CheckBench, SECOND};

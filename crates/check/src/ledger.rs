@@ -53,7 +53,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
     weaknesses: &[],
     cost: Cost::PerChange,
-    needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::Keys)],
+    needs: WriteLedger::NEEDS,
     events: &[
         EventKind::Promoted,
         EventKind::Reconfigured,
@@ -90,9 +90,22 @@ pub struct WriteLedger {
     unserved: Unserved,
     /// Real servers are members of the cluster, so writes that are not found may be there.
     has_real_members: bool,
+    /// A server binary has evicted keys that no event names, so a missing key proves nothing any more.
+    has_missed_eviction: bool,
 }
 
 impl WriteLedger {
+    /// The events and facts without which lost writes cannot be counted or explained.
+    pub const NEEDS: &[Observable] = &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Fact(Fact::Keys),
+        Observable::Fact(Fact::DataOnDisk),
+        Observable::Event(EventKind::DataLoaded),
+        Observable::Event(EventKind::KeysChanged),
+        Observable::Event(EventKind::KeyEvicted),
+        Observable::Event(EventKind::SlotMigration),
+    ];
+
     /// Reads the initial state of the world.
     pub fn start(&mut self, world: &dyn WorldView) {
         self.has_begun = true;
@@ -197,7 +210,11 @@ impl WriteLedger {
         let mut servers = None;
         for slot in slots {
             if self.by_slot.contains_key(&slot) {
-                self.look_at_slot(slot, servers.get_or_insert_with(|| Server::all(world)), world);
+                let servers = servers.get_or_insert_with(|| {
+                    self.has_missed_eviction |= has_missed_eviction(world);
+                    Server::all(world)
+                });
+                self.look_at_slot(slot, servers, world);
             }
         }
     }
@@ -207,6 +224,10 @@ impl WriteLedger {
         let Some(keys) = self.by_slot.get(&slot) else { return };
         let Some(owner) = owner(slot, &self.claims, servers) else { return };
         let open = open_towards(slot, owner, world);
+        let is_readable = |place| can_read_keys(place, world);
+        if self.has_missed_eviction || !is_readable(owner) || !open.flatten().is_none_or(is_readable) {
+            return;
+        }
         let serving = |place| Owner { place, since_ns: self.past.serves_since(slot, place) };
         let present = serving(owner);
         for index in keys {
@@ -255,6 +276,11 @@ impl WriteLedger {
         self.unserved.unreachable()
     }
 
+    /// The places whose data files were needed at the last count, and could not be read.
+    pub fn unreadable_disks(&self) -> impl Iterator<Item = Place> {
+        self.unserved.unreadable_disks.iter().copied()
+    }
+
     /// The present or last claim of each node.
     pub(crate) fn claims(&self) -> &Claims {
         &self.claims
@@ -291,6 +317,16 @@ impl WriteLedger {
             [finding(LossCause::ManualFailover, "S10b"), finding(LossCause::CleanMigration, "S10c")];
         unexplained.into_iter().chain(broken_promises.into_iter().flatten()).collect()
     }
+}
+
+/// Whether a key that the node at a place does not show is really missing there.
+fn can_read_keys(place: Place, world: &dyn WorldView) -> bool {
+    world.node(place).is_none_or(NodeView::can_read_keys)
+}
+
+fn has_missed_eviction(world: &dyn WorldView) -> bool {
+    let nodes = (0..world.place_count()).filter_map(|place| world.node(Place(place)));
+    nodes.flat_map(NodeView::blind_spots).any(|spot| spot.hides(Observable::Event(EventKind::KeyEvicted)))
 }
 
 /// The target to which the owner is migrating a slot. The inner value is `None` if the target is missing or does not

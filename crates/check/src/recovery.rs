@@ -35,7 +35,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["AO-2", "AO-5", "AO-6", "AO-10", "AO-13", "AO-15"],
     weaknesses: &[known::SWALLOWED_LOG, known::TORN_BEHIND, known::CLOCK_JUMP, known::FOREIGN_BASE],
     cost: Cost::PerChange,
-    needs: &[Observable::Fact(Fact::Keys), Observable::Event(EventKind::DataLoaded)],
+    needs: &[
+        Observable::Fact(Fact::Keys),
+        Observable::Event(EventKind::DataLoaded),
+        Observable::Event(EventKind::KeysChanged),
+        Observable::Event(EventKind::KeyEvicted),
+    ],
     events: &[
         EventKind::Started,
         EventKind::DataLoaded,

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::reason::{BindCause, OpenCause, PromotionCause, SlotMark};
 use rcsim_observe::{
-    BlindSpot, CrashReport, DataPoint, Event, EventKind, Finding, MovedSlots, NodeView, Operation, PeerView,
-    Place, Process, Record, StoredData, StoredValue, WorldView,
+    BlindSpot, CrashReport, DataPoint, Event, EventKind, Fact, Finding, MovedSlots, NodeView, Observable,
+    Operation, PeerView, Place, Process, Record, StoredData, StoredValue, WorldView,
 };
 use rcsim_protocol::{
     AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, RuleSet, SLOT_COUNT, Settings, Slot, SlotSet,
@@ -125,8 +125,11 @@ impl NodeView for FakeNode {
     fn is_binary(&self) -> bool {
         self.is_binary
     }
-    fn blind_spots(&self) -> &[BlindSpot] {
-        &self.blind_spots
+    fn blind_spots(&self) -> Vec<BlindSpot> {
+        self.blind_spots.clone()
+    }
+    fn can_read_keys(&self) -> bool {
+        !self.blind_spots.iter().any(|spot| spot.hides(Observable::Fact(Fact::Keys)))
     }
     fn has_guessed(&self, kind: EventKind) -> bool {
         self.guessed == Some(kind)
@@ -211,6 +214,7 @@ pub(crate) struct FakeWorld {
     pub(crate) under_way: Vec<Operation>,
     /// The strings on the disks of nodes that do not run.
     pub(crate) stored: BTreeMap<Place, BTreeMap<Vec<u8>, Vec<u8>>>,
+    pub(crate) unreadable_disks: Vec<Place>,
 }
 
 impl FakeWorld {
@@ -239,6 +243,7 @@ impl FakeWorld {
             collections: BTreeMap::new(),
             under_way: Vec::new(),
             stored: BTreeMap::new(),
+            unreadable_disks: Vec::new(),
         }
     }
 
@@ -380,6 +385,9 @@ impl WorldView for FakeWorld {
     }
     fn unfinished_operations(&self) -> Vec<Operation> {
         self.under_way.clone()
+    }
+    fn can_read_stored_data(&self, place: Place) -> bool {
+        !self.unreadable_disks.contains(&place)
     }
     fn stored_data(&self, place: Place) -> StoredData {
         let stored = self.stored.get(&place).into_iter().flatten();

@@ -3,7 +3,7 @@
 mod view;
 
 use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Output, SocketId, Wait};
-use rcsim_observe::{BlindSpot, CrashReport, Event, NodeView, StoredValue};
+use rcsim_observe::{CrashReport, Event, NodeView, StoredValue};
 use rcsim_protocol::{Registry, Settings, Version};
 
 use crate::cluster::ClusterInspector;
@@ -49,7 +49,6 @@ struct Inspectors {
     data: DataInspector,
     crash_log: CrashLog,
     crash_report: Option<CrashReport>,
-    blind_spots: Vec<BlindSpot>,
 }
 
 impl Clone for InspectedServer {
@@ -73,7 +72,6 @@ impl InspectedServer {
             cluster: ClusterInspector::default(),
             crash_log: CrashLog::default(),
             crash_report: None,
-            blind_spots: Vec::new(),
         };
         InspectedServer { process, inspectors, outputs: Vec::new() }
     }
@@ -107,7 +105,6 @@ impl InspectedServer {
         self.outputs.clear();
         let wait = self.process.run(clock, &mut self.outputs)?;
         self.inspectors.inspect(&*self.process, (clock, wait), &mut self.outputs, registry, steps);
-        self.inspectors.update_blind_spots();
         Ok(wait)
     }
 
@@ -209,12 +206,5 @@ impl Inspectors {
         let (why, report) = self.crash_log.finish(exit).unwrap_or((self.cluster.cause_of(exit), None));
         self.crash_report = report;
         steps.extend([Step::Event(Event::Exited { why }), Step::Output(Output::Exit(exit))]);
-    }
-
-    fn update_blind_spots(&mut self) {
-        let current = || self.cluster.blind_spots().chain(self.data.blind_spots());
-        if current().count() != self.blind_spots.len() {
-            self.blind_spots = current().collect();
-        }
     }
 }

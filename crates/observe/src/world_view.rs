@@ -133,8 +133,8 @@ pub trait NodeView {
         false
     }
     /// The events and facts that cannot be observed on this process. The list may grow while the process runs.
-    fn blind_spots(&self) -> &[BlindSpot] {
-        &[]
+    fn blind_spots(&self) -> Vec<BlindSpot> {
+        Vec::new()
     }
     /// Whether a field of an event of this kind is a guess, in the latest instant at which the process ran: for example,
     /// if either of two packets may have caused the event. Checkers base no finding on such an event.

@@ -79,6 +79,7 @@ impl Judge {
     /// Updates which acknowledged writes are lost, and which no client can read.
     pub(crate) fn count_losses(&mut self, operations: &[Operation], view: &dyn WorldView) {
         self.ledger.count(operations, view);
+        self.ledger.unreadable_disks().for_each(|place| self.checks.note_unreadable_disk(place));
     }
 
     /// The writes that were lost at the last count, in the order of their acknowledgement.
@@ -89,7 +90,7 @@ impl Judge {
     /// Ends the run: does the final checks and returns all findings, in order of time.
     pub(crate) fn finish(&mut self, operations: &[Operation], view: &dyn WorldView) -> Vec<Finding> {
         self.checks.finish(view);
-        self.ledger.count(operations, view);
+        self.count_losses(operations, view);
         self.collect_findings();
         // Among findings of the same time, lost writes come before those of the recovery checker.
         let (mut findings, recoveries) = (std::mem::take(&mut self.findings), self.recovery.findings());

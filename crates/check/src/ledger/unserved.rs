@@ -12,7 +12,7 @@ use rcsim_protocol::{Slot, SlotSet};
 
 use super::cause::MissingWrite;
 use super::key_writes::{KeyWrites, contents_at};
-use super::{Server, WriteLedger, open_towards, owner};
+use super::{Server, WriteLedger, can_read_keys, open_towards, owner};
 use crate::change::Contents;
 use crate::service::why_not_served;
 
@@ -22,6 +22,8 @@ pub(super) struct Unserved {
     /// Writes without any copy.
     pub(super) losses: Vec<Loss>,
     groups: LiteMap<(NoService, Option<Place>), UnreachableGroup>,
+    /// The places whose data files may have a missing write, and cannot be read.
+    pub(super) unreadable_disks: BTreeSet<Place>,
 }
 
 /// Writes that exist and are unreachable for the same reason.
@@ -34,7 +36,10 @@ struct UnreachableGroup {
 
 /// The contents of the disks of hosts without a process. Each disk is read once.
 #[derive(Default)]
-struct Disks(LiteMap<Place, StoredData>);
+struct Disks {
+    contents: LiteMap<Place, StoredData>,
+    are_all_copies_known: Option<bool>,
+}
 
 impl Unserved {
     pub(super) fn unreachable(&self) -> Vec<Unreachable> {
@@ -62,6 +67,9 @@ impl WriteLedger {
             if settled.is_some() && open != Some(None) {
                 continue;
             }
+            if self.has_missed_eviction || !readers.iter().all(|place| can_read_keys(*place, world)) {
+                continue;
+            }
             let last_owner = settled.or_else(|| Some(self.claims.owner_of(*slot)?.0));
             let why = match last_owner {
                 _ if settled.is_some() => NoService::HalfMoved,
@@ -82,6 +90,11 @@ impl WriteLedger {
                     group.writes += unread.writes;
                     group.slots.insert(*slot);
                     group.copies.extend(unread.keepers);
+                }
+                if unread.without_copy.is_empty()
+                    || !disks.are_all_copies_known(&mut unserved.unreadable_disks, world)
+                {
+                    continue;
                 }
                 for (ack, missed) in unread.without_copy {
                     let Some(owner) = last_owner.or(ack.by) else { continue };
@@ -104,12 +117,26 @@ impl UnreachableGroup {
 impl Disks {
     /// A node's copy of a key: from memory, or from its disk if it does not run.
     fn copy(&mut self, place: Place, key: &str, world: &dyn WorldView) -> Option<Contents> {
-        if world.node(place).is_some_and(|node| !node.is_loading()) {
+        if has_data_in_memory(place, world) {
             return contents_at(place, key, world);
         }
-        let stored = self.0.entry(place).or_insert_with(|| world.stored_data(place));
+        let stored = self.contents.entry(place).or_insert_with(|| world.stored_data(place));
         stored.get(key.as_bytes()).map(Contents::of)
     }
+
+    /// Whether the keys of all nodes and disks can be read. Adds the disks that cannot to `unreadable`.
+    fn are_all_copies_known(&mut self, unreadable: &mut BTreeSet<Place>, world: &dyn WorldView) -> bool {
+        *self.are_all_copies_known.get_or_insert_with(|| {
+            let (nodes, disks): (Vec<_>, Vec<_>) =
+                places(world).partition(|place| has_data_in_memory(*place, world));
+            unreadable.extend(disks.into_iter().filter(|place| !world.can_read_stored_data(*place)));
+            unreadable.is_empty() && nodes.into_iter().all(|place| can_read_keys(place, world))
+        })
+    }
+}
+
+fn has_data_in_memory(place: Place, world: &dyn WorldView) -> bool {
+    world.node(place).is_some_and(|node| !node.is_loading())
 }
 
 fn places(world: &dyn WorldView) -> impl Iterator<Item = Place> + use<> {

@@ -92,6 +92,7 @@ impl WriteHistory {
             && self.ended.is_some()
             && world.disk_emptied(place) == self.emptied
             && world.disk_lied_until_ns(place) <= self.since_ns
+            && world.node(place).is_none_or(|node| node.can_read_keys())
     }
 
     /// The maximum age of a missing write before the end of the process, in ns (AO-10); `None`: any age.

@@ -35,8 +35,8 @@ impl NodeView for InspectedServer {
         true
     }
 
-    fn blind_spots(&self) -> &[BlindSpot] {
-        &self.inspectors.blind_spots
+    fn blind_spots(&self) -> Vec<BlindSpot> {
+        self.inspectors.cluster.blind_spots().chain(self.inspectors.data.blind_spots()).collect()
     }
 
     fn has_guessed(&self, kind: EventKind) -> bool {

@@ -19,7 +19,9 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
         }
         Expectation::Owner { .. } => fact(Fact::NodeTable, None),
         Expectation::Role { node, .. } => fact(Fact::NodeTable, Some(node)),
-        Expectation::LostAcknowledgedWrites { .. } | Expectation::StaleReads { .. } => fact(Fact::Keys, None),
+        Expectation::LostAcknowledgedWrites { .. } | Expectation::StaleReads { .. } => {
+            end.obstacle(rcsim_check::WriteLedger::NEEDS, None)
+        }
         Expectation::Finding(id) if super::shown(id, end.findings).is_err() => obstacle_to_finding(id, end),
         Expectation::Finding(_)
         | Expectation::Answered { .. }

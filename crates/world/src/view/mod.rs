@@ -158,4 +158,16 @@ impl WorldView for At<'_> {
         let machine = self.machine(place);
         rcsim_node::stored_data(machine.settings(), machine.behaviour(), &machine.read_all_files())
     }
+
+    fn can_read_stored_data(&self, place: Place) -> bool {
+        let machine = self.machine(place);
+        let read = || {
+            rcsim_node::stored_data_of_binary(
+                machine.settings(),
+                machine.behaviour().version,
+                &machine.read_all_files(),
+            )
+        };
+        self.io.binaries.binary_of(place).is_none() || read().is_some()
+    }
 }

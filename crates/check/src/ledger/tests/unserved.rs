@@ -1,6 +1,6 @@
 //! Tests of writes whose slot has no serving node at the end of the run.
 
-use rcsim_observe::NoService;
+use rcsim_observe::{BlindSpot, NoService};
 use rcsim_protocol::Offset;
 
 use super::*;
@@ -118,4 +118,27 @@ fn mig_4_an_aborted_migration_strands_the_keys_at_its_target() {
     };
     assert_eq!(end(true), [(1, "abandoned-move")]);
     assert_eq!(end(false), [(1, "migration")]);
+}
+
+#[test]
+fn a_write_is_not_lost_while_a_disk_that_may_have_it_cannot_be_read() {
+    let mut desk = LedgerBench::new();
+    desk.set(SECOND, 1);
+    [3, 0].into_iter().for_each(|place| desk.kill(4 * SECOND, place));
+    desk.world.unreadable_disks.push(Place(0));
+    assert_eq!(desk.end(9 * SECOND), []);
+    assert_eq!(desk.ledger.unreadable_disks().collect::<Vec<_>>(), [Place(0)]);
+    desk.world.unreadable_disks.clear();
+    assert_eq!(desk.end(9 * SECOND), [(1, "no-copy-left")]);
+}
+
+#[test]
+fn a_missing_key_is_no_loss_if_the_keys_or_the_evictions_of_its_owner_are_unknown() {
+    let hidden = [BlindSpot::fact(Fact::Keys, ""), BlindSpot::event(EventKind::KeyEvicted, "")];
+    for (blind_spots, losses) in [(&hidden[..0], 1), (&hidden[..1], 0), (&hidden[1..], 0)] {
+        let mut desk = LedgerBench::new();
+        desk.set(SECOND, 1);
+        desk.world.places[0].node.blind_spots = blind_spots.to_vec();
+        assert_eq!(desk.end(2 * SECOND).len(), losses, "{blind_spots:?}");
+    }
 }
