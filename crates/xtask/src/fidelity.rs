@@ -22,10 +22,13 @@ mod sample;
 mod traffic;
 mod versions;
 
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::{Args, ValueEnum};
+use rcsim_protocol::Version;
+use rcsim_runner::Servers;
 use rcsim_scenario::Span;
 
 use case::{FaultCase, Figures, MeasuredFault};
@@ -56,6 +59,9 @@ pub(crate) struct FidelityArguments {
     /// Only the figures that the README states, failovers after a crash and bus traffic, and with its bounds
     #[arg(long, conflicts_with_all = ["versions", "seeds"])]
     quick: bool,
+    /// Run this server binary in virtual time instead of the model, against the failovers measured with its version
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["versions", "quick"])]
+    server: Option<PathBuf>,
     /// A table, or one JSON object
     #[arg(long, value_enum, default_value_t)]
     format: Format,
@@ -71,27 +77,50 @@ enum Format {
 
 /// Compares, prints, and fails if a pass mark is missed.
 pub(crate) fn fidelity(arguments: &FidelityArguments) -> Result<(), String> {
+    if let Some(path) = &arguments.server {
+        return tell(arguments, &compare_binary(arguments, path)?);
+    }
+    let model = &CaseRunner { arguments, servers: Servers::default() };
     if arguments.versions {
-        return tell(arguments, &versions::compare_versions(arguments)?);
+        return tell(arguments, &versions::compare_versions(model, |_| true)?);
     }
     let mut lines = Vec::new();
     for timeout in &arguments.timeouts {
-        lines.extend(crashes(arguments, *timeout)?);
+        lines.extend(crashes(model, *timeout)?);
     }
     if arguments.quick {
         lines.extend(traffic(arguments)?);
         tell(arguments, &lines)?;
         return check_readme_medians(&lines);
     }
-    lines.extend(slow_timers(arguments)?);
-    lines.extend(pauses(arguments)?);
+    lines.extend(slow_timers(model)?);
+    lines.extend(pauses(model)?);
     lines.extend(traffic(arguments)?);
-    lines.extend(partitions(arguments)?);
-    lines.extend(manual_failovers(arguments)?);
-    lines.extend(kills_under_load(arguments)?);
+    lines.extend(partitions(model)?);
+    lines.extend(manual_failovers(model)?);
+    lines.extend(kills_under_load(model)?);
     lines.push(group_commit::compare()?);
-    lines.extend(versions::compare_versions(arguments)?);
+    lines.extend(versions::compare_versions(model, |_| true)?);
     tell(arguments, &lines)
+}
+
+/// Compares the failovers of a binary with the measurements of its version.
+fn compare_binary(arguments: &FidelityArguments, path: &Path) -> Result<Vec<FigureComparison>, String> {
+    let binary = rcsim_driver::open(path).map_err(|error| error.to_string())?;
+    let version = rcsim_runner::closest_version(&*binary);
+    let runner = &CaseRunner { arguments, servers: Servers::default().on_all_nodes(binary) };
+    let mut lines = Vec::new();
+    if version == Version::default() {
+        for timeout in &arguments.timeouts {
+            lines.extend(crashes(runner, *timeout)?);
+        }
+        lines.extend(pauses(runner)?);
+    }
+    lines.extend(versions::compare_versions(runner, |measured| measured == version)?);
+    if lines.is_empty() {
+        return Err(format!("no failovers were measured with the version of {}", path.display()));
+    }
+    Ok(lines)
 }
 
 fn tell(arguments: &FidelityArguments, lines: &[FigureComparison]) -> Result<(), String> {
@@ -133,8 +162,8 @@ const STAGES: [(&str, Mark); 7] = [
 const DISTORTED_STAGES: [(&str, Mark); 2] =
     [("slots_reowned_all_ms", Mark::Median), ("state_ok_last_ms", Mark::Median)];
 
-fn crashes(arguments: &FidelityArguments, node_timeout_ms: u64) -> Result<Vec<FigureComparison>, String> {
-    let runs = run_all(arguments, FaultCase::new(MeasuredFault::Kill9, node_timeout_ms));
+fn crashes(runner: &CaseRunner<'_>, node_timeout_ms: u64) -> Result<Vec<FigureComparison>, String> {
+    let runs = runner.run_all_seeds(FaultCase::new(MeasuredFault::Kill9, node_timeout_ms))?;
     let title = format!("kill -9 of a master, NT {node_timeout_ms}");
     let nt = node_timeout_ms.to_string();
     let namespaces = Reference::read("failover_kill9_netns")?.only("node_timeout_ms", &nt);
@@ -151,23 +180,24 @@ fn lost_masters(node_timeout_ms: &str) -> Result<Reference, String> {
 }
 
 /// A timer that runs once a second makes every stage late (LP-8).
-fn slow_timers(arguments: &FidelityArguments) -> Result<Vec<FigureComparison>, String> {
+fn slow_timers(runner: &CaseRunner<'_>) -> Result<Vec<FigureComparison>, String> {
     let figures =
         [("pfail_first_ms", Mark::Near), ("fail_first_ms", Mark::Near), ("promoted_ms", Mark::Near)];
-    let runs = run_all(
-        arguments,
-        FaultCase { hz: 1, start_together: true, ..FaultCase::new(MeasuredFault::Kill9, 1000) },
-    );
+    let runs = runner.run_all_seeds(FaultCase {
+        hz: 1,
+        start_together: true,
+        ..FaultCase::new(MeasuredFault::Kill9, 1000)
+    })?;
     let measured = Reference::read("failover_hz1")?;
     Ok(compare("kill -9 of a master, NT 1000, hz 1", &figures, &runs, &measured))
 }
 
-fn pauses(arguments: &FidelityArguments) -> Result<Vec<FigureComparison>, String> {
-    let runs = run_all(arguments, FaultCase::new(MeasuredFault::Sigstop, 1000));
+fn pauses(runner: &CaseRunner<'_>) -> Result<Vec<FigureComparison>, String> {
+    let runs = runner.run_all_seeds(FaultCase::new(MeasuredFault::Sigstop, 1000))?;
     Ok(compare("SIGSTOP of a master, NT 1000", &STAGES, &runs, &lost_masters("1000")?))
 }
 
-fn partitions(arguments: &FidelityArguments) -> Result<Vec<FigureComparison>, String> {
+fn partitions(runner: &CaseRunner<'_>) -> Result<Vec<FigureComparison>, String> {
     let figures = [
         ("min_pfail_first_ms", Mark::None),
         ("min_state_fail_ms", Mark::None),
@@ -188,14 +218,14 @@ fn partitions(arguments: &FidelityArguments) -> Result<Vec<FigureComparison>, St
         let [low, high] =
             [0.0, 1.0].map(|share| Span::from_millis(heal.quantile(share).unwrap_or(0.0) as u64));
         let fault = MeasuredFault::Partition(low, high);
-        let runs = run_all(arguments, FaultCase::new(fault, node_timeout_ms));
+        let runs = runner.run_all_seeds(FaultCase::new(fault, node_timeout_ms))?;
         let title = format!("a master cut off with its client, NT {node_timeout_ms}");
         lines.extend(compare(&title, &figures, &runs, &measured));
     }
     Ok(lines)
 }
 
-fn manual_failovers(arguments: &FidelityArguments) -> Result<Vec<FigureComparison>, String> {
+fn manual_failovers(runner: &CaseRunner<'_>) -> Result<Vec<FigureComparison>, String> {
     let figures = [
         ("promoted_ms", Mark::None),
         ("old_master_reconf_ms", Mark::None),
@@ -203,15 +233,15 @@ fn manual_failovers(arguments: &FidelityArguments) -> Result<Vec<FigureCompariso
         ("write_pause_ms", Mark::None),
         ("lost_acked", Mark::NoMore),
     ];
-    let runs = run_all(arguments, FaultCase::new(MeasuredFault::ManualFailover, 2000));
+    let runs = runner.run_all_seeds(FaultCase::new(MeasuredFault::ManualFailover, 2000))?;
     let measured = Reference::read("manual_failover_netns")?.only("node_timeout_ms", "2000");
     Ok(compare("CLUSTER FAILOVER under 500 writes/s, NT 2000", &figures, &runs, &measured))
 }
 
-fn kills_under_load(arguments: &FidelityArguments) -> Result<Vec<FigureComparison>, String> {
+fn kills_under_load(runner: &CaseRunner<'_>) -> Result<Vec<FigureComparison>, String> {
     let figures =
         [("unavailable_ms", Mark::Range), ("promoted_ms", Mark::Range), ("lost_acked", Mark::NoMore)];
-    let runs = run_all(arguments, FaultCase::new(MeasuredFault::Kill9UnderLoad, 2000));
+    let runs = runner.run_all_seeds(FaultCase::new(MeasuredFault::Kill9UnderLoad, 2000))?;
     let measured = Reference::read("data_loss_kill9")?.only("node_timeout_ms", "2000");
     Ok(compare("kill -9 of a master under 500 writes/s, NT 2000", &figures, &runs, &measured))
 }
@@ -256,8 +286,17 @@ fn compare(
     figures.iter().map(line).collect()
 }
 
-fn run_all(arguments: &FidelityArguments, case: FaultCase) -> Vec<Figures> {
-    on_threads(arguments, arguments.seeds, |seed| case.run(seed))
+/// Runs fault cases with the model or with a binary.
+struct CaseRunner<'a> {
+    arguments: &'a FidelityArguments,
+    servers: Servers,
+}
+
+impl CaseRunner<'_> {
+    fn run_all_seeds(&self, case: FaultCase) -> Result<Vec<Figures>, String> {
+        let runs = on_threads(self.arguments, self.arguments.seeds, |seed| case.run(seed, &self.servers));
+        runs.into_iter().collect::<Result<_, _>>().map_err(|error| error.to_string())
+    }
 }
 
 /// Calls a function with the seeds from 1 on, on several threads, and returns the results in the order of the seeds.

@@ -8,7 +8,7 @@ use rcsim_engine::Streams;
 use rcsim_observe::summary::{Failover, Millis, Summary};
 use rcsim_observe::{Event, EventKind, OperationOutcome, Place};
 use rcsim_protocol::Version;
-use rcsim_runner::{Keep, Options};
+use rcsim_runner::{Keep, Options, ServerError, Servers};
 use rcsim_scenario::{
     Action, Address, Argument, ClientSpec, DiskContents, Distribution, Entry, Rate, Ratio, Scenario, Span,
     Target, When,
@@ -78,7 +78,7 @@ pub(crate) type Figures = BTreeMap<&'static str, f64>;
 
 impl FaultCase {
     /// Runs the case and reads its figures.
-    pub(crate) fn run(self, seed: u64) -> Figures {
+    pub(crate) fn run(self, seed: u64, servers: &Servers) -> Result<Figures, ServerError> {
         let mut chance = Streams::new(seed).stream("fidelity", &["phase"]);
         let at = SETTLED.saturating_add(Span::from_micros(chance.below_u64(PHASE_US)));
         let length = match self.fault {
@@ -87,7 +87,8 @@ impl FaultCase {
         };
         let length = length.map(Span::from_nanos);
         let options = Options { keep: Keep::All, operations: true, ..Options::seeded(seed) };
-        let summary = rcsim_runner::run(&self.scenario(at, length), &options);
+        let scenario = self.scenario(at, length);
+        let (summary, _) = rcsim_runner::run_with_servers(&scenario, &options, servers, &|| true, &mut ())?;
         let mut figures = Figures::new();
         let is_of_the_fault = |failover: &&Failover| {
             failover.down_at_ms.is_none_or(|Millis(us)| us + 1_000 >= at.as_nanos() / 1_000)
@@ -109,7 +110,7 @@ impl FaultCase {
             MeasuredFault::Kill9Twice => add_both(&summary, &mut figures),
             MeasuredFault::Kill9 | MeasuredFault::Sigstop => {}
         }
-        figures
+        Ok(figures)
     }
 
     fn scenario(self, at: Span, length: Option<Span>) -> Scenario {

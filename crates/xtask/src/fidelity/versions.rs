@@ -6,7 +6,7 @@ use rcsim_scenario::Span;
 use super::case::{FaultCase, MeasuredFault};
 use super::comparison::{FigureComparison, Mark};
 use super::reference::Reference;
-use super::{FidelityArguments, compare, run_all};
+use super::{CaseRunner, compare};
 
 type FigureMarks = &'static [(&'static str, Mark)];
 
@@ -31,13 +31,16 @@ const STAGES: FigureMarks = &[
     ("promoted_ms", Mark::MedianAndShape),
 ];
 
-/// Compares each version with each fault and node timeout that was measured.
-pub(super) fn compare_versions(arguments: &FidelityArguments) -> Result<Vec<FigureComparison>, String> {
+/// Compares each wanted version with each fault and node timeout that was measured.
+pub(super) fn compare_versions(
+    runner: &CaseRunner<'_>,
+    is_wanted: impl Fn(Version) -> bool,
+) -> Result<Vec<FigureComparison>, String> {
     let reference = Reference::read("versions")?;
     // Until the first PFAIL the death of a replica is that of a master, and no version has changed that part.
     let of_replicas = reference.only("fault", "kill9-replica");
     let mut lines = Vec::new();
-    for (version, name, meaning) in Version::ALL {
+    for (version, name, meaning) in Version::ALL.iter().filter(|(version, ..)| is_wanted(*version)) {
         for (word, fault, figures) in FAULTS {
             // A cluster of 9.0 without a write waits longer (DV-37). The simulated one has had some.
             if *version == Version::Valkey90 && word == "kill9" {
@@ -64,7 +67,7 @@ pub(super) fn compare_versions(arguments: &FidelityArguments) -> Result<Vec<Figu
                     ..FaultCase::new(fault, node_timeout_ms)
                 };
                 let title = format!("{meaning}: {word}, NT {node_timeout_ms}");
-                lines.extend(compare(&title, figures, &run_all(arguments, case), &measured));
+                lines.extend(compare(&title, figures, &runner.run_all_seeds(case)?, &measured));
             }
         }
     }
