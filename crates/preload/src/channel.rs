@@ -1,0 +1,303 @@
+//! The memory that the driver shares with a server and its children.
+//!
+//! Only the holder of the baton touches the [`Mailbox`]. The driver writes an [`Order`] and passes the baton to a
+//! process. The process runs until it needs an answer, appends that call to [`Mailbox::calls`], and passes the baton back.
+//! Calls whose result follows from a [`Shortcut`] are appended without waiting, so a typical iteration of the event loop
+//! needs one round trip.
+
+use core::sync::atomic::AtomicU32;
+
+/// The descriptor from which a new process is executed.
+pub const EXECUTABLE_DESCRIPTOR: i32 = 3;
+/// The descriptor from which a new process loads the library.
+pub const LIBRARY_DESCRIPTOR: i32 = 4;
+/// The descriptor from which a new process maps the [`Channel`].
+pub const CHANNEL_DESCRIPTOR: i32 = 5;
+
+/// The maximum number of processes that share a channel; each has a slot, and the server has slot 0.
+pub const SLOTS: usize = 16;
+/// The maximum number of threads in a process.
+pub const THREADS: usize = 160;
+/// Descriptors below this number can have a [`Shortcut`].
+pub const SHORTCUTS: usize = 1024;
+/// The maximum number of bytes that one call reads or writes.
+pub const LARGEST_TRANSFER: usize = 4 << 20;
+/// The size of each byte area. Pages that are never used take no memory.
+const AREA: usize = 2 * LARGEST_TRANSFER;
+
+/// The content of `/proc/self/stat`, with a resident size of 16 MiB. Servers read it ten times a second.
+pub const PROCESS_STATUS: &[u8] =
+    b"1 (server) R 0 1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 0 67108864 4096 0 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0\n";
+
+/// The whole shared memory. All zeros are a valid initial value.
+#[repr(C)]
+pub struct Channel {
+    /// The part that may be used without holding the baton.
+    pub batons: Batons,
+    /// The part that belongs to the holder of the baton.
+    pub mailbox: Mailbox,
+}
+
+/// Futex words. The receiver of the baton finds 1 in its word, and resets it to 0.
+#[repr(C)]
+pub struct Batons {
+    /// The word of the driver.
+    pub driver: AtomicU32,
+    /// The word of each slot.
+    pub processes: [AtomicU32; SLOTS],
+    /// The real process ID of each slot; Linux writes it during a fork.
+    pub real_ids: [AtomicU32; SLOTS],
+}
+
+/// The messages in both directions.
+#[repr(C)]
+pub struct Mailbox {
+    /// The next step of the process that gets the baton.
+    pub order: Order,
+    /// CLOCK_MONOTONIC in ns.
+    pub monotonic_ns: u64,
+    /// CLOCK_REALTIME in ns.
+    pub wall_ns: i64,
+    /// Facts that the driver writes before the process starts.
+    pub setup: Setup,
+    /// Not 0 if the main thread is to answer [`query::NODE_FLAGS`] before each `epoll_wait`.
+    pub wants_node_flags: u64,
+    /// The epoll descriptor to which [`Shortcut::WATCHED`] refers.
+    pub poller: u64,
+    /// The number of valid entries in `shortcuts`.
+    pub shortcut_count: usize,
+    /// The shortcuts of the running process, by descriptor.
+    pub shortcuts: [Shortcut; SHORTCUTS],
+    /// The calls since the last order: each is a [`CallHeader`] followed by its input bytes.
+    pub calls: Area,
+    /// Writes to the memory of the process: each is an address and a length of 8 bytes, followed by the bytes.
+    pub stores: Area,
+    /// Copies of the unread bytes of sockets.
+    pub read_ahead: Area,
+    /// The argument of a query, and then its answer.
+    pub text: Area,
+}
+
+/// A byte buffer with a fixed capacity.
+#[repr(C)]
+pub struct Area {
+    length: usize,
+    bytes: [u8; AREA],
+}
+
+impl Area {
+    /// The content.
+    pub fn bytes(&self) -> &[u8] {
+        &self.bytes[..self.length.min(AREA)]
+    }
+
+    /// The number of bytes that still fit.
+    pub fn room(&self) -> usize {
+        AREA.saturating_sub(self.length)
+    }
+
+    /// Removes the content.
+    pub fn clear(&mut self) {
+        self.length = 0;
+    }
+
+    /// Appends bytes.
+    ///
+    /// # Panics
+    /// They do not fit.
+    pub fn push(&mut self, bytes: &[u8]) {
+        self.bytes[self.length..][..bytes.len()].copy_from_slice(bytes);
+        self.length += bytes.len();
+    }
+}
+
+/// Facts that do not change while a server runs.
+#[repr(C)]
+pub struct Setup {
+    /// The real process ID of the driver.
+    pub driver_id: u64,
+    /// The process ID that the server sees.
+    pub virtual_id: u64,
+    /// The address of each [`Function`] minus the address of the entry point; 0 if the server does not export it.
+    pub functions: [i64; Function::COUNT],
+}
+
+/// An exported function of the server that the library calls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+// `SYMBOLS` has the symbol of each variant.
+#[allow(missing_docs)]
+pub enum Function {
+    DescribeNodes,
+    FreeString,
+    ListNodes,
+    FreeNodeList,
+    NodeInfo,
+    SetResizePolicy,
+    RestoreResizePolicy,
+    ServerInfo,
+    ServerInfoField,
+    FreeServerInfo,
+    SaveSnapshot,
+    UsedMemory,
+}
+
+impl Function {
+    /// The number of variants.
+    pub const COUNT: usize = Self::SYMBOLS.len();
+
+    /// The symbols under which servers export each function.
+    pub const SYMBOLS: [(Self, &[&str]); 12] = [
+        (Self::DescribeNodes, &["clusterGenNodesDescription"]),
+        (Self::FreeString, &["sdsfree"]),
+        (Self::ListNodes, &["RM_GetClusterNodesList", "VM_GetClusterNodesList"]),
+        (Self::FreeNodeList, &["RM_FreeClusterNodesList", "VM_FreeClusterNodesList"]),
+        (Self::NodeInfo, &["RM_GetClusterNodeInfo", "VM_GetClusterNodeInfo"]),
+        (Self::SetResizePolicy, &["dictSetResizeEnabled"]),
+        (Self::RestoreResizePolicy, &["updateDictResizePolicy"]),
+        (Self::ServerInfo, &["RM_GetServerInfo", "VM_GetServerInfo"]),
+        (Self::ServerInfoField, &["RM_ServerInfoGetFieldC", "VM_ServerInfoGetFieldC"]),
+        (Self::FreeServerInfo, &["RM_FreeServerInfo", "VM_FreeServerInfo"]),
+        (Self::SaveSnapshot, &["rdbSave"]),
+        (Self::UsedMemory, &["zmalloc_used_memory"]),
+    ];
+}
+
+/// The next step of a process.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(C)]
+pub struct Order {
+    /// A constant of [`query`], or 0 to continue a thread.
+    pub query: u64,
+    /// The index of the thread that continues.
+    pub thread: usize,
+    /// The result of the thread's call, or [`Order::RESTART`]. After `clone`, the upper half is the index of the new thread
+    /// or the slot of the new process.
+    pub result: i64,
+    /// The signal that the thread handles before its call returns.
+    pub signal: Delivery,
+}
+
+impl Order {
+    /// The result that makes the thread repeat its call after a signal handler.
+    pub const RESTART: i64 = i64::MIN;
+}
+
+/// A signal on its way to its handler.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(C)]
+pub struct Delivery {
+    /// The address of the handler; 0 if there is no signal.
+    pub handler: u64,
+    /// The signal number.
+    pub number: i32,
+    /// `si_code`.
+    pub code: i32,
+    /// `si_pid`.
+    pub sender: i32,
+    /// The signal mask to restore after the handler.
+    pub mask: u64,
+}
+
+/// Allows the library to know the result of calls on one descriptor without asking.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(C)]
+pub struct Shortcut {
+    /// A combination of the constants of this type.
+    pub flags: u32,
+    /// Writes succeed up to this total length.
+    pub write_room: u32,
+    /// The position of the unread bytes in [`Mailbox::read_ahead`].
+    pub read_start: u32,
+    /// The number of unread bytes there.
+    pub read_length: u32,
+}
+
+impl Shortcut {
+    /// The read-ahead holds all unread bytes, so a longer read returns just those.
+    pub const COMPLETE: u32 = 1;
+    /// A read after the read-ahead fails with EAGAIN.
+    pub const THEN_EMPTY: u32 = 2;
+    /// The descriptor can be added to [`Mailbox::poller`].
+    pub const UNWATCHED: u32 = 4;
+    /// The descriptor can be modified in [`Mailbox::poller`], or removed from it.
+    pub const WATCHED: u32 = 8;
+}
+
+/// The fixed part of a call.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CallHeader {
+    /// The number of a system call, or a constant of [`request`].
+    pub number: i64,
+    /// The arguments, as in the registers.
+    pub arguments: [u64; 6],
+    /// The result that the library has already returned, or [`CallHeader::WAITS`].
+    pub predicted: i64,
+    /// The lengths of the two inputs: the memory behind pointer arguments.
+    pub input_lengths: [usize; 2],
+}
+
+impl CallHeader {
+    /// The caller waits for the result.
+    pub const WAITS: i64 = i64::MIN;
+    /// The encoded size in bytes.
+    pub const SIZE: usize = 80;
+
+    /// The bytes of the header.
+    pub fn encode(&self) -> [u8; Self::SIZE] {
+        let [a, b, c, d, e, f] = self.arguments;
+        let [first, second] = self.input_lengths.map(|length| length as u64);
+        let words = [self.number as u64, a, b, c, d, e, f, self.predicted as u64, first, second];
+        let mut bytes = [0; Self::SIZE];
+        bytes.copy_from_slice(words.map(u64::to_ne_bytes).as_flattened());
+        bytes
+    }
+
+    /// The inverse of [`CallHeader::encode`].
+    pub fn decode(bytes: &[u8; Self::SIZE]) -> Self {
+        let (words, _) = bytes.as_chunks();
+        let word = |index: usize| u64::from_ne_bytes(words[index]);
+        Self {
+            number: word(0) as i64,
+            arguments: [word(1), word(2), word(3), word(4), word(5), word(6)],
+            predicted: word(7) as i64,
+            input_lengths: [word(8) as usize, word(9) as usize],
+        }
+    }
+}
+
+/// Calls that Linux does not have.
+pub mod request {
+    /// The library is ready, and waits for permission to run the server.
+    pub const START: i64 = -1;
+    /// The thread has computed for the number of ns in argument 0.
+    pub const COMPUTE: i64 = -2;
+    /// The process is about to fork; argument 0 is its allocated memory in bytes.
+    pub const PREPARE_FORK: i64 = -3;
+    /// `getaddrinfo`. Arguments: name, service, flags, family, and the place for the socket address. The result is the
+    /// length of that address, or an `EAI_` error.
+    pub const RESOLVE: i64 = -4;
+    /// An instruction has raised the signal in argument 0.
+    pub const FAULT: i64 = -5;
+    /// A signal handler has returned; argument 0 is the mask to restore.
+    pub const HANDLER_RETURNED: i64 = -6;
+    /// A query has ended; argument 0 is 1 if it has an answer.
+    pub const ANSWER: i64 = -7;
+    /// Like [`ANSWER`], for the node flags that precede an `epoll_wait`. The caller does not wait.
+    pub const NODE_FLAGS: i64 = -8;
+    /// The C library has read the real clock through the vDSO.
+    pub const REAL_CLOCK: i64 = -9;
+}
+
+/// The values of [`Order::query`].
+pub mod query {
+    /// The text of CLUSTER NODES.
+    pub const NODE_TABLE: u64 = 1;
+    /// The ID and the flags of each node.
+    pub const NODE_FLAGS: u64 = 2;
+    /// Fields of INFO. The argument is the section and then the fields, each followed by a zero byte.
+    pub const INFO: u64 = 3;
+    /// Forks a copy into the slot [`SNAPSHOT_SLOT`]. When the copy gets the baton, it saves an RDB file.
+    pub const SNAPSHOT: u64 = 4;
+    /// The slot that is reserved for [`SNAPSHOT`].
+    pub const SNAPSHOT_SLOT: usize = super::SLOTS - 1;
+}

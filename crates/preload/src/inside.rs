@@ -1,0 +1,49 @@
+//! The code that runs inside a server.
+//!
+//! A seccomp filter turns each system call into SIGSYS (`trap`), whose handler sends it to the driver (`forward`).
+//! Frequent calls, and functions that make no system call, are replaced in the C library instead (`exports`).
+//!
+//! A process has one real thread. The threads of the server are stacks between which the library switches (`threads`),
+//! so nothing here needs a lock, and no state depends on the scheduler of Linux.
+
+mod baton;
+mod clock;
+pub mod exports;
+mod forward;
+mod inputs;
+mod linux;
+mod memory;
+mod queries;
+mod shortcuts;
+pub mod start;
+mod threads;
+mod trap;
+
+use core::cell::Cell;
+use core::ops::Deref;
+
+/// A global variable of the library.
+struct Global<T>(Cell<T>);
+
+// SAFETY: the process has one real thread.
+unsafe impl<T> Sync for Global<T> {}
+
+impl<T> Global<T> {
+    const fn new(value: T) -> Self {
+        Self(Cell::new(value))
+    }
+}
+
+impl<T> Deref for Global<T> {
+    type Target = Cell<T>;
+
+    fn deref(&self) -> &Cell<T> {
+        &self.0
+    }
+}
+
+#[cfg(preloaded)]
+#[panic_handler]
+fn panic(_: &core::panic::PanicInfo<'_>) -> ! {
+    linux::fail("the preloaded library has panicked")
+}

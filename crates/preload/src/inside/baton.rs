@@ -1,0 +1,92 @@
+//! The process's end of the channel: access to the mailbox, and passing the baton.
+
+use core::ptr::null_mut;
+use core::sync::atomic::Ordering;
+
+use super::Global;
+use super::linux::{self, system_call};
+use crate::channel::{Batons, CHANNEL_DESCRIPTOR, Channel, Mailbox};
+
+static CHANNEL: Global<*mut Channel> = Global::new(null_mut());
+static SLOT: Global<usize> = Global::new(0);
+static DRIVER_ID: Global<u64> = Global::new(0);
+
+/// Maps the channel. A new server holds the baton.
+pub(super) fn connect() {
+    const READ_AND_WRITE: u64 = 3;
+    const MAP_SHARED: u64 = 1;
+    let arguments = [0, size_of::<Channel>() as u64, READ_AND_WRITE, MAP_SHARED, CHANNEL_DESCRIPTOR as u64];
+    // SAFETY: the kernel chooses a free address.
+    let address = unsafe { system_call(linux::MMAP, arguments) };
+    if address < 0 {
+        linux::fail("cannot map the memory that is shared with rcsim");
+    }
+    CHANNEL.set(address as *mut Channel);
+    DRIVER_ID.set(with_mailbox(|mailbox| mailbox.setup.driver_id));
+    die_with_driver();
+}
+
+pub(super) fn is_connected() -> bool {
+    !CHANNEL.get().is_null()
+}
+
+/// Lends the mailbox. `action` must neither pass the baton nor call this function.
+pub(super) fn with_mailbox<T>(action: impl FnOnce(&mut Mailbox) -> T) -> T {
+    // SAFETY: the channel stays mapped, and code of this process only runs while the process holds the baton.
+    action(unsafe { &mut (*CHANNEL.get()).mailbox })
+}
+
+fn batons() -> &'static Batons {
+    // SAFETY: the channel stays mapped, and this part of it consists of atomics.
+    unsafe { &(*CHANNEL.get()).batons }
+}
+
+/// Passes the baton to the driver, and waits until it comes back.
+pub(super) fn pass() {
+    const FUTEX_WAKE: u64 = 1;
+    let word = &batons().driver;
+    word.store(1, Ordering::Release);
+    // SAFETY: the address is that of a futex word.
+    unsafe { system_call(linux::FUTEX, [word.as_ptr() as u64, FUTEX_WAKE, 1]) };
+    wait();
+}
+
+fn wait() {
+    const FUTEX_WAIT: u64 = 0;
+    let word = &batons().processes[SLOT.get()];
+    while word.swap(0, Ordering::Acquire) == 0 {
+        // SAFETY: the address is that of a futex word.
+        unsafe { system_call(linux::FUTEX, [word.as_ptr() as u64, FUTEX_WAIT, 0]) };
+    }
+}
+
+/// Forks into a free slot. Returns `false` in the parent, and `true` in the child once that has got the baton.
+pub(super) fn fork(slot: usize) -> bool {
+    // The child becomes a child of the driver, which can thus reap it even after the server has been killed.
+    const CLONE_PARENT: u64 = 0x8000;
+    const CLONE_PARENT_SETTID: u64 = 0x10_0000;
+    const SIGCHLD: u64 = 17;
+    let real_id = batons().real_ids[slot].as_ptr() as u64;
+    // SAFETY: the child gets a copy of the memory, and Linux writes its ID to an atomic.
+    let result =
+        unsafe { system_call(linux::CLONE, [CLONE_PARENT | CLONE_PARENT_SETTID | SIGCHLD, 0, real_id]) };
+    if result < 0 {
+        linux::fail("the operating system refused to fork the server");
+    }
+    if result == 0 {
+        SLOT.set(slot);
+        die_with_driver();
+        wait();
+    }
+    result == 0
+}
+
+fn die_with_driver() {
+    const PR_SET_PDEATHSIG: u64 = 1;
+    const SIGKILL: u64 = 9;
+    linux::set_attribute(PR_SET_PDEATHSIG, SIGKILL);
+    // SAFETY: the call has no arguments.
+    if unsafe { system_call(linux::GETPPID, []) } as u64 != DRIVER_ID.get() {
+        linux::fail("rcsim has ended");
+    }
+}

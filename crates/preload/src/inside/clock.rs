@@ -1,0 +1,71 @@
+//! Reads the virtual clocks, and lets virtual time pass in loops that never block.
+//!
+//! Computing takes no virtual time, so a loop that waits for the clock would never end. Real processor time differs
+//! from run to run; the number of clock reads does not. The main thread is therefore charged for them in two ways:
+//!
+//! * Each batch of reads within one iteration of the event loop costs about as much as the commands that make them.
+//! * A series of monotonic reads from the same stack frame is a loop that watches its time limit, as a script does.
+//!
+//! Both prices rise as the loop continues, so that an endless loop reaches any time limit quickly.
+
+use super::baton::with_mailbox;
+use super::{Global, forward, queries, threads};
+use crate::channel::request;
+
+const BATCH: u64 = 4096;
+const FIRST_BATCH_NS: u64 = 1_000_000;
+const FREE_REPEATS: u64 = 32;
+/// Each further repeat costs this much more than the one before.
+const REPEAT_STEP_NS: u64 = 8_000;
+const HIGHEST_PRICE_NS: u64 = 50_000_000;
+
+static READS: Global<u64> = Global::new(0);
+static REPEATS: Global<u64> = Global::new(0);
+static LAST_FRAME: Global<usize> = Global::new(0);
+
+pub(super) const REALTIME: i32 = 0;
+const MONOTONIC: i32 = 1;
+const MONOTONIC_RAW: i32 = 4;
+const REALTIME_COARSE: i32 = 5;
+const MONOTONIC_COARSE: i32 = 6;
+const BOOTTIME: i32 = 7;
+
+/// The time of a clock in ns; `None` for clocks that the driver answers. `frame` is an address on the caller's stack.
+pub(super) fn read(clock: i32, frame: usize) -> Option<i64> {
+    match clock {
+        REALTIME => charge(None),
+        MONOTONIC | MONOTONIC_RAW | BOOTTIME => charge(Some(frame)),
+        // The allocator reads the coarse clock, at moments that depend on addresses and on queries.
+        REALTIME_COARSE | MONOTONIC_COARSE => {}
+        _ => return None,
+    }
+    let is_wall = matches!(clock, REALTIME | REALTIME_COARSE);
+    Some(with_mailbox(|mailbox| if is_wall { mailbox.wall_ns } else { mailbox.monotonic_ns as i64 }))
+}
+
+/// Resets the prices, because the thread is about to wait.
+pub(super) fn end_iteration() {
+    READS.set(0);
+    end_series();
+}
+
+/// Ends a series of reads, because the thread has done something else.
+pub(super) fn end_series() {
+    LAST_FRAME.set(0);
+}
+
+fn charge(frame: Option<usize>) {
+    if threads::current() != threads::MAIN || queries::is_running() {
+        return;
+    }
+    let is_repeat = frame == Some(LAST_FRAME.replace(frame.unwrap_or(0)));
+    REPEATS.set(if is_repeat { REPEATS.get() + 1 } else { 0 });
+    READS.set(READS.get() + 1);
+    let mut price = REPEATS.get().saturating_sub(FREE_REPEATS) * REPEAT_STEP_NS;
+    if READS.get().is_multiple_of(BATCH) {
+        price += FIRST_BATCH_NS + READS.get() / BATCH * FIRST_BATCH_NS / 8;
+    }
+    if price > 0 {
+        forward::request(request::COMPUTE, price.min(HIGHEST_PRICE_NS));
+    }
+}

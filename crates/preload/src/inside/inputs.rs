@@ -1,0 +1,64 @@
+//! The memory that each system call reads. The library copies it into the channel, so the driver needs no access to the
+//! process.
+
+use core::ffi::CStr;
+use core::slice;
+
+use super::linux::*;
+use crate::channel::{LARGEST_TRANSFER, request};
+
+/// The memory behind up to two pointer arguments. A null pointer gives no bytes.
+///
+/// # Safety
+/// The arguments must be valid for the call, and the result must not be used after the call.
+pub(super) unsafe fn of_call(number: i64, arguments: &[u64; 6]) -> [&'static [u8]; 2] {
+    const FUTEX_WAIT: u64 = 0;
+    const FUTEX_WAIT_BITSET: u64 = 9;
+    const PR_SET_NAME: u64 = 15;
+    const FIONBIO: u64 = 0x5421;
+    const TIME: u64 = 16;
+    const NONE: &[u8] = &[];
+    // SAFETY: the table below names only memory that Linux would read too.
+    let sized = |index: usize, length: u64| unsafe { bytes(arguments[index], length) };
+    let string = |index: usize| match arguments[index] {
+        0 => NONE,
+        // SAFETY: as above.
+        address => unsafe { CStr::from_ptr(address as *const _) }.to_bytes(),
+    };
+    let [first, second, third, ..] = *arguments;
+    match number {
+        WRITE | PWRITE | SENDTO => [sized(1, third), NONE],
+        CONNECT | BIND => [sized(1, u64::from(third as u32)), NONE],
+        OPEN | STAT | LSTAT | ACCESS | TRUNCATE | CHDIR | MKDIR | RMDIR | UNLINK => [string(0), NONE],
+        OPENAT | MKDIRAT | NEWFSTATAT | UNLINKAT | FACCESSAT => [string(1), NONE],
+        RENAME | request::RESOLVE => [string(0), string(1)],
+        RENAMEAT => [string(1), string(3)],
+        ACCEPT | ACCEPT4 | GETSOCKNAME | GETPEERNAME => [sized(2, 4), NONE],
+        SETSOCKOPT => [sized(3, u64::from(arguments[4] as u32)), NONE],
+        IOCTL if second == FIONBIO => [sized(2, 4), NONE],
+        EPOLL_CTL => [sized(3, 12), NONE],
+        POLL => [sized(0, second * 8), NONE],
+        PPOLL => [sized(0, second * 8), sized(2, TIME)],
+        SELECT | PSELECT => [sized(1, u64::from(first as u32).div_ceil(64) * 8), sized(4, TIME)],
+        FUTEX if matches!(second & 0x7f, FUTEX_WAIT | FUTEX_WAIT_BITSET) => [sized(0, 4), sized(3, TIME)],
+        NANOSLEEP => [sized(0, TIME), NONE],
+        CLOCK_NANOSLEEP => [sized(2, TIME), NONE],
+        SETITIMER => [sized(1, 2 * TIME), NONE],
+        RT_SIGACTION => [sized(1, 32), NONE],
+        RT_SIGPROCMASK => [sized(1, 8), NONE],
+        PRCTL if first == PR_SET_NAME => [string(1), NONE],
+        _ => [NONE, NONE],
+    }
+}
+
+/// At most [`LARGEST_TRANSFER`] bytes at an address.
+///
+/// # Safety
+/// The address must be 0, or valid for `length` bytes as long as the result is used.
+pub(super) unsafe fn bytes(address: u64, length: u64) -> &'static [u8] {
+    if address == 0 {
+        return &[];
+    }
+    // SAFETY: the caller vouches for the memory.
+    unsafe { slice::from_raw_parts(address as *const u8, LARGEST_TRANSFER.min(length as usize)) }
+}

@@ -1,0 +1,181 @@
+//! Answers queries by calling exported functions of the server.
+//!
+//! A query runs on a stack of its own with the thread-local storage of the main thread. It thus leaves no trace on the
+//! server's stacks, and can be abandoned if it crashes.
+
+use core::ffi::{CStr, c_char, c_void};
+use core::mem::transmute_copy;
+use core::ptr::{null, null_mut};
+
+use super::baton::{self, with_mailbox};
+use super::{Global, forward, linux, memory, threads};
+use crate::channel::{Function, query, request};
+
+static ENTRY_POINT: Global<u64> = Global::new(0);
+static STACK_TOP: Global<u64> = Global::new(0);
+static CALLER_STACK: Global<u64> = Global::new(0);
+/// The running query, or 0.
+static RUNNING: Global<u64> = Global::new(0);
+static HAS_ANSWER: Global<bool> = Global::new(false);
+
+pub(super) fn prepare(entry_point: u64) {
+    ENTRY_POINT.set(entry_point);
+    STACK_TOP.set(memory::map_stack());
+}
+
+pub(super) fn is_running() -> bool {
+    RUNNING.get() != 0
+}
+
+/// Runs a query, and returns whether the mailbox has its answer.
+pub(super) fn answer(query: u64) -> bool {
+    threads::use_storage_of(threads::MAIN);
+    RUNNING.set(query);
+    HAS_ANSWER.set(false);
+    // SAFETY: `errno` is valid, and no other query uses the stack. A function expects rsp 8 bytes below a multiple of 16.
+    unsafe {
+        let errno = *linux::errno();
+        let stack = threads::prepare_stack(STACK_TOP.get() - 8, run as *const () as u64);
+        threads::switch_stack(CALLER_STACK.as_ptr(), stack);
+        *linux::errno() = errno;
+    }
+    RUNNING.set(0);
+    threads::use_storage_of(threads::current());
+    HAS_ANSWER.get()
+}
+
+/// Leaves the running query.
+pub(super) fn abandon() -> ! {
+    let mut unused = 0;
+    // SAFETY: `answer` has saved this stack pointer, and waits there.
+    unsafe { threads::switch_stack(&raw mut unused, CALLER_STACK.get()) };
+    unreachable!("nothing switches to an abandoned query")
+}
+
+extern "C" fn run() -> ! {
+    // SAFETY: the driver asks only after the server has started, and asks about nodes only in cluster mode.
+    let answer = unsafe {
+        match RUNNING.get() {
+            query::NODE_TABLE => node_table(),
+            query::NODE_FLAGS => node_flags(),
+            query::INFO => info(),
+            query::SNAPSHOT => snapshot(),
+            _ => None,
+        }
+    };
+    HAS_ANSWER.set(answer.is_some());
+    abandon()
+}
+
+/// The memory that the server has allocated, in bytes; 0 if it does not tell.
+pub(super) fn used_memory() -> u64 {
+    // SAFETY: this is the signature of the function, which only reads counters.
+    unsafe { function::<extern "C" fn() -> u64>(Function::UsedMemory) }.map_or(0, |used_memory| used_memory())
+}
+
+/// # Safety
+/// `F` must be a function pointer with the signature of the function.
+unsafe fn function<F>(function: Function) -> Option<F> {
+    let offset = with_mailbox(|mailbox| mailbox.setup.functions[function as usize]);
+    // SAFETY: the caller vouches for the type.
+    (offset != 0).then(|| unsafe { transmute_copy(&ENTRY_POINT.get().wrapping_add_signed(offset)) })
+}
+
+fn clear_answer() {
+    with_mailbox(|mailbox| mailbox.text.clear());
+}
+
+fn append_answer(parts: &[&[u8]]) -> Option<()> {
+    with_mailbox(|mailbox| {
+        parts.iter().try_for_each(|part| (part.len() <= mailbox.text.room()).then(|| mailbox.text.push(part)))
+    })
+}
+
+/// # Safety
+/// The server must have initialised its cluster state.
+unsafe fn node_table() -> Option<()> {
+    // SAFETY: the parameters differ between releases, but in all of them zeros ask for every node with its plain port.
+    // The result is a string of the server, which ends with a zero byte.
+    unsafe {
+        let describe: extern "C" fn(usize, usize, usize) -> *mut c_char = function(Function::DescribeNodes)?;
+        let free: extern "C" fn(*mut c_char) = function(Function::FreeString)?;
+        let text = describe(0, 0, 0);
+        clear_answer();
+        let answer = append_answer(&[CStr::from_ptr(text).to_bytes()]);
+        free(text);
+        answer
+    }
+}
+
+/// # Safety
+/// The server must have initialised its cluster state.
+unsafe fn node_flags() -> Option<()> {
+    type Id = *const [u8; 40];
+    type NodeInfo = extern "C" fn(*mut c_void, Id, *mut c_char, *mut c_char, *mut i32, *mut i32) -> i32;
+    const FORBID_RESIZING: i32 = 2;
+    // SAFETY: these are the signatures of the module API, whose functions for nodes do not use their context.
+    unsafe {
+        let list: extern "C" fn(*mut c_void, *mut usize) -> *mut Id = function(Function::ListNodes)?;
+        let free: extern "C" fn(*mut Id) = function(Function::FreeNodeList)?;
+        let node_info: NodeInfo = function(Function::NodeInfo)?;
+        let set_resize_policy: extern "C" fn(i32) = function(Function::SetResizePolicy)?;
+        let restore_resize_policy: extern "C" fn() = function(Function::RestoreResizePolicy)?;
+        let mut count = 0;
+        let ids = list(null_mut(), &raw mut count);
+        if ids.is_null() {
+            return None;
+        }
+        clear_answer();
+        // A lookup would otherwise advance the rehashing of the node table, and so change the order of gossip.
+        set_resize_policy(FORBID_RESIZING);
+        let answer = (0..count).map(|index| *ids.add(index)).try_for_each(|id| {
+            let mut flags = 0;
+            node_info(null_mut(), id, null_mut(), null_mut(), null_mut(), &raw mut flags);
+            let digits = [100, 10, 1].map(|unit| b'0' + (flags / unit % 10) as u8);
+            let zeros = digits[..2].iter().take_while(|&&digit| digit == b'0').count();
+            append_answer(&[&*id, b" ", &digits[zeros..], b"\n"])
+        });
+        restore_resize_policy();
+        free(ids);
+        answer
+    }
+}
+
+/// # Safety
+/// The server must have started.
+unsafe fn info() -> Option<()> {
+    let mut names = [0; 4096];
+    let length = with_mailbox(|mailbox| {
+        let argument = mailbox.text.bytes();
+        names.get_mut(..argument.len()).map(|names| names.copy_from_slice(argument))?;
+        Some(argument.len())
+    })?;
+    let mut names = names[..length].split_inclusive(|&byte| byte == 0).flat_map(CStr::from_bytes_with_nul);
+    // SAFETY: these are the signatures of the module API, which allows a null context here.
+    unsafe {
+        let collect: extern "C" fn(*mut c_void, *const c_char) -> *mut c_void = function(Function::ServerInfo)?;
+        let field: extern "C" fn(*mut c_void, *const c_char) -> *const c_char = function(Function::ServerInfoField)?;
+        let free: extern "C" fn(*mut c_void, *mut c_void) = function(Function::FreeServerInfo)?;
+        let section = collect(null_mut(), names.next()?.as_ptr());
+        clear_answer();
+        let answer = names.try_for_each(|name| match field(section, name.as_ptr()) {
+            value if value.is_null() => Some(()),
+            value => append_answer(&[name.to_bytes(), b":", CStr::from_ptr(value).to_bytes(), b"\n"]),
+        });
+        free(null_mut(), section);
+        answer
+    }
+}
+
+/// # Safety
+/// The server must have started.
+unsafe fn snapshot() -> Option<()> {
+    // SAFETY: this is the signature of the function; older releases lack the last parameter, and ignore it.
+    let save: extern "C" fn(i32, *const c_char, *const c_void, i32) -> i32 = unsafe { function(Function::SaveSnapshot) }?;
+    if baton::fork(query::SNAPSHOT_SLOT) {
+        let is_saved = save(0, c"snapshot.rdb".as_ptr(), null(), 0) == 0;
+        // The driver kills the copy instead of answering.
+        forward::request(request::ANSWER, is_saved.into());
+    }
+    Some(())
+}

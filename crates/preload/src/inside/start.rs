@@ -1,0 +1,82 @@
+//! The constructor of the library, which runs before any code of the server.
+
+use core::ffi::c_char;
+
+use super::baton::{self, with_mailbox};
+use super::linux::{self, system_call};
+use super::{forward, queries, threads, trap};
+use crate::channel::{CHANNEL_DESCRIPTOR, request};
+
+#[cfg(preloaded)]
+#[used]
+#[unsafe(link_section = ".init_array")]
+static CONSTRUCTOR: unsafe extern "C" fn(i32, *const *const c_char, *const *const c_char) = start;
+
+/// Takes over the process, and waits until the driver lets it run.
+///
+/// # Safety
+/// Only the dynamic loader may call this, with the arguments of `main`.
+pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environment: *const *const c_char) {
+    const AT_ENTRY: u64 = 9;
+    const AT_SYSINFO_EHDR: u64 = 33;
+    const PR_SET_NAME: u64 = 15;
+    const PR_SET_PTRACER: u64 = 0x5961_6d61;
+    const RLIMIT_CORE: u64 = 4;
+
+    baton::connect();
+    // Any process of the same user may attach a debugger.
+    linux::set_attribute(PR_SET_PTRACER, u64::MAX);
+    // SAFETY: there is always a program name.
+    linux::set_attribute(PR_SET_NAME, unsafe { *arguments } as u64);
+    // A limit of 1 byte also stops core dumps that go to a pipe, which ignore a limit of 0.
+    let core_limit = [1_u64, 1];
+    // SAFETY: the array has the layout of `rlimit`, and nothing uses the descriptors that rcsim has leaked to us.
+    unsafe {
+        system_call(linux::SETRLIMIT, [RLIMIT_CORE, core_limit.as_ptr() as u64]);
+        system_call(linux::CLOSE_RANGE, [CHANNEL_DESCRIPTOR as u64, u32::MAX.into()]);
+    }
+    threads::register_main();
+    replace_real_thread_state();
+    // SAFETY: the environment is the one on the initial stack.
+    let [entry_point, vdso] = [AT_ENTRY, AT_SYSINFO_EHDR].map(|key| unsafe { auxiliary_value(environment, key) });
+    queries::prepare(entry_point);
+    trap::install(vdso);
+    forward::request(request::START, 0);
+}
+
+/// Replaces the values that differ from run to run in the main thread's control block: they appear in crash reports.
+fn replace_real_thread_state() {
+    const CANARY_OFFSET: u64 = 0x28;
+    const POINTER_GUARD_OFFSET: u64 = 0x30;
+    const THREAD_ID_OFFSET: u64 = 0x2d0;
+    unsafe extern "C" {
+        static environ: *const *const c_char;
+    }
+    let block = threads::storage();
+    // SAFETY: the offsets lie in glibc's control block. The ID is replaced only if it is found there. The two secrets
+    // are replaced only if the C library has not been initialised, so that nothing has used them yet.
+    unsafe {
+        let id = (block + THREAD_ID_OFFSET) as *mut u32;
+        if i64::from(*id) == system_call(linux::GETPID, []) {
+            *id = with_mailbox(|mailbox| mailbox.setup.virtual_id) as u32;
+        }
+        if environ.is_null() {
+            *((block + CANARY_OFFSET) as *mut u64) = 0x5ca1_ab1e_c0ff_ee00;
+            *((block + POINTER_GUARD_OFFSET) as *mut u64) = 0x0ddb_a115_0dec_ade5;
+        }
+    }
+}
+
+/// An entry of the auxiliary vector, or 0.
+///
+/// # Safety
+/// `environment` must be the array on the initial stack, which the vector follows.
+unsafe fn auxiliary_value(environment: *const *const c_char, key: u64) -> u64 {
+    // SAFETY: a null pointer ends the environment, and the key 0 ends the vector.
+    unsafe {
+        let variables = (0..).take_while(|&index| !(*environment.add(index)).is_null()).count();
+        let vector = environment.add(variables + 1).cast::<[u64; 2]>();
+        let mut entries = (0..).map(|index| *vector.add(index)).take_while(|entry| entry[0] != 0);
+        entries.find(|entry| entry[0] == key).map_or(0, |entry| entry[1])
+    }
+}

@@ -1,0 +1,107 @@
+//! The threads of the server, as stacks on the one real thread.
+//!
+//! The C library still creates the stack and the thread-local storage of each thread; only `clone` is replaced.
+
+use core::arch::{asm, naked_asm};
+
+use super::Global;
+use super::linux::{self, system_call};
+use crate::channel::THREADS;
+
+struct Thread {
+    /// Saved while the thread does not run.
+    stack_pointer: Global<u64>,
+    /// The base of the thread-local storage.
+    storage: Global<u64>,
+    /// The word that is cleared when the thread ends; `pthread_join` waits for that.
+    id_address: Global<u64>,
+}
+
+static TABLE: [Thread; THREADS] = [const {
+    Thread { stack_pointer: Global::new(0), storage: Global::new(0), id_address: Global::new(0) }
+}; THREADS];
+static CURRENT: Global<usize> = Global::new(MAIN);
+
+/// The index of the main thread.
+pub(super) const MAIN: usize = 0;
+
+pub(super) fn register_main() {
+    TABLE[MAIN].storage.set(storage());
+}
+
+pub(super) fn current() -> usize {
+    CURRENT.get()
+}
+
+/// The base of the current thread-local storage.
+pub(super) fn storage() -> u64 {
+    let base;
+    // SAFETY: the ABI puts a pointer to the storage into its first word.
+    unsafe { asm!("mov {}, fs:0", out(reg) base, options(nostack, readonly)) };
+    base
+}
+
+/// Registers a thread that will continue at `entry`, as the child does after `clone`.
+///
+/// # Safety
+/// The arguments must be valid for `clone`, and `entry` must be the instruction after that call.
+pub(super) unsafe fn create(index: usize, &[_, stack, _, id_address, storage, _]: &[u64; 6], entry: u64) {
+    let thread = &TABLE[index];
+    // SAFETY: the stack belongs to the new thread.
+    thread.stack_pointer.set(unsafe { prepare_stack(stack, entry) });
+    thread.storage.set(storage);
+    thread.id_address.set(id_address);
+}
+
+/// Marks the current thread as ended. No other thread runs before its `exit` has reached the driver.
+pub(super) fn clear_id() {
+    // SAFETY: the address is null, or `clone` was given it for this purpose.
+    if let Some(id) = unsafe { (TABLE[current()].id_address.get() as *mut u32).as_mut() } {
+        *id = 0;
+    }
+}
+
+/// Continues another thread, and returns when some thread switches back.
+pub(super) fn switch_to(index: usize) {
+    let previous = CURRENT.replace(index);
+    use_storage_of(index);
+    // SAFETY: the driver names only threads that were created and have not ended.
+    unsafe { switch_stack(TABLE[previous].stack_pointer.as_ptr(), TABLE[index].stack_pointer.get()) };
+}
+
+pub(super) fn use_storage_of(index: usize) {
+    const ARCH_SET_FS: u64 = 0x1002;
+    let base = TABLE[index].storage.get();
+    if base != storage() {
+        // SAFETY: the C library has prepared this storage, and the library itself has no thread-local variables.
+        unsafe { system_call(linux::ARCH_PRCTL, [ARCH_SET_FS, base]) };
+    }
+}
+
+/// Returns a stack pointer with which [`switch_stack`] jumps to `entry`, with `top` in rsp and 0 in rax.
+///
+/// # Safety
+/// The memory below `top` must be an unused stack.
+pub(super) unsafe fn prepare_stack(top: u64, entry: u64) -> u64 {
+    let frame = [0, 0, 0, 0, 0, 0, entry];
+    let address = top - size_of_val(&frame) as u64;
+    // SAFETY: the caller vouches for the memory.
+    unsafe { (address as *mut [u64; 7]).write(frame) };
+    address
+}
+
+/// Saves the registers that a function must preserve, and restores those of another stack.
+///
+/// # Safety
+/// `target` must come from [`prepare_stack`] or from an earlier `saved`, and may be used only once.
+#[unsafe(naked)]
+pub(super) unsafe extern "C" fn switch_stack(saved: *mut u64, target: u64) {
+    naked_asm!(
+        "push rbp; push rbx; push r12; push r13; push r14; push r15",
+        "mov [rdi], rsp",
+        "mov rsp, rsi",
+        "pop r15; pop r14; pop r13; pop r12; pop rbx; pop rbp",
+        "xor eax, eax",
+        "ret",
+    )
+}

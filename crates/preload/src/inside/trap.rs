@@ -1,0 +1,182 @@
+//! The seccomp filter and the handlers of real signals.
+//!
+//! The server's own signal handlers and masks exist only in the driver, so it cannot block or replace these handlers.
+
+use core::arch::naked_asm;
+use core::ops::Range;
+
+use super::baton::{self, with_mailbox};
+use super::forward::{self, Interruption};
+use super::linux::{self, Context, SignalInfo, system_call};
+use super::{Global, clock, memory, queries, threads};
+use crate::channel::request;
+
+const SIGSYS: u64 = 31;
+/// SIGILL, SIGTRAP, SIGBUS, SIGFPE and SIGSEGV.
+const FAULTS: [u64; 5] = [4, 5, 7, 8, 11];
+
+/// Calls that only concern the memory of the process, and whose result is the same on every machine.
+const HARMLESS: [i64; 6] =
+    [linux::RT_SIGRETURN, linux::MADVISE, linux::MUNMAP, linux::MPROTECT, linux::MREMAP, linux::BRK];
+
+static VDSO: Global<u64> = Global::new(0);
+
+/// From here on, no system call of the server reaches Linux. `vdso` is the address of the vDSO.
+pub(super) fn install(vdso: u64) {
+    const SIG_SETMASK: u64 = 2;
+    const PR_SET_TSC: u64 = 26;
+    const PR_TSC_SIGSEGV: u64 = 2;
+    VDSO.set(vdso);
+    set_handler(SIGSYS, on_system_call);
+    FAULTS.into_iter().for_each(|signal| set_handler(signal, on_fault));
+    let empty_mask = 0_u64;
+    // SAFETY: the pointer is valid for the 8 bytes of a mask.
+    unsafe { system_call(linux::RT_SIGPROCMASK, [SIG_SETMASK, &raw const empty_mask as u64, 0, 8]) };
+    linux::set_attribute(PR_SET_TSC, PR_TSC_SIGSEGV);
+    install_filter();
+}
+
+fn set_handler(signal: u64, handler: extern "C" fn(i32, *mut SignalInfo, *mut Context)) {
+    const SA_SIGINFO: u64 = 4;
+    const SA_RESTORER: u64 = 0x400_0000;
+    // Handlers nest, and switch to other threads.
+    const SA_NODEFER: u64 = 0x4000_0000;
+    let restorer = __restore_rt as *const () as u64 + 1;
+    let action = [handler as *const () as u64, SA_SIGINFO | SA_RESTORER | SA_NODEFER, restorer, 0];
+    // SAFETY: the array has the layout of the kernel's `sigaction`.
+    unsafe { system_call(linux::RT_SIGACTION, [signal, action.as_ptr() as u64, 0, 8]) };
+}
+
+/// Returns from a signal handler. Unwinders recognise a signal frame by these exact instructions, and gdb also by this
+/// name. They look up the byte before a return address, so the `nop` keeps that byte out of the preceding function.
+#[unsafe(naked)]
+unsafe extern "C" fn __restore_rt() {
+    naked_asm!("nop", "mov rax, 15", "syscall")
+}
+
+/// An instruction of a classic BPF program: the operation, two relative jumps, and a constant.
+#[derive(Clone, Copy)]
+#[repr(C)]
+struct Instruction(u16, u8, u8, u32);
+
+fn install_filter() {
+    const LOAD: u16 = 0x20;
+    const JUMP_IF_EQUAL: u16 = 0x15;
+    const RETURN: u16 = 0x06;
+    const ALLOW: Instruction = Instruction(RETURN, 0, 0, 0x7fff_0000);
+    const TRAP: Instruction = Instruction(RETURN, 0, 0, 0x3_0000);
+    const PR_SET_NO_NEW_PRIVS: u64 = 38;
+    const SET_MODE_FILTER: u64 = 1;
+    // The filter is no security boundary, so it need not turn on the slow mitigations of speculative execution.
+    const SPEC_ALLOW: u64 = 4;
+
+    let address = linux::permitted_address();
+    let mut program = [TRAP; 8 + HARMLESS.len()];
+    // The offsets are those of `seccomp_data`: the instruction pointer at 8, and the call's number at 0.
+    program[..6].copy_from_slice(&[
+        Instruction(LOAD, 0, 0, 8),
+        Instruction(JUMP_IF_EQUAL, 0, 3, address as u32),
+        Instruction(LOAD, 0, 0, 12),
+        Instruction(JUMP_IF_EQUAL, 0, 1, (address >> 32) as u32),
+        ALLOW,
+        Instruction(LOAD, 0, 0, 0),
+    ]);
+    for (index, number) in HARMLESS.into_iter().enumerate() {
+        program[6 + index] = Instruction(JUMP_IF_EQUAL, (HARMLESS.len() - index) as u8, 0, number as u32);
+    }
+    program[7 + HARMLESS.len()] = ALLOW;
+
+    let description = [program.len() as u64, program.as_ptr() as u64];
+    linux::set_attribute(PR_SET_NO_NEW_PRIVS, 1);
+    // SAFETY: `description` has the layout of `sock_fprog`.
+    if unsafe { system_call(linux::SECCOMP, [SET_MODE_FILTER, SPEC_ALLOW, description.as_ptr() as u64]) } != 0 {
+        linux::fail("cannot install a seccomp filter; it needs Linux 4.17 or later, and no emulator");
+    }
+}
+
+extern "C" fn on_system_call(_: i32, info: *mut SignalInfo, context: *mut Context) {
+    // SAFETY: Linux passes a valid context.
+    let registers = unsafe { (*context).registers };
+    let number = registers[Context::RAX] as i64;
+    let arguments = Context::ARGUMENTS.map(|index| registers[index]);
+    // SAFETY: the server has made this call with these arguments.
+    let forward = || unsafe { forward::call(number, arguments, Interruption { info, context }) };
+    let result = match number {
+        // SAFETY: as above.
+        linux::MMAP if arguments[3] & memory::MAP_ANONYMOUS != 0 => unsafe { memory::map(arguments) },
+        // SAFETY: as above.
+        linux::CLONE => unsafe { finish_clone(forward(), &arguments, registers[Context::RIP]) },
+        linux::EXIT => {
+            threads::clear_id();
+            forward()
+        }
+        _ => forward(),
+    };
+    // SAFETY: Linux passes a valid context.
+    unsafe { (*context).registers[Context::RAX] = result as u64 };
+}
+
+/// Creates the thread or the process that the driver has granted.
+///
+/// # Safety
+/// The arguments must be valid for `clone`, and `entry` must be the instruction after that call.
+unsafe fn finish_clone(result: i64, arguments: &[u64; 6], entry: u64) -> i64 {
+    const CLONE_THREAD: u64 = 0x1_0000;
+    const CLONE_CHILD_SETTID: u64 = 0x100_0000;
+    if result < 0 {
+        return result;
+    }
+    let (place, id) = ((result >> 32) as usize, result as u32);
+    if arguments[0] & CLONE_THREAD != 0 {
+        // SAFETY: the caller vouches for the arguments.
+        unsafe { threads::create(place, arguments, entry) };
+    } else if baton::fork(place) {
+        if arguments[0] & CLONE_CHILD_SETTID != 0 {
+            // SAFETY: as above.
+            unsafe { (arguments[3] as *mut u32).write(id) };
+        }
+        clock::end_iteration();
+        return 0;
+    }
+    id.into()
+}
+
+extern "C" fn on_fault(signal: i32, info: *mut SignalInfo, context: *mut Context) {
+    const SI_KERNEL: i32 = 0x80;
+    // SAFETY: Linux passes valid pointers.
+    if unsafe { (*info).code == SI_KERNEL && emulate_timestamp(&mut (*context).registers) } {
+        return;
+    }
+    if queries::is_running() {
+        queries::abandon();
+    }
+    // SAFETY: no argument is a pointer.
+    unsafe { forward::call(request::FAULT, linux::pad([signal as u64]), Interruption { info, context }) };
+}
+
+/// Executes `rdtsc` or `rdtscp` with a counter of 1 GHz, if the thread has stopped at one of them.
+///
+/// # Safety
+/// The instruction pointer must point to an instruction.
+unsafe fn emulate_timestamp(registers: &mut [u64; 23]) -> bool {
+    const VDSO_SIZE: u64 = 0x4000;
+    let address = registers[Context::RIP];
+    // SAFETY: each byte is read only if the bytes before it show that the instruction continues.
+    let byte = |offset: u64| unsafe { *((address + offset) as *const u8) };
+    let length = match byte(0) {
+        0x0f if byte(1) == 0x31 => 2,
+        0x0f if byte(1) == 0x01 && byte(2) == 0xf9 => 3,
+        _ => return false,
+    };
+    if (Range { start: VDSO.get(), end: VDSO.get() + VDSO_SIZE }).contains(&address) {
+        forward::request(request::REAL_CLOCK, 0);
+    }
+    let ticks = with_mailbox(|mailbox| mailbox.monotonic_ns);
+    registers[Context::RAX] = ticks & 0xffff_ffff;
+    registers[Context::RDX] = ticks >> 32;
+    if length == 3 {
+        registers[Context::RCX] = 0;
+    }
+    registers[Context::RIP] += length;
+    true
+}
