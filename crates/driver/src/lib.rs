@@ -1,4 +1,16 @@
 //! Runs unmodified server binaries on a small simulated Linux kernel, in virtual time.
+//!
+//! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
+//!
+//! It implements the traits of the crate `binary`. A server is a real process with the library of the crate `preload`
+//! inside, which forwards every system call. Below `linux`:
+//!
+//! * `kernel` answers those calls. It is safe, deterministic code without I/O.
+//! * `system` uses the real operating system: it starts, continues, watches and kills processes. All unsafe code is there.
+//! * `server` connects the two, and `executable` checks a file before it is started.
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+mod linux;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -10,8 +22,13 @@ use rcsim_binary::{Binary, BinaryError};
 /// # Errors
 /// The platform or the file is not supported; the text names the cause.
 pub fn open(path: &Path) -> Result<Arc<dyn Binary>, BinaryError> {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+    return Ok(Arc::new(linux::ServerBinary::open(path)?));
+
+    #[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")))]
     Err(BinaryError::Unsupported(format!(
-        "cannot run {}: this build cannot run server binaries",
+        "cannot run {}: server binaries need a build of rcsim for Linux on x86-64 with glibc; use such a machine, or run \
+         the model",
         path.display()
     )))
 }

@@ -139,6 +139,9 @@ pub enum Function {
     FreeServerInfo,
     SaveSnapshot,
     UsedMemory,
+    CountKeys,
+    IsActionPaused,
+    AreClientsPaused,
 }
 
 impl Function {
@@ -146,7 +149,7 @@ impl Function {
     pub const COUNT: usize = Self::SYMBOLS.len();
 
     /// The symbols under which servers export each function.
-    pub const SYMBOLS: [(Self, &[&str]); 12] = [
+    pub const SYMBOLS: [(Self, &[&str]); 15] = [
         (Self::DescribeNodes, &["clusterGenNodesDescription"]),
         (Self::FreeString, &["sdsfree"]),
         (Self::ListNodes, &["RM_GetClusterNodesList", "VM_GetClusterNodesList"]),
@@ -159,6 +162,9 @@ impl Function {
         (Self::FreeServerInfo, &["RM_FreeServerInfo", "VM_FreeServerInfo"]),
         (Self::SaveSnapshot, &["rdbSave"]),
         (Self::UsedMemory, &["zmalloc_used_memory"]),
+        (Self::CountKeys, &["countKeysInSlot"]),
+        (Self::IsActionPaused, &["isPausedActions"]),
+        (Self::AreClientsPaused, &["areClientsPaused"]),
     ];
 }
 
@@ -298,6 +304,10 @@ pub mod query {
     pub const INFO: u64 = 3;
     /// Forks a copy into the slot [`SNAPSHOT_SLOT`]. When the copy gets the baton, it saves an RDB file.
     pub const SNAPSHOT: u64 = 4;
+    /// The number of keys in each hash slot that has any. The argument is the first and the last slot, in 2 bytes each.
+    pub const KEY_COUNTS: u64 = 5;
+    /// Whether the writes of clients are paused.
+    pub const WRITES_PAUSED: u64 = 6;
     /// The slot that is reserved for [`SNAPSHOT`].
     pub const SNAPSHOT_SLOT: usize = super::SLOTS - 1;
 }

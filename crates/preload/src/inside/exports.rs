@@ -210,7 +210,8 @@ pub unsafe extern "C" fn getaddrinfo(
     // room for any IP socket address.
     unsafe {
         let [flags, family] = hints.as_ref().copied().unwrap_or_default();
-        let arguments = [name as u64, service as u64, flags as u64, family as u64, &raw mut storage as u64, 0];
+        let arguments =
+            [name as u64, service as u64, flags as u64, family as u64, &raw mut storage as u64, 0];
         let length = forward::call(request::RESOLVE, arguments, Interruption::NONE);
         if length < 0 {
             return length as i32;

@@ -113,7 +113,9 @@ pub(super) fn wait_for_turn() -> Order {
             let has_answer = queries::answer(order.query);
             let arguments = linux::pad([has_answer.into()]);
             // SAFETY: no argument is a pointer.
-            with_mailbox(|it| unsafe { append(&mut it.calls, request::ANSWER, &arguments, CallHeader::WAITS) });
+            with_mailbox(|it| unsafe {
+                append(&mut it.calls, request::ANSWER, &arguments, CallHeader::WAITS)
+            });
             baton::pass();
         } else if order.thread != threads::current() && !queries::is_running() {
             threads::switch_to(order.thread);
@@ -130,7 +132,9 @@ fn apply_stores(mut stores: &[u8]) {
     {
         let (bytes, rest) = rest.split_at(usize::from_ne_bytes(*length));
         // SAFETY: the driver writes only to the buffers that the call has named, as Linux would.
-        unsafe { copy_nonoverlapping(bytes.as_ptr(), usize::from_ne_bytes(*address) as *mut u8, bytes.len()) };
+        unsafe {
+            copy_nonoverlapping(bytes.as_ptr(), usize::from_ne_bytes(*address) as *mut u8, bytes.len())
+        };
         stores = rest;
     }
 }
@@ -151,7 +155,8 @@ fn run_handler(signal: Delivery, Interruption { mut info, mut context }: Interru
         context = &raw mut own_context;
     }
     // SAFETY: the server has registered this address with `sigaction`. A handler with one parameter ignores the others.
-    let handler: extern "C" fn(i32, *mut SignalInfo, *mut Context) = unsafe { mem::transmute(signal.handler) };
+    let handler: extern "C" fn(i32, *mut SignalInfo, *mut Context) =
+        unsafe { mem::transmute(signal.handler) };
     handler(signal.number, info, context);
     request(request::HANDLER_RETURNED, signal.mask);
 }

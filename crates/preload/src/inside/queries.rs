@@ -11,6 +11,8 @@ use super::baton::{self, with_mailbox};
 use super::{Global, forward, linux, memory, threads};
 use crate::channel::{Function, query, request};
 
+const LAST_HASH_SLOT: u16 = 16383;
+
 static ENTRY_POINT: Global<u64> = Global::new(0);
 static STACK_TOP: Global<u64> = Global::new(0);
 static CALLER_STACK: Global<u64> = Global::new(0);
@@ -60,6 +62,8 @@ extern "C" fn run() -> ! {
             query::NODE_FLAGS => node_flags(),
             query::INFO => info(),
             query::SNAPSHOT => snapshot(),
+            query::KEY_COUNTS => key_counts(),
+            query::WRITES_PAUSED => writes_paused(),
             _ => None,
         }
     };
@@ -89,6 +93,18 @@ fn append_answer(parts: &[&[u8]]) -> Option<()> {
     with_mailbox(|mailbox| {
         parts.iter().try_for_each(|part| (part.len() <= mailbox.text.room()).then(|| mailbox.text.push(part)))
     })
+}
+
+fn append_number(mut number: u32, suffix: &[u8]) -> Option<()> {
+    let (mut digits, mut start) = ([0; 10], 10);
+    loop {
+        start -= 1;
+        digits[start] = b'0' + (number % 10) as u8;
+        number /= 10;
+        if number == 0 {
+            return append_answer(&[&digits[start..], suffix]);
+        }
+    }
 }
 
 /// # Safety
@@ -131,9 +147,8 @@ unsafe fn node_flags() -> Option<()> {
         let answer = (0..count).map(|index| *ids.add(index)).try_for_each(|id| {
             let mut flags = 0;
             node_info(null_mut(), id, null_mut(), null_mut(), null_mut(), &raw mut flags);
-            let digits = [100, 10, 1].map(|unit| b'0' + (flags / unit % 10) as u8);
-            let zeros = digits[..2].iter().take_while(|&&digit| digit == b'0').count();
-            append_answer(&[&*id, b" ", &digits[zeros..], b"\n"])
+            append_answer(&[&*id, b" "])?;
+            append_number(flags as u32, b"\n")
         });
         restore_resize_policy();
         free(ids);
@@ -153,8 +168,10 @@ unsafe fn info() -> Option<()> {
     let mut names = names[..length].split_inclusive(|&byte| byte == 0).flat_map(CStr::from_bytes_with_nul);
     // SAFETY: these are the signatures of the module API, which allows a null context here.
     unsafe {
-        let collect: extern "C" fn(*mut c_void, *const c_char) -> *mut c_void = function(Function::ServerInfo)?;
-        let field: extern "C" fn(*mut c_void, *const c_char) -> *const c_char = function(Function::ServerInfoField)?;
+        let collect: extern "C" fn(*mut c_void, *const c_char) -> *mut c_void =
+            function(Function::ServerInfo)?;
+        let field: extern "C" fn(*mut c_void, *const c_char) -> *const c_char =
+            function(Function::ServerInfoField)?;
         let free: extern "C" fn(*mut c_void, *mut c_void) = function(Function::FreeServerInfo)?;
         let section = collect(null_mut(), names.next()?.as_ptr());
         clear_answer();
@@ -171,11 +188,40 @@ unsafe fn info() -> Option<()> {
 /// The server must have started.
 unsafe fn snapshot() -> Option<()> {
     // SAFETY: this is the signature of the function; older releases lack the last parameter, and ignore it.
-    let save: extern "C" fn(i32, *const c_char, *const c_void, i32) -> i32 = unsafe { function(Function::SaveSnapshot) }?;
+    let save: extern "C" fn(i32, *const c_char, *const c_void, i32) -> i32 =
+        unsafe { function(Function::SaveSnapshot) }?;
     if baton::fork(query::SNAPSHOT_SLOT) {
         let is_saved = save(0, c"snapshot.rdb".as_ptr(), null(), 0) == 0;
         // The driver kills the copy instead of answering.
         forward::request(request::ANSWER, is_saved.into());
     }
     Some(())
+}
+
+/// # Safety
+/// The server must have started in cluster mode.
+unsafe fn key_counts() -> Option<()> {
+    // SAFETY: this is the signature of the function.
+    let count_keys: extern "C" fn(u32) -> u32 = unsafe { function(Function::CountKeys) }?;
+    let [a, b, c, d] = with_mailbox(|mailbox| mailbox.text.bytes().first_chunk().copied())?;
+    clear_answer();
+    for slot in u16::from_ne_bytes([a, b])..=u16::from_ne_bytes([c, d]).min(LAST_HASH_SLOT) {
+        if let count @ 1.. = count_keys(slot.into()) {
+            append_number(slot.into(), b" ")?;
+            append_number(count, b"\n")?;
+        }
+    }
+    Some(())
+}
+
+/// # Safety
+/// The server must have started.
+unsafe fn writes_paused() -> Option<()> {
+    const CLIENT_WRITES: u32 = 1;
+    // SAFETY: this is the signature of the first function; the second has no parameter, and ignores it.
+    let is_paused: extern "C" fn(u32) -> u32 =
+        unsafe { function(Function::IsActionPaused).or_else(|| function(Function::AreClientsPaused)) }?;
+    let answer = if is_paused(CLIENT_WRITES) == 0 { b"0" } else { b"1" };
+    clear_answer();
+    append_answer(&[answer])
 }

@@ -17,11 +17,14 @@ pub(super) unsafe fn predict(number: i64, arguments: &[u64; 6]) -> Option<i64> {
     }
     with_mailbox(|mailbox| {
         // SAFETY: the caller vouches for the arguments.
-        let length = matches!(number, linux::WRITE | linux::WRITEV).then(|| unsafe { write_length(number, arguments) });
+        let length = matches!(number, linux::WRITE | linux::WRITEV)
+            .then(|| unsafe { write_length(number, arguments) });
         // The largest call that waits must still fit after this one.
         let room = mailbox.calls.room().checked_sub(LARGEST_TRANSFER + 4 * CallHeader::SIZE)?;
         let result = match (number, length) {
-            (_, Some(length)) if length <= room as u64 => write(shortcut(mailbox, arguments[0])?, length as u32),
+            (_, Some(length)) if length <= room as u64 => {
+                write(shortcut(mailbox, arguments[0])?, length as u32)
+            }
             // SAFETY: as above.
             (linux::READ, _) => unsafe { read(mailbox, arguments) },
             (linux::EPOLL_CTL, _) => change_watch(mailbox, arguments),

@@ -38,7 +38,8 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     threads::register_main();
     replace_real_thread_state();
     // SAFETY: the environment is the one on the initial stack.
-    let [entry_point, vdso] = [AT_ENTRY, AT_SYSINFO_EHDR].map(|key| unsafe { auxiliary_value(environment, key) });
+    let [entry_point, vdso] =
+        [AT_ENTRY, AT_SYSINFO_EHDR].map(|key| unsafe { auxiliary_value(environment, key) });
     queries::prepare(entry_point);
     trap::install(vdso);
     forward::request(request::START, 0);

@@ -17,9 +17,9 @@ struct Thread {
     id_address: Global<u64>,
 }
 
-static TABLE: [Thread; THREADS] = [const {
-    Thread { stack_pointer: Global::new(0), storage: Global::new(0), id_address: Global::new(0) }
-}; THREADS];
+static TABLE: [Thread; THREADS] =
+    [const { Thread { stack_pointer: Global::new(0), storage: Global::new(0), id_address: Global::new(0) } };
+        THREADS];
 static CURRENT: Global<usize> = Global::new(MAIN);
 
 /// The index of the main thread.

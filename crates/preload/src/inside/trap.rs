@@ -89,7 +89,8 @@ fn install_filter() {
     let description = [program.len() as u64, program.as_ptr() as u64];
     linux::set_attribute(PR_SET_NO_NEW_PRIVS, 1);
     // SAFETY: `description` has the layout of `sock_fprog`.
-    if unsafe { system_call(linux::SECCOMP, [SET_MODE_FILTER, SPEC_ALLOW, description.as_ptr() as u64]) } != 0 {
+    if unsafe { system_call(linux::SECCOMP, [SET_MODE_FILTER, SPEC_ALLOW, description.as_ptr() as u64]) } != 0
+    {
         linux::fail("cannot install a seccomp filter; it needs Linux 4.17 or later, and no emulator");
     }
 }

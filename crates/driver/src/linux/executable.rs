@@ -1,0 +1,89 @@
+//! Checks that a file can be simulated, and finds the functions that queries call.
+
+use std::fs::File;
+use std::io::Read;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::Duration;
+
+use elf::endian::AnyEndian;
+use elf::file::Class;
+use elf::{ElfBytes, abi};
+use rcsim_preload::channel::Function;
+use sha2::{Digest, Sha256};
+
+/// The processor time after which a process that makes no system call is ended.
+const SPIN_LIMIT: Duration = Duration::from_secs(10);
+
+/// A dynamically linked program for this platform.
+#[derive(Debug)]
+pub(super) struct Executable {
+    /// Processes are started from this descriptor, so a rebuild during a sweep does not change the server.
+    pub(super) file: File,
+    /// The address of each [`Function`], relative to the entry point.
+    pub(super) functions: [i64; Function::COUNT],
+    pub(super) spin_limit: Duration,
+}
+
+impl Executable {
+    /// Returns the program and its SHA-256 hash, or the reason for refusing it.
+    pub(super) fn open(path: &Path) -> Result<(Self, String), String> {
+        check_mode(path)?;
+        let mut file = File::open(path).map_err(|error| error.to_string())?;
+        let mut bytes = Vec::new();
+        file.read_to_end(&mut bytes).map_err(|error| error.to_string())?;
+        if bytes.starts_with(b"#!") {
+            return Err("it is a script; give the path of the server that the script starts".to_owned());
+        }
+        let elf = ElfBytes::<AnyEndian>::minimal_parse(&bytes)
+            .map_err(|_| "it is not a Linux executable; give the path of redis-server or valkey-server")?;
+        check_linking(&elf)?;
+        let executable = Self { file, functions: find_functions(&elf), spin_limit: SPIN_LIMIT };
+        Ok((executable, format!("{:x}", Sha256::digest(&bytes))))
+    }
+}
+
+fn check_mode(path: &Path) -> Result<(), String> {
+    let metadata = path.metadata().map_err(|error| match error.kind() {
+        std::io::ErrorKind::NotFound => {
+            "there is no such file; give the path of redis-server or valkey-server".into()
+        }
+        _ => error.to_string(),
+    })?;
+    let reason = if !metadata.is_file() {
+        "it is not a file; give the path of redis-server or valkey-server"
+    } else if metadata.mode() & (libc::S_ISUID | libc::S_ISGID) != 0 {
+        "it is setuid or setgid, so no library can be preloaded; use a copy without that mode"
+    } else if metadata.mode() & 0o111 == 0 {
+        "it is not executable; run `chmod +x` on it"
+    } else {
+        return Ok(());
+    };
+    Err(reason.to_owned())
+}
+
+fn check_linking(elf: &ElfBytes<'_, AnyEndian>) -> Result<(), &'static str> {
+    if elf.ehdr.e_machine != abi::EM_X86_64 || elf.ehdr.class != Class::ELF64 {
+        return Err("it is built for another architecture; use a build for x86-64");
+    }
+    let segment = elf.segments().and_then(|all| all.iter().find(|it| it.p_type == abi::PT_INTERP));
+    match segment.and_then(|segment| elf.segment_data(&segment).ok()).map(String::from_utf8_lossy) {
+        None => {
+            Err("it is statically linked, so no library can be preloaded; use a dynamically linked build")
+        }
+        Some(loader) if loader.contains("musl") => Err("it is built for musl; use a build for glibc"),
+        Some(_) => Ok(()),
+    }
+}
+
+fn find_functions(elf: &ElfBytes<'_, AnyEndian>) -> [i64; Function::COUNT] {
+    let mut offsets = [0; Function::COUNT];
+    let Ok(Some((symbols, names))) = elf.dynamic_symbol_table() else { return offsets };
+    for symbol in symbols.iter().filter(|it| it.st_symtype() == abi::STT_FUNC && !it.is_undefined()) {
+        let name = names.get(symbol.st_name as usize).unwrap_or_default();
+        if let Some((function, _)) = Function::SYMBOLS.iter().find(|(_, symbols)| symbols.contains(&name)) {
+            offsets[*function as usize] = symbol.st_value.wrapping_sub(elf.ehdr.e_entry) as i64;
+        }
+    }
+    offsets
+}

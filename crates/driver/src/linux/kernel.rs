@@ -1,0 +1,115 @@
+//! A small Linux kernel for one server: it executes system calls, and decides which thread runs next.
+//!
+//! A call either has a result at once, or blocks its thread. A blocked call is kept and executed again whenever it might
+//! succeed, so no call has to remember how far it got. Each submodule implements one family of calls; `dispatch` is the
+//! table of all of them.
+
+mod address;
+mod call;
+mod descriptors;
+mod dispatch;
+mod files;
+mod machine;
+mod mailbox;
+mod pipes;
+mod polling;
+mod processes;
+mod pseudo_files;
+mod scheduler;
+mod signals;
+mod sockets;
+mod waits;
+
+use rcsim_binary::{Clock, Input, Launch, Output, SocketId};
+
+use call::Stores;
+pub(super) use call::{Call, Calls};
+use descriptors::OpenFiles;
+use machine::Machine;
+use polling::EventLoop;
+use processes::ProcessTable;
+use scheduler::{Answer, Threads};
+use sockets::Network;
+
+pub(super) struct Kernel {
+    clock: Clock,
+    machine: Machine,
+    processes: ProcessTable,
+    threads: Threads,
+    open_files: OpenFiles,
+    network: Network,
+    event_loop: EventLoop,
+    /// The memory writes of the call that returns next.
+    stores: Stores,
+    outputs: Vec<Output>,
+}
+
+impl Kernel {
+    pub(super) fn new(launch: &Launch, program: &str) -> Self {
+        let mut machine = Machine::new(launch);
+        let mut open_files = OpenFiles::default();
+        let server_id = machine.pick_process_id();
+        Self {
+            clock: Clock { monotonic_ns: 0, wall_ns: 0 },
+            machine,
+            processes: ProcessTable::new(server_id, open_files.standard_descriptors()),
+            threads: Threads::new(server_id, program),
+            open_files,
+            network: Network::new(launch.ip),
+            event_loop: EventLoop::default(),
+            stores: Stores::default(),
+            outputs: Vec::new(),
+        }
+    }
+
+    /// The process ID that the server sees.
+    pub(super) fn server_id(&self) -> i32 {
+        self.processes.server_id()
+    }
+
+    pub(super) fn set_clock(&mut self, clock: Clock) {
+        if clock.monotonic_ns != self.clock.monotonic_ns {
+            self.threads.note_that_time_passed();
+        }
+        self.clock = clock;
+    }
+
+    pub(super) fn push(&mut self, input: Input) {
+        if !self.processes.is_server_alive() {
+            return;
+        }
+        match input {
+            Input::Connected { socket, local } => self.complete_connect(socket, local),
+            Input::Accepted { socket, local, remote } => self.queue_connection(socket, local, remote),
+            Input::Data(socket, bytes) => self.update_connection(socket, |it| it.receive(bytes)),
+            Input::EndOfStream(socket) => self.update_connection(socket, |it| it.receive_end()),
+            Input::Failed(socket, error) => self.update_connection(socket, |it| it.fail(error)),
+            Input::SendBufferRoom(socket, room) => {
+                self.update_connection(socket, |it| it.set_send_room(room))
+            }
+            Input::FileAnswer(request, answer) => self.deliver_file_answer(request, answer),
+            Input::Resolved(request, ip) => drop(self.threads.deliver(request, Answer::Address(ip))),
+            Input::Forked(request) => drop(self.threads.deliver(request, Answer::Forked)),
+            Input::IterationDuration(ns) => self.event_loop.set_iteration_duration(ns),
+            Input::Terminate => self.signal_from_outside(libc::SIGTERM),
+            Input::Continue => self.threads.interrupt_polling(),
+        }
+    }
+
+    pub(super) fn move_outputs_to(&mut self, outputs: &mut Vec<Output>) {
+        outputs.append(&mut self.outputs);
+    }
+
+    pub(super) fn unread_bytes(&self, socket: SocketId) -> u64 {
+        self.connection(socket).map_or(0, |it| it.unread().len() as u64)
+    }
+
+    /// Whether the server has started its event loop, and has neither ended nor begun a crash report.
+    pub(super) fn can_answer_queries(&self) -> bool {
+        self.event_loop.has_started() && self.processes.server().is_some_and(|it| !it.signals.has_crashed())
+    }
+
+    fn now(&self) -> u64 {
+        self.clock.monotonic_ns
+    }
+}

@@ -1,0 +1,74 @@
+//! Socket addresses in the layout of Linux, and name resolution.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use libc::{AF_INET, AF_INET6};
+use rcsim_binary::Output;
+
+use super::Kernel;
+use super::call::{Call, Outcome, Stores, fail, field};
+use super::scheduler::Answer;
+
+pub(super) fn family_of(ip: IpAddr) -> i32 {
+    if ip.is_ipv4() { AF_INET } else { AF_INET6 }
+}
+
+pub(super) fn unspecified(family: i32) -> IpAddr {
+    if family == AF_INET6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() }
+}
+
+fn loopback(family: i32) -> IpAddr {
+    if family == AF_INET6 { Ipv6Addr::LOCALHOST.into() } else { Ipv4Addr::LOCALHOST.into() }
+}
+
+pub(super) fn decode(bytes: &[u8]) -> Outcome<SocketAddr> {
+    let port = u16::from_be_bytes(field(bytes, 2));
+    match u16::from_ne_bytes(field(bytes, 0)).into() {
+        AF_INET => Ok((field::<4>(bytes, 4), port).into()),
+        AF_INET6 => Ok((field::<16>(bytes, 8), port).into()),
+        _ => fail(libc::EAFNOSUPPORT),
+    }
+}
+
+fn encode(address: SocketAddr) -> Vec<u8> {
+    let head = [(family_of(address.ip()) as u16).to_ne_bytes(), address.port().to_be_bytes()];
+    match address.ip() {
+        IpAddr::V4(ip) => [head.as_flattened(), &ip.octets(), &[0; 8]].concat(),
+        IpAddr::V6(ip) => [head.as_flattened(), &[0; 4], &ip.octets(), &[0; 4]].concat(),
+    }
+}
+
+/// Returns an address from a call whose arguments 1 and 2 are a buffer and its length.
+pub(super) fn store(address: SocketAddr, call: &Call<'_>, stores: &mut Stores) {
+    let (bytes, capacity) = (encode(address), u32::from_ne_bytes(field(call.inputs[0], 0)));
+    stores.put(call.arguments[1], &bytes[..bytes.len().min(capacity as usize)]);
+    stores.put_int(call.arguments[2], bytes.len() as i32);
+}
+
+impl Kernel {
+    /// `getaddrinfo`. Its errors are negative results, not values of `errno`.
+    pub(super) fn resolve(&mut self, call: &Call<'_>) -> Outcome {
+        const EAI_ADDRFAMILY: i64 = -9;
+        let [name, service] = call.inputs.map(String::from_utf8_lossy);
+        let (flags, family) = (call.int(2), call.int(3));
+        let Ok(port) = (if service.is_empty() { Ok(0) } else { service.parse() }) else {
+            return Ok(libc::EAI_SERVICE.into());
+        };
+        let ip = match (name.parse(), self.threads.take_answer()) {
+            (Ok(ip), _) | (_, Some(Answer::Address(Some(ip)))) => ip,
+            _ if call.arguments[0] == 0 && flags & libc::AI_PASSIVE != 0 => unspecified(family),
+            _ if call.arguments[0] == 0 => loopback(family),
+            (_, answer) if answer.is_some() || name.is_empty() || flags & libc::AI_NUMERICHOST != 0 => {
+                return Ok(libc::EAI_NONAME.into());
+            }
+            _ if name == "localhost" => loopback(family),
+            _ => return self.ask_host(|request| Output::Resolve(request, name.into_owned())),
+        };
+        if family != libc::AF_UNSPEC && family != family_of(ip) {
+            return Ok(EAI_ADDRFAMILY);
+        }
+        let bytes = encode(SocketAddr::new(ip, port));
+        self.stores.put(call.arguments[4], &bytes);
+        Ok(bytes.len() as i64)
+    }
+}

@@ -1,0 +1,81 @@
+//! Writes an order into the mailbox, with the shortcuts that spare the process further round trips.
+
+use rcsim_preload::channel::{Mailbox, Order, SHORTCUTS, Shortcut};
+
+use super::Kernel;
+use super::descriptors::Object;
+use super::scheduler::Turn;
+
+/// The most bytes of one socket that are copied ahead. A server reads 16 KiB at a time.
+const READ_AHEAD: usize = 32 << 10;
+
+impl Kernel {
+    pub(in crate::linux) fn fill_mailbox(&mut self, turn: &Turn, mailbox: &mut Mailbox) {
+        self.fill_mailbox_for_query(turn.order, mailbox);
+        self.describe_descriptors(mailbox);
+        if turn.begins_iteration {
+            self.copy_unread_bytes(mailbox);
+        }
+    }
+
+    /// Like [`Kernel::fill_mailbox`], but without shortcuts, which a query does not take.
+    pub(in crate::linux) fn fill_mailbox_for_query(&mut self, order: Order, mailbox: &mut Mailbox) {
+        mailbox.order = order;
+        (mailbox.monotonic_ns, mailbox.wall_ns) = (self.clock.monotonic_ns, self.clock.wall_ns);
+        mailbox.stores.clear();
+        mailbox.stores.push(self.stores.bytes());
+        self.stores.clear();
+    }
+
+    fn describe_descriptors(&self, mailbox: &mut Mailbox) {
+        let handles = self.process().descriptors.as_slice();
+        let poller = self.event_loop.descriptor().and_then(|descriptor| {
+            match &self.open_files[self.handle(descriptor).ok()?].object {
+                Object::Poller(poller) => Some((descriptor, poller)),
+                _ => None,
+            }
+        });
+        mailbox.poller = poller.map_or(u64::MAX, |(descriptor, _)| descriptor as u64);
+        mailbox.shortcut_count = handles.len().min(SHORTCUTS);
+        for (shortcut, handle) in mailbox.shortcuts.iter_mut().zip(handles) {
+            let (flags, write_room) = match handle.map(|handle| &self.open_files[handle].object) {
+                Some(Object::Log) => (0, u32::MAX),
+                Some(Object::Socket(socket)) => {
+                    let room = socket.connection().map_or(0, |connection| connection.writable_bytes());
+                    (Shortcut::UNWATCHED, u32::try_from(room).unwrap_or(u32::MAX))
+                }
+                _ => (0, 0),
+            };
+            *shortcut = Shortcut { flags, write_room, ..Shortcut::default() };
+        }
+        for (descriptor, handle) in poller.iter().flat_map(|(_, poller)| poller.watched()) {
+            if handles.get(descriptor as usize) == Some(&Some(handle))
+                && let Some(shortcut) = mailbox.shortcuts.get_mut(descriptor as usize)
+            {
+                shortcut.flags = Shortcut::WATCHED;
+            }
+        }
+    }
+
+    fn copy_unread_bytes(&self, mailbox: &mut Mailbox) {
+        mailbox.read_ahead.clear();
+        for (descriptor, handle) in self.event_loop.readable() {
+            let file = &self.open_files[handle];
+            if let Object::Socket(socket) = &file.object
+                && let Some(connection) = socket.connection()
+                && let Some(shortcut) = mailbox.shortcuts.get_mut(descriptor as usize)
+            {
+                let (front, _) = connection.unread().as_slices();
+                let bytes = &front[..front.len().min(READ_AHEAD).min(mailbox.read_ahead.room())];
+                shortcut.read_start = mailbox.read_ahead.bytes().len() as u32;
+                shortcut.read_length = bytes.len() as u32;
+                mailbox.read_ahead.push(bytes);
+                if bytes.len() == connection.unread().len() {
+                    let is_then_empty = file.is_nonblocking && connection.can_receive();
+                    shortcut.flags |=
+                        Shortcut::COMPLETE | if is_then_empty { Shortcut::THEN_EMPTY } else { 0 };
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Pipes and event counters (`eventfd`).
+
+use std::collections::VecDeque;
+
+use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, PIPE_BUF};
+
+use super::Kernel;
+use super::call::{Outcome, Stop, Stores, fail, word};
+use super::descriptors::{Handle, Object};
+
+/// The default of Linux.
+const CAPACITY: usize = 64 << 10;
+
+/// The content of a pipe, which its reading end owns.
+#[derive(Default)]
+pub(super) struct Pipe {
+    bytes: VecDeque<u8>,
+    is_writer_closed: bool,
+}
+
+impl Pipe {
+    pub(super) fn read(&mut self, address: u64, length: usize, stores: &mut Stores) -> Outcome {
+        if self.bytes.is_empty() && !self.is_writer_closed && length > 0 {
+            return fail(libc::EAGAIN);
+        }
+        Ok(move_bytes(&mut self.bytes, address, length, stores) as i64)
+    }
+
+    pub(super) fn readiness(&self) -> i32 {
+        (if self.bytes.is_empty() { 0 } else { EPOLLIN }) | if self.is_writer_closed { EPOLLHUP } else { 0 }
+    }
+
+    fn room(&self) -> usize {
+        CAPACITY - self.bytes.len()
+    }
+}
+
+/// Moves at most `length` bytes from a queue to the memory of the process, and returns their number.
+pub(super) fn move_bytes(
+    queue: &mut VecDeque<u8>,
+    address: u64,
+    length: usize,
+    stores: &mut Stores,
+) -> usize {
+    let length = length.min(queue.len());
+    let (front, back) = queue.as_slices();
+    let from_front = length.min(front.len());
+    stores.put(address, &front[..from_front]);
+    stores.put(address + from_front as u64, &back[..length - from_front]);
+    queue.drain(..length);
+    length
+}
+
+pub(super) struct EventCounter(u64);
+
+impl EventCounter {
+    pub(super) fn read(&mut self, address: u64, stores: &mut Stores) -> Outcome {
+        if self.0 == 0 {
+            return fail(libc::EAGAIN);
+        }
+        stores.put_words(address, [std::mem::take(&mut self.0)]);
+        Ok(8)
+    }
+
+    pub(super) fn write(&mut self, bytes: &[u8]) -> Outcome {
+        self.0 = self.0.saturating_add(word(bytes, 0));
+        Ok(8)
+    }
+
+    pub(super) fn readiness(&self) -> i32 {
+        if self.0 == 0 { EPOLLOUT } else { EPOLLOUT | EPOLLIN }
+    }
+}
+
+impl Kernel {
+    pub(super) fn create_pipe(&mut self, address: u64, flags: i32) -> Outcome {
+        let reader = self.open_object(Object::PipeReader(Pipe::default()), flags)? as i32;
+        let writer = self.open_object(Object::PipeWriter(Some(self.handle(reader)?)), flags)? as i32;
+        self.stores.put(address, [reader, writer].map(i32::to_ne_bytes).as_flattened());
+        Ok(0)
+    }
+
+    pub(super) fn create_event_counter(&mut self, value: u32, flags: i32) -> Outcome {
+        if flags & libc::EFD_SEMAPHORE != 0 {
+            return Err(Stop::unsimulated("eventfd (with EFD_SEMAPHORE)"));
+        }
+        self.open_object(Object::EventCounter(EventCounter(value.into())), flags)
+    }
+
+    /// Unlike Linux, a blocking write returns as soon as some bytes are written; servers repeat short writes.
+    pub(super) fn write_pipe(&mut self, reader: Option<Handle>, bytes: &[u8]) -> Outcome {
+        let reader = reader.ok_or(Stop::Errno(libc::EPIPE))?;
+        let pipe = self.pipe_mut(reader);
+        if pipe.room() < bytes.len().min(PIPE_BUF) {
+            return fail(libc::EAGAIN);
+        }
+        let length = bytes.len().min(pipe.room());
+        pipe.bytes.extend(&bytes[..length]);
+        self.open_files.mark_ready(reader);
+        Ok(length as i64)
+    }
+
+    pub(super) fn close_pipe_writer(&mut self, reader: Handle) {
+        self.pipe_mut(reader).is_writer_closed = true;
+        self.open_files.mark_ready(reader);
+    }
+
+    pub(super) fn pipe_writer_readiness(&self, reader: Option<Handle>) -> i32 {
+        match reader.map(|reader| &self.open_files[reader].object) {
+            Some(Object::PipeReader(pipe)) if pipe.room() < PIPE_BUF => 0,
+            Some(_) => EPOLLOUT,
+            None => EPOLLOUT | EPOLLERR,
+        }
+    }
+
+    fn pipe_mut(&mut self, reader: Handle) -> &mut Pipe {
+        match &mut self.open_files[reader].object {
+            Object::PipeReader(pipe) => pipe,
+            _ => unreachable!("the writing end of a pipe refers to its reading end"),
+        }
+    }
+}

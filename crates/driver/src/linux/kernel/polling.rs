@@ -1,0 +1,230 @@
+//! `epoll`, `poll` and `select`, and the pace of the event loop.
+
+use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT};
+use rcsim_binary::Task;
+
+use super::Kernel;
+use super::call::{Blocker, Call, Outcome, Stop, fail, field};
+use super::descriptors::{Handle, Object};
+
+/// A loop that polls with a timeout of 0 would stop virtual time, as a script does after the busy threshold. After this
+/// many such polls in a row, each further one waits [`BUSY_POLL_STEP_NS`] longer than the one before.
+const FREE_BUSY_POLLS: u64 = 16;
+const BUSY_POLL_STEP_NS: u64 = 2000;
+const LONGEST_BUSY_POLL_NS: u64 = 10_000_000;
+
+/// An epoll instance. It is level-triggered.
+#[derive(Default)]
+pub(super) struct Poller {
+    watches: Vec<Watch>,
+}
+
+#[derive(Clone, Copy)]
+struct Watch {
+    descriptor: i32,
+    handle: Handle,
+    events: i32,
+    data: [u8; 8],
+}
+
+impl Poller {
+    pub(super) fn forget(&mut self, handle: Handle) {
+        self.watches.retain(|watch| watch.handle != handle);
+    }
+
+    pub(super) fn watched(&self) -> impl Iterator<Item = (i32, Handle)> {
+        self.watches.iter().map(|watch| (watch.descriptor, watch.handle))
+    }
+}
+
+/// The calls of `epoll_wait` by the main thread.
+#[derive(Default)]
+pub(super) struct EventLoop {
+    /// The epoll descriptor of the last call.
+    descriptor: Option<i32>,
+    iteration_ns: u64,
+    last_return_ns: u64,
+    busy_polls: u64,
+    has_just_returned: bool,
+    /// The files that the last call has reported, with their ranks and events.
+    reported: Vec<(u64, Watch)>,
+}
+
+impl EventLoop {
+    pub(super) fn set_iteration_duration(&mut self, ns: u64) {
+        self.iteration_ns = ns;
+    }
+
+    pub(super) fn has_started(&self) -> bool {
+        self.descriptor.is_some()
+    }
+
+    pub(super) fn descriptor(&self) -> Option<i32> {
+        self.descriptor
+    }
+
+    /// Whether `epoll_wait` has returned since the last call of this method.
+    pub(super) fn take_iteration_start(&mut self) -> bool {
+        std::mem::take(&mut self.has_just_returned)
+    }
+
+    /// The descriptors that the last call has reported as readable.
+    pub(super) fn readable(&self) -> impl Iterator<Item = (i32, Handle)> {
+        let watches = self.reported.iter().map(|(_, watch)| watch);
+        watches.filter(|watch| watch.events & EPOLLIN != 0).map(|watch| (watch.descriptor, watch.handle))
+    }
+
+    fn busy_poll_ns(&self) -> u64 {
+        (self.busy_polls.saturating_sub(FREE_BUSY_POLLS) * BUSY_POLL_STEP_NS).min(LONGEST_BUSY_POLL_NS)
+    }
+}
+
+impl Kernel {
+    /// The events that a file has now. `poll` and `epoll` use the same bits.
+    fn readiness(&self, handle: Handle) -> i32 {
+        match &self.open_files[handle].object {
+            Object::Socket(socket) => socket.readiness(),
+            Object::PipeReader(pipe) => pipe.readiness(),
+            Object::PipeWriter(reader) => self.pipe_writer_readiness(*reader),
+            Object::EventCounter(counter) => counter.readiness(),
+            Object::Log | Object::Pseudo(_) | Object::File(_) => EPOLLIN | EPOLLOUT,
+            Object::Poller(_) => 0,
+        }
+    }
+
+    fn ready_events(&self, handle: Handle, wanted: i32) -> i32 {
+        self.readiness(handle) & (wanted | EPOLLERR | EPOLLHUP)
+    }
+
+    fn poller_mut(&mut self, descriptor: i32) -> Outcome<&mut Poller> {
+        let handle = self.handle(descriptor)?;
+        match &mut self.open_files[handle].object {
+            Object::Poller(poller) => Ok(poller),
+            _ => fail(libc::EINVAL),
+        }
+    }
+
+    pub(super) fn epoll_ctl(&mut self, call: &Call<'_>) -> Outcome {
+        let (descriptor, event) = (call.int(2), call.inputs[0]);
+        let handle = self.handle(descriptor)?;
+        let watch =
+            Watch { descriptor, handle, events: i32::from_ne_bytes(field(event, 0)), data: field(event, 4) };
+        if watch.events & (libc::EPOLLET | libc::EPOLLONESHOT) != 0 {
+            return Err(Stop::unsimulated("epoll_ctl (with EPOLLET or EPOLLONESHOT)"));
+        }
+        let watches = &mut self.poller_mut(call.int(0))?.watches;
+        match (call.int(1), watches.iter().position(|it| (it.descriptor, it.handle) == (descriptor, handle)))
+        {
+            (libc::EPOLL_CTL_ADD, None) => watches.push(watch),
+            (libc::EPOLL_CTL_MOD, Some(position)) => watches[position] = watch,
+            (libc::EPOLL_CTL_DEL, Some(position)) => {
+                watches.remove(position);
+                self.open_files[handle].ready_rank = None;
+                return Ok(0);
+            }
+            (libc::EPOLL_CTL_ADD, Some(_)) => return fail(libc::EEXIST),
+            (libc::EPOLL_CTL_MOD | libc::EPOLL_CTL_DEL, None) => return fail(libc::ENOENT),
+            _ => return fail(libc::EINVAL),
+        }
+        if self.ready_events(handle, watch.events) != 0 {
+            self.open_files.mark_ready(handle);
+        }
+        Ok(0)
+    }
+
+    pub(super) fn epoll_wait(&mut self, call: &Call<'_>) -> Outcome {
+        let (now, timeout_ms) = (self.now(), call.int(3));
+        let is_main = self.threads.current().task() == Task::MainThread;
+        let timeout_ns =
+            if timeout_ms == 0 { Some(self.event_loop.busy_poll_ns()) } else { milliseconds(timeout_ms) };
+        let deadline = self.threads.deadline(now, timeout_ns);
+        if is_main {
+            self.event_loop.descriptor = Some(call.int(0));
+            let earliest = self.event_loop.last_return_ns + self.event_loop.iteration_ns;
+            if now < earliest {
+                return Err(Stop::Blocked(Blocker::EventLoop, Some(earliest)));
+            }
+        }
+        self.collect_ready_watches(call.int(0), call.int(2) as usize)?;
+        let count = self.event_loop.reported.len();
+        if count == 0 && deadline.is_none_or(|deadline| now < deadline) {
+            return Err(Stop::Blocked(Blocker::EventLoop, deadline));
+        }
+        for (index, (_, watch)) in self.event_loop.reported.iter().enumerate() {
+            let mut event = [0; size_of::<libc::epoll_event>()];
+            event[..4].copy_from_slice(&watch.events.to_ne_bytes());
+            event[4..].copy_from_slice(&watch.data);
+            self.stores.put(call.arguments[1] + (index * event.len()) as u64, &event);
+        }
+        if is_main {
+            let event_loop = &mut self.event_loop;
+            (event_loop.last_return_ns, event_loop.has_just_returned) = (now, true);
+            event_loop.busy_polls = if timeout_ms == 0 { event_loop.busy_polls + 1 } else { 0 };
+        }
+        Ok(count as i64)
+    }
+
+    /// Fills `reported` with the ready files of a poller, in the order in which they became ready.
+    fn collect_ready_watches(&mut self, descriptor: i32, capacity: usize) -> Outcome<()> {
+        let watches = std::mem::take(&mut self.poller_mut(descriptor)?.watches);
+        self.event_loop.reported.clear();
+        for watch in &watches {
+            match self.ready_events(watch.handle, watch.events) {
+                0 => self.open_files[watch.handle].ready_rank = None,
+                events => {
+                    let rank = self.open_files.mark_ready(watch.handle);
+                    self.event_loop.reported.push((rank, Watch { events, ..*watch }));
+                }
+            }
+        }
+        self.event_loop.reported.sort_by_key(|(rank, _)| *rank);
+        self.event_loop.reported.truncate(capacity);
+        self.poller_mut(descriptor)?.watches = watches;
+        Ok(())
+    }
+
+    pub(super) fn poll(&mut self, address: u64, entries: &[u8], timeout_ns: Option<u64>) -> Outcome {
+        let (mut entries, mut count) = (entries.to_vec(), 0);
+        for entry in entries.chunks_exact_mut(size_of::<libc::pollfd>()) {
+            let (descriptor, wanted) =
+                (i32::from_ne_bytes(field(entry, 0)), i16::from_ne_bytes(field(entry, 4)));
+            let events = match self.handle(descriptor) {
+                Ok(handle) => self.ready_events(handle, wanted.into()) as i16,
+                Err(_) if descriptor < 0 => 0,
+                Err(_) => libc::POLLNVAL,
+            };
+            entry[6..].copy_from_slice(&events.to_ne_bytes());
+            count += i64::from(events != 0);
+        }
+        if count == 0 {
+            self.block_for(Blocker::Poll, timeout_ns)?;
+        }
+        self.stores.put(address, &entries);
+        Ok(count)
+    }
+
+    /// Servers use `select` only to sleep and to wait for readable descriptors.
+    pub(super) fn select(&mut self, call: &Call<'_>, timeout_ns: Option<u64>) -> Outcome {
+        if call.arguments[2] != 0 || call.arguments[3] != 0 {
+            return Err(Stop::unsimulated("select (for writing or exceptions)"));
+        }
+        let (wanted, mut count) = (call.inputs[0], 0);
+        let mut readable = vec![0; wanted.len()];
+        for descriptor in (0..wanted.len() * 8).filter(|index| wanted[index / 8] & 1 << (index % 8) != 0) {
+            if self.ready_events(self.handle(descriptor as i32)?, EPOLLIN) != 0 {
+                readable[descriptor / 8] |= 1 << (descriptor % 8);
+                count += 1;
+            }
+        }
+        if count == 0 {
+            self.block_for(Blocker::Poll, timeout_ns)?;
+        }
+        self.stores.put(call.arguments[1], &readable);
+        Ok(count)
+    }
+}
+
+/// A timeout in ns; a negative number of milliseconds means none.
+pub(super) fn milliseconds(timeout_ms: i32) -> Option<u64> {
+    u64::try_from(timeout_ms).ok().map(|ms| ms * 1_000_000)
+}

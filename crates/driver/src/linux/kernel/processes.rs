@@ -1,0 +1,215 @@
+//! Creating and ending threads and processes.
+
+use rcsim_binary::{DATA_DIRECTORY, Exit, Output};
+use rcsim_preload::channel::query::SNAPSHOT_SLOT;
+
+use super::Kernel;
+use super::call::{Blocker, Call, Outcome, Stop, fail};
+use super::descriptors::Descriptors;
+use super::signals::ProcessSignals;
+
+pub(super) struct Process {
+    pub(super) id: i32,
+    pub(super) parent_id: i32,
+    pub(super) descriptors: Descriptors,
+    pub(super) directory: String,
+    pub(super) signals: ProcessSignals,
+}
+
+/// A child that has ended, and that its parent has not waited for.
+struct Zombie {
+    id: i32,
+    parent_id: i32,
+    status: i32,
+}
+
+pub(super) struct ProcessTable {
+    server_id: i32,
+    /// By slot.
+    live: Vec<Option<Process>>,
+    zombies: Vec<Zombie>,
+    /// Slots whose real process must be killed.
+    ended_slots: Vec<usize>,
+}
+
+impl ProcessTable {
+    pub(super) fn new(server_id: i32, descriptors: Descriptors) -> Self {
+        let (directory, signals) = (DATA_DIRECTORY.to_owned(), ProcessSignals::default());
+        let server = Process { id: server_id, parent_id: 1, descriptors, directory, signals };
+        Self { server_id, live: vec![Some(server)], zombies: Vec::new(), ended_slots: Vec::new() }
+    }
+
+    pub(super) fn server_id(&self) -> i32 {
+        self.server_id
+    }
+
+    pub(super) fn server(&self) -> Option<&Process> {
+        self.live[0].as_ref()
+    }
+
+    pub(super) fn is_server_alive(&self) -> bool {
+        self.server().is_some()
+    }
+
+    pub(super) fn get(&self, slot: usize) -> &Process {
+        self.live[slot].as_ref().expect("the slot of a thread has a process")
+    }
+
+    pub(super) fn get_mut(&mut self, slot: usize) -> &mut Process {
+        self.live[slot].as_mut().expect("the slot of a thread has a process")
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (usize, &Process)> {
+        self.live.iter().enumerate().filter_map(|(slot, process)| Some((slot, process.as_ref()?)))
+    }
+
+    pub(super) fn slot_of(&self, id: i32) -> Option<usize> {
+        self.iter().find(|(_, process)| process.id == id).map(|(slot, _)| slot)
+    }
+
+    pub(super) fn is_zombie(&self, id: i32) -> bool {
+        self.zombies.iter().any(|zombie| zombie.id == id)
+    }
+
+    fn free_slot(&mut self) -> Option<usize> {
+        let slot = self.live.iter().position(Option::is_none).unwrap_or(self.live.len());
+        if slot == self.live.len() && slot < SNAPSHOT_SLOT {
+            self.live.push(None);
+        }
+        (slot < self.live.len()).then_some(slot)
+    }
+}
+
+impl Kernel {
+    /// The process of the current thread.
+    pub(super) fn process(&self) -> &Process {
+        self.processes.get(self.threads.current().slot)
+    }
+
+    pub(super) fn process_mut(&mut self) -> &mut Process {
+        self.processes.get_mut(self.threads.current().slot)
+    }
+
+    pub(in crate::linux) fn take_ended_slot(&mut self) -> Option<usize> {
+        self.processes.ended_slots.pop()
+    }
+
+    /// Lets the host charge the time of a fork.
+    pub(super) fn prepare_fork(&mut self, memory: u64) -> Outcome {
+        match self.threads.take_answer() {
+            Some(_) => Ok(0),
+            None => self.ask_host(|request| Output::Fork { request, memory }),
+        }
+    }
+
+    pub(super) fn clone_task(&mut self, call: &Call<'_>) -> Outcome {
+        let (flags, [_, _, parent_copy, exit_futex, ..]) = (call.int(0), call.arguments);
+        let (place, id) = if flags & libc::CLONE_THREAD != 0 {
+            let index = self.threads.free_index().ok_or(Stop::Errno(libc::EAGAIN))?;
+            let thread = self.threads.create(self.threads.current().slot, index);
+            thread.exit_futex = exit_futex;
+            (index, thread.id)
+        } else if flags & libc::CLONE_VM == 0 {
+            self.fork()?
+        } else {
+            return Err(Stop::unsimulated("vfork"));
+        };
+        if flags & libc::CLONE_PARENT_SETTID != 0 {
+            self.stores.put_int(parent_copy, id);
+        }
+        Ok((place as i64) << 32 | i64::from(id))
+    }
+
+    fn fork(&mut self) -> Outcome<(usize, i32)> {
+        let slot = self.processes.free_slot().ok_or(Stop::Errno(libc::EAGAIN))?;
+        let id = self.threads.create(slot, self.threads.current().index).id;
+        let parent = self.processes.get(self.threads.current().slot);
+        self.processes.live[slot] = Some(Process {
+            id,
+            parent_id: parent.id,
+            descriptors: self.open_files.inherit(&parent.descriptors),
+            directory: parent.directory.clone(),
+            signals: parent.signals.inherit(),
+        });
+        Ok((slot, id))
+    }
+
+    pub(super) fn exit_thread(&mut self, status: i32) -> Outcome {
+        let thread = self.threads.current();
+        let (id, slot, exit_futex) = (thread.id, thread.slot, thread.exit_futex);
+        if self.threads.iter().all(|other| other.id == id || other.slot != slot) {
+            return self.exit_process(status);
+        }
+        self.threads.wake_futex(slot, exit_futex, 1);
+        self.threads.remove(|thread| thread.id == id);
+        Err(Stop::Ended)
+    }
+
+    pub(super) fn exit_process(&mut self, status: i32) -> Outcome {
+        self.end_process(self.threads.current().slot, Exit::Status(status & 0xff));
+        Err(Stop::Ended)
+    }
+
+    /// Ends the process in a slot. The children of the server end with it.
+    pub(in crate::linux) fn end_process(&mut self, slot: usize, exit: Exit) {
+        if slot == 0 {
+            let table = &mut self.processes;
+            table.ended_slots.extend((0..table.live.len()).filter(|&slot| table.live[slot].take().is_some()));
+            self.threads.remove(|_| true);
+            self.outputs.push(Output::Exit(exit));
+            return;
+        }
+        let Some(Process { id, parent_id, descriptors, .. }) = self.processes.live[slot].take() else {
+            return;
+        };
+        self.threads.remove(|thread| thread.slot == slot);
+        descriptors.into_handles().for_each(|handle| self.release(handle));
+        let status = match exit {
+            Exit::Status(status) => status << 8,
+            Exit::Signal(signal) => signal,
+            Exit::Spinning => libc::SIGKILL,
+        };
+        self.processes.zombies.push(Zombie { id, parent_id, status });
+        self.processes.ended_slots.push(slot);
+        if let Some(parent) = self.processes.slot_of(parent_id) {
+            self.signal_process(parent, libc::SIGCHLD, id);
+        }
+    }
+
+    pub(super) fn wait_for_child(&mut self, call: &Call<'_>) -> Outcome {
+        let own_id = self.process().id;
+        let is_wanted = |id, parent_id| parent_id == own_id && (call.int(0) <= 0 || call.int(0) == id);
+        if let Some(position) = self.processes.zombies.iter().position(|it| is_wanted(it.id, it.parent_id)) {
+            let zombie = self.processes.zombies.remove(position);
+            self.stores.put_int(call.arguments[1], zombie.status);
+            self.stores.put(call.arguments[3], &[0; size_of::<libc::rusage>()]);
+            Ok(zombie.id.into())
+        } else if !self.processes.iter().any(|(_, it)| is_wanted(it.id, it.parent_id)) {
+            fail(libc::ECHILD)
+        } else if call.int(2) & libc::WNOHANG != 0 {
+            Ok(0)
+        } else {
+            Err(Stop::Blocked(Blocker::Transfer, None))
+        }
+    }
+
+    pub(super) fn prctl(&mut self, call: &Call<'_>) -> Outcome {
+        const LONGEST_NAME: usize = 15;
+        const PR_CAPBSET_READ: i32 = 23;
+        match call.int(0) {
+            libc::PR_SET_NAME => {
+                self.threads.current_mut().name = call.inputs[0].iter().copied().take(LONGEST_NAME).collect();
+            }
+            libc::PR_GET_NAME => {
+                let mut name = self.threads.current().name.clone();
+                name.resize(LONGEST_NAME, 0);
+                name.push(0);
+                self.stores.put(call.arguments[1], &name);
+            }
+            libc::PR_SET_THP_DISABLE | libc::PR_GET_THP_DISABLE => {}
+            PR_CAPBSET_READ | libc::PR_SET_VMA => return fail(libc::EINVAL),
+            option => return Err(Stop::unsimulated(format!("prctl (option {option})"))),
+        }
+        Ok(0)
+    }
+}

@@ -1,0 +1,88 @@
+//! The files below `/proc`, `/sys` and `/dev`. They describe the same well-tuned machine everywhere.
+
+use std::collections::VecDeque;
+
+use rcsim_preload::channel::PROCESS_STATUS;
+
+use super::Kernel;
+use super::call::{Outcome, Stores, fail};
+use super::descriptors::Object;
+use super::machine::Machine;
+use super::pipes::move_bytes;
+
+const TEXTS: &[(&str, &str)] = &[
+    // Without the flag `constant_tsc`, servers ask the kernel for the time instead of the processor.
+    ("/proc/cpuinfo", "processor\t: 0\nmodel name\t: simulated\nflags\t\t: fpu\n\n"),
+    ("/proc/self/oom_score_adj", "0\n"),
+    ("/proc/sys/net/core/somaxconn", "4096\n"),
+    ("/proc/sys/vm/overcommit_memory", "1\n"),
+    ("/sys/devices/system/clocksource/clocksource0/current_clocksource", "tsc\n"),
+    ("/sys/devices/system/cpu/online", "0\n"),
+    ("/sys/devices/system/cpu/possible", "0\n"),
+    ("/sys/kernel/mm/transparent_hugepage/enabled", "always [madvise] never\n"),
+];
+
+pub(super) enum PseudoFile {
+    Null,
+    Random,
+    /// The bytes that have not been read.
+    Text(VecDeque<u8>),
+    /// The names that have not been read.
+    Directory(VecDeque<String>),
+}
+
+/// Whether a path is answered here instead of by the host's disk. Without `/etc/localtime` the time zone is UTC.
+pub(super) fn owns(path: &str) -> bool {
+    ["/proc/", "/sys/", "/dev/", "/etc/localtime"].iter().any(|prefix| path.starts_with(prefix))
+}
+
+impl PseudoFile {
+    pub(super) fn file_type(&self) -> u32 {
+        match self {
+            Self::Null | Self::Random => libc::S_IFCHR,
+            Self::Text(_) => libc::S_IFREG,
+            Self::Directory(_) => libc::S_IFDIR,
+        }
+    }
+
+    pub(super) fn read(
+        &mut self,
+        address: u64,
+        length: usize,
+        machine: &mut Machine,
+        stores: &mut Stores,
+    ) -> Outcome {
+        match self {
+            Self::Null => Ok(0),
+            Self::Random => machine.random_bytes(address, length as u64, stores),
+            Self::Text(bytes) => Ok(move_bytes(bytes, address, length, stores) as i64),
+            Self::Directory(_) => fail(libc::EISDIR),
+        }
+    }
+}
+
+impl Kernel {
+    pub(super) fn open_pseudo_file(&self, path: &str) -> Outcome<Object> {
+        let text = |bytes: &[u8]| PseudoFile::Text(bytes.to_vec().into());
+        let path = path.replace(&format!("/proc/{}/", self.process().id), "/proc/self/");
+        let slot = self.threads.current().slot;
+        let mut threads = self.threads.iter().filter(|thread| thread.slot == slot);
+        Ok(Object::Pseudo(match path.as_str() {
+            "/dev/stdout" | "/dev/stderr" => return Ok(Object::Log),
+            "/dev/null" => PseudoFile::Null,
+            "/dev/random" | "/dev/urandom" => PseudoFile::Random,
+            "/proc/self/stat" => text(PROCESS_STATUS),
+            // A crash report lists the threads, and reads their masks to find those that can print their stack.
+            "/proc/self/task" => PseudoFile::Directory(threads.map(|thread| thread.id.to_string()).collect()),
+            _ => {
+                if let Some(thread) = threads.find(|it| path == format!("/proc/self/task/{}/status", it.id)) {
+                    text(format!("SigBlk:\t{:016x}\nSigIgn:\t{:016x}\n", thread.signals.mask(), 0).as_bytes())
+                } else if let Some((_, content)) = TEXTS.iter().find(|(name, _)| *name == path) {
+                    text(content.as_bytes())
+                } else {
+                    return fail(libc::ENOENT);
+                }
+            }
+        }))
+    }
+}

@@ -1,0 +1,258 @@
+//! Signal handlers, masks and the alarm timer. No real signal is involved: the library calls the handler.
+
+use libc::{SIG_DFL, SIG_IGN, SIGKILL};
+use rcsim_binary::Exit;
+use rcsim_preload::channel::Delivery;
+
+use super::Kernel;
+use super::call::{Call, Outcome, Stop, fail, timeval_ns, word};
+
+const SIGNALS: usize = 64;
+const SI_USER: i32 = 0;
+const SI_TKILL: i32 = -6;
+const IGNORED_BY_DEFAULT: [i32; 4] = [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
+const CRASHES: [i32; 5] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGFPE, libc::SIGILL, libc::SIGABRT];
+
+/// The kernel's `sigaction`.
+#[derive(Clone, Copy, Default)]
+struct Action {
+    handler: u64,
+    flags: u64,
+    restorer: u64,
+    mask: u64,
+}
+
+#[derive(Clone, Copy)]
+struct Alarm {
+    due_ns: u64,
+    interval_ns: u64,
+}
+
+pub(super) struct ProcessSignals {
+    /// By signal number.
+    actions: [Action; SIGNALS + 1],
+    alarm: Option<Alarm>,
+    has_crashed: bool,
+}
+
+#[derive(Clone, Copy)]
+struct Pending {
+    number: i32,
+    code: i32,
+    sender: i32,
+}
+
+#[derive(Default)]
+pub(super) struct ThreadSignals {
+    mask: u64,
+    pending: Vec<Pending>,
+}
+
+fn bit(signal: i32) -> u64 {
+    1 << (signal - 1)
+}
+
+impl Action {
+    fn has_flag(&self, flag: i32) -> bool {
+        self.flags & u64::from(flag as u32) != 0
+    }
+
+    fn ignores(&self, signal: i32) -> bool {
+        self.handler == SIG_IGN as u64
+            || self.handler == SIG_DFL as u64 && IGNORED_BY_DEFAULT.contains(&signal)
+    }
+}
+
+impl Default for ProcessSignals {
+    fn default() -> Self {
+        Self { actions: [Action::default(); SIGNALS + 1], alarm: None, has_crashed: false }
+    }
+}
+
+impl ProcessSignals {
+    pub(super) fn inherit(&self) -> Self {
+        Self { actions: self.actions, ..Self::default() }
+    }
+
+    /// Whether the handler of a signal such as SIGSEGV has been called.
+    pub(super) fn has_crashed(&self) -> bool {
+        self.has_crashed
+    }
+}
+
+impl ThreadSignals {
+    pub(super) fn inherit(&self) -> Self {
+        Self { mask: self.mask, pending: Vec::new() }
+    }
+
+    pub(super) fn mask(&self) -> u64 {
+        self.mask
+    }
+
+    pub(super) fn set_mask(&mut self, mask: u64) {
+        self.mask = mask & !bit(SIGKILL);
+    }
+
+    pub(super) fn has_deliverable(&self) -> bool {
+        self.first_deliverable().is_some()
+    }
+
+    fn first_deliverable(&self) -> Option<usize> {
+        self.pending.iter().position(|signal| self.mask & bit(signal.number) == 0)
+    }
+}
+
+impl Kernel {
+    pub(super) fn sigaction(&mut self, call: &Call<'_>) -> Outcome {
+        let (signal, input) = (call.int(0), call.inputs[0]);
+        if !(1..=SIGNALS as i32).contains(&signal) || signal == SIGKILL && !input.is_empty() {
+            return fail(libc::EINVAL);
+        }
+        let action = &mut self.process_mut().signals.actions[signal as usize];
+        let old = *action;
+        if !input.is_empty() {
+            let [handler, flags, restorer, mask] = [0, 1, 2, 3].map(|index| word(input, index));
+            *action = Action { handler, flags, restorer, mask };
+        }
+        self.stores.put_words(call.arguments[2], [old.handler, old.flags, old.restorer, old.mask]);
+        Ok(0)
+    }
+
+    pub(super) fn sigprocmask(&mut self, call: &Call<'_>) -> Outcome {
+        let signals = &mut self.threads.current_mut().signals;
+        let (old, set) = (signals.mask, word(call.inputs[0], 0));
+        signals.set_mask(match call.int(0) {
+            _ if call.inputs[0].is_empty() => old,
+            libc::SIG_BLOCK => old | set,
+            libc::SIG_UNBLOCK => old & !set,
+            libc::SIG_SETMASK => set,
+            _ => return fail(libc::EINVAL),
+        });
+        self.stores.put_words(call.arguments[2], [old]);
+        Ok(0)
+    }
+
+    pub(super) fn kill(&mut self, id: i32, signal: i32) -> Outcome {
+        check_signal(signal)?;
+        match self.processes.slot_of(id) {
+            Some(slot) => self.signal_process(slot, signal, self.process().id),
+            None if self.processes.is_zombie(id) => {}
+            None => return fail(libc::ESRCH),
+        }
+        if self.threads.has_current_ended() { Err(Stop::Ended) } else { Ok(0) }
+    }
+
+    pub(super) fn kill_thread(&mut self, id: i32, signal: i32) -> Outcome {
+        check_signal(signal)?;
+        self.threads.find_mut(id).ok_or(Stop::Errno(libc::ESRCH))?;
+        self.signal_thread(id, Pending { number: signal, code: SI_TKILL, sender: self.process().id });
+        if self.threads.has_current_ended() { Err(Stop::Ended) } else { Ok(0) }
+    }
+
+    /// An instruction has raised a signal, which can be neither blocked nor ignored.
+    pub(super) fn fault(&mut self, signal: i32) -> Outcome {
+        let thread = self.threads.current();
+        let has_handler = self.process().signals.actions[signal as usize].handler > SIG_IGN as u64;
+        if !has_handler || thread.signals.mask & bit(signal) != 0 {
+            self.end_process(thread.slot, Exit::Signal(signal));
+            return Err(Stop::Ended);
+        }
+        self.threads.current_mut().signals.pending.insert(0, Pending { number: signal, code: 1, sender: 0 });
+        Ok(0)
+    }
+
+    pub(super) fn signal_from_outside(&mut self, signal: i32) {
+        self.signal_process(0, signal, 1);
+    }
+
+    /// Sends a signal to the oldest thread of a process that does not block it.
+    pub(super) fn signal_process(&mut self, slot: usize, number: i32, sender: i32) {
+        let threads = self.threads.iter().filter(|thread| thread.slot == slot);
+        if let Some(thread) = threads.min_by_key(|it| number != 0 && it.signals.mask & bit(number) != 0) {
+            self.signal_thread(thread.id, Pending { number, code: SI_USER, sender });
+        }
+    }
+
+    fn signal_thread(&mut self, id: i32, signal: Pending) {
+        let Some(thread) = self.threads.find_mut(id).filter(|_| signal.number != 0) else { return };
+        let (slot, signals) = (thread.slot, &mut thread.signals);
+        let action = self.processes.get(slot).signals.actions[signal.number as usize];
+        if action.ignores(signal.number) || signals.pending.iter().any(|it| it.number == signal.number) {
+            return;
+        }
+        if action.handler == SIG_DFL as u64 && signals.mask & bit(signal.number) == 0 {
+            self.end_process(slot, Exit::Signal(signal.number));
+        } else {
+            signals.pending.push(signal);
+        }
+    }
+
+    /// Whether the handler of the current thread's next signal has SA_RESTART.
+    pub(super) fn next_signal_restarts(&self) -> bool {
+        let signals = &self.threads.current().signals;
+        let action =
+            |position: usize| self.process().signals.actions[signals.pending[position].number as usize];
+        signals.first_deliverable().is_some_and(|position| action(position).has_flag(libc::SA_RESTART))
+    }
+
+    /// The signal that the current thread handles before it continues. The signal may instead end the process.
+    pub(super) fn take_signal(&mut self) -> Outcome<Delivery> {
+        let thread = self.threads.current_mut();
+        let Some(position) = thread.signals.first_deliverable() else { return Ok(Delivery::default()) };
+        let Pending { number, code, sender } = thread.signals.pending.remove(position);
+        let (slot, mask) = (thread.slot, thread.signals.mask);
+        let process = &mut self.processes.get_mut(slot).signals;
+        let action = process.actions[number as usize];
+        if action.ignores(number) {
+            return self.take_signal();
+        }
+        if action.handler == SIG_DFL as u64 {
+            self.end_process(slot, Exit::Signal(number));
+            return Err(Stop::Ended);
+        }
+        process.has_crashed |= CRASHES.contains(&number);
+        if action.has_flag(libc::SA_RESETHAND) {
+            process.actions[number as usize] = Action::default();
+        }
+        let own_bit = if action.has_flag(libc::SA_NODEFER) { 0 } else { bit(number) };
+        thread.signals.set_mask(mask | action.mask | own_bit);
+        Ok(Delivery { handler: action.handler, number, code, sender, mask })
+    }
+
+    pub(super) fn setitimer(&mut self, call: &Call<'_>) -> Outcome {
+        if call.int(0) != libc::ITIMER_REAL || call.arguments[2] != 0 {
+            return Err(Stop::unsimulated("setitimer (other than setting ITIMER_REAL)"));
+        }
+        let (interval, delay) = call.inputs[0].split_at_checked(16).unwrap_or_default();
+        let (now, interval_ns) = (self.now(), timeval_ns(interval).unwrap_or(0));
+        let delay_ns = timeval_ns(delay).filter(|&ns| ns > 0);
+        self.process_mut().signals.alarm =
+            delay_ns.map(|ns| Alarm { due_ns: now.saturating_add(ns), interval_ns });
+        Ok(0)
+    }
+
+    pub(super) fn next_alarm(&self) -> Option<u64> {
+        self.processes.iter().filter_map(|(_, process)| Some(process.signals.alarm?.due_ns)).min()
+    }
+
+    pub(super) fn fire_alarms(&mut self) {
+        let now = self.now();
+        let due = |kernel: &Self| {
+            let mut alarms = kernel.processes.iter().filter_map(|(slot, it)| Some((slot, it.signals.alarm?)));
+            alarms.find(|(_, alarm)| alarm.due_ns <= now)
+        };
+        while let Some((slot, Alarm { interval_ns, .. })) = due(self) {
+            let next = Alarm { due_ns: now.saturating_add(interval_ns), interval_ns };
+            self.processes.get_mut(slot).signals.alarm = (interval_ns > 0).then_some(next);
+            self.signal_process(slot, libc::SIGALRM, 0);
+        }
+    }
+}
+
+fn check_signal(signal: i32) -> Outcome<()> {
+    match signal {
+        libc::SIGSTOP | libc::SIGTSTP => Err(Stop::unsimulated("kill (with a signal that stops a process)")),
+        _ if (0..=SIGNALS as i32).contains(&signal) => Ok(()),
+        _ => fail(libc::EINVAL),
+    }
+}

@@ -1,0 +1,59 @@
+//! Clocks, sleeps and futexes.
+
+use super::Kernel;
+use super::call::{Blocker, Call, Outcome, SECOND_NS, Stop, fail, field, timespec_ns};
+
+impl Kernel {
+    /// The clocks of processor time show the monotonic time, so that a loop which waits for them ends.
+    fn read_clock(&self, clock: i32) -> u64 {
+        let is_wall = matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE);
+        if is_wall { self.clock.wall_ns as u64 } else { self.now() }
+    }
+
+    pub(super) fn clock_gettime(&mut self, clock: i32, address: u64) -> Outcome {
+        let ns = self.read_clock(clock);
+        self.stores.put_words(address, [ns / SECOND_NS, ns % SECOND_NS]);
+        Ok(0)
+    }
+
+    pub(super) fn sleep(&mut self, blocker: Blocker, duration_ns: Option<u64>) -> Outcome {
+        self.block_for(blocker, duration_ns).map(|()| 0)
+    }
+
+    pub(super) fn clock_nanosleep(&mut self, call: &Call<'_>) -> Outcome {
+        let start = if call.int(1) & libc::TIMER_ABSTIME == 0 { 0 } else { self.read_clock(call.int(0)) };
+        self.sleep(Blocker::Sleep, timespec_ns(call.inputs[0]).map(|end| end.saturating_sub(start)))
+    }
+
+    pub(super) fn store_remaining_sleep(&mut self, call: &Call<'_>, deadline: u64) {
+        let address = match call.number {
+            libc::SYS_nanosleep => call.arguments[1],
+            libc::SYS_clock_nanosleep => call.arguments[3],
+            _ => 0,
+        };
+        let ns = deadline.saturating_sub(self.now());
+        self.stores.put_words(address, [ns / SECOND_NS, ns % SECOND_NS]);
+    }
+
+    /// A futex of the process in a slot. Waiting is never executed again: the scheduler ends it.
+    pub(super) fn futex(&mut self, slot: usize, call: &Call<'_>) -> Outcome {
+        let address = call.arguments[0];
+        let start = match call.int(1) & !libc::FUTEX_PRIVATE_FLAG {
+            libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => {
+                return Ok(self.threads.wake_futex(slot, address, call.int(2) as usize) as i64);
+            }
+            libc::FUTEX_WAIT => 0,
+            libc::FUTEX_WAIT_BITSET => self.now(),
+            operation if operation == libc::FUTEX_WAIT_BITSET | libc::FUTEX_CLOCK_REALTIME => {
+                self.read_clock(libc::CLOCK_REALTIME)
+            }
+            operation => return Err(Stop::unsimulated(format!("futex (operation {operation})"))),
+        };
+        if i32::from_ne_bytes(field(call.inputs[0], 0)) != call.int(2) {
+            return fail(libc::EAGAIN);
+        }
+        let blocker = self.threads.futex_blocker(address);
+        self.block_for(blocker, timespec_ns(call.inputs[1]).map(|end| end.saturating_sub(start)))?;
+        fail(libc::ETIMEDOUT)
+    }
+}

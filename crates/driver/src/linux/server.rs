@@ -1,0 +1,230 @@
+//! A running server: the loop that passes calls to the kernel and orders to the processes.
+
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Launch, Output, Query, SocketId, Wait};
+use rcsim_preload::channel::{CallHeader, request};
+
+use super::executable::Executable;
+use super::kernel::{Calls, Kernel};
+use super::queries::{Queries, Question};
+use super::system::{Loss, Processes};
+
+pub(super) struct Server {
+    executable: Arc<Executable>,
+    program: String,
+    launch: Launch,
+    /// Behind a lock only because [`BinaryProcess::query`] takes `&self`.
+    state: Mutex<State>,
+}
+
+struct State {
+    kernel: Kernel,
+    processes: Processes,
+    queries: Queries,
+    /// Whether the library has yet to report that it is ready.
+    is_loading: bool,
+    /// The reason why the server cannot be run any further.
+    failure: Option<BinaryError>,
+    /// Everything that has reached the server, if it is kept.
+    history: Option<Vec<Step>>,
+}
+
+#[derive(Clone)]
+enum Step {
+    Push(Input),
+    Run(Clock),
+    /// Queries allocate memory, so a replay repeats them to get the same addresses.
+    Ask(Question),
+}
+
+impl Server {
+    pub(super) fn start(
+        executable: &Arc<Executable>,
+        program: &str,
+        launch: Launch,
+    ) -> Result<Self, BinaryError> {
+        let kernel = Kernel::new(&launch, program);
+        let arguments = [program.to_owned()].into_iter().chain(launch.arguments.iter().cloned()).collect();
+        let processes = Processes::start(executable, arguments, kernel.server_id())
+            .map_err(|error| BinaryError::System(format!("cannot start the server's process: {error}")))?;
+        let history = launch.keeps_inputs.then(Vec::new);
+        let state = State {
+            kernel,
+            processes,
+            queries: Queries::default(),
+            is_loading: true,
+            failure: None,
+            history,
+        };
+        Ok(Self {
+            executable: Arc::clone(executable),
+            program: program.to_owned(),
+            launch,
+            state: state.into(),
+        })
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn state_mut(&mut self) -> &mut State {
+        self.state.get_mut().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn try_replay(&self) -> Result<Self, BinaryError> {
+        let original = self.lock();
+        let history = original.history.as_ref().ok_or_else(|| {
+            BinaryError::Unsupported("cannot copy a server binary whose inputs were not kept".to_owned())
+        })?;
+        let mut copy = Self::start(&self.executable, &self.program, self.launch.clone())?;
+        for step in history.iter().cloned() {
+            match step {
+                Step::Push(input) => copy.push(input),
+                Step::Run(clock) => drop(copy.run(clock, &mut Vec::new())?),
+                Step::Ask(question) => drop(copy.state_mut().ask(question)),
+            }
+        }
+        Ok(copy)
+    }
+}
+
+impl BinaryProcess for Server {
+    fn push(&mut self, input: Input) {
+        let state = self.state_mut();
+        state.record(|| Step::Push(input.clone()));
+        state.kernel.push(input);
+    }
+
+    fn run(&mut self, clock: Clock, outputs: &mut Vec<Output>) -> Result<Wait, BinaryError> {
+        let state = self.state_mut();
+        state.record(|| Step::Run(clock));
+        if state.failure.is_none() {
+            state.failure = state.run(clock).err();
+        }
+        state.kernel.move_outputs_to(outputs);
+        if let Some(error) = &state.failure {
+            state.processes.kill_all();
+            return Err(error.clone());
+        }
+        Ok(state.kernel.wait())
+    }
+
+    fn query(&self, query: Query<'_>) -> Option<Vec<u8>> {
+        self.lock().ask(Question::from(query))
+    }
+
+    fn unread_bytes(&self, socket: SocketId) -> u64 {
+        self.lock().kernel.unread_bytes(socket)
+    }
+
+    fn replay(&self) -> Box<dyn BinaryProcess> {
+        match self.try_replay() {
+            Ok(copy) => Box::new(copy),
+            Err(error) => Box::new(FailedCopy(error)),
+        }
+    }
+
+    fn real_process_id(&self) -> u32 {
+        self.lock().processes.real_id(0)
+    }
+}
+
+impl fmt::Debug for Server {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Server").field("launch", &self.launch).finish_non_exhaustive()
+    }
+}
+
+impl State {
+    fn record(&mut self, step: impl FnOnce() -> Step) {
+        if let Some(history) = &mut self.history {
+            history.push(step());
+        }
+    }
+
+    fn run(&mut self, clock: Clock) -> Result<(), BinaryError> {
+        self.kernel.set_clock(clock);
+        if std::mem::take(&mut self.is_loading) {
+            let outcome = self.processes.wait(0);
+            self.receive(0, outcome)?;
+        }
+        loop {
+            let turn = self.kernel.next_turn()?;
+            while let Some(slot) = self.kernel.take_ended_slot() {
+                self.processes.kill(slot);
+            }
+            let Some(turn) = turn else { return Ok(()) };
+            if turn.is_main_thread() {
+                self.queries.forget_answers();
+            }
+            self.kernel.fill_mailbox(&turn, self.processes.mailbox());
+            let outcome = self.processes.resume(turn.slot);
+            self.receive(turn.slot, outcome)?;
+        }
+    }
+
+    /// Executes the calls that the process in a slot has left in the mailbox.
+    fn receive(&mut self, slot: usize, outcome: Result<(), Loss>) -> Result<(), BinaryError> {
+        let mailbox = self.processes.mailbox();
+        for call in Calls::new(mailbox.calls.bytes()) {
+            if call.number == request::NODE_FLAGS {
+                self.queries.keep_node_flags((call.arguments[0] != 0).then(|| mailbox.text.bytes()));
+            } else if outcome.is_ok() || call.predicted != CallHeader::WAITS {
+                self.kernel.execute(&call)?;
+            }
+        }
+        mailbox.calls.clear();
+        match outcome {
+            Ok(()) => {}
+            Err(Loss::Spinning) => self.kernel.end_process(0, Exit::Spinning),
+            Err(Loss::StackOverflow) => self.kernel.end_process(slot, Exit::Signal(libc::SIGSEGV)),
+            Err(Loss::Failed(error)) => return Err(error),
+        }
+        Ok(())
+    }
+
+    fn ask(&mut self, question: Question) -> Option<Vec<u8>> {
+        if self.failure.is_some() || !self.kernel.can_answer_queries() {
+            return None;
+        }
+        if let Some(answer) = self.queries.known_answer(&question) {
+            return answer.clone();
+        }
+        self.record(|| Step::Ask(question.clone()));
+        self.queries.ask(question, &mut self.kernel, &mut self.processes).unwrap_or_else(|error| {
+            self.failure = Some(error);
+            None
+        })
+    }
+}
+
+/// The result of a replay that has failed.
+#[derive(Clone, Debug)]
+struct FailedCopy(BinaryError);
+
+impl BinaryProcess for FailedCopy {
+    fn push(&mut self, _: Input) {}
+
+    fn run(&mut self, _: Clock, _: &mut Vec<Output>) -> Result<Wait, BinaryError> {
+        Err(self.0.clone())
+    }
+
+    fn query(&self, _: Query<'_>) -> Option<Vec<u8>> {
+        None
+    }
+
+    fn unread_bytes(&self, _: SocketId) -> u64 {
+        0
+    }
+
+    fn replay(&self) -> Box<dyn BinaryProcess> {
+        Box::new(self.clone())
+    }
+
+    fn real_process_id(&self) -> u32 {
+        0
+    }
+}

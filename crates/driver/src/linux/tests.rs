@@ -1,0 +1,5 @@
+//! Tests that run real processes on a minimal host.
+
+mod disk;
+mod host;
+mod servers;
