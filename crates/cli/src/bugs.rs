@@ -1,6 +1,7 @@
 //! `rcsim bugs`: the known bugs of Redis Cluster.
 
 mod by_version;
+mod of_binary;
 
 use std::fmt::Write;
 
@@ -24,6 +25,10 @@ pub(crate) fn bugs(arguments: &BugsArguments, terminal: &Terminal) -> Result<Exi
         None => None,
         Some(id) => Some(rcsim_runner::bug(id).ok_or_else(|| unknown(id))?),
     };
+    if let Some(path) = &arguments.server {
+        let bugs = one.map_or_else(|| rcsim_runner::bugs().collect(), |bug| vec![bug]);
+        return of_binary::try_bugs(path, bugs, arguments, terminal);
+    }
     let text = match (arguments.format, one) {
         (TableFormat::Human, None) => rcsim_runner::bugs().map(overview).collect(),
         (TableFormat::Human, Some(bug)) => explain(bug),

@@ -83,7 +83,7 @@ impl From<ServerError> for CommandError {
 }
 
 /// Opens one binary. As in a shell, a name without a slash is looked up in `PATH`.
-fn open(name: &str) -> Result<Arc<dyn Binary>, CommandError> {
+pub(crate) fn open(name: &str) -> Result<Arc<dyn Binary>, CommandError> {
     let path = match name.contains(std::path::is_separator) {
         true => PathBuf::from(name),
         false => find_in_path(name).ok_or_else(|| not_in_path(name))?,

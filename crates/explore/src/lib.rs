@@ -13,6 +13,7 @@
 //! | [`tally`] | collects the results of many runs |
 //! | [`compare`] | the same seeds with other settings or versions, side by side |
 //! | [`shown_bugs`] | which known bugs a version still has |
+//! | [`bug_trial`] | whether a server binary has a known bug |
 //! | [`ablation`] | finds out what breaks without a rule of the protocol |
 //! | [`difference`] | runs two scenarios and finds the first difference |
 //! | [`exhaustive`] | all orders of one election |
@@ -25,6 +26,7 @@
 
 pub mod ablation;
 mod binary_record;
+pub mod bug_trial;
 pub mod compare;
 pub mod coverage;
 pub mod damage;

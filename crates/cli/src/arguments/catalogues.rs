@@ -4,11 +4,14 @@ use clap::{Args, ValueEnum};
 use rcsim_protocol::Rule;
 
 use super::rule;
+use super::sweeps::Parallelism;
 
 pub(super) const BUGS_EXAMPLES: &str = "\
 Examples:
   rcsim bugs                                       all of them, two lines each
   rcsim bugs EL-05                                 the story of one, and how to see it
+  rcsim bugs --server ./valkey-server              which known bugs does my build have?
+  rcsim bugs EL-05 --server ./valkey-server        does my patch fix this one?
   rcsim bugs --format json | jq '.[].scenario'";
 
 #[derive(Clone, Debug, Args)]
@@ -41,6 +44,14 @@ pub(crate) struct BugsArguments {
     /// Run the scenarios with this value, such as cluster.version=valkey-9.1, and list the bugs that are left; repeatable
     #[arg(long, value_name = "PATH=VALUE", value_parser = super::assignment, conflicts_with_all = ["id", "format"])]
     pub(crate) set: Vec<(String, String)>,
+    /// Run the scenario of each bug with this redis-server or valkey-server, and print whether it shows the bug. Needs Linux
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["versions", "set"], value_hint = clap::ValueHint::ExecutablePath)]
+    pub(crate) server: Option<String>,
+    /// With --server: the minimum number of seeds before a bug counts as not seen; rare bugs get more
+    #[arg(long, value_name = "N", default_value = "3", requires = "server")]
+    pub(crate) seeds: u64,
+    #[command(flatten)]
+    pub(crate) parallel: Parallelism,
     /// The output format: text or JSON
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: TableFormat,

@@ -14,7 +14,7 @@ use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
 use crate::{interrupt, library};
 
-const VERSION_PATH: &str = "cluster.version";
+pub(super) const VERSION_PATH: &str = "cluster.version";
 
 /// For each bug that was run, by its id: whether it shows with each set of values.
 type ShownBugs = BTreeMap<&'static str, Vec<bool>>;

@@ -76,10 +76,14 @@ pub(crate) fn scratch(name: &str) -> PathBuf {
 
 /// The run in a page that `--html` wrote.
 pub(crate) fn run_in(page: &str) -> serde_json::Value {
+    data_in(page)["run"].clone()
+}
+
+/// All data in a page that `--html` wrote.
+pub(crate) fn data_in(page: &str) -> serde_json::Value {
     let data = page.split("id=\"embedded-run\">").nth(1).and_then(|rest| rest.split("</script>").next());
     let bytes = BASE64.decode(data.expect("the page has data")).expect("they are base64");
     let mut text = String::new();
     flate2::read::DeflateDecoder::new(&*bytes).read_to_string(&mut text).expect("they are compressed text");
-    let data: serde_json::Value = serde_json::from_str(&text).expect("they are JSON");
-    data["run"].clone()
+    serde_json::from_str(&text).expect("they are JSON")
 }

@@ -8,6 +8,7 @@
 //! | `asking` | `rcsim explain` and `rcsim diff` |
 //! | `learning`, `learning_at_terminal` | `rcsim learn` |
 //! | `serving`, `real_servers` | `rcsim serve`; with `--bus` |
+//! | `server_binaries`, `server_refusals` | `--server`: with binaries, and the errors that need none |
 //! | `shrinking` | `rcsim shrink` and `rcsim pin` |
 //! | `looking_up` | `check`, `plan`, `list`, `schema`, `bench`, `completions`, `man` |
 //! | `compose_projects` | `-f`, `COMPOSE_FILE`, links out of mounts, passwords in all outputs |
@@ -39,6 +40,9 @@ mod looking_up;
 #[cfg(unix)]
 mod real_servers;
 mod running;
+#[cfg(target_os = "linux")]
+mod server_binaries;
+mod server_refusals;
 mod serving;
 mod shrinking;
 mod texts;

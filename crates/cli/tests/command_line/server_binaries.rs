@@ -1,0 +1,219 @@
+//! The commands with `--server`. These tests are ignored, because they need the binaries that `RCSIM_BINARIES` names.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Stdio};
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use serde_json::Value;
+
+use crate::binary::{CommandOutput, command, scratch};
+
+const FAILOVER: &str = r#"{
+  "name": "a failover",
+  "cluster": { "settings": { "cluster-node-timeout": "1s" } },
+  "timeline": [{ "at": "1s", "crash": "n1" }],
+  "expect": [{ "event": "promoted", "node": "n4", "count": 1 }],
+  "until": "6s"
+}"#;
+
+/// Only the last entry makes a server crash.
+const CRASH: &str = r#"{
+  "name": "a crash",
+  "cluster": { "masters": 1, "replicas": 1, "settings": { "enable-debug-command": "yes" } },
+  "timeline": [
+    { "at": "100ms", "pause": "n2", "for": "100ms" },
+    { "at": "300ms", "command": { "node": "n1", "argv": ["PING"] } },
+    { "at": "500ms", "command": { "node": "n1", "argv": ["DEBUG", "ASSERT"] } }
+  ],
+  "until": "1s"
+}"#;
+
+/// A folder with the two scenarios, and with the first binary under a name that needs quoting.
+struct Workplace(PathBuf);
+
+const SERVER: &str = "./a=b c/server";
+
+impl Workplace {
+    fn new(name: &str) -> Workplace {
+        let folder = scratch(&format!("binary-{name}"));
+        drop(fs::remove_dir_all(&folder));
+        fs::create_dir_all(folder.join("a=b c")).expect("a scratch folder");
+        let paths =
+            std::env::var_os("RCSIM_BINARIES").expect("set RCSIM_BINARIES to the paths of server binaries");
+        let binary = std::env::split_paths(&paths).next().expect("a path");
+        std::os::unix::fs::symlink(binary, folder.join(SERVER)).expect("a link");
+        fs::write(folder.join("failover.json"), FAILOVER).expect("a scratch file");
+        fs::write(folder.join("crash.json"), CRASH).expect("a scratch file");
+        Workplace(folder)
+    }
+
+    /// Runs a command line as a shell would split it.
+    fn run(&self, line: &str) -> CommandOutput {
+        self.command(line).output().expect("the command starts").into()
+    }
+
+    fn command(&self, line: &str) -> std::process::Command {
+        let words =
+            shell_words::split(&line.replace("SERVER", &format!("'{SERVER}'"))).expect("a command line");
+        let mut command = command(&words[1..].iter().map(String::as_str).collect::<Vec<_>>());
+        command.current_dir(&self.0);
+        command
+    }
+
+    fn json(&self, line: &str) -> Value {
+        let ended = self.run(&format!("{line} --format json"));
+        serde_json::from_str(&ended.stdout).unwrap_or_else(|_| panic!("{line}: {}", ended.stderr))
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.0.join(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
+    }
+
+    /// Starts a run in its own process group, and returns it with the IDs of its servers when it waits for a debugger.
+    fn stopped_run(&self) -> (Child, Vec<u32>) {
+        use std::os::unix::process::CommandExt;
+        let mut command = self.command("rcsim run failover.json --server SERVER --debug-at 2s --format json");
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0);
+        let mut child = command.spawn().expect("the command starts");
+        let lines = BufReader::new(child.stderr.as_mut().expect("a pipe")).lines().map_while(Result::ok);
+        let process_id = |line: String| line.split_once(" gdb ")?.1.rsplit(' ').next()?.parse().ok();
+        let servers: Vec<u32> =
+            lines.take_while(|line| !line.contains("Enter")).filter_map(process_id).collect();
+        assert_eq!(servers.len(), 5, "n1 has crashed");
+        assert!(servers.iter().all(|id| is_alive(*id)));
+        (child, servers)
+    }
+}
+
+/// A process that has ended may remain as a zombie, if nothing collects the orphans of this machine.
+fn is_alive(process_id: u32) -> bool {
+    let status = fs::read_to_string(Path::new("/proc").join(process_id.to_string()).join("status"));
+    status.is_ok_and(|status| !status.contains("State:\tZ"))
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_run_keeps_logs_that_the_importer_reads_and_prints_a_command_that_repeats_it() {
+    let place = Workplace::new("run");
+    let ended = place.run("rcsim run failover.json --server SERVER --twice --logs logs --html run.html");
+    assert!(ended.code == 0 && ended.stderr.contains("both runs have the fingerprint"), "{ended:?}");
+    assert_eq!(ended.last_line(), "rcsim run failover.json --seed 1 --server './a=b c/server' --twice");
+    assert!(place.read("logs/n4/nodes.conf").contains("myself,master"));
+    let night = place
+        .run("rcsim import logs logs/n1.log logs/n2.log logs/n3.log logs/n4.log logs/n5.log logs/n6.log");
+    assert!(night.code == 0 && night.stdout.contains("n4"), "{night:?}");
+    let recorded = &crate::binary::data_in(&place.read("run.html"))["start"]["recorded"];
+    assert!(recorded["live"].is_null() && recorded["again"] == ended.last_line(), "{recorded}");
+    let again = place.run("rcsim run failover.json --server SERVER --logs logs");
+    assert!(again.code == 2 && again.stderr.contains("is not empty"), "{again:?}");
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_on_one_node_answers_redis_cli_and_a_wrong_node_is_refused() {
+    let place = Workplace::new("cli");
+    let info = |node| {
+        place.run(&format!("rcsim cli crash.json --server n1=SERVER --at 50ms -- -h {node} INFO server"))
+    };
+    assert!(info("n1").stdout.contains("gcc_version") && !info("n2").stdout.contains("gcc_version"));
+    for (options, expected) in [
+        ("--server n9=SERVER", "n9 is neither a node of the scenario (n1, n2) nor a version"),
+        ("--server SERVER --server SERVER", "two binaries for all nodes"),
+        ("--server SERVER --without data-age", "only the model can do"),
+    ] {
+        let ended = place.run(&format!("rcsim run crash.json {options}"));
+        assert!(ended.code == 2 && ended.stderr.contains(expected), "{ended:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_crash_of_a_sweep_is_stored_without_a_path_and_shrinks_to_one_entry() {
+    let place = Workplace::new("sweep");
+    let sweep = place.json("rcsim explore crash.json --server SERVER --seeds 2 --shard 1/2 --out part");
+    let finding = &sweep["findings"][0];
+    assert_eq!(finding["command"], "rcsim run crash.json --server './a=b c/server' --seed 1");
+    assert!(!place.read("part/sweep.json").contains("a=b"));
+    assert_eq!(place.run("rcsim merge part --out whole").code, 1);
+    let whole = place.json("rcsim explore --resume whole --server SERVER --jobs 2");
+    assert_eq!((&whole["done"], &whole["findings"][0]["seeds"]), (&2.into(), &2.into()));
+    assert_eq!(place.run("rcsim explore --resume whole --server n1=SERVER").code, 2);
+
+    let shrunk =
+        place.run("rcsim shrink whole/failures/seed-2.json --server SERVER --runs 8 --out small.json");
+    let small: Value = serde_json::from_str(&place.read("small.json")).expect("a scenario");
+    assert_eq!(small["timeline"].as_array().map(Vec::len), Some(1), "{shrunk:?}");
+    assert_eq!(place.json(shrunk.last_line())["findings"][0]["id"], finding["id"]);
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_that_cannot_start_ends_a_sweep_with_the_seed_and_leaves_its_log() {
+    let place = Workplace::new("error");
+    let broken = "crash.json --server SERVER --set 'cluster.settings.rename-command=no-such-command other'";
+    let ended = place.run(&format!("rcsim explore {broken} --seed 7"));
+    assert!(ended.code == 2 && ended.stderr.contains("the run with seed 7 ended in an error"), "{ended:?}");
+    let (_, again) = ended.stderr.split_once("to repeat it: ").expect("a command");
+    assert_eq!(place.run(&format!("{} --logs logs", again.trim())).code, 2);
+    assert!(place.read("logs/n1.log").contains("FATAL CONFIG FILE ERROR"));
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_is_compared_with_the_model_and_results_of_other_servers_are_refused() {
+    let place = Workplace::new("compare");
+    let compared = place.json("rcsim compare failover.json --vary server=model,SERVER --seeds 1 --out runs");
+    let [model, binary] = [0, 1].map(|index| &compared["variants"][index]);
+    assert!(model["binaries"].is_null() && binary["binaries"][0]["sha256"].is_string(), "{compared}");
+    assert!(binary["promoted_ms"]["median"].is_number() && binary["promoted_ms"] != model["promoted_ms"]);
+    assert_eq!(place.json("rcsim merge runs --out merged"), compared);
+    let swapped = place.run("rcsim compare failover.json --vary server=SERVER,model --seeds 1 --out runs");
+    assert!(swapped.code == 2 && swapped.stderr.contains("made with other servers"), "{swapped:?}");
+    let misnamed = place.run("rcsim compare failover.json --server SERVER --vary server.n1=model");
+    assert!(misnamed.code == 2 && misnamed.stderr.contains("does not take these nodes"), "{misnamed:?}");
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_shows_a_bug_that_no_release_has_fixed_and_not_one_that_all_have() {
+    let place = Workplace::new("bugs");
+    let answer = |id| place.json(&format!("rcsim bugs {id} --server SERVER --seeds 1"))["bugs"][0].clone();
+    assert_eq!(answer("SL-08")["answer"], "seen");
+    assert_eq!(answer("EL-01")["answer"], "not-seen");
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_run_that_waits_for_a_debugger_is_the_same_run() {
+    let place = Workplace::new("debugger");
+    let (mut child, _) = place.stopped_run();
+    child.stdin.as_mut().expect("a pipe").write_all(b"\n").expect("the command waits");
+    let stopped: Value =
+        serde_json::from_slice(&child.wait_with_output().expect("it ends").stdout).expect("JSON");
+    assert_eq!(stopped["fingerprint"], place.json("rcsim run failover.json --server SERVER")["fingerprint"]);
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_processes_end_with_the_command_after_ctrl_c_and_after_kill_9() {
+    let place = Workplace::new("signals");
+    for is_ctrl_c in [true, false] {
+        let (mut child, servers) = place.stopped_run();
+        let (process, _open_input) = (Pid::from_child(&child), child.stdin.take());
+        let sent = if is_ctrl_c {
+            kill_process_group(process, Signal::INT)
+        } else {
+            kill_process(process, Signal::KILL)
+        };
+        sent.expect("the command runs");
+        assert_eq!(child.wait().expect("it ends").code(), is_ctrl_c.then_some(130));
+        let are_gone = (0..500).any(|_| {
+            std::thread::sleep(Duration::from_millis(10));
+            !servers.iter().any(|id| is_alive(*id))
+        });
+        assert!(are_gone, "{servers:?}");
+    }
+}
