@@ -25,6 +25,8 @@ mod slots;
 mod state;
 mod statement;
 mod table;
+#[cfg(test)]
+mod tests;
 mod votes;
 
 use rcsim_binary::{Exit, Input, Output, Query, Wait};

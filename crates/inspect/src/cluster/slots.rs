@@ -209,12 +209,12 @@ fn find_moves(evidence: &Evidence<'_>) -> Vec<Move> {
     for entry in after.entries() {
         let owned = before.get(entry.node).map_or(&empty, |entry| &entry.slots);
         if *owned != entry.slots {
-            for slot in entry.slots.difference(owned) {
+            for slot in entry.slots.without(owned).iter() {
                 moves.entry((before.owner(slot), Some(entry.node))).or_default().insert(slot);
             }
         }
     }
-    for slot in before.assigned_slots().difference(&after.assigned_slots()) {
+    for slot in before.assigned_slots().without(&after.assigned_slots()).iter() {
         moves.entry((before.owner(slot), None)).or_default().insert(slot);
     }
     moves.into_iter().map(|((from, to), slots)| Move { from, to, slots }).collect()

@@ -97,7 +97,7 @@ impl NodeView for InspectedServer {
 
     fn stray_slot(&self, slots: &SlotSet, owner: NodeIx) -> Option<Slot> {
         match self.node_table().get(owner) {
-            Some(entry) => slots.difference(&entry.slots).next(),
+            Some(entry) => slots.without(&entry.slots).iter().next(),
             None => slots.iter().next(),
         }
     }

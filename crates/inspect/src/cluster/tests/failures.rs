@@ -1,0 +1,49 @@
+use rcsim_observe::reason::{FailCleared, StateCause};
+
+use super::*;
+
+/// B has sent a PING to A, and flags A as PFAIL after the node timeout.
+fn suspecting() -> Bench {
+    let mut bench = Bench::member(B);
+    let ping = bench.message(B, 3, Body::Ping(Heartbeat::default()));
+    bench.send(A, &ping).run();
+    assert_eq!(bench.wait(TIMEOUT_MS).run(), []);
+    assert_eq!(bench.wait(100).set(&["A master,fail? - 1 0-99"]).run(), [Event::Pfail { subject: A }]);
+    bench
+}
+
+#[test]
+fn a_fail_has_the_reports_that_were_read() {
+    let mut bench = suspecting();
+    bench.read_heartbeat(C, &[A]).log("Node <C> (x) reported node <A> (y) as not reachable.");
+    bench.log("Marking node <A> (y) as failing (quorum reached).").log("Cluster state changed: fail");
+    let expected = [
+        Event::FailureReport { subject: A, reporter: C },
+        Event::Fail { subject: A, reports: 1, own_vote: true, needed: 2 },
+        Event::StateFail { cause: StateCause::SlotOwnerFailed(Slot::FIRST) },
+    ];
+    assert_eq!(bench.set(&["A master,fail - 1 0-99"]).run(), expected);
+}
+
+#[test]
+fn expired_reports_and_those_of_replicas_are_not_counted() {
+    let mut bench = Bench::member(B);
+    bench.read_heartbeat(C, &[A]).run();
+    bench.wait(2 * TIMEOUT_MS + 1).read_heartbeat(D, &[A]).set(&["A master,fail - 1 0-99"]);
+    let fail = Event::Fail { subject: A, reports: 0, own_vote: true, needed: 1 };
+    assert_eq!(bench.log("Marking node <A> as failing (quorum reached).").run(), [fail]);
+}
+
+#[test]
+fn flags_change_without_log_lines_too() {
+    let mut bench = suspecting();
+    let fail = bench.message(C, 3, Body::Fail(A));
+    let events = bench.read(C, &fail).set(&["A master,fail - 1 0-99"]).run();
+    assert_eq!(events, [Event::FailReceived { subject: A, from: C }]);
+    let events = bench.set(&[CLUSTER[0]]).read_heartbeat(A, &[]).run();
+    assert_eq!(events, [Event::FailCleared { subject: A, why: FailCleared::NobodyServesItsSlots }]);
+    assert_eq!(
+        suspecting().set(&[CLUSTER[0]]).read_heartbeat(A, &[]).run(),
+        [Event::PfailCleared { subject: A }]
+    );
+}

@@ -1,0 +1,55 @@
+use rcsim_observe::reason::{Arrival, Departure, LinkDown};
+
+use super::*;
+
+/// B is in a handshake with the temporary ID E.
+fn meeting() -> Bench {
+    let mut bench = Bench::member(B);
+    let events = bench.command("CLUSTER MEET 10.0.0.5 6379").set(&["E handshake - 0"]).run();
+    assert_eq!(events, [Event::NodeAdded { node: E, how: Arrival::Meet }]);
+    bench.connect(E);
+    bench
+}
+
+#[test]
+fn a_handshake_ends_in_one_of_three_ways() {
+    let end = |answering: Option<NodeIx>, table: &[&str]| {
+        let mut bench = meeting();
+        if let Some(node) = answering {
+            let pong = bench.heartbeat(node, &[]);
+            bench.read(E, &pong);
+        }
+        bench.set(table).run()
+    };
+    assert_eq!(end(Some(F), &["E", "F master - 0"]), [Event::HandshakeCompleted { temporary: E, node: F }]);
+    assert_eq!(end(Some(A), &["E"]), [Event::NodeRemoved { node: E, why: Departure::AlreadyKnown }]);
+    assert_eq!(end(None, &["E"]), [Event::NodeRemoved { node: E, why: Departure::HandshakeTimeout }]);
+}
+
+#[test]
+fn another_id_at_an_address_is_a_mismatch() {
+    let mut bench = Bench::member(B);
+    let pong = bench.heartbeat(F, &[]);
+    let events = bench.read(D, &pong).output(Output::Close(link(D))).set(&["D slave,noaddr A 1"]).run();
+    let link_down = Event::LinkDown { peer: D, why: LinkDown::IdMismatch };
+    assert_eq!(events, [link_down, Event::IdMismatch { expected: D, got: F }]);
+}
+
+#[test]
+fn a_link_is_broken_only_if_the_other_end_ended_it() {
+    let mut bench = Bench::member(B);
+    bench.server.push(Input::EndOfStream(link(A)));
+    let events = bench.output(Output::Close(link(A))).output(Output::Close(link(C))).run();
+    let down = |peer, why| Event::LinkDown { peer, why };
+    assert_eq!(events, [down(A, LinkDown::Broken), down(C, LinkDown::Stale)]);
+    assert_eq!([A, D].map(|peer| bench.view().peer(peer).unwrap().link), [false, true]);
+}
+
+#[test]
+fn gossip_about_a_forgotten_node_is_reported_while_the_ban_lasts() {
+    let mut bench = Bench::member(B);
+    let events = bench.command(&format!("CLUSTER FORGET {}", id(D))).set(&["D"]).run();
+    assert_eq!(events, [Event::NodeRemoved { node: D, why: Departure::Forget }]);
+    assert_eq!(bench.read_heartbeat(A, &[D]).run(), [Event::GossipBanned { node: D }]);
+    assert_eq!(bench.wait(61_000).read_heartbeat(A, &[D]).run(), []);
+}

@@ -1,0 +1,57 @@
+use rcsim_observe::reason::{BindCause, ReconfigureCause};
+
+use super::*;
+
+/// The owners, epochs, abandonment and cause of each move.
+fn moves(events: &[Event]) -> Vec<(Option<NodeIx>, Option<NodeIx>, u64, u64, bool, BindCause)> {
+    let fields = events.iter().filter_map(|event| match *event {
+        Event::SlotsMoved { from, to, from_epoch, to_epoch, abandoned, cause, .. } => {
+            Some((from, to, from_epoch.0, to_epoch.0, abandoned, cause))
+        }
+        _ => None,
+    });
+    fields.collect()
+}
+
+#[test]
+fn a_master_that_loses_its_slots_follows_the_claimant() {
+    let mut bench = Bench::member(A);
+    let events = bench.set(&["A slave D 4", "D master - 4 0-99"]).read_heartbeat(D, &[]).run();
+    assert_eq!(events[0], Event::RoleSeen { node: D, master: None, is_master: true, was_master: false });
+    assert_eq!(moves(&events), [(Some(A), Some(D), 1, 4, false, BindCause::Claim)]);
+    assert_eq!(
+        events[2],
+        Event::Reconfigured { master: D, was_master: true, cause: ReconfigureCause::SlotsTaken }
+    );
+}
+
+#[test]
+fn a_move_to_an_older_claim_is_excused_only_if_the_owner_gave_up_the_slots_so_3() {
+    for is_abandoned in [false, true] {
+        let mut bench = Bench::member(C);
+        let mut pong = bench.heartbeat(B, &[]);
+        pong.header.slots = slot_range(100 + u16::from(is_abandoned), 199);
+        bench.read(B, &pong).run();
+        let events = bench.set(&["A master - 1 0-100", "B master - 2 101-199"]).read_heartbeat(A, &[]).run();
+        assert_eq!(moves(&events), [(Some(B), Some(A), 2, 1, is_abandoned, BindCause::Claim)]);
+    }
+}
+
+#[test]
+fn a_demotion_and_a_claim_in_one_run_are_two_moves() {
+    let mut bench = Bench::member(C);
+    bench.set(&["A master - 1 0-199", "B slave A 1"]).read_heartbeat(B, &[]).read_heartbeat(A, &[]);
+    let expected = [
+        (Some(B), None, 2, 0, false, BindCause::OwnerDemoted),
+        (None, Some(A), 0, 1, false, BindCause::Claim),
+    ];
+    assert_eq!(moves(&bench.run()), expected);
+}
+
+#[test]
+fn a_command_explains_only_its_own_slots() {
+    let mut bench = Bench::member(C);
+    bench.set(&["A master - 4 0-101", "B master - 2 102-199"]).command("CLUSTER SETSLOT 100 NODE a");
+    let causes: Vec<_> = moves(&bench.read_heartbeat(A, &[]).run()).iter().map(|fields| fields.5).collect();
+    assert_eq!(causes, [BindCause::Command, BindCause::Claim]);
+}
