@@ -95,7 +95,7 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows(
         "logs",
-        &["protocol", "observe", "scenario", "report"],
+        &["protocol", "observe", "inspect", "scenario", "report"],
         &["anstream", "memchr", "serde_json", "thiserror"],
     ),
     arrows(
