@@ -122,6 +122,15 @@ mod tests {
     }
 
     #[test]
+    fn a_drifting_clock_continues_when_virtual_time_is_set_back() {
+        let mut clock = WallClock::default();
+        clock.set_drift(Nanos::from_secs(1), 200);
+        let expected = clock.wall_ns(Nanos::from_secs(15));
+        clock.shift_time_back(Span::from_secs(10));
+        assert_eq!(clock.wall_ns(Nanos::from_secs(5)), expected);
+    }
+
+    #[test]
     fn a_timer_set_by_a_fast_clock_is_short() {
         let mut clock = WallClock::default();
         assert_eq!(clock.true_span(Span::from_secs(1)), Span::from_secs(1));

@@ -151,6 +151,21 @@ fn a_fork_continues_like_its_original_until_it_is_changed() {
 }
 
 #[test]
+fn after_a_restart_of_time_the_same_events_follow_earlier() {
+    let (mut original, shift) = (Bar::open(7, 2), Span::from_secs(600));
+    original.run_until(Nanos::ZERO + shift);
+    original.parts().0.served.clear();
+    let mut restarted = original.clone();
+    restarted.restart_time();
+    assert_eq!((restarted.now(), restarted.handled()), (Nanos::ZERO, 0));
+    original.run(RunLimits::UNLIMITED);
+    restarted.run(RunLimits::UNLIMITED);
+    let shifted: Vec<_> = restarted.world().served.iter().map(|(at, guest)| (*at + shift, *guest)).collect();
+    assert!(shifted.len() > 10);
+    assert_eq!(shifted, original.world().served);
+}
+
+#[test]
 fn an_empty_world_is_idle() {
     struct Nothing;
     impl EventHandler for Nothing {

@@ -115,6 +115,7 @@ fn binary_keeps_a_rewritten_configuration_only_in_a_writable_file() {
         cluster.crash("n1").unwrap();
         cluster.restart("n1").unwrap();
         cluster.run_for(Duration::from_secs(1));
+        assert_eq!(cluster.look().node(Place(0)).unwrap().settings().maxmemory != 0, is_kept, "{access}");
         assert_eq!(
             reply(&mut cluster, "n1", "CONFIG GET maxmemory").contains("123456789"),
             is_kept,

@@ -37,6 +37,17 @@ fn an_fsync_has_its_effect_when_it_completes_and_covers_what_was_there_when_it_b
 }
 
 #[test]
+fn dirty_pages_keep_their_age_when_virtual_time_is_set_back() {
+    for seed in 0..20 {
+        let mut disk = disk(seed);
+        disk.append(at(100_000), FILE, b"one").unwrap();
+        disk.shift_time_back(Span::from_secs(100));
+        disk.power_loss(at(30_000));
+        assert_eq!(disk.read(FILE), Some(&b"one"[..]), "the kernel writes back after 30 s");
+    }
+}
+
+#[test]
 fn power_lost_before_the_answer_loses_the_fsync() {
     let lost = (0..50).filter(|seed| {
         let mut disk = disk(*seed);

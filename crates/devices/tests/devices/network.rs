@@ -299,3 +299,16 @@ fn a_new_host_is_beyond_the_rules_in_force() {
         assert!(network.reaches(A, new) && network.reaches(new, B) && !network.reaches(A, B));
     });
 }
+
+#[test]
+fn a_message_does_not_wait_for_an_earlier_one_after_virtual_time_is_set_back() {
+    let mut lab = lab(2);
+    let conn = lab.act(|network, _| network.establish(HostIx(0), HostIx(1), PORT));
+    lab.wait(Span::from_secs(10));
+    lab.say(conn, End::Opener, 1);
+    lab.restart_time();
+    lab.act(|network, _| network.shift_time_back(Span::from_secs(10)));
+    lab.say(conn, End::Opener, 2);
+    lab.wait(Span::from_secs(1));
+    assert_eq!(lab.log(), [(1, 1, What::Message(1)), (1, 1, What::Message(2))]);
+}

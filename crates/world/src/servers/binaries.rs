@@ -6,8 +6,8 @@ use rcsim_binary::{Binary, BinaryError, Exit, Identity};
 use rcsim_engine::Nanos;
 use rcsim_observe::Place;
 use rcsim_observe::binaries::{BinaryReport, NodeFiles, UsedBinary};
-use rcsim_protocol::Version;
 use rcsim_protocol::settings::Release;
+use rcsim_protocol::{Settings, Version};
 use rcsim_scenario::{ConfigFile, Scenario};
 
 use super::configuration::{CONFIG_FILE, Configuration, settings_of_node};
@@ -39,6 +39,8 @@ struct NodeServer {
     name: String,
     /// The binary of the running or next process; `None` for the model.
     binary: Option<Arc<dyn Binary>>,
+    /// The version that the scenario has last given the node.
+    named_version: Option<Version>,
     configuration: Configuration,
     log: Vec<u8>,
     /// The index in `log` at which the output of the latest process begins.
@@ -72,8 +74,10 @@ impl Binaries {
     /// has, which for a binary is the version closest to its release.
     pub(crate) fn select_server(&mut self, place: Place, version: Version, scenario: &Scenario) -> Version {
         let Some(node) = self.nodes.get_mut(place.index()) else { return version };
-        node.binary = self.servers.binary_for(&node.name, version).cloned();
-        let Some(binary) = node.binary.clone() else { return version };
+        let binary = self.servers.binary_for(&node.name, version).cloned();
+        let previous_binary = std::mem::replace(&mut node.binary, binary.clone());
+        let is_upgrade = node.named_version.replace(version).is_some_and(|previous| previous != version);
+        let Some(binary) = binary else { return version };
         // Code that steers a run can give a node a version that the check before the run did not expect.
         if let Err(refusal) = check_node(scenario, &node.name) {
             self.error.get_or_insert(refusal);
@@ -92,9 +96,14 @@ impl Binaries {
                 "rcsim does not know {server}, and assumes the defaults and known weaknesses of {closest}."
             ));
         }
-        if closest != version && is_about_versions(scenario) {
+        if is_upgrade && previous_binary.is_some_and(|previous| previous.identity().sha256 == identity.sha256)
+        {
             self.add_note(format!(
-                "Nodes that the scenario gives the version {version} run {server}, so its expectations may not apply."
+                "The restart as {version} starts {server} again, so it tests no upgrade: give {version} its own binary."
+            ));
+        } else if closest != version && (version != Version::default() || !scenario.expect.is_empty()) {
+            self.add_note(format!(
+                "The scenario is written for {version}, but {server} runs instead and may behave differently."
             ));
         }
         closest
@@ -116,6 +125,13 @@ impl Binaries {
     /// The path and the initial text of a binary's redis.conf; `None` if the scenario gives the nodes no such file.
     pub(crate) fn config_file(&self, place: Place) -> Option<(&'static str, String)> {
         self.has_config_file.then(|| (CONFIG_FILE, self.nodes[place.index()].configuration.to_file()))
+    }
+
+    /// Whether a node's binary runs without this setting of the scenario, because its release does not have it.
+    pub(crate) fn lacks_setting(&self, place: Place, name: &str) -> bool {
+        let unknown =
+            self.nodes.get(place.index()).map_or(&[][..], |node| &node.configuration.unknown_settings);
+        unknown.iter().any(|unknown| Settings::directive(name).is_some_and(|it| it.name == *unknown))
     }
 
     pub(crate) fn keeps_inputs(&self) -> bool {
@@ -228,9 +244,4 @@ impl NodeServer {
         let text = String::from_utf8_lossy(&self.log[self.process_log_start..]);
         text.lines().filter(|line| !line.trim().is_empty()).map(str::to_owned).collect()
     }
-}
-
-/// Whether the outcome that a scenario describes may depend on the versions of its nodes.
-fn is_about_versions(scenario: &Scenario) -> bool {
-    !scenario.expect.is_empty()
 }

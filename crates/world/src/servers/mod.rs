@@ -13,6 +13,8 @@ mod configuration;
 mod error;
 mod refusals;
 mod selection;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use binaries::Binaries;
 pub(crate) use configuration::CONFIG_FILE;

@@ -70,7 +70,9 @@ fn add_node_host(name: &str, start_ms: i64, hosts: &mut Hosts, io: &mut Io) {
     let cluster = &io.scenario.cluster;
     let binary = io.binaries.binary_of(place);
     let version = binary.map_or(spec.version.unwrap_or(cluster.version), |binary| closest_version(&**binary));
-    let settings = initial_settings(version, &cluster.settings, &spec);
+    let lines = cluster.settings.iter().chain(&spec.settings);
+    let settings =
+        initial_settings(version, lines.filter(|(name, _)| !io.binaries.lacks_setting(place, name)));
     io.addresses.set_ports(place, Ports::from_settings(&settings));
     let behaviour = Behaviour { version, without: cluster.without.union(spec.without) };
     let (fsync, write) = (duration_sampler(&io.scenario.disk.fsync), DurationSampler::Constant(Span::ZERO));
@@ -79,12 +81,12 @@ fn add_node_host(name: &str, start_ms: i64, hosts: &mut Hosts, io: &mut Io) {
     hosts.add(Machine::new(name, &io.streams, settings, behaviour, clock, disk, spec.ephemeral));
 }
 
-/// The settings of a node: the defaults of its version, overridden by the cluster's settings and then by its own.
-fn initial_settings(version: Version, cluster: &[(String, String)], spec: &NodeOverride) -> Settings {
+/// The settings of a node: the defaults of its version, overridden by each of these names and values in turn.
+fn initial_settings<'a>(version: Version, lines: impl Iterator<Item = &'a (String, String)>) -> Settings {
     let mut settings = Settings { cluster_enabled: true, port: DEFAULT_PORT, ..Settings::of(version) };
     let is_obsolete =
         |name: &str| Settings::directive(name).is_some_and(|it| it.is_obsolete_in(Release::of(version)));
-    for (name, value) in cluster.iter().chain(&spec.settings).filter(|(name, _)| !is_obsolete(name)) {
+    for (name, value) in lines.filter(|(name, _)| !is_obsolete(name)) {
         settings
             .set(name, value)
             .unwrap_or_else(|error| panic!("the scenario was checked, but {name}: {error}"));
