@@ -194,7 +194,7 @@ fn all() -> Vec<Box<dyn Invariant>> {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::{BlindSpot, Event, Place};
+    use rcsim_observe::{BlindSpot, Event};
 
     use super::*;
     use crate::testing::{CheckBench, SECOND};

@@ -233,3 +233,6 @@ impl DataInspector {
 fn is_sampled(offset: Offset) -> bool {
     (offset.0.unsigned_abs().wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32).is_multiple_of(MARKED_PINGS)
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,100 @@
+//! Tests of loading and saving.
+
+use rcsim_binary::{Exit, FileAnswer, FileError, FileId, FileRequest, OpenMode, RequestId, Task};
+use rcsim_observe::reason::{DamageCause, DataSource};
+
+use super::*;
+
+const FILE: FileId = FileId(1);
+const INCREMENT: &str = "/data/appendonlydir/appendonly.aof.1.incr.aof";
+
+impl Bench {
+    /// The main thread makes a file request, and is blocked until the answer.
+    fn use_disk(&mut self, request: FileRequest, answer: Result<FileAnswer, FileError>) -> Vec<Event> {
+        self.is_polling = false;
+        let events = self.run(&[Output::File(RequestId(1), Task::MainThread, request)]);
+        self.data.on_input(&Input::FileAnswer(RequestId(1), answer));
+        self.is_polling = true;
+        events
+    }
+
+    fn open(&mut self, path: &str) {
+        let request = FileRequest::Open { path: path.to_owned(), mode: OpenMode::default() };
+        self.use_disk(request, Ok(FileAnswer::Opened(FILE)));
+    }
+
+    fn read_file(&mut self, path: &str, length: u64) {
+        self.open(path);
+        self.use_disk(
+            FileRequest::FileStatus { file: FILE },
+            Ok(FileAnswer::Status { is_directory: false, length }),
+        );
+        let bytes = FileAnswer::Bytes(vec![0; length as usize]);
+        self.use_disk(FileRequest::Read { file: FILE, offset: 0, length: 4096 }, Ok(bytes));
+    }
+
+    fn write_file(&mut self, path: &str, length: usize) {
+        self.open("/data/temp");
+        self.use_disk(
+            FileRequest::Write { file: FILE, offset: None, bytes: vec![0; length] },
+            Ok(FileAnswer::Done),
+        );
+        self.use_disk(FileRequest::Close { file: FILE }, Ok(FileAnswer::Done));
+        let rename = FileRequest::Rename { from: "/data/temp".to_owned(), to: path.to_owned() };
+        assert_eq!(self.use_disk(rename, Ok(FileAnswer::Done)), []);
+    }
+}
+
+#[test]
+fn a_load_reports_its_keys_and_the_bytes_cut_from_the_aof() {
+    let mut bench = Bench::starting(&[("appendonly", "yes")]);
+    bench.read_file("/data/nodes.conf", 400);
+    bench.read_file(INCREMENT, 100);
+    assert!(!bench.data.has_booted());
+    let events = bench.use_disk(FileRequest::Truncate { file: FILE, length: 93 }, Ok(FileAnswer::Done));
+    assert_eq!(events, [Event::LoadingStarted { bytes: 100 }]);
+    assert!(bench.data.has_booted() && bench.data.is_loading(&bench.process));
+    bench.process.keys.insert("a", "1");
+    assert_eq!(bench.run(&[]), [Event::DataLoaded { from: DataSource::Log, keys: 1, cut: 7 }]);
+    assert!(!bench.data.is_loading(&bench.process));
+}
+
+#[test]
+fn a_server_that_refuses_its_snapshot_reports_the_damage() {
+    let mut bench = Bench::starting(&[]);
+    bench.read_file("/data/dump.rdb", 50);
+    let events = bench.run(&[
+        log("Fatal error loading the DB, check server logs. Exiting."),
+        Output::Exit(Exit::Status(1)),
+    ]);
+    assert_eq!(
+        events,
+        [Event::LoadingStarted { bytes: 50 }, Event::DataDamaged { why: DamageCause::Snapshot }]
+    );
+}
+
+#[test]
+fn a_rewrite_counts_when_the_manifest_lists_its_base() {
+    let mut bench = Bench::master(&[("appendonly", "yes")]);
+    let (base, manifest) =
+        ("/data/appendonlydir/appendonly.aof.2.base.rdb", "/data/appendonlydir/appendonly.aof.manifest");
+    bench.write_file(base, 80);
+    assert_eq!(bench.run(&[]), [], "the manifest could not be written");
+    bench.write_file(manifest, 10);
+    assert_eq!(bench.run(&[]), [], "the next rewrite begins");
+    bench.write_file(base, 90);
+    bench.write_file(manifest, 10);
+    assert_eq!(bench.run(&[]), [Event::AofRewritten { size: 90 }]);
+    bench.write_file("/data/dump.rdb", 70);
+    assert_eq!(bench.run(&[]), [Event::RdbSaved { size: 70 }]);
+}
+
+#[test]
+fn an_aof_error_lasts_as_long_as_info_shows_it() {
+    let mut bench = Bench::master(&[("appendonly", "yes")]);
+    bench.use_disk(FileRequest::Write { file: FILE, offset: None, bytes: vec![0] }, Err(FileError::NoSpace));
+    bench.set_info("aof_last_write_status", "err");
+    assert_eq!([bench.run(&[]), bench.run(&[])], [vec![Event::AofError], vec![]]);
+    bench.set_info("aof_last_write_status", "ok");
+    assert_eq!(bench.run(&[]), [Event::AofErrorOver]);
+}

@@ -1,0 +1,116 @@
+//! Tests of the two ends of a replication link.
+
+use rcsim_observe::reason::{ReplicaDropped, ReplicationDown};
+use rcsim_protocol::Offset;
+
+use super::*;
+
+const LINK: SocketId = SocketId::Opened(1);
+
+/// A replica that has sent `PSYNC … 101` to its master.
+fn replica() -> Bench {
+    let mut bench = Bench::master(&[]);
+    bench.cluster = ClusterFacts { master: Some(MASTER), is_master: false, ..bench.cluster };
+    bench.set_info("master_host", "10.0.0.7");
+    bench.set_info("master_port", 6379);
+    bench.run(&[send(LINK, resp(&["PING"]))]);
+    let read = bench.receive(LINK, b"+PONG\r\n");
+    assert_eq!(bench.run(&[read, send(LINK, resp(&[&format!("PSYNC {REPLICATION_ID} 101")]))]), []);
+    bench
+}
+
+fn link_up(full: bool, offset: i64) -> Event {
+    Event::ReplicationUp { master: MASTER, full, offset: Offset(offset) }
+}
+
+#[test]
+fn a_partial_resync_is_complete_when_the_replica_has_read_the_reply() {
+    let mut bench = replica();
+    let read = bench.receive(LINK, b"\n+CONTINUE\r\n");
+    assert_eq!(bench.run(&[]), [], "a paused server has not read it");
+    assert_eq!(bench.run(&[read]), [link_up(false, 100)]);
+    assert!(bench.data.replication_up(&bench.process));
+    let timeout = log("MASTER timeout: no data nor PING received...");
+    assert_eq!(
+        bench.run(&[timeout, Output::Close(LINK)]),
+        [Event::ReplicationDown { why: ReplicationDown::Timeout }]
+    );
+    assert!(!bench.data.replication_up(&bench.process));
+}
+
+#[test]
+fn a_promotion_repoints_the_link() {
+    let mut bench = replica();
+    let read = bench.receive(LINK, b"+CONTINUE\r\n");
+    bench.run(&[read]);
+    let events = bench.run_with(|process| _ = process.info.remove("master_host"), &[Output::Close(LINK)]);
+    assert_eq!(events, [Event::ReplicationDown { why: ReplicationDown::Repointed }]);
+}
+
+#[test]
+fn a_full_sync_over_a_second_connection_is_complete_when_info_says_so() {
+    let (mut bench, second) = (replica(), SocketId::Opened(2));
+    let read = bench.receive(LINK, b"+DUALCHANNELSYNC\r\n");
+    bench.run(&[read, send(second, resp(&["SYNC"]))]);
+    let reads = [
+        bench.receive(second, b"$ENDOFF:500 id 0 9\r\n$EOF:x\r\nREDIS"),
+        bench.receive(LINK, b"+CONTINUE\r\n"),
+    ];
+    assert_eq!(bench.run(&reads), []);
+    bench.set_info("master_link_status", "up");
+    assert_eq!(bench.run(&[log("words that no release has used")]), [link_up(true, 500)]);
+}
+
+#[test]
+fn a_broken_transfer_counts_the_bytes_of_the_snapshot_that_were_read() {
+    let mut bench = replica();
+    let read = bench.receive(LINK, b"+FULLRESYNC id 500\r\n\n\n$900\r\nREDIS");
+    bench.receive(LINK, b"unread");
+    let events = bench.run(&[read, Output::Close(LINK)]);
+    assert_eq!(events, [Event::SyncAborted { why: ReplicationDown::Lost, received: 5 }]);
+}
+
+#[test]
+fn a_link_that_is_up_for_less_than_one_run_is_reported() {
+    let mut bench = replica();
+    let read = bench.receive(LINK, b"+FULLRESYNC id 500\r\n$1\r\nx");
+    let events =
+        bench.run(&[read, log("MASTER <-> REPLICA sync: Finished with success"), Output::Close(LINK)]);
+    assert_eq!(events, [link_up(true, 500), Event::ReplicationDown { why: ReplicationDown::Lost }]);
+}
+
+#[test]
+fn a_master_reports_its_resyncs_and_only_the_replicas_that_it_drops_itself() {
+    let mut bench = Bench::master(&[]);
+    let events = bench.execute(&["PSYNC id 101"], |_| {}, "+CONTINUE id\r\n");
+    assert_eq!(events, [Event::PartialResync { offset: Offset(100) }]);
+    let other = SocketId::Accepted(2);
+    let read = bench.receive(other, &resp(&["PSYNC ? -1"]));
+    let events = bench.run(&[read, send(other, "\n+FULLRESYNC id 300\r\n"), Output::Close(other)]);
+    assert_eq!(events, [Event::FullResync { offset: Offset(300) }]);
+    let read = bench.receive(CLIENT, &resp(&["REPLCONF ACK 250"]));
+    let events =
+        bench.run(&[read, log("Disconnecting timedout replica (streaming sync): x"), Output::Close(CLIENT)]);
+    assert_eq!(events, [Event::ReplicaDropped { why: ReplicaDropped::Silent, offset: Offset(250) }]);
+}
+
+#[test]
+fn master_and_replica_mark_the_same_pings_with_the_same_digest() {
+    let (mut master, mut replica, ping) = (Bench::master(&[]), replica(), resp(&["ping"]));
+    master.execute(&["PSYNC id 101"], |_| {}, "+CONTINUE\r\n");
+    let read = replica.receive(LINK, b"+CONTINUE\r\n");
+    replica.run(&[read]);
+    let mut marks = 0;
+    for offset in (114..400).step_by(14) {
+        for bench in [&mut master, &mut replica] {
+            bench.process.keys.insert("a", "1");
+            bench.set_info("repl_backlog_active", 1);
+            bench.set_info("master_repl_offset", offset);
+        }
+        let (events, read) = (master.run(&[send(CLIENT, ping.clone())]), replica.receive(LINK, &ping));
+        assert_eq!(replica.run(&[read]), events);
+        marks += events.len();
+    }
+    assert!((3..20).contains(&marks), "{marks} of 21 PINGs were marked");
+    assert_eq!(master.process.snapshots_taken.into_inner(), 1, "unchanged data need one snapshot");
+}
