@@ -3,11 +3,11 @@
 use rcsim_explore::difference::part;
 use rcsim_report::{Difference, Interest};
 
-use crate::arguments::{DiffArguments, RunArguments, ScenarioArguments, TableFormat};
+use crate::arguments::{DiffArguments, RunArguments, ScenarioArguments, ServerArguments, TableFormat};
 use crate::exit::{CommandError, Exit};
 use crate::source::ScenarioSource;
 use crate::terminal::{Ansi, Terminal};
-use crate::{reproduction, source};
+use crate::{reproduction, servers, source};
 
 /// Executes both runs and prints the difference.
 pub(crate) fn diff(arguments: &DiffArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -18,23 +18,31 @@ pub(crate) fn diff(arguments: &DiffArguments, terminal: &Terminal) -> Result<Exi
         compose: arguments.common.compose.clone(),
     };
     let other = arguments.other.as_ref().unwrap_or(&arguments.scenario);
-    let run = |name: &str, source: &ScenarioSource, common: &ScenarioArguments| {
+    let run = |name: &str, source: &ScenarioSource, common: &ScenarioArguments, chosen: &ServerArguments| {
         let (scenario, seed) = source::scenario(source, common, terminal)?;
         let again = RunArguments {
             scenario: Some(name.to_owned()),
             common: common.clone(),
+            servers: chosen.clone(),
             ..RunArguments::default()
         };
-        Ok::<_, CommandError>((scenario, seed, reproduction::of_run(&again, seed)))
+        Ok::<_, CommandError>((
+            servers::for_scenario(chosen, &scenario)?,
+            scenario,
+            seed,
+            reproduction::of_run(&again, seed),
+        ))
     };
     let one_source = source::find(Some(&arguments.scenario))?;
     // A pipe can only be read once.
     let other_source =
         if *other == arguments.scenario { one_source.clone() } else { source::find(Some(other))? };
-    let (one, one_seed, one_command) = run(&arguments.scenario, &one_source, &arguments.common)?;
-    let (other, other_seed, other_command) = run(other, &other_source, &others)?;
-    let sides = [(&one, one_seed), (&other, other_seed)];
-    let parted = part(sides);
+    let (one_servers, one, one_seed, one_command) =
+        run(&arguments.scenario, &one_source, &arguments.common, &arguments.servers)?;
+    let (other_servers, other, other_seed, other_command) =
+        run(other, &other_source, &others, &arguments.servers.replaced_by(&arguments.other_servers))?;
+    let sides = [(&one, one_seed, &one_servers), (&other, other_seed, &other_servers)];
+    let parted = part(sides)?;
     let states = parted.states(sides);
     let difference = Difference {
         runs: [(&one_command, &parted.runs[0]), (&other_command, &parted.runs[1])],

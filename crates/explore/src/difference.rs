@@ -2,11 +2,11 @@
 
 use rcsim_observe::{Summary, WorldSnapshot};
 use rcsim_report::common_events;
-use rcsim_runner::{Keep, Options, snapshot_at};
+use rcsim_runner::{Keep, Options, ServerError, Servers, run_with_servers, snapshot_at_with_servers};
 use rcsim_scenario::Scenario;
 
-/// A scenario and its seed.
-pub type SeededScenario<'s> = (&'s Scenario, u64);
+/// A scenario, its seed, and its servers.
+pub type SeededScenario<'s> = (&'s Scenario, u64, &'s Servers);
 
 /// Two runs with their first difference, for [`rcsim_report::Difference`].
 #[derive(Clone, Debug)]
@@ -18,10 +18,16 @@ pub struct RunPair {
 }
 
 /// Runs both scenarios.
-pub fn part(sides: [SeededScenario<'_>; 2]) -> RunPair {
-    let runs = sides.map(|(scenario, seed)| rcsim_runner::run(scenario, &options(seed)));
+///
+/// # Errors
+/// The server binaries cannot run a scenario.
+pub fn part(sides: [SeededScenario<'_>; 2]) -> Result<RunPair, ServerError> {
+    let [one, other] = sides.map(|(scenario, seed, servers)| {
+        run_with_servers(scenario, &options(seed), servers, &|| true, &mut ())
+    });
+    let runs = [one?.0, other?.0];
     let common = common_events(&runs[0], &runs[1]);
-    RunPair { runs, common }
+    Ok(RunPair { runs, common })
 }
 
 impl RunPair {
@@ -31,9 +37,9 @@ impl RunPair {
         match self.runs[0].fingerprint == self.runs[1].fingerprint {
             true => [None, None],
             false => [0, 1].map(|side| {
-                let (scenario, seed) = sides[side];
+                let (scenario, seed, servers) = sides[side];
                 let last = self.runs[side].records.len().checked_sub(1)?;
-                snapshot_at(scenario, &options(seed), self.common.min(last))
+                snapshot_at_with_servers(scenario, &options(seed), servers, self.common.min(last)).ok()?
             }),
         }
     }
@@ -54,10 +60,11 @@ mod tests {
     fn two_runs_part_where_a_rule_decides() {
         let faithful = &trials()[0].scenario;
         let hasty = without(faithful, RuleSet::from_iter([Rule::FixedDelay]));
-        let sides = [(&hasty, 1), (faithful, 1)];
-        let parted = part(sides);
+        let model = Servers::default();
+        let sides = [(&hasty, 1, &model), (faithful, 1, &model)];
+        let parted = part(sides).expect("the model runs every scenario");
         assert!(parted.common > 0 && parted.common < parted.runs[1].records.len());
         assert!(parted.states(sides).iter().all(Option::is_some));
-        assert_eq!(part([sides[0], sides[0]]).states([sides[0], sides[0]]), [None, None]);
+        assert_eq!(part([sides[0]; 2]).map(|same| same.states([sides[0]; 2])), Ok([None, None]));
     }
 }

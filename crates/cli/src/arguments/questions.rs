@@ -9,7 +9,8 @@ use rcsim_protocol::Rule;
 use rcsim_scenario::Span;
 
 use super::{
-    KnownWeaknessMode, ScenarioArguments, ServerArguments, TableFormat, assignment, rule, seed, span,
+    KnownWeaknessMode, ScenarioArguments, ServerArguments, ServerChoice, TableFormat, assignment, rule, seed,
+    span,
 };
 
 pub(super) const EXPLAIN_EXAMPLES: &str = "\
@@ -24,6 +25,7 @@ pub(super) const DIFF_EXAMPLES: &str = "\
 Examples:
   rcsim diff before.json after.json
   rcsim diff my.json --other-without data-age      what a rule changes
+  rcsim diff my.json --server base/valkey-server --other-server patched/valkey-server
   rcsim diff my.json --other-set cluster.settings.cluster-node-timeout=2000";
 
 pub(super) const LEARN_EXAMPLES: &str = "\
@@ -171,6 +173,11 @@ pub(crate) struct DiffArguments {
     pub(crate) other: Option<String>,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
+    /// A server binary for the other run only, written like --server; repeatable
+    #[arg(long = "other-server", value_name = "[NODES=]PATH", value_parser = ServerChoice::parse)]
+    pub(crate) other_servers: Vec<ServerChoice>,
     /// The seed of the other run
     #[arg(long, value_name = "SEED", value_parser = seed)]
     pub(crate) other_seed: Option<u64>,

@@ -28,6 +28,13 @@ impl ServerArguments {
         ServerArguments { choices: records.iter().map(choice).collect() }
     }
 
+    /// These options with further choices, each of which replaces the choice for the same nodes.
+    pub(crate) fn replaced_by(&self, others: &[ServerChoice]) -> ServerArguments {
+        let kept =
+            self.choices.iter().filter(|choice| others.iter().all(|other| other.nodes != choice.nodes));
+        ServerArguments { choices: kept.chain(others).cloned().collect() }
+    }
+
     /// The options as words of a command line.
     pub(crate) fn words(&self) -> Vec<String> {
         self.choices.iter().flat_map(|choice| ["--server".to_owned(), choice.to_value()]).collect()

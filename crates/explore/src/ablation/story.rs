@@ -41,7 +41,9 @@ pub fn shrink(
 pub fn tell(rules: RuleSet, shrunk: &Shrunk) -> String {
     let faithful = with(&shrunk.scenario, rules);
     let seed = faithful.seed.unwrap_or(1);
-    let parted = part([(&without(&faithful, rules), seed), (&faithful, seed)]);
+    let model = Servers::default();
+    let parted = part([(&without(&faithful, rules), seed, &model), (&faithful, seed, &model)])
+        .expect("the model runs every scenario");
     let [unsafe_run, faithful_run] = &parted.runs;
     let them = if rules.iter().count() == 1 { "it" } else { "them" };
     let found = &shrunk.found;
