@@ -134,6 +134,9 @@ impl Log {
                 self.roles.push((at_ms, role));
             }
         }
+        if let Some((id, address)) = LogStatement::unreachable_address(line.text) {
+            self.names.entry(id).or_insert(address);
+        }
         let Some(said) = said else { return false };
         for (id, name) in LogStatement::names(line.text) {
             self.names.entry(id).or_insert_with(|| name.to_owned());

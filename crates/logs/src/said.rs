@@ -323,6 +323,16 @@ impl LogStatement {
         })
     }
 
+    /// The ID and the client address of a node whose bus port refuses connections; servers log this at the level `verbose`.
+    pub(crate) fn unreachable_address(text: &str) -> Option<(LoggedId, String)> {
+        /// The default distance of the bus port from the client port.
+        const BUS_PORT_OFFSET: u16 = 10_000;
+        let (node, rest) = text.strip_prefix("Connection with Node ")?.split_once(" at ")?;
+        let (ip, bus_port) = rest.split_once(" failed")?.0.rsplit_once(':')?;
+        let port = bus_port.parse::<u16>().ok()?.checked_sub(BUS_PORT_OFFSET)?;
+        Some((id(node), format!("{}:{port}", word(ip)))).filter(|(node, _)| node.is_whole())
+    }
+
     /// The IDs of the other nodes in it.
     pub(crate) fn others(&self) -> impl Iterator<Item = LoggedId> + use<> {
         let mut copy = self.clone();
