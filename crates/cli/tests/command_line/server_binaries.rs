@@ -19,14 +19,14 @@ const FAILOVER: &str = r#"{
   "until": "6s"
 }"#;
 
-/// Only the last entry makes a server crash.
-const CRASH: &str = r#"{
-  "name": "a crash",
-  "cluster": { "masters": 1, "replicas": 1, "settings": { "enable-debug-command": "yes" } },
+/// Only the last entry gets a wrong reply.
+const WRONG_REPLY: &str = r#"{
+  "name": "a wrong reply",
+  "cluster": { "masters": 1, "replicas": 1 },
   "timeline": [
     { "at": "100ms", "pause": "n2", "for": "100ms" },
     { "at": "300ms", "command": { "node": "n1", "argv": ["PING"] } },
-    { "at": "500ms", "command": { "node": "n1", "argv": ["DEBUG", "ASSERT"] } }
+    { "at": "500ms", "command": { "node": "n1", "argv": ["ECHO", "no"] }, "reply": "yes" }
   ],
   "until": "1s"
 }"#;
@@ -46,7 +46,7 @@ impl Workplace {
         let binary = std::env::split_paths(&paths).next().expect("a path");
         std::os::unix::fs::symlink(binary, folder.join(SERVER)).expect("a link");
         fs::write(folder.join("failover.json"), FAILOVER).expect("a scratch file");
-        fs::write(folder.join("crash.json"), CRASH).expect("a scratch file");
+        fs::write(folder.join("reply.json"), WRONG_REPLY).expect("a scratch file");
         Workplace(folder)
     }
 
@@ -104,7 +104,12 @@ fn binary_run_keeps_logs_that_the_importer_reads_and_prints_a_command_that_repea
     assert!(place.read("logs/n4/nodes.conf").contains("myself,master"));
     let night = place
         .run("rcsim import logs logs/n1.log logs/n2.log logs/n3.log logs/n4.log logs/n5.log logs/n6.log");
-    assert!(night.code == 0 && night.stdout.contains("n4"), "{night:?}");
+    assert!(
+        night.code == 0
+            && night.stdout.contains("n1 crashed")
+            && !night.stdout.contains("named by other nodes"),
+        "{night:?}"
+    );
     let recorded = &crate::binary::data_in(&place.read("run.html"))["start"]["recorded"];
     assert!(recorded["live"].is_null() && recorded["again"] == ended.last_line(), "{recorded}");
     let again = place.run("rcsim run failover.json --server SERVER --logs logs");
@@ -116,7 +121,7 @@ fn binary_run_keeps_logs_that_the_importer_reads_and_prints_a_command_that_repea
 fn binary_on_one_node_answers_redis_cli_and_a_wrong_node_is_refused() {
     let place = Workplace::new("cli");
     let info = |node| {
-        place.run(&format!("rcsim cli crash.json --server n1=SERVER --at 50ms -- -h {node} INFO server"))
+        place.run(&format!("rcsim cli reply.json --server n1=SERVER --at 50ms -- -h {node} INFO server"))
     };
     assert!(info("n1").stdout.contains("gcc_version") && !info("n2").stdout.contains("gcc_version"));
     for (options, expected) in [
@@ -124,18 +129,18 @@ fn binary_on_one_node_answers_redis_cli_and_a_wrong_node_is_refused() {
         ("--server SERVER --server SERVER", "two binaries for all nodes"),
         ("--server SERVER --without data-age", "only the model can do"),
     ] {
-        let ended = place.run(&format!("rcsim run crash.json {options}"));
+        let ended = place.run(&format!("rcsim run reply.json {options}"));
         assert!(ended.code == 2 && ended.stderr.contains(expected), "{ended:?}");
     }
 }
 
 #[test]
 #[ignore = "needs server binaries"]
-fn binary_crash_of_a_sweep_is_stored_without_a_path_and_shrinks_to_one_entry() {
+fn binary_sweep_is_stored_without_a_path_and_its_finding_shrinks_to_one_entry() {
     let place = Workplace::new("sweep");
-    let sweep = place.json("rcsim explore crash.json --server SERVER --seeds 2 --shard 1/2 --out part");
+    let sweep = place.json("rcsim explore reply.json --server SERVER --seeds 2 --shard 1/2 --out part");
     let finding = &sweep["findings"][0];
-    assert_eq!(finding["command"], "rcsim run crash.json --server './a=b c/server' --seed 1");
+    assert_eq!(finding["command"], "rcsim run reply.json --server './a=b c/server' --seed 1");
     assert!(!place.read("part/sweep.json").contains("a=b"));
     assert_eq!(place.run("rcsim merge part --out whole").code, 1);
     let whole = place.json("rcsim explore --resume whole --server SERVER --jobs 2");
@@ -146,14 +151,20 @@ fn binary_crash_of_a_sweep_is_stored_without_a_path_and_shrinks_to_one_entry() {
         place.run("rcsim shrink whole/failures/seed-2.json --server SERVER --runs 8 --out small.json");
     let small: Value = serde_json::from_str(&place.read("small.json")).expect("a scenario");
     assert_eq!(small["timeline"].as_array().map(Vec::len), Some(1), "{shrunk:?}");
-    assert_eq!(place.json(shrunk.last_line())["findings"][0]["id"], finding["id"]);
+    assert_eq!(place.run(shrunk.last_line()).code, 1);
+    assert!(shrunk.last_line().ends_with("--server './a=b c/server'"), "{shrunk:?}");
 }
 
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_that_cannot_start_ends_a_sweep_with_the_seed_and_leaves_its_log() {
     let place = Workplace::new("error");
-    let broken = "crash.json --server SERVER --set 'cluster.settings.rename-command=no-such-command other'";
+    // The scenario renames a command that only the other family has.
+    let is_valkey = place.run("rcsim run reply.json --server SERVER").stdout.contains("Valkey");
+    let (version, name) = if is_valkey { ("redis-8", "xdelex") } else { ("valkey-9.1", "commandlog") };
+    let broken = format!(
+        "reply.json --server SERVER --set cluster.version={version} --set 'cluster.settings.rename-command={name} x'"
+    );
     let ended = place.run(&format!("rcsim explore {broken} --seed 7"));
     assert!(ended.code == 2 && ended.stderr.contains("the run with seed 7 ended in an error"), "{ended:?}");
     let (_, again) = ended.stderr.split_once("to repeat it: ").expect("a command");
@@ -172,6 +183,8 @@ fn binary_is_compared_with_the_model_and_results_of_other_servers_are_refused() 
     assert_eq!(place.json("rcsim merge runs --out merged"), compared);
     let swapped = place.run("rcsim compare failover.json --vary server=SERVER,model --seeds 1 --out runs");
     assert!(swapped.code == 2 && swapped.stderr.contains("made with other servers"), "{swapped:?}");
+    let difference = place.run("rcsim diff reply.json --other-server SERVER");
+    assert!(difference.stdout.contains("--seed 1 --server './a=b c/server'"), "{difference:?}");
     let misnamed = place.run("rcsim compare failover.json --server SERVER --vary server.n1=model");
     assert!(misnamed.code == 2 && misnamed.stderr.contains("does not take these nodes"), "{misnamed:?}");
 }
