@@ -13,6 +13,8 @@ const JITTER_MS: i64 = 300;
 const FORGOTTEN_MS: i64 = 600_000;
 /// The connections of a process break within this time.
 const CLOSING_MS: i64 = 1000;
+/// The nodes of a cluster that is started as a whole begin within this time.
+const COMMON_START_MS: i64 = 3000;
 
 /// The other explanation of a refused connection.
 pub(crate) const REJECTED: &str = "it ran at another address, or a firewall rejected connections to it";
@@ -48,7 +50,9 @@ fn of_node(night: &Night, node: usize, outages: &[NodeOutage], timeout_ms: i64) 
                 let earliest_ms = first_ms.max(at_ms - FORGOTTEN_MS);
                 let is_new = own.clone().any(|said| matches!(said, LogStatement::Identity(_, IdOrigin::New)));
                 let is_missed = outages.iter().any(|outage| outage.contains(node, at_ms))
-                    || !is_new && closed_connections(night, node, earliest_ms, at_ms).is_some();
+                    || !is_new
+                        && !is_common_start(night, at_ms)
+                        && closed_connections(night, node, earliest_ms, at_ms).is_some();
                 if !is_missed {
                     continue;
                 }
@@ -79,6 +83,14 @@ fn of_node(night: &Night, node: usize, outages: &[NodeOutage], timeout_ms: i64) 
         None => {}
     }
     faults
+}
+
+/// Whether all logs begin with the start of a process, shortly before or after this time. A replica that starts first finds
+/// its master's port closed, which is no fault.
+fn is_common_start(night: &Night, at_ms: i64) -> bool {
+    let mut first_moments = night.members.iter().filter_map(|member| member.moments().first());
+    first_moments
+        .all(|first| first.said == LogStatement::Starting && (first.at_ms - at_ms).abs() <= COMMON_START_MS)
 }
 
 /// Whether replicas of a node found nothing at its port, soon after a time.

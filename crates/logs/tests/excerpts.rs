@@ -511,3 +511,17 @@ fn a_stated_event_does_not_take_a_guessed_id_for_sure() {
     of_files(&[("x.log", saw), ("y.log", saw), ("z.log", quiet)])
         .says("marked node-1a1a1a1a (perhaps z) as FAIL");
 }
+
+#[test]
+fn a_replica_that_starts_before_its_master_shows_no_crash() {
+    let master = "7:C @00:00.500 # oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo
+        7:M @00:00.500 * Node configuration loaded, I'm <a>
+        7:M @00:02.500 # Cluster state changed: ok";
+    let replica = "8:C @00:00.000 # oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo
+        8:M @00:00.000 * Node configuration loaded, I'm <b>
+        8:S @00:00.001 * Connecting to MASTER 10.0.0.1:6379
+        8:S @00:00.002 # Error condition on socket for SYNC: Connection refused
+        8:S @00:00.003 - Connection with Node <a> at 10.0.0.1:16379 failed: Connection refused";
+    let answer = of_files(&[("n1.log", master), ("n2.log", replica)]);
+    assert!(answer.says("replica of n1").explanation.faults.is_empty(), "{}", answer.text);
+}

@@ -107,6 +107,7 @@ fn binary_run_keeps_logs_that_the_importer_reads_and_prints_a_command_that_repea
     assert!(
         night.code == 0
             && night.stdout.contains("n1 crashed")
+            && night.stdout.matches("crashed").count() == 1
             && !night.stdout.contains("named by other nodes"),
         "{night:?}"
     );
