@@ -16,7 +16,8 @@ use super::sync_reply::{SyncReply, SyncReplyParser, ends_with_ping};
 use crate::context::Context;
 
 /// Parts of the log lines that explain why a replica closes its link.
-const LOGGED_CAUSES: [(&str, ReplicationDown); 9] = [
+const LOGGED_CAUSES: [(&str, ReplicationDown); 10] = [
+    ("Timeout connecting to the", ReplicationDown::Timeout),
     ("timeout: no data nor PING received", ReplicationDown::Timeout),
     ("Timeout receiving bulk data", ReplicationDown::Timeout),
     ("Write error or short write writing to the DB dump file", ReplicationDown::NotKept),

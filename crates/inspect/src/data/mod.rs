@@ -192,8 +192,7 @@ impl DataInspector {
             !cx.settings.replica_ignore_maxmemory && cx.settings.maxmemory > 0 && !cx.cluster.is_master;
         if let Some(startup) = &mut self.startup {
             startup.report_loading(cx);
-            // A long load polls now and then, to answer LOADING.
-            if !(startup.has_logged_ready() || wait.is_polling && !self.state.is_loading(cx.process)) {
+            if !startup.is_over(wait, cx.process) {
                 return;
             }
             self.has_missed_load = !startup.report_success(cx);

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_binary::{BinaryProcess, Wait};
 use rcsim_observe::Event;
 use rcsim_observe::reason::{DamageCause, DataSource};
 use rcsim_protocol::Settings;
 
 use super::files::{FileFact, FileKind};
-use super::info::KeyTotals;
+use super::info::{KeyTotals, query_number};
 use crate::context::Context;
 
 /// Parts of the log lines with which a server refuses its files.
@@ -67,8 +68,11 @@ impl Startup {
         self.source.is_some() || self.has_logged_ready
     }
 
-    pub(super) fn has_logged_ready(&self) -> bool {
-        self.has_logged_ready
+    /// Whether the server accepts connections. It answers queries only once it has polled, and a long load polls too.
+    pub(super) fn is_over(&self, wait: Wait, process: &dyn BinaryProcess) -> bool {
+        let loading = (wait.is_polling || self.has_logged_ready)
+            .then(|| query_number(process, "persistence", "loading"));
+        loading.flatten().map_or(wait.is_polling, |loading| loading == 0)
     }
 
     /// Reports the start of the load, once.
@@ -82,7 +86,14 @@ impl Startup {
     pub(super) fn report_success(&self, cx: &mut Context<'_>) -> bool {
         let Some(from) = self.source else { return true };
         let Some(KeyTotals { keys, .. }) = KeyTotals::query(cx.process) else { return false };
-        cx.emit(Event::DataLoaded { from, keys, cut: self.cut });
+        // Valkey has already deleted the keys of foreign slots. INFO has the number before that only for an RDB file.
+        let in_file = query_number(cx.process, "persistence", "rdb_last_load_keys_loaded");
+        let loaded =
+            in_file.filter(|_| from == DataSource::Snapshot).map_or(keys, |in_file| in_file.max(keys));
+        cx.emit(Event::DataLoaded { from, keys: loaded, cut: self.cut });
+        if loaded > keys {
+            cx.emit(Event::KeysDropped { keys: loaded - keys });
+        }
         true
     }
 
