@@ -26,6 +26,8 @@ fn main() {
     rustc.arg("-Cforce-unwind-tables=yes");
     // The library must start before the constructors of other libraries, which already make system calls.
     rustc.arg("-Clink-arg=-Wl,-z,initfirst");
+    // A missing symbol is an error now, and not when a server starts.
+    rustc.arg("-Clink-arg=-Wl,-z,defs");
     if let Ok(linker) = env::var("RUSTC_LINKER") {
         rustc.arg(format!("-Clinker={linker}"));
     }

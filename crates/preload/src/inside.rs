@@ -8,6 +8,7 @@
 
 mod baton;
 mod clock;
+pub mod debugging;
 pub mod exports;
 mod forward;
 mod inputs;
@@ -39,6 +40,19 @@ impl<T> Deref for Global<T> {
 
     fn deref(&self) -> &Cell<T> {
         &self.0
+    }
+}
+
+/// Writes the digits of a number to the end of a buffer, and returns them.
+fn decimal(mut number: u32, buffer: &mut [u8; 10]) -> &[u8] {
+    let mut start = buffer.len();
+    loop {
+        start -= 1;
+        buffer[start] = b'0' + (number % 10) as u8;
+        number /= 10;
+        if number == 0 {
+            return &buffer[start..];
+        }
     }
 }
 

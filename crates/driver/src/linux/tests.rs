@@ -2,4 +2,6 @@
 
 mod disk;
 mod host;
+mod programs;
+mod refusals;
 mod servers;

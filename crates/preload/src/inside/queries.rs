@@ -8,7 +8,7 @@ use core::mem::transmute_copy;
 use core::ptr::{null, null_mut};
 
 use super::baton::{self, with_mailbox};
-use super::{Global, forward, linux, memory, threads};
+use super::{Global, decimal, forward, linux, memory, threads};
 use crate::channel::{Function, query, request};
 
 const LAST_HASH_SLOT: u16 = 16383;
@@ -95,16 +95,8 @@ fn append_answer(parts: &[&[u8]]) -> Option<()> {
     })
 }
 
-fn append_number(mut number: u32, suffix: &[u8]) -> Option<()> {
-    let (mut digits, mut start) = ([0; 10], 10);
-    loop {
-        start -= 1;
-        digits[start] = b'0' + (number % 10) as u8;
-        number /= 10;
-        if number == 0 {
-            return append_answer(&[&digits[start..], suffix]);
-        }
-    }
+fn append_number(number: u32, suffix: &[u8]) -> Option<()> {
+    append_answer(&[decimal(number, &mut [0; _]), suffix])
 }
 
 /// # Safety

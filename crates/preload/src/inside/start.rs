@@ -4,7 +4,7 @@ use core::ffi::c_char;
 
 use super::baton::{self, with_mailbox};
 use super::linux::{self, system_call};
-use super::{forward, queries, threads, trap};
+use super::{debugging, forward, queries, threads, trap};
 use crate::channel::{CHANNEL_DESCRIPTOR, request};
 
 #[cfg(preloaded)]
@@ -35,6 +35,7 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
         system_call(linux::SETRLIMIT, [RLIMIT_CORE, core_limit.as_ptr() as u64]);
         system_call(linux::CLOSE_RANGE, [CHANNEL_DESCRIPTOR as u64, u32::MAX.into()]);
     }
+    debugging::publish_library_path();
     threads::register_main();
     replace_real_thread_state();
     // SAFETY: the environment is the one on the initial stack.

@@ -2,8 +2,7 @@
 //!
 //! The server's own signal handlers and masks exist only in the driver, so it cannot block or replace these handlers.
 
-use core::arch::naked_asm;
-use core::ops::Range;
+use core::ptr::null_mut;
 
 use super::baton::{self, with_mailbox};
 use super::forward::{self, Interruption};
@@ -11,9 +10,9 @@ use super::linux::{self, Context, SignalInfo, system_call};
 use super::{Global, clock, memory, queries, threads};
 use crate::channel::request;
 
-const SIGSYS: u64 = 31;
+const SIGSYS: i32 = 31;
 /// SIGILL, SIGTRAP, SIGBUS, SIGFPE and SIGSEGV.
-const FAULTS: [u64; 5] = [4, 5, 7, 8, 11];
+const FAULTS: [i32; 5] = [4, 5, 7, 8, 11];
 
 /// Calls that only concern the memory of the process, and whose result is the same on every machine.
 const HARMLESS: [i64; 6] =
@@ -36,22 +35,20 @@ pub(super) fn install(vdso: u64) {
     install_filter();
 }
 
-fn set_handler(signal: u64, handler: extern "C" fn(i32, *mut SignalInfo, *mut Context)) {
+/// Uses the C library, whose signal frames unwinders and debuggers know.
+fn set_handler(signal: i32, handler: extern "C" fn(i32, *mut SignalInfo, *mut Context)) {
+    /// `sigaction`: the handler, 16 words of mask, the flags, and the restorer.
+    type Action = [u64; 19];
+    unsafe extern "C" {
+        fn sigaction(signal: i32, action: *const Action, old: *mut Action) -> i32;
+    }
     const SA_SIGINFO: u64 = 4;
-    const SA_RESTORER: u64 = 0x400_0000;
     // Handlers nest, and switch to other threads.
     const SA_NODEFER: u64 = 0x4000_0000;
-    let restorer = __restore_rt as *const () as u64 + 1;
-    let action = [handler as *const () as u64, SA_SIGINFO | SA_RESTORER | SA_NODEFER, restorer, 0];
-    // SAFETY: the array has the layout of the kernel's `sigaction`.
-    unsafe { system_call(linux::RT_SIGACTION, [signal, action.as_ptr() as u64, 0, 8]) };
-}
-
-/// Returns from a signal handler. Unwinders recognise a signal frame by these exact instructions, and gdb also by this
-/// name. They look up the byte before a return address, so the `nop` keeps that byte out of the preceding function.
-#[unsafe(naked)]
-unsafe extern "C" fn __restore_rt() {
-    naked_asm!("nop", "mov rax, 15", "syscall")
+    let mut action = [0; _];
+    (action[0], action[17]) = (handler as *const () as u64, SA_SIGINFO | SA_NODEFER);
+    // SAFETY: the action is valid.
+    unsafe { sigaction(signal, &raw const action, null_mut()) };
 }
 
 /// An instruction of a classic BPF program: the operation, two relative jumps, and a constant.
@@ -169,7 +166,7 @@ unsafe fn emulate_timestamp(registers: &mut [u64; 23]) -> bool {
         0x0f if byte(1) == 0x01 && byte(2) == 0xf9 => 3,
         _ => return false,
     };
-    if (Range { start: VDSO.get(), end: VDSO.get() + VDSO_SIZE }).contains(&address) {
+    if (VDSO.get()..VDSO.get() + VDSO_SIZE).contains(&address) {
         forward::request(request::REAL_CLOCK, 0);
     }
     let ticks = with_mailbox(|mailbox| mailbox.monotonic_ns);

@@ -131,18 +131,27 @@ impl Kernel {
 
     pub(super) fn seek(&mut self, call: &Call<'_>) -> Outcome {
         let handle = self.handle(call.int(0))?;
-        let Object::File(DiskFile { id, offset, .. }) = self.open_files[handle].object else {
-            return fail(libc::ESPIPE);
-        };
         let base = match call.int(2) {
             libc::SEEK_SET => 0,
-            libc::SEEK_CUR => offset,
-            libc::SEEK_END => self.ask_status(FileRequest::FileStatus { file: id })?.1,
+            libc::SEEK_CUR => *self.offset_mut(handle)?,
+            libc::SEEK_END => {
+                let file = self.disk_file(handle)?.id;
+                self.ask_status(FileRequest::FileStatus { file })?.1
+            }
             _ => return fail(libc::EINVAL),
         };
         let offset = base.checked_add_signed(call.arguments[1] as i64).ok_or(Stop::Errno(libc::EINVAL))?;
-        self.disk_file(handle)?.offset = offset;
+        *self.offset_mut(handle)? = offset;
         Ok(offset as i64)
+    }
+
+    fn offset_mut(&mut self, handle: Handle) -> Outcome<&mut u64> {
+        match &mut self.open_files[handle].object {
+            Object::File(DiskFile { offset, .. }) | Object::Pseudo(PseudoFile::Text { offset, .. }) => {
+                Ok(offset)
+            }
+            _ => fail(libc::ESPIPE),
+        }
     }
 
     /// A request about an open file that has no result.

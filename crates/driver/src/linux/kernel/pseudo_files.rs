@@ -8,7 +8,6 @@ use super::Kernel;
 use super::call::{Outcome, Stores, fail};
 use super::descriptors::Object;
 use super::machine::Machine;
-use super::pipes::move_bytes;
 
 const TEXTS: &[(&str, &str)] = &[
     // Without the flag `constant_tsc`, servers ask the kernel for the time instead of the processor.
@@ -25,8 +24,10 @@ const TEXTS: &[(&str, &str)] = &[
 pub(super) enum PseudoFile {
     Null,
     Random,
-    /// The bytes that have not been read.
-    Text(VecDeque<u8>),
+    Text {
+        bytes: Vec<u8>,
+        offset: u64,
+    },
     /// The names that have not been read.
     Directory(VecDeque<String>),
 }
@@ -40,7 +41,7 @@ impl PseudoFile {
     pub(super) fn file_type(&self) -> u32 {
         match self {
             Self::Null | Self::Random => libc::S_IFCHR,
-            Self::Text(_) => libc::S_IFREG,
+            Self::Text { .. } => libc::S_IFREG,
             Self::Directory(_) => libc::S_IFDIR,
         }
     }
@@ -55,7 +56,13 @@ impl PseudoFile {
         match self {
             Self::Null => Ok(0),
             Self::Random => machine.random_bytes(address, length as u64, stores),
-            Self::Text(bytes) => Ok(move_bytes(bytes, address, length, stores) as i64),
+            Self::Text { bytes, offset } => {
+                let rest = bytes.get(*offset as usize..).unwrap_or_default();
+                let length = length.min(rest.len());
+                stores.put(address, &rest[..length]);
+                *offset += length as u64;
+                Ok(length as i64)
+            }
             Self::Directory(_) => fail(libc::EISDIR),
         }
     }
@@ -63,7 +70,7 @@ impl PseudoFile {
 
 impl Kernel {
     pub(super) fn open_pseudo_file(&self, path: &str) -> Outcome<Object> {
-        let text = |bytes: &[u8]| PseudoFile::Text(bytes.to_vec().into());
+        let text = |bytes: &[u8]| PseudoFile::Text { bytes: bytes.to_vec(), offset: 0 };
         let path = path.replace(&format!("/proc/{}/", self.process().id), "/proc/self/");
         let slot = self.threads.current().slot;
         let mut threads = self.threads.iter().filter(|thread| thread.slot == slot);
@@ -76,7 +83,9 @@ impl Kernel {
             "/proc/self/task" => PseudoFile::Directory(threads.map(|thread| thread.id.to_string()).collect()),
             _ => {
                 if let Some(thread) = threads.find(|it| path == format!("/proc/self/task/{}/status", it.id)) {
-                    text(format!("SigBlk:\t{:016x}\nSigIgn:\t{:016x}\n", thread.signals.mask(), 0).as_bytes())
+                    // Servers accept the two masks only if another line follows.
+                    let mask = thread.signals.mask();
+                    text(format!("SigBlk:\t{mask:016x}\nSigIgn:\t{:016x}\nSeccomp:\t0\n", 0).as_bytes())
                 } else if let Some((_, content)) = TEXTS.iter().find(|(name, _)| *name == path) {
                     text(content.as_bytes())
                 } else {

@@ -81,8 +81,7 @@ fn duplicate(file: &File) -> io::Result<OwnedFd> {
 fn execute(job: &Job, library: &OwnedFd) -> io::Result<u32> {
     let path = CString::new(format!("/proc/self/fd/{EXECUTABLE_DESCRIPTOR}"))?;
     let environment = [
-        // `backtrace` would otherwise load libgcc in the middle of a crash report.
-        format!("LD_PRELOAD=/proc/self/fd/{LIBRARY_DESCRIPTOR} libgcc_s.so.1"),
+        format!("LD_PRELOAD=/proc/self/fd/{LIBRARY_DESCRIPTOR}"),
         // The default is a path that depends on where the server is installed.
         "OPENSSL_CONF=/dev/null".to_owned(),
     ];

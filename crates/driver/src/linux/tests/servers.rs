@@ -124,11 +124,13 @@ fn binary_becomes_busy_in_an_endless_script() {
         for script in ["while true do end", "while true do redis.call('get', 'a') end"] {
             let mut hosts = start(binary, 1, "");
             let client = hosts.send(0, &format!("EVAL \"{script}\" 0"));
-            hosts.run_for(4500 * MS).unwrap();
-            assert_eq!(hosts.call(0, "PING"), "");
-            hosts.run_for(600 * MS).unwrap();
-            assert!(hosts.call(0, "PING").starts_with("-BUSY"));
-            assert_eq!(hosts.call(0, "SCRIPT KILL"), "+OK");
+            hosts.run_for(4900 * MS).unwrap();
+            assert!(!hosts.all[0].log.contains("Slow script"));
+            let waiting = hosts.send(0, "PING");
+            hosts.run_for(2000 * MS).unwrap();
+            assert!(hosts.reply(waiting).starts_with("-BUSY"), "{}", hosts.all[0].log);
+            hosts.send(0, "SCRIPT KILL");
+            hosts.run_for(3000 * MS).unwrap();
             assert!(hosts.reply(client).contains("killed"), "{}", hosts.reply(client));
         }
     }
