@@ -6,6 +6,7 @@
 //! RCSIM_BINARIES=/usr/bin/redis-server cargo test --workspace -- --ignored binary_
 //! ```
 
+mod data;
 mod judge;
 mod setup;
 
