@@ -22,13 +22,14 @@ fn assert_passed(summary: &Summary) {
     assert_eq!(summary.verdict, Verdict::Passed, "{:?}", summary.findings);
 }
 
-/// Compares the ledger with what redis-cli reads from the lists `c1:0` to `c1:2` at 8 s, and returns the causes.
+/// Compares the ledger with what redis-cli reads at 8 s from three lists in a slot of n1, and returns the causes.
 fn compare_ledger_with_reads(path: &Path, settings: &str, faults: &str) -> BTreeSet<LossCause> {
-    let read = |key| format!(r#"{{ "at": "8s", "cli": "-c -h n2 LRANGE c1:{key} 0 -1" }}"#);
+    let read = |key| format!(r#"{{ "at": "8s", "cli": "-c -h n2 LRANGE {{basket:0}}:{key} 0 -1" }}"#);
     let reads = [0, 1, 2].map(read).join(", ");
     let keys = format!(
         r#""cluster": {{ "settings": {{ "cluster-node-timeout": "1s", {settings} }} }}, "until": "8100ms",
-        "clients": [ {{ "name": "c1", "workload": "lists", "keys": 3, "reads": "0/1", "rate": "50/s", "near": "n1" }} ],
+        "clients": [ {{ "name": "c1", "workload": "lists", "prefix": "basket", "group": 3, "keys": 3, "reads": "0/1",
+            "rate": "50/s", "near": "n1" }} ],
         "timeline": [ {faults}, {reads} ]"#
     );
     let summary = run(path, &keys);

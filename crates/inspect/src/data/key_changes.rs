@@ -76,7 +76,7 @@ fn query_counters(process: &dyn BinaryProcess) -> Option<(WriteCount, KeyTotals)
 /// Reports the keys that a server deletes because it loses their slots or is reset (SO-11, AO-19).
 #[derive(Clone, Debug, Default)]
 pub(super) struct DroppedKeys {
-    /// The slots that the server may lose in this run, each with its number of keys before the run.
+    /// The slots that the server may lose in this iteration of its event loop, each with its number of keys.
     endangered: Vec<(Slot, usize)>,
 }
 
@@ -87,22 +87,21 @@ impl DroppedKeys {
         self.endangered.retain(|(slot, _)| slots.contains(*slot));
     }
 
+    /// Redis 8 deletes the keys of migrated slots at the end of the iteration, after it has saved nodes.conf.
     #[inline]
-    pub(super) fn end_run(&mut self, state: &DataState, cx: &mut Context<'_>) {
-        if !self.endangered.is_empty() {
-            self.report(state, cx);
+    pub(super) fn end_run(&mut self, is_iteration_over: bool, state: &DataState, cx: &mut Context<'_>) {
+        if let (Some((first, _)), Some((last, _))) = (self.endangered.first(), self.endangered.last())
+            && let Some(after) = state.key_counts(cx.process, *first, *last)
+        {
+            let is_emptied =
+                |(slot, _): &mut (Slot, usize)| after.binary_search_by_key(&*slot, |it| it.0).is_err();
+            let keys: usize = self.endangered.extract_if(.., is_emptied).map(|(_, count)| count).sum();
+            if keys > 0 {
+                cx.emit(Event::KeysDropped { keys: keys as u64 });
+            }
         }
-    }
-
-    fn report(&mut self, state: &DataState, cx: &mut Context<'_>) {
-        let before = std::mem::take(&mut self.endangered);
-        let Some(after) = state.key_counts(cx.process, before[0].0, before[before.len() - 1].0) else {
-            return;
-        };
-        let is_emptied = |slot: &Slot| after.binary_search_by_key(slot, |(slot, _)| *slot).is_err();
-        let keys: usize = before.iter().filter(|(slot, _)| is_emptied(slot)).map(|(_, count)| count).sum();
-        if keys > 0 {
-            cx.emit(Event::KeysDropped { keys: keys as u64 });
+        if is_iteration_over {
+            self.endangered.clear();
         }
     }
 }

@@ -198,7 +198,7 @@ impl DataInspector {
             self.has_missed_load = !startup.report_success(cx);
             self.startup = None;
         }
-        self.keys.dropped.end_run(&self.state, cx);
+        self.keys.dropped.end_run(wait.is_polling, &self.state, cx);
         self.master_link.end_run(&self.state, cx);
         if let Some(offset) = self.replicas.take_snapshot_offset() {
             self.mark_stream(|at| at == offset, cx);
