@@ -1,5 +1,8 @@
 //! The header of a report: the scenario and its options.
 
+use std::collections::BTreeSet;
+
+use rcsim_observe::BinaryReport;
 use rcsim_protocol::{RuleSet, Settings, Version};
 use rcsim_scenario::{Cluster, Distribution, MemberRole, NetworkSpec, Pacing, Scenario, Span};
 
@@ -37,6 +40,18 @@ pub(crate) fn options(
         rows.insert(rows.len() - 1, ("clients", clients.collect::<Vec<_>>().join(", ")));
     }
     rows.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+/// Names the server binaries that ran, in place of the scenario's version if all nodes ran one.
+pub(crate) fn add_binaries(options: &mut Vec<(String, String)>, report: &BinaryReport, node_count: usize) {
+    let mut servers: Vec<String> = report.binaries.iter().map(rcsim_report::binaries::identity).collect();
+    let places: BTreeSet<_> = report.binaries.iter().flat_map(|binary| &binary.places).collect();
+    match node_count.saturating_sub(places.len()) {
+        _ if servers.is_empty() => return,
+        0 => options.retain(|(name, _)| name != "version"),
+        models => servers.push(format!("the model on {models} of {node_count} nodes")),
+    }
+    options.insert(4, ("servers".to_owned(), servers.join("; ")));
 }
 
 /// The servers that the nodes are: all, and single ones.

@@ -104,7 +104,8 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let compared = comparison::compare(&scenario.log, &summary);
     match arguments.format {
         RunFormat::Human => {
-            let options = header::options(&scenario, &source.name, seed, arguments.until);
+            let mut options = header::options(&scenario, &source.name, seed, arguments.until);
+            header::add_binaries(&mut options, &binaries, scenario.node_names().len());
             let reproduction = reproduction::of_run(arguments, seed);
             let comparison = if compared.is_empty() { Vec::new() } else { comparison::lines(&compared) };
             let about = RunInfo { options, wall_ms, reproduction, comparison, binaries };

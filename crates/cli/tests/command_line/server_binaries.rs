@@ -125,6 +125,9 @@ fn binary_on_one_node_answers_redis_cli_and_a_wrong_node_is_refused() {
         place.run(&format!("rcsim cli reply.json --server n1=SERVER --at 50ms -- -h {node} INFO server"))
     };
     assert!(info("n1").stdout.contains("gcc_version") && !info("n2").stdout.contains("gcc_version"));
+    assert!(
+        place.run("rcsim run reply.json --server n1=SERVER").stdout.contains("; the model on 1 of 2 nodes\n")
+    );
     for (options, expected) in [
         ("--server n9=SERVER", "n9 is neither a node of the scenario (n1, n2) nor a version"),
         ("--server SERVER --server SERVER", "two binaries for all nodes"),
