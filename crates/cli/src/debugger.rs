@@ -11,6 +11,9 @@ use rcsim_scenario::Span;
 use crate::terminal::Terminal;
 use crate::{input_line, interrupt};
 
+/// A system call of the server reaches the simulation as the signal SIGSYS, at which gdb would stop.
+const IGNORE_SIGSYS: &str = "handle SIGSYS nostop noprint pass";
+
 /// Makes a run with these servers wait for Enter at this time.
 pub(crate) fn stop_at(servers: Servers, at: Span, terminal: &Terminal) -> Servers {
     let terminal = terminal.clone();
@@ -30,7 +33,10 @@ fn instructions(at: Span, running: &[RunningBinary]) -> String {
     }
     let row = |binary: &RunningBinary| {
         let process_id = binary.process_id.to_string();
-        vec![format!("  {}", binary.node), shell::command(&["gdb", "-q", "-p", &process_id])]
+        vec![
+            format!("  {}", binary.node),
+            shell::command(&["gdb", "-q", "-ex", IGNORE_SIGSYS, "-p", &process_id]),
+        ]
     };
     let rows: Vec<Vec<String>> = running.iter().map(row).collect();
     format!(
