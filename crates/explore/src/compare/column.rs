@@ -140,7 +140,7 @@ impl Column<'_> {
 impl Column<'_> {
     /// The ids of the invariants and expectations that some run could not judge.
     pub(super) fn unjudged(&self) -> Vec<&str> {
-        let ids = self.runs.iter().flat_map(|(_, run)| &run.unjudged).map(String::as_str);
+        let ids = self.runs.values().flat_map(|run| &run.unjudged).map(String::as_str);
         ids.collect::<BTreeSet<_>>().into_iter().collect()
     }
 }
