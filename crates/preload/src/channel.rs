@@ -290,7 +290,7 @@ pub mod request {
     pub const ANSWER: i64 = -7;
     /// Like [`ANSWER`], for the node flags that precede an `epoll_wait`. The caller does not wait.
     pub const NODE_FLAGS: i64 = -8;
-    /// The C library has read the real clock through the vDSO.
+    /// The C library runs code of the vDSO that the library cannot emulate.
     pub const REAL_CLOCK: i64 = -9;
 }
 

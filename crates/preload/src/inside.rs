@@ -15,6 +15,7 @@ mod inputs;
 mod linux;
 mod memory;
 mod queries;
+mod real_clocks;
 mod shortcuts;
 pub mod start;
 mod threads;

@@ -1,7 +1,7 @@
 //! The functions of the C library that this library replaces.
 //!
-//! Some would escape the seccomp filter, because they use the vDSO. Others are so frequent that a signal for each call
-//! would be too slow. All have the contract of their manual page, which is also their safety condition.
+//! Most are so frequent that a signal for each call would be too slow; the others say why they are here.
+//! All have the contract of their manual page, which is also their safety condition.
 
 // See the last sentence above.
 #![allow(missing_docs, clippy::missing_safety_doc)]
@@ -11,7 +11,7 @@ use core::ptr::{copy_nonoverlapping, null_mut};
 
 use super::baton::{self, with_mailbox};
 use super::forward::{self, Interruption};
-use super::{Global, clock, linux, queries, threads};
+use super::{Global, clock, linux, queries, real_clocks, threads};
 use crate::channel::{PROCESS_STATUS, query, request};
 
 /// The descriptor of `/proc/self/stat`, which the driver never hears of.
@@ -57,6 +57,7 @@ pub unsafe extern "C" fn epoll_wait(poller: i32, events: *mut c_void, capacity: 
     if threads::current() == threads::MAIN && baton::is_connected() {
         if timeout_ms != 0 {
             clock::end_iteration();
+            real_clocks::count_iteration();
         }
         if with_mailbox(|mailbox| mailbox.wants_node_flags != 0) {
             let arguments = linux::pad([queries::answer(query::NODE_FLAGS).into()]);
@@ -136,6 +137,7 @@ pub unsafe extern "C" fn time(seconds: *mut i64) -> i64 {
     now[0]
 }
 
+/// The original reads memory that Linux updates.
 #[cfg_attr(preloaded, unsafe(no_mangle))]
 pub extern "C" fn sched_getcpu() -> i32 {
     0
@@ -152,7 +154,7 @@ pub unsafe extern "C" fn fork() -> i32 {
     unsafe { __fork() }
 }
 
-/// The original derives the name from the real clock.
+/// The original derives the name from an address on the stack.
 #[cfg_attr(preloaded, unsafe(no_mangle))]
 pub unsafe extern "C" fn mkostemp64(template: *mut c_char, flags: i32) -> i64 {
     const CREATE_EXCLUSIVELY: i32 = 0o302;

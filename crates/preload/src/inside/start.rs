@@ -4,7 +4,7 @@ use core::ffi::c_char;
 
 use super::baton::{self, with_mailbox};
 use super::linux::{self, system_call};
-use super::{debugging, forward, queries, threads, trap};
+use super::{debugging, forward, queries, real_clocks, threads, trap};
 use crate::channel::{CHANNEL_DESCRIPTOR, request};
 
 #[cfg(preloaded)]
@@ -42,7 +42,8 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     let [entry_point, vdso] =
         [AT_ENTRY, AT_SYSINFO_EHDR].map(|key| unsafe { auxiliary_value(environment, key) });
     queries::prepare(entry_point);
-    trap::install(vdso);
+    real_clocks::forbid(vdso);
+    trap::install();
     forward::request(request::START, 0);
 }
 

@@ -4,10 +4,10 @@
 
 use core::ptr::null_mut;
 
-use super::baton::{self, with_mailbox};
+use super::baton;
 use super::forward::{self, Interruption};
 use super::linux::{self, Context, SignalInfo, system_call};
-use super::{Global, clock, memory, queries, threads};
+use super::{clock, memory, queries, real_clocks, threads};
 use crate::channel::request;
 
 const SIGSYS: i32 = 31;
@@ -18,20 +18,16 @@ const FAULTS: [i32; 5] = [4, 5, 7, 8, 11];
 const HARMLESS: [i64; 6] =
     [linux::RT_SIGRETURN, linux::MADVISE, linux::MUNMAP, linux::MPROTECT, linux::MREMAP, linux::BRK];
 
-static VDSO: Global<u64> = Global::new(0);
-
-/// From here on, no system call of the server reaches Linux. `vdso` is the address of the vDSO.
-pub(super) fn install(vdso: u64) {
+/// From here on, no system call of the server reaches Linux.
+pub(super) fn install() {
     const SIG_SETMASK: u64 = 2;
-    const PR_SET_TSC: u64 = 26;
-    const PR_TSC_SIGSEGV: u64 = 2;
-    VDSO.set(vdso);
+
     set_handler(SIGSYS, on_system_call);
     FAULTS.into_iter().for_each(|signal| set_handler(signal, on_fault));
     let empty_mask = 0_u64;
     // SAFETY: the pointer is valid for the 8 bytes of a mask.
     unsafe { system_call(linux::RT_SIGPROCMASK, [SIG_SETMASK, &raw const empty_mask as u64, 0, 8]) };
-    linux::set_attribute(PR_SET_TSC, PR_TSC_SIGSEGV);
+
     install_filter();
 }
 
@@ -140,9 +136,8 @@ unsafe fn finish_clone(result: i64, arguments: &[u64; 6], entry: u64) -> i64 {
 }
 
 extern "C" fn on_fault(signal: i32, info: *mut SignalInfo, context: *mut Context) {
-    const SI_KERNEL: i32 = 0x80;
     // SAFETY: Linux passes valid pointers.
-    if unsafe { (*info).code == SI_KERNEL && emulate_timestamp(&mut (*context).registers) } {
+    if unsafe { real_clocks::handle_fault(&*info, &mut *context) } {
         return;
     }
     if queries::is_running() {
@@ -150,31 +145,4 @@ extern "C" fn on_fault(signal: i32, info: *mut SignalInfo, context: *mut Context
     }
     // SAFETY: no argument is a pointer.
     unsafe { forward::call(request::FAULT, linux::pad([signal as u64]), Interruption { info, context }) };
-}
-
-/// Executes `rdtsc` or `rdtscp` with a counter of 1 GHz, if the thread has stopped at one of them.
-///
-/// # Safety
-/// The instruction pointer must point to an instruction.
-unsafe fn emulate_timestamp(registers: &mut [u64; 23]) -> bool {
-    const VDSO_SIZE: u64 = 0x4000;
-    let address = registers[Context::RIP];
-    // SAFETY: each byte is read only if the bytes before it show that the instruction continues.
-    let byte = |offset: u64| unsafe { *((address + offset) as *const u8) };
-    let length = match byte(0) {
-        0x0f if byte(1) == 0x31 => 2,
-        0x0f if byte(1) == 0x01 && byte(2) == 0xf9 => 3,
-        _ => return false,
-    };
-    if (VDSO.get()..VDSO.get() + VDSO_SIZE).contains(&address) {
-        forward::request(request::REAL_CLOCK, 0);
-    }
-    let ticks = with_mailbox(|mailbox| mailbox.monotonic_ns);
-    registers[Context::RAX] = ticks & 0xffff_ffff;
-    registers[Context::RDX] = ticks >> 32;
-    if length == 3 {
-        registers[Context::RCX] = 0;
-    }
-    registers[Context::RIP] += length;
-    true
 }

@@ -80,6 +80,8 @@ impl Kernel {
             SYS_sched_yield => self.sleep(Blocker::Work, Some(YIELD_NS)),
             SYS_pause => self.sleep(Blocker::Sleep, None),
             SYS_clock_gettime => self.clock_gettime(call.int(0), second),
+            SYS_gettimeofday => self.gettimeofday(first, second),
+            SYS_time => self.time(first),
             SYS_getrandom => self.machine.random_bytes(first, second, &mut self.stores),
             SYS_getpid => Ok(self.process().id.into()),
             SYS_getppid => Ok(self.process().parent_id.into()),
@@ -161,7 +163,7 @@ impl Kernel {
 
 fn refuse(number: i64) -> Stop {
     Stop::unsimulated(match syscalls::Sysno::new(number as usize) {
-        _ if number == request::REAL_CLOCK => "clock_gettime (inside the C library)".to_owned(),
+        _ if number == request::REAL_CLOCK => "of the vDSO".to_owned(),
         _ if number == SYS_execve => {
             let text = "the server called execve, as DEBUG RESTART does, which is not simulated; restart the node with \
                         a fault instead";

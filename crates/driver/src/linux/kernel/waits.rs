@@ -16,6 +16,19 @@ impl Kernel {
         Ok(0)
     }
 
+    pub(super) fn gettimeofday(&mut self, address: u64, zone: u64) -> Outcome {
+        let ns = self.read_clock(libc::CLOCK_REALTIME);
+        self.stores.put_words(address, [ns / SECOND_NS, ns % SECOND_NS / 1000]);
+        self.stores.put_words(zone, [0]);
+        Ok(0)
+    }
+
+    pub(super) fn time(&mut self, address: u64) -> Outcome {
+        let seconds = self.read_clock(libc::CLOCK_REALTIME) / SECOND_NS;
+        self.stores.put_words(address, [seconds]);
+        Ok(seconds as i64)
+    }
+
     pub(super) fn sleep(&mut self, blocker: Blocker, duration_ns: Option<u64>) -> Outcome {
         self.block_for(blocker, duration_ns).map(|()| 0)
     }

@@ -3,13 +3,16 @@
 //! Waking a process on another core takes several times as long as an iteration of its event loop. The core is not
 //! chosen here: the thread is released at intervals, and is pinned again wherever Linux has woken it. Several threads or
 //! several instances of rcsim thus spread over the cores without knowing of each other.
+//!
+//! Both sides also use the policy SCHED_BATCH, under which a woken task does not preempt the one that woke it. That one
+//! is about to sleep, and would otherwise need another turn on the core just for that.
 
 use std::cell::RefCell;
 use std::mem::zeroed;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Arc, Weak};
 
-use libc::cpu_set_t;
+use libc::{SCHED_BATCH, SCHED_OTHER, cpu_set_t};
 use rcsim_preload::channel::SLOTS;
 
 /// The number of round trips between two releases of a thread.
@@ -28,11 +31,12 @@ impl Placement {
     pub(super) fn share_core_with(&mut self, slot: usize, process_id: u32) {
         // The thread-local variable is gone while the thread ends.
         let core = THREAD.try_with(|thread| thread.borrow_mut().choose_core(&mut self.pin)).ok().flatten();
-        if let Some(core) = core
-            && self.cores[slot].replace(core) != Some(core)
-            && process_id != 0
-        {
-            set_affinity(process_id as i32, &only(core));
+        let Some(core) = core.filter(|&core| self.cores[slot] != Some(core) && process_id != 0) else {
+            return;
+        };
+        set_affinity(process_id as i32, &only(core));
+        if self.cores[slot].replace(core).is_none() {
+            change_policy(process_id as i32, SCHED_OTHER, SCHED_BATCH);
         }
     }
 
@@ -42,18 +46,23 @@ impl Placement {
     }
 }
 
-/// Restores the affinity of a thread when the last server that it has run is dropped.
+/// Restores the affinity and the policy of a thread when the last server that it has run is dropped.
 #[derive(Debug)]
 struct Pin {
     /// 0 after the thread has ended.
     thread_id: AtomicI32,
     original: cpu_set_t,
+    has_changed_policy: bool,
 }
 
 impl Drop for Pin {
     fn drop(&mut self) {
-        if *self.thread_id.get_mut() != 0 {
-            set_affinity(*self.thread_id.get_mut(), &self.original);
+        let id = *self.thread_id.get_mut();
+        if id != 0 {
+            set_affinity(id, &self.original);
+            if self.has_changed_policy {
+                change_policy(id, SCHED_BATCH, SCHED_OTHER);
+            }
         }
     }
 }
@@ -95,7 +104,8 @@ impl Thread {
             let is_known = libc::sched_getaffinity(0, size_of::<cpu_set_t>(), &raw mut set) == 0;
             (is_known.then_some(set)?, libc::syscall(libc::SYS_gettid) as i32)
         };
-        let pin = Arc::new(Pin { thread_id: thread_id.into(), original });
+        let has_changed_policy = change_policy(0, SCHED_OTHER, SCHED_BATCH);
+        let pin = Arc::new(Pin { thread_id: thread_id.into(), original, has_changed_policy });
         (self.pin, self.core) = (Arc::downgrade(&pin), None);
         Some(pin)
     }
@@ -121,4 +131,13 @@ fn only(core: usize) -> cpu_set_t {
 fn set_affinity(id: i32, set: &cpu_set_t) {
     // SAFETY: the size is that of the set.
     unsafe { libc::sched_setaffinity(id, size_of::<cpu_set_t>(), set) };
+}
+
+/// Replaces one scheduling policy with another, and returns whether the task had the first and now has the second.
+fn change_policy(id: i32, from: i32, to: i32) -> bool {
+    let parameters = libc::sched_param { sched_priority: 0 };
+    // SAFETY: the pointer is valid.
+    unsafe {
+        libc::sched_getscheduler(id) == from && libc::sched_setscheduler(id, to, &raw const parameters) == 0
+    }
 }

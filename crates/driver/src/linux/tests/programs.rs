@@ -114,6 +114,26 @@ fn a_call_that_is_not_simulated_is_an_error_with_its_name() {
 }
 
 #[test]
+fn clock_reads_inside_the_c_library_are_virtual() {
+    let body = r#"
+        struct timespec time;
+        sleep(2);
+        timespec_get(&time, TIME_UTC);
+        printf("%ld %ld\n", time.tv_sec, clock());"#;
+    assert_eq!(finish(start("", body)), succeeded("1700000002 2000000\n"));
+}
+
+#[test]
+fn the_timestamp_counter_stays_virtual_for_a_program_that_uses_it_as_its_clock() {
+    let body = r#"
+        struct epoll_event event;
+        int poller = epoll_create1(0);
+        for (int i = 0; i < 1000; i++) epoll_wait(poller, &event, 1, 1), __builtin_ia32_rdtsc();
+        printf("%lld\n", __builtin_ia32_rdtsc());"#;
+    assert_eq!(finish(start("", body)), succeeded("1000000000\n"));
+}
+
+#[test]
 fn starting_programs_and_loading_modules_are_refused() {
     let load = r#"void *dlopen(const char *, int); dlopen("/data/module.so", 2);"#;
     for (body, word) in [(r#"execl("/data/other", "other", NULL);"#, "execve"), (load, "loadmodule")] {
