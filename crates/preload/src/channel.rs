@@ -14,6 +14,9 @@ pub const LIBRARY_DESCRIPTOR: i32 = 4;
 /// The descriptor from which a new process maps the [`Channel`].
 pub const CHANNEL_DESCRIPTOR: i32 = 5;
 
+/// The size of each stack in bytes: the default of Linux.
+pub const STACK_LIMIT: u64 = 8 << 20;
+
 /// The maximum number of processes that share a channel; each has a slot, and the server has slot 0.
 pub const SLOTS: usize = 16;
 /// The maximum number of threads in a process.
@@ -176,8 +179,8 @@ pub struct Order {
     pub query: u64,
     /// The index of the thread that continues.
     pub thread: usize,
-    /// The result of the thread's call, or [`Order::RESTART`]. After `clone`, the upper half is the index of the new thread
-    /// or the slot of the new process.
+    /// The result of the thread's call, or a constant of this type. After `clone`, the upper half is the index of the new
+    /// thread or the slot of the new process.
     pub result: i64,
     /// The signal that the thread handles before its call returns.
     pub signal: Delivery,
@@ -186,6 +189,8 @@ pub struct Order {
 impl Order {
     /// The result that makes the thread repeat its call after a signal handler.
     pub const RESTART: i64 = i64::MIN;
+    /// The result that ends a query without an answer.
+    pub const ABANDON: i64 = i64::MIN + 1;
 }
 
 /// A signal on its way to its handler.

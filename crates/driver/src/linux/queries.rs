@@ -97,6 +97,8 @@ fn collect_snapshot(kernel: &mut Kernel, processes: &mut Processes) -> Option<Ve
                 call.inputs[0].len() as i64
             }
             libc::SYS_fstat | libc::SYS_newfstatat | libc::SYS_ioctl => (-libc::EINVAL).into(),
+            // The copy has no other thread that could release a lock.
+            libc::SYS_futex if !call.inputs[0].is_empty() => Order::ABANDON,
             // Syncing, renaming, sleeping and waking threads all succeed without any effect.
             _ => 0,
         })

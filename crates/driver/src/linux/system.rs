@@ -141,7 +141,11 @@ impl Processes {
                 "the server's process was ended from outside the simulation, by signal {signal}; check that the machine \
                  has enough memory"
             ),
-            None if text.is_empty() => "the server's process has exited outside the simulation".to_owned(),
+            // The dynamic loader and the library fail with this status.
+            None if libc::WEXITSTATUS(status) != 127 => format!(
+                "the server's process ran without the preloaded library, as it does with file capabilities (see \
+ `getcap`); it printed {text:?}"
+            ),
             None => format!("the server's process cannot run: {}", text.trim_end()),
         }))
     }

@@ -39,8 +39,10 @@ pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interr
         if order.signal.handler != 0 {
             run_handler(order.signal, interruption);
         }
-        if order.result != Order::RESTART {
-            return order.result;
+        match order.result {
+            Order::RESTART => {}
+            Order::ABANDON => queries::abandon(),
+            result => return result,
         }
     }
 }

@@ -5,7 +5,7 @@ use core::ffi::c_char;
 use super::baton::{self, with_mailbox};
 use super::linux::{self, system_call};
 use super::{debugging, forward, queries, real_clocks, threads, trap};
-use crate::channel::{CHANNEL_DESCRIPTOR, request};
+use crate::channel::{CHANNEL_DESCRIPTOR, STACK_LIMIT, request};
 
 #[cfg(preloaded)]
 #[used]
@@ -23,6 +23,8 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     const PR_SET_PTRACER: u64 = 0x5961_6d61;
     const RLIMIT_CORE: u64 = 4;
 
+    // SAFETY: the caller vouches for both arrays.
+    unsafe { restart_with_usual_stack_limit(arguments, environment) };
     baton::connect();
     // Any process of the same user may attach a debugger.
     linux::set_attribute(PR_SET_PTRACER, u64::MAX);
@@ -45,6 +47,28 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     real_clocks::forbid(vdso);
     trap::install();
     forward::request(request::START, 0);
+}
+
+/// The stack limit decides the size of thread stacks and the layout of memory, so a process that has inherited an unusual
+/// one starts again. Setting it earlier would need a `fork` of rcsim, which is slow.
+///
+/// # Safety
+/// The arguments must be valid for `execve`.
+unsafe fn restart_with_usual_stack_limit(arguments: *const *const c_char, environment: *const *const c_char) {
+    const RLIMIT_STACK: u64 = 3;
+    const AT_EXECFN: u64 = 31;
+    let mut limits = [STACK_LIMIT; 2];
+    // SAFETY: the array has the layout of `rlimit`, and the caller vouches for the rest.
+    unsafe {
+        system_call(linux::GETRLIMIT, [RLIMIT_STACK, &raw mut limits as u64]);
+        let usual = [STACK_LIMIT, limits[1]];
+        if limits != usual && system_call(linux::SETRLIMIT, [RLIMIT_STACK, usual.as_ptr() as u64]) == 0 {
+            system_call(
+                linux::EXECVE,
+                [auxiliary_value(environment, AT_EXECFN), arguments as u64, environment as u64],
+            );
+        }
+    }
 }
 
 /// Replaces the values that differ from run to run in the main thread's control block: they appear in crash reports.

@@ -5,7 +5,7 @@
 
 use libc::*;
 use rcsim_binary::{BinaryError, FileRequest};
-use rcsim_preload::channel::{LARGEST_TRANSFER, request};
+use rcsim_preload::channel::{LARGEST_TRANSFER, Order, request};
 
 use super::Kernel;
 use super::call::{Blocker, Call, Outcome, Stop, timespec_ns, timeval_ns};
@@ -25,15 +25,24 @@ impl Kernel {
             .unwrap_or_else(|| Err(refuse(call.number)))
     }
 
-    /// Executes a call of a query, which must not change the run.
+    /// Executes a call of a query. A call that could change the run, such as the log line of a failed assertion, ends
+    /// the query instead.
     pub(in crate::linux) fn execute_for_query(&mut self, call: &Call<'_>) -> i64 {
+        self.threads.enter_query();
         let outcome = match call.number {
-            SYS_getpid | SYS_gettid => Some(Ok(self.server_id().into())),
+            SYS_getpid | SYS_gettid | SYS_clock_gettime | SYS_getpeername | SYS_getsockname => {
+                Some(self.dispatch(call))
+            }
             // The allocator may wake its thread, and would later wait for a wake-up that was lost.
-            SYS_futex if call.int(1) & !FUTEX_PRIVATE_FLAG == FUTEX_WAKE => Some(self.futex(0, call)),
+            SYS_futex if call.int(1) & !FUTEX_PRIVATE_FLAG == FUTEX_WAKE => Some(self.dispatch(call)),
             _ => self.machine.answer(call, &mut self.stores),
         };
-        outcome.and_then(Result::ok).unwrap_or((-ENOSYS).into())
+        self.threads.leave_current();
+        match outcome {
+            Some(Ok(result)) => result,
+            Some(Err(Stop::Errno(errno))) => (-errno).into(),
+            _ => Order::ABANDON,
+        }
     }
 
     fn descriptor_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
@@ -74,7 +83,7 @@ impl Kernel {
                 self.threads.current_mut().signals.set_mask(first);
                 Ok(0)
             }
-            SYS_futex => self.futex(self.threads.current().slot, call),
+            SYS_futex => self.futex(call),
             SYS_nanosleep => self.sleep(Blocker::Sleep, timespec_ns(call.inputs[0])),
             SYS_clock_nanosleep => self.clock_nanosleep(call),
             SYS_sched_yield => self.sleep(Blocker::Work, Some(YIELD_NS)),

@@ -3,7 +3,7 @@
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use rcsim_binary::Launch;
-use rcsim_preload::channel::LARGEST_TRANSFER;
+use rcsim_preload::channel::{LARGEST_TRANSFER, STACK_LIMIT};
 
 use super::call::{Call, Outcome, Stores, fail};
 use super::descriptors::DESCRIPTOR_LIMIT;
@@ -90,7 +90,7 @@ impl Machine {
 fn resource_limit(resource: u32) -> u64 {
     match resource {
         libc::RLIMIT_NOFILE => DESCRIPTOR_LIMIT,
-        libc::RLIMIT_STACK => 8 << 20,
+        libc::RLIMIT_STACK => STACK_LIMIT,
         libc::RLIMIT_CORE => 0,
         _ => libc::RLIM_INFINITY,
     }

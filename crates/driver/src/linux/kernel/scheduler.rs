@@ -20,6 +20,8 @@ const BUSY_NS: u64 = 10_000_000;
 /// the process; they fire when it runs anyway.
 const ALLOCATOR_THREAD: &[u8] = b"jemalloc_bg_thd";
 
+const NO_THREAD: usize = usize::MAX;
+
 pub(super) struct Thread {
     pub(super) id: i32,
     /// The slot of its process.
@@ -74,7 +76,7 @@ impl Turn {
 pub(super) struct Threads {
     /// In the order of their creation.
     all: Vec<Thread>,
-    /// The position of the thread whose call is being executed.
+    /// The position of the thread whose call is being executed, or [`NO_THREAD`].
     current: usize,
     last_id: i32,
     last_request: u32,
@@ -159,7 +161,16 @@ impl Threads {
     pub(super) fn remove(&mut self, is_ended: impl Fn(&Thread) -> bool) {
         let current_id = self.all.get(self.current).map(|thread| thread.id);
         self.all.retain(|thread| !is_ended(thread));
-        self.current = self.all.iter().position(|thread| Some(thread.id) == current_id).unwrap_or(usize::MAX);
+        self.current = self.all.iter().position(|thread| Some(thread.id) == current_id).unwrap_or(NO_THREAD);
+    }
+
+    /// Makes the main thread the current one, because a query runs in its name.
+    pub(super) fn enter_query(&mut self) {
+        self.current = 0;
+    }
+
+    pub(super) fn leave_current(&mut self) {
+        self.current = NO_THREAD;
     }
 
     pub(super) fn has_current_ended(&self) -> bool {
@@ -229,10 +240,10 @@ impl Threads {
 impl Kernel {
     /// Executes a call of the thread that has run last.
     pub(in crate::linux) fn execute(&mut self, call: &Call<'_>) -> Result<(), BinaryError> {
+        self.threads.calls_at_this_instant += 1;
         if call.predicted != CallHeader::WAITS {
             return self.execute_predicted(call);
         }
-        self.threads.calls_at_this_instant += 1;
         if self.threads.calls_at_this_instant > CALLS_PER_INSTANT && call.number != request::COMPUTE {
             self.threads.current_mut().state = State::Delayed(self.now() + BUSY_NS);
         } else {
@@ -306,6 +317,7 @@ impl Kernel {
                 None => position = 0,
             }
         }
+        self.threads.leave_current();
         Ok(false)
     }
 

@@ -385,15 +385,16 @@ fn a_replay_continues_from_the_same_state() {
 }
 
 #[test]
-fn a_query_that_crashes_or_lacks_its_function_has_no_answer_and_does_no_harm() {
-    let definitions =
-        "char *clusterGenNodesDescription(void) { return *(char *volatile *)0; } void sdsfree(void) {}";
+fn a_query_that_crashes_logs_or_lacks_its_function_has_no_answer_and_does_no_harm() {
+    let definitions = "char *clusterGenNodesDescription(void) { return *(char *volatile *)0; } void sdsfree(void) {} \
+ int isPausedActions(void) { for (;;) write(1, \"assertion failed\", 16); }";
     let body = r#"struct epoll_event event; epoll_wait(epoll_create1(0), &event, 1, 1000); puts("alive");"#;
     let mut hosts = start_with(&compile(definitions, body, &["-rdynamic"]).0, launch(0, ""));
     hosts.run_for(0).unwrap();
     assert_eq!(
-        [Query::NodeTable, Query::Snapshot].map(|query| hosts.all[0].process.query(query)),
-        [None, None]
+        [Query::NodeTable, Query::WritesPaused, Query::Snapshot]
+            .map(|query| hosts.all[0].process.query(query)),
+        [None, None, None]
     );
     assert_eq!(finish(hosts), succeeded("alive\n"));
 }

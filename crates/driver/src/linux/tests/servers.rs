@@ -38,6 +38,9 @@ fn binary_saves_in_a_child_replicates_and_shuts_down() {
             assert_eq!(hosts.call(1, "REPLICAOF n0 6379"), "+OK");
             hosts.run_for(2000 * MS).unwrap();
             assert_eq!(hosts.call(1, "DBSIZE"), ":2000", "{}{}", hosts.all[0].log, hosts.all[1].log);
+            let replica =
+                text(&*hosts.all[0].process, Query::Info { section: "replication", fields: &["slave0"] });
+            assert!(replica.starts_with("slave0:ip=10.0.0.2,port=6379,state=online"), "{replica}");
             assert_eq!(hosts.all[0].disk.file("/data/dump.rdb").is_some(), diskless == "no");
             hosts.push(0, Input::Terminate);
             hosts.run_for(2000 * MS).unwrap();
