@@ -7,6 +7,7 @@
 //! ```
 
 mod data;
+mod host;
 mod judge;
 mod setup;
 

@@ -1,0 +1,135 @@
+//! Each kind of fault on the hosts of binaries, and clusters in which binaries and models are mixed.
+
+use rcsim::binaries::{self, Servers};
+use rcsim::prelude::*;
+
+use super::binaries;
+
+/// The cluster settings of all tests; they keep a run short.
+const SETTINGS: &str = r#""cluster-node-timeout": "1s", "repl-diskless-sync-delay": "0""#;
+const CLIENT: &str = r#""clients": [{ "name": "c1", "rate": "50/s", "keys": 60 }]"#;
+
+/// Runs three masters with a replica each, and fails unless the run passes with all its expectations.
+#[track_caller]
+fn assert_passes(servers: &Servers, settings: &str, keys: &str) {
+    let cluster = format!(r#"{{ "masters": 3, "replicas": 1, "settings": {{ {SETTINGS} {settings} }} }}"#);
+    let scenario = rcsim::parse(&format!(r#"{{ "name": "test", "cluster": {cluster}, {keys} }}"#)).unwrap();
+    let summary = binaries::run(&scenario, &Options::seeded(1), servers).unwrap().summary;
+    let failed: Vec<_> = summary.expectations.iter().filter(|it| it.held != Some(true)).collect();
+    let passed = summary.verdict == Verdict::Passed && failed.is_empty();
+    assert!(passed, "{servers:?}\n{}\n{failed:#?}", rcsim::verdict_line(&summary));
+}
+
+#[track_caller]
+fn assert_passes_with_each_binary(settings: &str, keys: &str) {
+    for path in binaries() {
+        assert_passes(&Servers::all(path).unwrap(), settings, keys);
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_masters_are_replaced_after_each_fault_that_silences_them() {
+    for fault in [
+        r#""pause": "n1", "for": "4s""#,
+        r#""partition": [["n1"], ["*"]], "for": "4s""#,
+        r#""power-off": "n1" }, { "at": "5s", "restart": "n1""#,
+        r#""stop": "n1" }, { "at": "5s", "restart": "n1""#,
+        r#""slow": { "node": "n1", "loop": "3s" }, "for": "3s""#,
+        r#""network": { "between": ["n1", "*"], "drop": ["ping", "pong"] }, "for": "4s""#,
+    ] {
+        let expect =
+            r#"{ "event": "promoted", "node": "n4" }, { "role": { "node": "n1", "is": "replica" } }"#;
+        let keys =
+            format!(r#""timeline": [{{ "at": "1s", {fault} }}], "expect": [{expect}], "until": "12s""#);
+        assert_passes_with_each_binary("", &keys);
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_power_loss_keeps_acknowledged_writes_only_if_fsync_is_honest() {
+    let lie = r#"{ "at": "1s", "disk": { "node": "all", "fsync": "lie" }, "for": "2500ms" },"#;
+    for (fault, lost) in [("", "0"), (lie, r#"{ "at-least": 1 }"#)] {
+        let timeline =
+            format!(r#"{fault} {{ "at": "3s", "power-off": "all" }}, {{ "at": "4s", "restart": "all" }}"#);
+        let expect = format!(r#"{{ "lost-acknowledged-writes": {lost} }}"#);
+        let keys = format!(r#"{CLIENT}, "timeline": [{timeline}], "expect": [{expect}], "until": "9s""#);
+        assert_passes_with_each_binary(r#", "appendonly": "yes", "appendfsync": "always""#, &keys);
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_reports_a_full_disk_and_sees_a_clock_jump() {
+    let keys = r#""timeline": [
+        { "at": "1s", "disk": { "node": "n2", "full": true }, "for": "1s" },
+        { "at": "1100ms", "command": { "node": "n2", "argv": ["SAVE"] }, "reply": { "contains": "ERR" } },
+        { "at": "2100ms", "command": { "node": "n2", "argv": ["SAVE"] }, "reply": "OK" },
+        { "at": "2200ms", "command": { "node": "n1", "argv": ["SET", "b", "1", "EX", "20"] }, "reply": "OK" },
+        { "at": "3s", "clock": { "node": "n1", "jump": "+30s" } },
+        { "at": "3100ms", "command": { "node": "n1", "argv": ["TTL", "b"] }, "reply": { "contains": "-2" } }
+    ], "until": "8s""#;
+    assert_passes_with_each_binary("", keys);
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_master_drops_a_paused_replica_when_the_buffers_are_full() {
+    let write = r#"["EVAL", "redis.call('SET', KEYS[1], string.rep('x', 500000))", "1", "b"]"#;
+    let keys = |writes_end: &str, drops: u32| {
+        format!(
+            r#""timeline": [
+                {{ "at": "1s", "pause": "n4", "for": "3s" }},
+                {{ "every": "100ms", "from": "1100ms", "to": "{writes_end}", "command": {{ "node": "n1", "argv": {write} }} }}
+            ], "expect": [{{ "event": "full-resync", "node": "n1", "count": {drops} }}], "until": "8s""#
+        )
+    };
+    let limit = r#", "client-output-buffer-limit": "replica 1mb 0 0", "repl-backlog-size": "1mb""#;
+    // The kernel's buffers take 3 MB, but not 10 MB.
+    assert_passes_with_each_binary(limit, &keys("1650ms", 0));
+    assert_passes_with_each_binary(limit, &keys("3050ms", 1));
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_answers_loading_while_it_loads_slowly() {
+    let fill = r#"["EVAL", "for i = 1, 500 do redis.call('SET', '{b}' .. i, i) end", "1", "b"]"#;
+    let keys = format!(
+        r#""process": {{ "load-per-key": "4ms" }}, "timeline": [
+            {{ "at": "1s", "command": {{ "node": "n1", "argv": {fill} }} }},
+            {{ "at": "2s", "command": {{ "node": "n4", "argv": ["SAVE"] }}, "reply": "OK" }},
+            {{ "at": "3s", "crash": "n4" }},
+            {{ "at": "4s", "restart": "n4" }},
+            {{ "at": "4500ms", "command": {{ "node": "n4", "argv": ["DBSIZE"] }}, "reply": {{ "contains": "LOADING" }} }},
+            {{ "at": "7s", "command": {{ "node": "n4", "argv": ["DBSIZE"] }}, "reply": {{ "contains": "500" }} }}
+        ], "until": "8s""#
+    );
+    assert_passes_with_each_binary("", &keys);
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_and_model_replicate_fail_over_and_migrate_keys_in_both_directions() {
+    let keys = format!(
+        r#"{CLIENT}, "timeline": [
+            {{ "at": "1s", "network": {{ "between": ["n1", "n4"], "reset": true }}, "for": "5ms" }},
+            {{ "at": "3s", "crash": "n1" }},
+            {{ "at": "7s", "restart": "n1" }},
+            {{ "at": "9s", "cli": "--cluster reshard n2:6379 --cluster-from {{id-of:n4}} --cluster-to {{id-of:n2}} --cluster-slots 600 --cluster-yes", "exit": 0 }}
+        ], "expect": [
+            {{ "event": "partial-resync", "node": "n1" }},
+            {{ "event": "promoted", "node": "n4" }},
+            {{ "event": "full-resync", "node": "n4" }},
+            {{ "lost-acknowledged-writes": {{ "at-most": 1 }} }},
+            {{ "state": "converged" }}
+        ], "until": "15s""#
+    );
+    for path in binaries() {
+        for nodes in [["n1", "n2"], ["n3", "n4"]] {
+            let servers =
+                nodes.iter().try_fold(Servers::default(), |servers, node| servers.node(node, &path));
+            assert_passes(&servers.unwrap(), "", &keys);
+        }
+    }
+}
