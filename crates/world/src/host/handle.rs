@@ -152,6 +152,7 @@ impl<'a> HostHandle<'a> {
             return;
         }
         self.cx.machine.state = ProcessState::Down;
+        self.cx.machine.crash_report = None;
         self.update_ips_in_nodes_conf();
         let process = match self.cx.io.binaries.binary_of(self.cx.place()).cloned() {
             Some(binary) => HostedBinary::boot(&*binary, &mut self.cx).map(HostProcess::Binary),

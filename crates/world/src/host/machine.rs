@@ -4,7 +4,7 @@ use litemap::LiteMap;
 use rcsim_devices::{Disk, DiskFault, DiskFaultId, PowerLoss, WallClock};
 use rcsim_engine::{Nanos, Span, Stream, Streams};
 use rcsim_node::{Chance, ConnectionId, Files};
-use rcsim_observe::Process;
+use rcsim_observe::{CrashReport, Process};
 use rcsim_protocol::{Behaviour, Settings};
 use rcsim_scenario::DiskContents;
 
@@ -55,6 +55,8 @@ pub(crate) struct Machine {
     pub(super) console_commands: LiteMap<ConnectionId, PendingCommand>,
     /// `None` unless the host's binary starts from a redis.conf.
     pub(super) config_volume: Option<Box<ConfigVolume>>,
+    /// The report of a binary that has crashed, until the next process boots.
+    pub(super) crash_report: Option<Box<CrashReport>>,
 }
 
 /// The life cycle of a host's server process.
@@ -139,6 +141,7 @@ impl Machine {
             last_stall_end: Nanos::ZERO,
             console_commands: LiteMap::new(),
             config_volume: None,
+            crash_report: None,
         }
     }
 
@@ -186,6 +189,10 @@ impl Machine {
             ProcessState::Starting | ProcessState::Down if self.has_power => Process::Down,
             ProcessState::Starting | ProcessState::Down => Process::Off,
         }
+    }
+
+    pub(crate) fn crash_report(&self) -> Option<&CrashReport> {
+        self.crash_report.as_deref()
     }
 
     /// The end of the last stall; `now` if the process has been blocked long enough to count as stalled.

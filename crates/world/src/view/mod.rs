@@ -15,7 +15,7 @@ mod targets;
 use std::net::{IpAddr, SocketAddr};
 
 use rcsim_engine::Nanos;
-use rcsim_observe::{NodeView, Operation, Place, Process, StoredData, StoredValue, WorldView};
+use rcsim_observe::{CrashReport, NodeView, Operation, Place, Process, StoredData, StoredValue, WorldView};
 use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx};
 
 use crate::clients::Clients;
@@ -92,6 +92,10 @@ impl WorldView for At<'_> {
 
     fn node(&self, place: Place) -> Option<&dyn NodeView> {
         self.hosts[place].node()
+    }
+
+    fn crash_report(&self, place: Place) -> Option<&CrashReport> {
+        self.machine(place).crash_report()
     }
 
     fn durable_last_vote_epoch(&self, place: Place) -> Option<Epoch> {

@@ -236,6 +236,7 @@ impl HostedBinary {
             }
             Output::Log(bytes) => cx.io.binaries.append_log(cx.place(), &bytes),
             Output::Exit(exit) => {
+                cx.machine.crash_report = self.server.crash_report().cloned().map(Box::new);
                 cx.io.binaries.note_exit(cx.place(), cx.now(), exit);
                 cx.kill_process();
             }
