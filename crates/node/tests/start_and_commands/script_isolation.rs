@@ -134,3 +134,46 @@ fn table_insert_fails_as_on_a_server() {
         "[1 2 3]"
     );
 }
+
+#[test]
+fn a_deep_pattern_does_not_overflow_the_stack() {
+    let mut node = master();
+    for call in [
+        "text:find(pattern)",
+        "text:match(pattern)",
+        "text:gsub(pattern, '')",
+        "text:gmatch(pattern)()",
+        "text:gfind(pattern)()",
+    ] {
+        let mut matching = |items: u32| {
+            let values = format!("local text, pattern = string.rep('a', {items}), string.rep('a?', {items})");
+            eval(&mut node, &format!("{values} return {call} ~= nil"))
+        };
+        assert_eq!(matching(200_000), "1", "{call}");
+        let refused = matching(300_000);
+        assert!(refused.contains("more than 200000 quantifiers"), "{call}: {refused}");
+    }
+    assert_eq!(
+        eval(&mut node, "local text = string.rep('-', 300000) return (text:find(text, 1, true))"),
+        "1"
+    );
+    assert_eq!(eval(&mut node, "return (string.rep('-', 300000):find(string.rep('%-', 300000)))"), "1");
+}
+
+/// The texts are those of a running 7.0.15.
+#[test]
+fn pattern_functions_fail_as_on_a_server() {
+    let mut node = master();
+    for (call, error) in [
+        ("string.find('a', '[')", "user_script:1: malformed pattern (missing ']')"),
+        ("string.match('a')", "user_script:1: bad argument #2 to 'match' (string expected, got no value)"),
+        ("('a'):gmatch({})", "user_script:1: bad argument #1 to 'gmatch' (string expected, got table)"),
+        ("('a'):gsub('a', '%2')", "user_script:1: invalid capture index"),
+        ("('a'):gsub('a', function() error('own') end)", "user_script:1: own"),
+    ] {
+        let told = eval(&mut node, &format!("return {call}"));
+        assert!(told.starts_with(&format!("-ERR {error} script: ")), "{told}");
+    }
+    let thrown = "return select(2, pcall(string.gsub, 'a', 'a', function() error({code = 7}) end)).code";
+    assert_eq!(eval(&mut node, thrown), "7");
+}

@@ -57,6 +57,25 @@ pub(super) fn stop(lua: &Lua, why: &str) -> Error {
     Error::external(Stopped(why.to_owned()))
 }
 
+/// A Lua error value, such as a table, on its way through a Rust function.
+#[derive(Debug, thiserror::Error)]
+#[error("{0:?}")]
+struct Rethrown(Value);
+
+/// Creates an error that `pcall` and the error handler see as this Lua value.
+pub(super) fn rethrow(failure: Value) -> Error {
+    match failure {
+        Value::Error(error) => *error,
+        value => Error::external(Rethrown(value)),
+    }
+}
+
+/// The original value of an error from [`rethrow`]. Any other error is returned unchanged.
+fn unwrap_rethrown(failure: Value) -> Value {
+    let rethrown = failure.as_error().and_then(|error| root_cause(error).downcast_ref::<Rethrown>());
+    rethrown.map(|Rethrown(value)| value.clone()).unwrap_or(failure)
+}
+
 /// The error for output above [`MAX_OUTPUT`].
 pub(super) fn too_large(what: &str) -> Error {
     Error::runtime(format!("rcsim does not build {what} of more than {} MiB", MAX_OUTPUT >> 20))
@@ -149,6 +168,7 @@ impl Interpreter {
         // A step multiplier of 0 makes each garbage collection run to its end. Where an incremental step stops depends
         // on memory addresses, and a weak table would reveal that.
         lua.gc_set_mode(GcMode::Incremental(GcIncParams::default().step_multiplier(0)));
+        libraries::guard_pattern_functions(&lua)?;
         let redis = libraries::redis(&lua, version)?;
         if kind == CodeKind::Library {
             ONLY_FOR_SCRIPTS.into_iter().try_for_each(|name| redis.raw_remove(name))?;
@@ -301,6 +321,7 @@ fn error_to_lua_value(lua: &Lua, failure: Value) -> Result<Value> {
     if let Some(stopped) = lua.app_data_ref::<Stopped>() {
         return Err(Error::external(Stopped::clone(&stopped)));
     }
+    let failure = unwrap_rethrown(failure);
     let Value::Error(error) = failure else { return Ok(failure) };
     let text = lua.create_string(text_of(&error))?;
     if root_cause(&error).downcast_ref::<CommandErrorReply>().is_none() {
@@ -314,7 +335,7 @@ fn error_to_lua_value(lua: &Lua, failure: Value) -> Result<Value> {
 /// The Lua error handler: returns a table with the message for the client and the script line.
 fn describe_error(lua: &Lua, failure: Value) -> Result<Table> {
     let described = lua.create_table()?;
-    let text = match &failure {
+    let text = match &unwrap_rethrown(failure) {
         Value::Error(error) => match root_cause(error).downcast_ref::<CommandErrorReply>() {
             Some(CommandErrorReply(text)) => text.clone(),
             None => format!("ERR {}", text_of(error)),

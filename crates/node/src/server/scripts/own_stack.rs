@@ -9,7 +9,7 @@ use super::libraries::Random;
 use super::requests::{Answer, Request};
 
 /// The size of the main thread's stack on Linux, on which short scripts run. Untouched pages take no memory.
-const STACK_BYTES: usize = 8 << 20;
+pub(super) const STACK_BYTES: usize = 8 << 20;
 
 /// A script's reply, and the state of the random generator after the script.
 pub(super) type ScriptResult = (Reply, Random);

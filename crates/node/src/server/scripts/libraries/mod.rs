@@ -6,6 +6,7 @@
 //! | `arguments` | the arguments of a function, and what is said of wrong ones |
 //! | `redis` | the table `redis`, but for the commands |
 //! | `numbers` | the functions of `math` that are not the same on all machines, and the random numbers |
+//! | `patterns` | guards around the functions of `string` that match patterns |
 //! | `bits` | `bit` |
 //! | `json_text`, `json_reader` | `cjson` |
 //! | `message_pack` | `cmsgpack` |
@@ -17,6 +18,7 @@ mod json_reader;
 mod json_text;
 mod message_pack;
 mod numbers;
+mod patterns;
 mod redis;
 mod structures;
 
@@ -28,6 +30,7 @@ use arguments::LuaArguments;
 pub(super) use arguments::error_reply;
 pub(super) use json_text::SharedJsonSettings;
 pub(super) use numbers::{Random, add_random, numbers};
+pub(super) use patterns::guard_pattern_functions;
 pub(super) use redis::{add_settings, redis};
 
 /// Creates the libraries that need no access to the node.
