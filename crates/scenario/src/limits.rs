@@ -16,6 +16,12 @@ pub(crate) const DEEPEST_TARGET: usize = 16;
 pub(crate) const MOST_DRAWS: u64 = 100_000;
 /// The most times that one `every` entry acts; also the largest value of its `times`.
 pub(crate) const MOST_ROUNDS: u64 = 1_000_000;
+/// The most keys in one multi-key operation or transaction. The first such operation takes about 900 bytes for each key.
+pub(crate) const MOST_KEYS_IN_OPERATION: u32 = 4_000_000;
+/// An operation with more keys than this is large.
+pub(crate) const LARGE_OPERATION_KEYS: u32 = 10_000;
+/// The most keys in all large operations of a client together. The history of a run keeps about 300 bytes for each.
+pub(crate) const MOST_KEYS_IN_LARGE_OPERATIONS: u64 = 100_000_000;
 
 /// The longest duration: ten years. Sums of several still fit into the 584 years that a clock can count.
 const LONGEST_DURATION: Span = Span::from_secs(10 * 365 * 86_400);

@@ -32,6 +32,7 @@ pub(crate) fn scenario(
 
     let until = reading.accepted(root, &["until"]).then_some(scenario.until);
     reading.check_writers(elements("clients"), &scenario.clients);
+    reading.check_operation_sizes(elements("clients"), &scenario.clients, until);
     if let (Some(node), Some(nemesis), Some(until)) = (root.get("nemesis"), &mut scenario.nemesis, until) {
         reading.complete_nemesis(node, nemesis, until);
     }
