@@ -1,10 +1,10 @@
 //! Resolves `extends`: a service is put over the service that it names, in the same file or in another one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use super::merge::{Resets, merge};
+use super::merge::{Resets, merge, remove_repeated_mounts};
 use super::paths::{self, Base};
-use super::tree::{child, flattened, remove};
+use super::tree::{child, remove};
 use super::{Import, loader, plain, shapes};
 use crate::code;
 use crate::source::{TextRange, TreeData, TreeNode};
@@ -31,19 +31,6 @@ pub(super) fn resolve(root: &mut TreeNode, resets: &Resets, import: &mut Import<
         field.value = resolver.service(&(None, field.key.clone()), field.key_place)?;
     }
     Some(())
-}
-
-/// Removes the mounts that a service repeats from its base in the same file. Docker does not add them again, so they do not
-/// replace a later mount of the base with the same target.
-fn remove_repeated(service: &mut TreeNode, base: &TreeNode) {
-    let written = |mount: &TreeNode| plain(mount).unwrap_or_else(|| flattened(mount));
-    for key in ["volumes", "secrets", "configs"] {
-        let known: BTreeSet<String> =
-            base.get(key).into_iter().flat_map(TreeNode::elements).map(written).collect();
-        if let Some(TreeNode { data: TreeData::List(own), .. }) = child(service, key) {
-            own.retain(|mount| !known.contains(&written(mount)));
-        }
-    }
 }
 
 struct Resolver<'a, 's> {
@@ -92,7 +79,7 @@ impl Resolver<'_, '_> {
         let resets = name.0.as_ref().map_or(self.resets, |file| &self.other_resets[file]);
         resets.of_service(&name.1).into_iter().for_each(|resets| resets.apply(&mut whole));
         if base.0 == name.0 {
-            remove_repeated(&mut service, &whole);
+            remove_repeated_mounts(&mut service, &whole, |_| true);
         }
         merge(&mut whole, service, &["services", &name.1], self.import);
         self.services.insert(name.clone(), whole.clone());

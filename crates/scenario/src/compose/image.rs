@@ -3,7 +3,7 @@
 use rcsim_protocol::{ServerFamily, Version};
 
 use super::dockerfile::{self, BuiltImage};
-use super::mounts::{self, Mount};
+use super::mounts::Mount;
 use super::rehearsal::{DATA, StartedServer};
 use super::service::Service;
 use super::system::ImageSystem;
@@ -110,24 +110,29 @@ fn version(image: &str) -> Option<Version> {
 fn built_image(service: &Service, import: &mut Import<'_>) -> Option<BuiltImage> {
     let mut built = BuiltImage::default();
     if let Some(build) = &service.build {
+        let file = format!("{}/{}", build.context.trim_end_matches('/'), build.dockerfile);
+        let file = file.trim_start_matches("./");
         match dockerfile::read(build, import) {
             Ok(image) => built = image,
             // The sources of an image that starts a whole cluster.
-            Err(_) if has_cluster_template(&build.context, import) => {
+            Err(_) if ready_made::cluster_template(build, import).is_some() => {
                 "grokzen/redis-cluster".clone_into(&mut built.base);
             }
-            Err(_) if !runs_redis(service) => {
-                note_unread(service, "", "has a Dockerfile that cannot be read", import);
+            Err(why) if !runs_redis(service) => {
+                note_unread(
+                    service,
+                    "",
+                    &format!("is built from {file}, which cannot be read: {why}"),
+                    import,
+                );
                 if !build.context.contains("://") && !build.context.starts_with("git@") {
                     import.assume(format!("the Dockerfile of {} cannot be read; docker compose up starts nothing unless that service is left out", service.name));
                 }
                 return pass_over(service, "which is built here", import);
             }
             Err(why) => {
-                let file = format!("{}/{}", build.context.trim_end_matches('/'), build.dockerfile);
                 let message = format!(
-                    "cannot read {}, which the image of \"{}\" is built from: {why}",
-                    file.trim_start_matches("./"),
+                    "cannot read {file}, which the image of \"{}\" is built from: {why}",
                     service.name
                 );
                 let help = "or name the image that it begins with, and mount the configuration";
@@ -135,7 +140,8 @@ fn built_image(service: &Service, import: &mut Import<'_>) -> Option<BuiltImage>
                 return None;
             }
         }
-        if has_cluster_template(&build.context, import) && kind(&built.base).0 != ImageKind::Bitnami {
+        if ready_made::cluster_template(build, import).is_some() && kind(&built.base).0 != ImageKind::Bitnami
+        {
             build_failures::check(&BuiltImage { files: Vec::new(), ..built.clone() }, service, import)?;
             let name =
                 if built.base.contains("valkey") { "mix3/valkey-cluster" } else { "grokzen/redis-cluster" };
@@ -228,7 +234,9 @@ pub(super) fn start(
                 .help("put /run.sh before the options");
             None
         }
-        ImageKind::Grokzen if is_own_entrypoint && is_option => Some(ready_made::grokzen(service, start)),
+        ImageKind::Grokzen if is_own_entrypoint && is_option => {
+            Some(ready_made::grokzen(service, start, import))
+        }
         ImageKind::ClientLibraries if is_own_entrypoint && ready_made::has_node_folders(&start, import) => {
             let message = format!(
                 "\"{}\" starts its servers from the files in /redis/config, which is not simulated",
@@ -299,20 +307,6 @@ fn container(service: &Service, image: &str, built: &BuiltImage) -> ContainerSta
     start.environment.retain(|(name, _)| service.environment.iter().all(|(other, _)| other != name));
     start.environment.extend(service.environment.iter().cloned());
     start
-}
-
-/// Whether this folder holds the template from which an image makes the configurations of a whole cluster.
-fn has_cluster_template(context: &str, import: &Import<'_>) -> bool {
-    let read = |name: &str| {
-        let path = mounts::in_context(context, name, import.surroundings)?;
-        import.surroundings.read(&path).ok()
-    };
-    // A fork with other defaults is read as any other image.
-    let is_usual = |text: String| {
-        ["INITIAL_PORT=7000", "MASTERS=3", "SLAVES_PER_MASTER=1"].iter().all(|it| text.contains(it))
-    };
-    read("redis-cluster.tmpl").or_else(|| read("valkey-cluster.tmpl")).is_some()
-        && read("docker-entrypoint.sh").is_none_or(is_usual)
 }
 
 pub(super) fn names_redis(word: &str) -> bool {

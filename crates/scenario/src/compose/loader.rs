@@ -233,6 +233,7 @@ fn combine(
         extends::resolve(&mut root, &resets, import)?;
         resets.apply(&mut whole);
         shapes::check_sections(&root, import)?;
+        merge::remove_mounts_of_earlier_documents(&mut root, &whole);
         merge::merge(&mut whole, root, &[], import);
         merge::check_volume_sources(&whole, import);
         merge::remove_replaced(&mut whole);

@@ -3,8 +3,8 @@
 //! Mappings are merged, lists are joined, other values are replaced, and null changes nothing. The exceptions are listed
 //! in `merge`. `!reset` and `!override` first remove the earlier value.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::tree::{child, children, field, in_place_of};
 use super::{Import, paths, plain};
@@ -12,6 +12,9 @@ use crate::code;
 use crate::shape::is_free;
 use crate::source::{Field, TreeData, TreeNode};
 use crate::yaml::Tag;
+
+/// The lists of a service in which the last of several entries with one target applies, so that their order matters.
+const MOUNT_LISTS: [&str; 3] = ["volumes", "secrets", "configs"];
 
 /// The keys that a file removes from the files before it.
 #[derive(Default)]
@@ -91,13 +94,16 @@ pub(super) fn merge(below: &mut TreeNode, mut above: TreeNode, path: &[&str], im
     match (&mut below.data, above.data) {
         (_, TreeData::Null) => (),
         (TreeData::Object(old), TreeData::Object(new)) => merge_fields(old, new, path, import),
-        (TreeData::List(old), TreeData::List(new)) => {
-            old.extend(new);
-            // In these lists the last of several entries with one target applies, so their order matters.
-            if !matches!(path, ["services", _, "volumes" | "secrets" | "configs"]) {
+        (TreeData::List(old), TreeData::List(mut new)) => match path {
+            ["services", _, key] if MOUNT_LISTS.contains(key) => {
+                keep_last(&mut new, |mount| Some(spelling(mount)));
+                old.extend(new);
+            }
+            _ => {
+                old.extend(new);
                 keep_last(old, plain);
             }
-        }
+        },
         (TreeData::Object(_) | TreeData::List(_), data) => {
             let above = TreeNode { data, ..above };
             let (key, old, new) = (path.last().unwrap_or(&""), below.describe(), above.describe());
@@ -123,6 +129,42 @@ fn merge_fields(old: &mut Vec<Field>, new: Vec<Field>, path: &[&str], import: &m
             None => old.push(field),
         }
     }
+}
+
+/// Removes the mounts that a document repeats from earlier documents. Docker has rewritten the earlier short forms by then,
+/// so it recognises only a mount in the long form.
+pub(super) fn remove_mounts_of_earlier_documents(root: &mut TreeNode, earlier: &TreeNode) {
+    let earlier = earlier.get("services").map(TreeNode::fields).unwrap_or_default();
+    let earlier: BTreeMap<&str, &TreeNode> = earlier.iter().map(|it| (it.key.as_str(), &it.value)).collect();
+    let Some(TreeNode { data: TreeData::Object(services), .. }) = child(root, "services") else { return };
+    for Field { key, value, .. } in services {
+        if let Some(base) = earlier.get(key.as_str()) {
+            remove_repeated_mounts(value, base, |mount| mount.text().is_none());
+        }
+    }
+}
+
+/// Removes the mounts that a service repeats from its base, if Docker recognises them. Docker does not add them again, so they
+/// do not replace another mount with the same target.
+pub(super) fn remove_repeated_mounts(
+    service: &mut TreeNode,
+    base: &TreeNode,
+    is_recognised: fn(&TreeNode) -> bool,
+) {
+    for key in MOUNT_LISTS {
+        let known: BTreeSet<String> =
+            base.get(key).into_iter().flat_map(TreeNode::elements).map(spelling).collect();
+        if let Some(TreeNode { data: TreeData::List(own), .. }) = child(service, key) {
+            own.retain(|mount| !(is_recognised(mount) && known.contains(&spelling(mount))));
+        }
+    }
+}
+
+/// A value as it is written, apart from the order of its keys.
+fn spelling(node: &TreeNode) -> String {
+    let fields: BTreeSet<String> =
+        node.fields().iter().map(|it| it.key.clone() + ": " + &spelling(&it.value)).collect();
+    plain(node).unwrap_or_else(|| format!("{{{}}}", Vec::from_iter(fields).join("\n")))
 }
 
 /// Removes the elements of lists that later elements replace, such as a volume with the same target.

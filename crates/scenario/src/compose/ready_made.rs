@@ -5,10 +5,10 @@ use std::ops::Range;
 
 use rcsim_shell::Folder;
 
-use super::Import;
 use super::image::{ContainerStart, StartScript};
 use super::rehearsal::StartedServer;
-use super::service::Service;
+use super::service::{Build, Service};
+use super::{Import, mounts};
 
 const LIBRARIES_DATA: &str = "/redis/work";
 
@@ -83,13 +83,65 @@ pub(super) fn password_line(password: Option<&str>) -> String {
     password.map(|it| format!("export REDISCLI_AUTH={}\n", shell_words::quote(it))).unwrap_or_default()
 }
 
+/// The template for the configurations of all nodes, if a build has the sources of grokzen/redis-cluster or of a fork.
+pub(super) fn cluster_template(build: &Build, import: &Import<'_>) -> Option<String> {
+    let read = |name: &str| {
+        let path = mounts::in_context(&build.context, name, import.surroundings)?;
+        import.surroundings.read(&path).ok()
+    };
+    // A fork with other defaults is read as any other image.
+    let is_usual = |text: String| {
+        ["INITIAL_PORT=7000", "MASTERS=3", "SLAVES_PER_MASTER=1"].iter().all(|it| text.contains(it))
+    };
+    let template = read("redis-cluster.tmpl").or_else(|| read("valkey-cluster.tmpl"))?;
+    read("docker-entrypoint.sh").is_none_or(is_usual).then_some(template)
+}
+
+/// The settings in the template of a service's own sources; `None` for a published image. A note names the lines that
+/// depend on the rest of these sources, which are not read.
+fn template_settings(service: &Service, import: &mut Import<'_>) -> Option<String> {
+    const SET_BY_IMPORT: [&str; 6] =
+        ["port", "bind", "dir", "cluster-enabled", "cluster-config-file", "protected-mode"];
+    const NEED_SOURCES: [&str; 7] =
+        ["include", "loadmodule", "aclfile", "logfile", "unixsocket", "user", "tls"];
+    let template = cluster_template(service.build.as_ref()?, import)?;
+    let mut settings = String::new();
+    for line in template.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        let name = line.split_whitespace().next().unwrap_or_default().to_ascii_lowercase();
+        if SET_BY_IMPORT.contains(&name.as_str()) {
+            continue;
+        }
+        if line.contains('$') || NEED_SOURCES.iter().any(|beginning| name.starts_with(beginning)) {
+            import.note(format!(
+                "the line \"{name}\" in the configuration template of {} is not simulated",
+                service.name
+            ));
+        } else {
+            settings.extend([line, "\n"]);
+        }
+    }
+    Some(settings)
+}
+
+/// The value of the last `requirepass` line.
+fn required_password(settings: &str) -> Option<String> {
+    let words = settings.lines().rev().find_map(|line| line.strip_prefix("requirepass "))?;
+    shell_words::split(words).ok()?.pop().filter(|password| !password.is_empty())
+}
+
 /// A container of grokzen/redis-cluster: a whole cluster.
-pub(super) fn grokzen(service: &Service, mut start: ContainerStart) -> ContainerStart {
+pub(super) fn grokzen(
+    service: &Service,
+    mut start: ContainerStart,
+    import: &mut Import<'_>,
+) -> ContainerStart {
     let environment = start.environment.clone();
     let variables = ImageVariables { all: &environment, prefix: "" };
     let ports = grokzen_ports(&environment);
     let (first, count, replicas) = (ports.start, ports.end - ports.start, grokzen_replicas(&variables));
     let timeout_ms = if start.system.name.contains("valkey") { 15_000 } else { 5_000 };
+    let settings = template_settings(service, import)
+        .unwrap_or_else(|| format!("cluster-node-timeout {timeout_ms}\nappendonly yes\n"));
     // Only this fork reads a password.
     let password = variables.get("VALKEY_PASSWORD").filter(|_| start.system.name.contains("oliver006"));
     let options = password
@@ -97,7 +149,7 @@ pub(super) fn grokzen(service: &Service, mut start: ContainerStart) -> Container
         .unwrap_or_default();
     for port in first..first + count {
         let conf = format!(
-            "port {port}\ncluster-enabled yes\ncluster-config-file nodes.conf\ncluster-node-timeout {timeout_ms}\nappendonly yes\n\
+            "port {port}\ncluster-enabled yes\ncluster-config-file nodes.conf\n{settings}\
              dir /redis-data/{port}\nprotected-mode no\n"
         );
         start.servers.push(server(port, conf, &options, &start));
@@ -107,7 +159,12 @@ pub(super) fn grokzen(service: &Service, mut start: ContainerStart) -> Container
         Some(_) => "127.0.0.1".to_owned(),
         None => "$(hostname -i)".to_owned(),
     };
-    let text = format!("{}sleep 3\n{}", password_line(password), creation(&address, first, count, replicas));
+    let password = password.map(str::to_owned).or_else(|| required_password(&settings));
+    let text = format!(
+        "{}sleep 3\n{}",
+        password_line(password.as_deref()),
+        creation(&address, first, count, replicas)
+    );
     start.script = Some(StartScript { text, place: service.place, is_foreign: false });
     start
 }

@@ -158,6 +158,54 @@ fn the_last_of_several_volumes_with_one_target_applies() {
 }
 
 #[test]
+fn a_later_file_does_not_add_a_volume_twice() {
+    let [one, two] = ["one", "two"].map(|name| format!("cluster-enabled yes\nmasteruser {name}"));
+    let (short, other) = ("'./one.conf:/r.conf'", "'./two.conf:/r.conf'");
+    let long = "{type: bind, source: ./one.conf, target: /r.conf}";
+    let reordered = "{target: /r.conf, source: ./one.conf, type: bind}";
+    for (earlier, later, expected) in [
+        (long, &[other, long][..], "two"),
+        (long, &[other, reordered], "two"),
+        (long, &[other, short], "one"),
+        (short, &[other, short], "one"),
+        ("/data", &[short, other, short], "two"),
+    ] {
+        let main = format!(
+            "services: {{a: {{image: 'redis:7.0', command: redis-server /r.conf, volumes: [{earlier}]}}}}"
+        );
+        let changes = format!("services: {{a: {{volumes: [{}]}}}}", later.join(", "));
+        let files = [
+            ("compose.yaml", &*main),
+            ("compose.override.yml", &changes),
+            ("one.conf", &one),
+            ("two.conf", &two),
+        ];
+        assert_eq!(user(&files), expected, "{later:?} over {earlier}");
+    }
+}
+
+#[test]
+fn the_sources_of_a_ready_made_cluster_give_their_own_settings() {
+    let template = "port ${PORT}\ncluster-enabled yes\nmasteruser u\nmaxmemory ${LIMIT}\nrequirepass secret";
+    let files = [
+        ("compose.yaml", "services: {a: {build: .}}"),
+        ("Dockerfile", "FROM valkey/valkey:8"),
+        ("valkey-cluster.tmpl", template),
+    ];
+    let imported = Folder(&files).import(&ComposeProject::default()).expect("the project is imported");
+    assert!(imported.notes.iter().any(|note| note.contains("\"maxmemory\"")), "{:?}", imported.notes);
+    let scenario = format!("{:?}", imported.scenario);
+    assert!(scenario.contains("REDISCLI_AUTH=password-1") && !scenario.contains("appendonly"), "{scenario}");
+    assert_eq!(user_of(Ok(imported)), "u");
+}
+
+#[test]
+fn a_missing_dockerfile_is_named() {
+    let said = refusal(&[("compose.yaml", "services: {redis: {build: {context: ., dockerfile: Gone}}}")]);
+    assert!(said.contains("redis is built from Gone, which cannot be read: there is no such file"), "{said}");
+}
+
+#[test]
 fn a_project_that_docker_refuses_is_refused() {
     for (more, reason) in [
         ("b: {image: x, command: [sleep, 1]}", "put it in quotes"),
