@@ -25,8 +25,8 @@ pub(super) struct Connection {
     deferred: Option<Vec<Command>>,
     /// The unanswered commands, each with a flag for a recorded write.
     unanswered: VecDeque<(Command, bool)>,
-    /// The commands that the server has answered with QUEUED.
-    queued: Vec<Command>,
+    /// The commands that the server has answered with QUEUED, with the same flag.
+    queued: Vec<(Command, bool)>,
     /// Replies to later commands cannot be matched.
     is_streaming: bool,
 }
@@ -95,24 +95,43 @@ impl Connection {
                 && let Some((command, is_write)) = self.unanswered.pop_front()
             {
                 writes += usize::from(is_write);
-                self.answer(command, &reply, &mut on_progress);
+                self.answer(command, is_write, &reply, &mut on_progress);
             }
         }
         writes
     }
 
-    fn answer(&mut self, command: Command, reply: &Reply, on_progress: &mut impl FnMut(Progress<'_>)) {
-        let is_recorded = self.is_recorded;
+    fn answer(
+        &mut self,
+        command: Command,
+        is_recorded_write: bool,
+        reply: &Reply,
+        on_progress: &mut impl FnMut(Progress<'_>),
+    ) {
         match reply {
-            Reply::Simple(text) if text == "QUEUED" => self.queued.push(command),
+            Reply::Simple(text) if text == "QUEUED" => self.queued.push((command, is_recorded_write)),
             Reply::Array(replies) if command.is(0, "exec") => {
-                for (command, reply) in self.queued.drain(..).zip(replies) {
-                    on_progress(Progress::Answered { command: &command, reply, is_recorded });
+                for ((command, is_recorded_write), reply) in self.queued.drain(..).zip(replies) {
+                    on_progress(Progress::Answered { command: &command, reply, is_recorded_write });
                 }
             }
             _ if ["exec", "discard", "reset"].iter().any(|name| command.is(0, name)) => self.queued.clear(),
-            _ => on_progress(Progress::Answered { command: &command, reply, is_recorded }),
+            _ => on_progress(Progress::Answered { command: &command, reply, is_recorded_write }),
         }
+    }
+
+    /// The commands that the server may have executed without having answered them.
+    pub(super) fn commands_in_progress(&self) -> impl Iterator<Item = &Command> {
+        let has_read_all = self.read_bytes == self.arrived_bytes;
+        self.queued.iter().chain(&self.unanswered).filter(move |_| has_read_all).map(|(command, _)| command)
+    }
+
+    /// The only command in progress, if it is a recorded write. Its reply is not recorded any more.
+    pub(super) fn take_sole_write(&mut self) -> Option<Command> {
+        let is_sole = self.commands_in_progress().count() == 1;
+        let (command, is_write) = self.unanswered.front_mut().filter(|(_, is_write)| is_sole && *is_write)?;
+        *is_write = false;
+        Some(command.clone())
     }
 
     pub(super) fn unanswered_writes(&self) -> usize {

@@ -22,8 +22,8 @@ pub(crate) enum Progress<'a> {
     Answered {
         command: &'a Command,
         reply: &'a Reply,
-        /// Whether the connection's writes appear in no client history.
-        is_recorded: bool,
+        /// Whether the command may write keys, and appears in no client history.
+        is_recorded_write: bool,
     },
 }
 
@@ -86,6 +86,18 @@ impl ClientConnections {
         if let Some(connection) = self.connections.remove(&socket) {
             self.unanswered_writes -= connection.unanswered_writes();
         }
+    }
+
+    /// The commands that the server may have executed without having answered them.
+    pub(crate) fn commands_in_progress(&self) -> impl Iterator<Item = &Command> {
+        self.connections.values().flat_map(Connection::commands_in_progress)
+    }
+
+    /// The only command in progress on a connection, if it is a recorded write. Its reply is not recorded any more.
+    pub(crate) fn take_sole_write(&mut self, socket: SocketId) -> Option<Command> {
+        let command = self.connections.get_mut(&socket)?.take_sole_write()?;
+        self.unanswered_writes -= 1;
+        Some(command)
     }
 
     /// Whether a command that may write keys is unanswered on a connection whose writes are recorded.

@@ -1,7 +1,7 @@
 //! The keys that a server evicts.
 //!
 //! INFO only counts evictions. To name the keys, this module keeps the set of all key names while the server is near
-//! `maxmemory`, and compares it with a snapshot after each iteration of the event loop in which a key has vanished.
+//! `maxmemory`, and compares it with a snapshot after each run in which a key has vanished.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ pub(super) struct Evictions {
 /// The keys of a server that may evict at any moment.
 #[derive(Clone, Debug)]
 struct TrackedKeys {
-    /// The keys at the end of the last iteration.
+    /// The keys at the end of the last run.
     present: BTreeSet<KeyName>,
     /// The keys of the writes since then.
     written: BTreeSet<KeyName>,
@@ -62,22 +62,25 @@ impl Evictions {
 
     #[inline]
     pub(super) fn note_answer(&mut self, command: &Command, reply: &Reply, cx: &mut Context<'_>) {
-        match (reply, &mut self.tracked) {
-            (Reply::Error(text), _) if text.starts_with("OOM") => self.report_limit(cx),
-            (Reply::Error(_), _) | (_, None) => {}
-            (_, Some(tracked)) => {
-                if rcsim_node::may_change_keys(command) {
-                    tracked
-                        .written
-                        .extend(rcsim_node::keys_of(command).into_iter().flatten().map(KeyName::from));
-                }
-            }
+        match reply {
+            Reply::Error(text) if text.starts_with("OOM") => self.report_limit(cx),
+            Reply::Error(_) => {}
+            _ => self.note_writes([command]),
         }
     }
 
-    /// Reports the evictions of an iteration of the event loop.
+    /// Notes commands that the server has executed, or may have.
     #[inline]
-    pub(super) fn end_iteration(&mut self, state: &DataState, cx: &mut Context<'_>) {
+    pub(super) fn note_writes<'a>(&mut self, commands: impl IntoIterator<Item = &'a Command>) {
+        if let Some(tracked) = &mut self.tracked {
+            let writes = commands.into_iter().filter(|command| rcsim_node::may_change_keys(command));
+            tracked.written.extend(writes.filter_map(rcsim_node::keys_of).flatten().map(KeyName::from));
+        }
+    }
+
+    /// Reports the evictions of a run.
+    #[inline]
+    pub(super) fn end_run(&mut self, state: &DataState, cx: &mut Context<'_>) {
         if cx.settings.maxmemory > 0 {
             self.follow_memory(state, cx);
         } else {
@@ -177,12 +180,12 @@ impl TrackedKeys {
         let is_gone = |key: &&KeyName| keys.get(key).is_none();
         let untouched = self.present.difference(&self.written).filter(is_gone).cloned();
         let (overdue, unexplained): (Vec<_>, Vec<_>) = untouched.partition(has_expired);
-        let written_and_gone = self.written.iter().filter(is_gone).cloned().collect();
         // The server evicts before a command, which may create the same key again.
-        let rewritten =
-            self.written.intersection(&self.present).filter(|key| !is_gone(key)).cloned().collect();
+        let touched = self.written.intersection(&self.present).cloned();
+        let (written_and_gone, rewritten) = touched.partition(|key| is_gone(&key));
+        let short_lived = self.written.difference(&self.present).filter(is_gone).cloned().collect();
         let mut evicted = Vec::new();
-        for candidates in [unexplained, written_and_gone, overdue, rewritten] {
+        for candidates in [unexplained, written_and_gone, overdue, rewritten, short_lived] {
             if evicted.len() + candidates.len() > count {
                 break;
             }

@@ -1,11 +1,14 @@
 //! The writes of operators and programs, and the keys that a server deletes with their slots.
 
-use rcsim_binary::BinaryProcess;
+use std::collections::BTreeSet;
+
+use rcsim_binary::{BinaryProcess, SocketId};
 use rcsim_observe::Event;
 use rcsim_protocol::{Command, Reply, Slot, SlotSet, key_slot};
 
 use super::info::{KeyTotals, WriteCount};
 use super::state::DataState;
+use crate::commands::ClientConnections;
 use crate::context::Context;
 
 /// Reports the writes that appear in no client history. The reply shows that a command was executed, and the server's
@@ -14,6 +17,8 @@ use crate::context::Context;
 pub(super) struct RecordedWrites {
     /// The counters before the first unanswered write could be executed.
     before: Option<(WriteCount, KeyTotals)>,
+    /// The connections from which the server has read since then.
+    readers: BTreeSet<SocketId>,
     /// The counters were unknown for a write.
     has_missed_write: bool,
 }
@@ -26,32 +31,64 @@ impl RecordedWrites {
             self.before = None;
         } else if self.before.is_none() {
             self.before = query_counters(process);
+            self.readers.clear();
         }
     }
 
-    pub(super) fn report(
+    #[inline]
+    pub(super) fn note_read(&mut self, socket: SocketId) {
+        if self.before.is_some() {
+            self.readers.insert(socket);
+        }
+    }
+
+    /// Reports a write whose reply waits for the disk, if no other command can have changed the counters. The process may
+    /// die before that reply, with the write in its files.
+    pub(super) fn report_in_progress(
+        &mut self,
+        clients: &mut ClientConnections,
+        state: &DataState,
+        cx: &mut Context<'_>,
+    ) {
+        if let (Some((writes_before, _)), Some(socket), 1) =
+            (self.before, self.readers.first(), self.readers.len())
+            && WriteCount::query(cx.process).is_some_and(|writes| writes != writes_before)
+            && let Some(command) = clients.take_sole_write(*socket)
+        {
+            self.report_change(&command, None, state, cx);
+        }
+    }
+
+    pub(super) fn report_answered(
         &mut self,
         command: &Command,
         reply: &Reply,
         state: &DataState,
         cx: &mut Context<'_>,
     ) {
-        let is_script = ["eval", "evalsha", "fcall"].iter().any(|name| command.is(0, name));
-        // A script may fail after it has written.
-        if !rcsim_node::may_change_keys(command) || (reply.is_error() && !is_script) {
-            return;
+        match reply {
+            Reply::Integer(count) if command.is(0, "del") || command.is(0, "unlink") => {
+                self.report_change(command, Some(count.unsigned_abs()), state, cx);
+            }
+            // A script may fail after it has written.
+            Reply::Error(_) if !["eval", "evalsha", "fcall"].iter().any(|name| command.is(0, name)) => {}
+            _ => self.report_change(command, None, state, cx),
         }
+    }
+
+    /// `deleted`: the number of deleted keys, if the reply has it.
+    fn report_change(
+        &mut self,
+        command: &Command,
+        deleted: Option<u64>,
+        state: &DataState,
+        cx: &mut Context<'_>,
+    ) {
         let (Some((writes_before, totals_before)), Some((writes, totals))) =
             (&mut self.before, query_counters(cx.process))
         else {
             self.has_missed_write = true;
             return;
-        };
-        let deleted = match reply {
-            Reply::Integer(count) if command.is(0, "del") || command.is(0, "unlink") => {
-                Some(count.unsigned_abs())
-            }
-            _ => None,
         };
         let gone = deleted.unwrap_or(totals_before.keys.saturating_sub(totals.keys));
         totals_before.keys = totals_before.keys.saturating_sub(gone);

@@ -9,7 +9,7 @@ use super::key_changes::{DroppedKeys, RecordedWrites};
 use super::migrate::MigrateCommands;
 use super::slot_migration::SlotMigrations;
 use super::state::DataState;
-use crate::commands::{Progress, apply_config_set};
+use crate::commands::{ClientConnections, Progress, apply_config_set};
 use crate::context::Context;
 
 /// The parts that follow the commands of clients.
@@ -30,7 +30,7 @@ impl KeyInspectors {
     /// Notes a command that has arrived.
     pub(super) fn expect(&mut self, socket: SocketId, command: &Command) {
         if command.is(0, "migrate") {
-            self.migrate.expect(socket);
+            self.migrate.expect(socket, command);
         } else if command.is(0, "cluster") {
             self.expects_reset |= command.is(1, "reset");
         } else if command.is(0, "config") {
@@ -65,14 +65,31 @@ impl KeyInspectors {
                 }
                 cx.report_command(&command.words().map(<[u8]>::to_vec).collect::<Vec<_>>());
             }
-            Progress::Answered { command, reply, is_recorded } => {
+            Progress::Answered { command, reply, is_recorded_write } => {
                 self.evictions.note_answer(command, reply, cx);
-                if is_recorded {
-                    self.writes.report(command, reply, state, cx);
+                if is_recorded_write {
+                    self.writes.report_answered(command, reply, state, cx);
                 }
                 self.follow_answer(socket, command, reply, state, cx);
             }
         }
+    }
+
+    /// Reports the changes of a run. They cannot wait for the end of the iteration, because the process may die before.
+    #[inline]
+    pub(super) fn end_run(
+        &mut self,
+        is_iteration_over: bool,
+        clients: &mut ClientConnections,
+        state: &DataState,
+        cx: &mut Context<'_>,
+    ) {
+        self.dropped.end_run(is_iteration_over, state, cx);
+        if !is_iteration_over {
+            self.writes.report_in_progress(clients, state, cx);
+            self.evictions.note_writes(clients.commands_in_progress());
+        }
+        self.evictions.end_run(state, cx);
     }
 
     fn follow_answer(
@@ -85,7 +102,7 @@ impl KeyInspectors {
     ) {
         let has_succeeded = !reply.is_error();
         if command.is(0, "migrate") {
-            self.migrate.report(socket, command, reply, cx);
+            self.migrate.report_reply(socket, reply, cx);
         } else if command.is(0, "restore-asking") && has_succeeded {
             cx.emit(Event::KeyArrived { slot: key_slot(command.word(1).unwrap_or_default()) });
         } else if command.is(0, "cluster") {

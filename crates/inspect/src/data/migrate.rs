@@ -15,13 +15,21 @@ const FIRST_OPTION: usize = 6;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct MigrateCommands {
-    /// The number of unanswered MIGRATE commands on each client connection.
-    unanswered: BTreeMap<SocketId, usize>,
+    /// The MIGRATE commands that have arrived and are unanswered, in order.
+    unanswered: Vec<Migrate>,
     targets: BTreeMap<SocketId, Target>,
-    /// The keys that unanswered commands have sent.
+    /// The keys that the running command has sent. The server runs one MIGRATE at a time.
     keys: BTreeMap<Vec<u8>, Outcome>,
     /// A connection to a target has failed or ended while a command was unanswered.
     has_connection_failed: bool,
+}
+
+#[derive(Clone, Debug)]
+struct Migrate {
+    client: SocketId,
+    command: Command,
+    /// The number of keys that were sent and that the target has not answered.
+    unsure: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,12 +46,13 @@ struct Target {
     replies: ReplyDecoder,
     /// The key of each unanswered command; `None` for AUTH and SELECT.
     unanswered: VecDeque<Option<Vec<u8>>>,
+    unread_bytes: u64,
 }
 
 impl MigrateCommands {
     /// Notes a MIGRATE that has arrived on a client connection.
-    pub(super) fn expect(&mut self, client: SocketId) {
-        *self.unanswered.entry(client).or_default() += 1;
+    pub(super) fn expect(&mut self, client: SocketId, command: &Command) {
+        self.unanswered.push(Migrate { client, command: command.clone(), unsure: 0 });
     }
 
     /// Handles bytes that the server writes to a connection that it has opened.
@@ -63,6 +72,7 @@ impl MigrateCommands {
 
     pub(super) fn receive(&mut self, socket: SocketId, bytes: &[u8]) {
         let Some(target) = self.targets.get_mut(&socket) else { return };
+        target.unread_bytes += bytes.len() as u64;
         target.replies.feed(bytes);
         while let Ok(Some(reply)) = target.replies.decode() {
             if let Some(key) = target.unanswered.pop_front().flatten() {
@@ -76,31 +86,51 @@ impl MigrateCommands {
         self.has_connection_failed |= !self.unanswered.is_empty();
     }
 
-    pub(super) fn close(&mut self, socket: SocketId) {
-        self.targets.remove(&socket);
-        self.unanswered.remove(&socket);
+    /// The server deletes the keys as soon as it has read the last reply, and may die before it answers its client.
+    pub(super) fn read(&mut self, socket: SocketId, count: u64, cx: &mut Context<'_>) {
+        let Some(target) = self.targets.get_mut(&socket) else { return };
+        target.unread_bytes = target.unread_bytes.saturating_sub(count);
+        if target.unread_bytes == 0 && target.unanswered.is_empty() {
+            self.report_keys(cx);
+        }
     }
 
-    /// Reports the result of a MIGRATE that the server has answered (MG-5, MG-8).
-    pub(super) fn report(
-        &mut self,
-        client: SocketId,
-        command: &Command,
-        reply: &Reply,
-        cx: &mut Context<'_>,
-    ) {
-        self.unanswered.entry(client).and_modify(|count| *count -= 1);
-        self.unanswered.retain(|_, count| *count > 0);
-        let timed_out = !std::mem::take(&mut self.has_connection_failed);
-        let keys = rcsim_node::keys_of(command).unwrap_or_default();
-        let Some(slot) = keys.first().map(|key| key_slot(key)) else { return };
-        let outcomes: Vec<Outcome> = keys.iter().filter_map(|key| self.keys.remove(*key)).collect();
-        let count = |outcome| outcomes.iter().filter(|it| **it == outcome).count() as u32;
-        let (sent, unanswered) = (outcomes.len() as u32, count(Outcome::Unanswered));
-        if unanswered < sent {
-            let left = if copies(command) { 0 } else { count(Outcome::Accepted) };
-            cx.emit(Event::KeysMigrated { slot, left, stay: sent - left });
+    pub(super) fn close(&mut self, socket: SocketId, cx: &mut Context<'_>) {
+        if self
+            .targets
+            .remove(&socket)
+            .is_some_and(|target| target.unread_bytes > 0 || !target.unanswered.is_empty())
+        {
+            self.report_keys(cx);
         }
+        self.unanswered.retain(|migrate| migrate.client != socket);
+    }
+
+    /// Reports the keys of the running command, now that no further reply of the target counts (MG-5).
+    fn report_keys(&mut self, cx: &mut Context<'_>) {
+        let keys = std::mem::take(&mut self.keys);
+        let Some(key) = keys.keys().next() else { return };
+        let has_key = |migrate: &&mut Migrate| {
+            rcsim_node::keys_of(&migrate.command).is_some_and(|it| it.contains(&&key[..]))
+        };
+        let Some(migrate) = self.unanswered.iter_mut().find(has_key) else { return };
+        let count = |outcome| keys.values().filter(|it| **it == outcome).count() as u32;
+        migrate.unsure = count(Outcome::Unanswered);
+        let sent = keys.len() as u32;
+        if migrate.unsure < sent {
+            let left = if copies(&migrate.command) { 0 } else { count(Outcome::Accepted) };
+            cx.emit(Event::KeysMigrated { slot: key_slot(key), left, stay: sent - left });
+        }
+    }
+
+    /// Reports the failure of a MIGRATE that the server has answered (MG-8).
+    pub(super) fn report_reply(&mut self, client: SocketId, reply: &Reply, cx: &mut Context<'_>) {
+        let Some(index) = self.unanswered.iter().position(|migrate| migrate.client == client) else { return };
+        let Migrate { command, unsure, .. } = self.unanswered.remove(index);
+        let timed_out = !std::mem::take(&mut self.has_connection_failed);
+        let Some(slot) = rcsim_node::keys_of(&command).and_then(|keys| Some(key_slot(keys.first()?))) else {
+            return;
+        };
         let stage = match reply {
             Reply::Error(text) if text.starts_with("IOERR") && text.contains("connecting") => {
                 MigrateStage::Connect
@@ -108,10 +138,10 @@ impl MigrateCommands {
             Reply::Error(text) if text.starts_with("IOERR") && text.contains("writing") => {
                 MigrateStage::Write
             }
-            Reply::Error(text) if text.starts_with("IOERR") || unanswered > 0 => MigrateStage::Read,
+            Reply::Error(text) if text.starts_with("IOERR") || unsure > 0 => MigrateStage::Read,
             _ => return,
         };
-        let unsure = if stage == MigrateStage::Read { unanswered } else { 0 };
+        let unsure = if stage == MigrateStage::Read { unsure } else { 0 };
         cx.emit(Event::MigrateFailed { slot, stage, timed_out, unsure });
     }
 }

@@ -144,9 +144,14 @@ impl DataInspector {
         let DataInspector { state, clients, keys, master_link, replicas, .. } = self;
         match *output {
             Output::Read(socket @ SocketId::Accepted(_), count) => {
+                keys.writes.note_read(socket);
                 clients.read(socket, count, |progress| keys.follow(socket, progress, state, cx));
             }
-            Output::Read(socket, count) => master_link.read(socket, count, cx),
+            Output::Read(socket, count) => {
+                keys.writes.note_read(socket);
+                keys.migrate.read(socket, count, cx);
+                master_link.read(socket, count, cx);
+            }
             Output::Send(socket @ SocketId::Accepted(_), ref bytes) => {
                 clients.send(socket, bytes, |progress| keys.follow(socket, progress, state, cx));
                 replicas.send(socket, bytes, cx);
@@ -159,7 +164,7 @@ impl DataInspector {
                 clients.close(socket);
                 replicas.close(socket, cx);
                 master_link.close(socket, state, cx);
-                keys.migrate.close(socket);
+                keys.migrate.close(socket, cx);
             }
             Output::File(id, task, ref request) => self.files.request(id, task, request),
             _ => {}
@@ -189,7 +194,7 @@ impl DataInspector {
     pub(crate) fn end_run(&mut self, wait: Wait, cx: &mut Context<'_>) {
         self.is_polling = wait.is_polling;
         self.may_diverge |=
-            !cx.settings.replica_ignore_maxmemory && cx.settings.maxmemory > 0 && !cx.cluster.is_master;
+            !cx.settings.replica_ignore_maxmemory && cx.settings.maxmemory > 0 && cx.cluster.master.is_some();
         if let Some(startup) = &mut self.startup {
             startup.report_loading(cx);
             if !startup.is_over(wait, cx.process) {
@@ -198,7 +203,7 @@ impl DataInspector {
             self.has_missed_load = !startup.report_success(cx);
             self.startup = None;
         }
-        self.keys.dropped.end_run(wait.is_polling, &self.state, cx);
+        self.keys.end_run(wait.is_polling, &mut self.clients, &self.state, cx);
         self.master_link.end_run(&self.state, cx);
         if let Some(offset) = self.replicas.take_snapshot_offset() {
             self.mark_stream(|at| at == offset, cx);
@@ -210,7 +215,6 @@ impl DataInspector {
 
     fn end_iteration(&mut self, cx: &mut Context<'_>) {
         self.saving.end_iteration(cx);
-        self.keys.evictions.end_iteration(&self.state, cx);
         match (self.master_link.take_progress(), self.replicas.take_sent_ping()) {
             (Some(LinkProgress::CameUp), _) => self.mark_stream(|_| true, cx),
             (Some(LinkProgress::ReadPing), _) | (None, true) => self.mark_stream(is_sampled, cx),

@@ -1,7 +1,7 @@
 //! The data half of the node's view. The methods have the meanings of those of `NodeView`.
 
 use rcsim_binary::BinaryProcess;
-use rcsim_observe::{BlindSpot, DataDigest, DataPoint, EventKind, StoredValue};
+use rcsim_observe::{BlindSpot, DataDigest, DataPoint, EventKind, Fact, StoredValue};
 use rcsim_protocol::{Offset, Slot};
 
 use super::DataInspector;
@@ -93,6 +93,9 @@ impl DataInspector {
             (has_missed_job, EventKind::SlotMigrationFailed, unknown_wording),
         ];
         let missed = events.into_iter().filter(|(is_missed, ..)| *is_missed);
-        missed.map(|(_, kind, cause)| BlindSpot::event(kind, cause)).chain(self.state.blind_spots())
+        let own_evictions =
+            BlindSpot::fact(Fact::DataDigest, "a replica that obeys maxmemory may differ from its master");
+        let facts = self.state.blind_spots().chain(self.may_diverge.then_some(own_evictions));
+        missed.map(|(_, kind, cause)| BlindSpot::event(kind, cause)).chain(facts)
     }
 }

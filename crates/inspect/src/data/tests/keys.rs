@@ -77,6 +77,24 @@ fn only_the_effective_writes_of_a_recorded_connection_are_events() {
 }
 
 #[test]
+fn changes_are_reported_while_their_replies_wait_for_the_disk() {
+    let mut bench = master_with_keys(&[("maxmemory", "1000"), ("maxmemory-policy", "allkeys-lru")]);
+    let (slot, target) = (key_slot(b"a"), SocketId::Opened(1));
+    bench.data.record_writes_of(CLIENT);
+    bench.is_polling = false;
+    let read = bench.receive(CLIENT, &resp(&["DEL a"]));
+    let events = bench.run_with(|process| process.write("a", None), &[read]);
+    assert_eq!(events, [Event::KeysChanged { slot: Some(slot), gone: 1, ends: false }]);
+    assert_eq!(bench.run(&[send(CLIENT, ":1\r\n")]), []);
+    let read = bench.receive(CLIENT, &resp(&["MIGRATE host 6379 a 0 100"]));
+    bench.run(&[read, send(target, resp(&["RESTORE-ASKING a 0 x"]))]);
+    let read = bench.receive(target, b"+OK\r\n");
+    assert_eq!(bench.run(&[read]), [Event::KeysMigrated { slot, left: 1, stay: 0 }]);
+    let events = bench.run_with(|process| process.evict("b"), &[]);
+    assert_eq!(events.last(), Some(&Event::KeyEvicted { key: b"b"[..].into() }));
+}
+
+#[test]
 fn config_set_counts_if_accepted_and_cluster_commands_count_when_read() {
     let mut bench = Bench::master(&[("rename-command", "CONFIG SECRET")]);
     let commands = ["SECRET SET hz 50 unknown-to-rcsim 1", "SECRET SET appendonly yes"];
