@@ -12,8 +12,11 @@ use rcsim_protocol::Offset;
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits};
 
 use super::state::DataState;
-use super::sync_reply::{SyncReply, SyncReplyParser, ends_with_ping};
+use super::sync_reply::{SyncReply, SyncReplyParser};
 use crate::context::Context;
+
+/// The first bytes on the main connection.
+const PING: &[u8] = b"*1\r\n$4\r\nPING\r\n";
 
 /// Parts of the log lines that explain why a replica closes its link.
 const LOGGED_CAUSES: [(&str, ReplicationDown); 10] = [
@@ -34,15 +37,8 @@ pub(super) struct MasterLink {
     main: Option<MainConnection>,
     /// The connections that were opened during a full sync; one of them may carry the snapshot.
     others: BTreeMap<SocketId, Download>,
-    /// The link came up, or the server has read up to a PING of the stream, since the last call of `take_progress`.
-    progress: Option<LinkProgress>,
-}
-
-/// A point of the replication stream that the master also knows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum LinkProgress {
-    CameUp,
-    ReadPing,
+    /// The link has come up since the last call of `take_came_up`.
+    has_come_up: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -55,8 +51,6 @@ struct MainConnection {
     /// The offset after which the stream continues, according to PSYNC or the master's reply.
     start: Option<Offset>,
     requests: CommandDecoder,
-    /// The number of bytes up to the end of the last PING of the stream.
-    ping_end: u64,
     logged_cause: Option<ReplicationDown>,
     has_logged_success: bool,
     /// The server has read or logged something since INFO was last asked.
@@ -76,13 +70,11 @@ struct Download {
     parser: SyncReplyParser,
     /// The decisive lines, each with the number of bytes up to its end.
     replies: Vec<(SyncReply, u64)>,
-    arrived_bytes: u64,
     read_bytes: u64,
 }
 
 impl Download {
     fn receive(&mut self, bytes: &[u8]) {
-        self.arrived_bytes += bytes.len() as u64;
         self.parser.feed(bytes, |reply, end| self.replies.push((reply, end)));
     }
 
@@ -121,8 +113,8 @@ impl MasterLink {
         self.main.as_ref().is_some_and(|main| main.stage == stage)
     }
 
-    pub(super) fn take_progress(&mut self) -> Option<LinkProgress> {
-        self.progress.take()
+    pub(super) fn take_came_up(&mut self) -> bool {
+        std::mem::take(&mut self.has_come_up)
     }
 
     /// Handles bytes that the server writes to a connection that it has opened.
@@ -130,7 +122,7 @@ impl MasterLink {
         match &mut self.main {
             Some(main) if main.socket == socket => main.note_requests(bytes),
             Some(main) if main.stage == Stage::FullSync => _ = self.others.entry(socket).or_default(),
-            None if ends_with_ping(bytes) => {
+            None if bytes.eq_ignore_ascii_case(PING) => {
                 let master = state.replication(cx.process).and_then(|info| info.master.clone());
                 self.main = Some(MainConnection::new(socket, master));
             }
@@ -141,9 +133,6 @@ impl MasterLink {
     pub(super) fn receive(&mut self, socket: SocketId, bytes: &[u8]) {
         if let Some(main) = self.main.as_mut().filter(|main| main.socket == socket) {
             main.download.receive(bytes);
-            if ends_with_ping(bytes) {
-                main.ping_end = main.download.arrived_bytes;
-            }
         } else if let Some(download) = self.others.get_mut(&socket) {
             download.receive(bytes);
         }
@@ -163,9 +152,6 @@ impl MasterLink {
         match (main.stage, first_reply) {
             (Stage::Handshake, Some(SyncReply::Continue)) => self.come_up(cx),
             (Stage::Handshake, Some(_)) => main.stage = Stage::FullSync,
-            (Stage::Up, _) if main.download.read_bytes == main.ping_end => {
-                self.progress = Some(LinkProgress::ReadPing);
-            }
             _ => {}
         }
     }
@@ -217,7 +203,7 @@ impl MasterLink {
         let others = std::mem::take(&mut self.others);
         let of_snapshot = others.values().chain([&main.download]).find_map(Download::snapshot_offset);
         main.logged_cause = None;
-        self.progress = Some(LinkProgress::CameUp);
+        self.has_come_up = true;
         if let Some(master) = cx.cluster.master {
             cx.emit(Event::ReplicationUp {
                 master,
@@ -237,7 +223,6 @@ impl MainConnection {
             download: Download::default(),
             start: None,
             requests: CommandDecoder::default(),
-            ping_end: 0,
             logged_cause: None,
             has_logged_success: false,
             has_news: false,

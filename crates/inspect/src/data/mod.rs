@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `view`, `state`, `info`, `snapshots` | offsets, keys, pauses | queries |
 //! | `master_link`, `replicas`, `sync_reply` | the two ends of a replication link | its bytes, INFO |
+//! | `marks` | the offsets at which digests are compared | the same bytes, INFO |
 //! | `files`, `startup`, `saving` | loading and saving | file requests, INFO |
 //! | `keys`, `key_changes`, `migrate` | the writes of operators, dropped keys, MIGRATE | commands and replies, INFO |
 //! | `eviction` | evicted keys | INFO, snapshots |
@@ -17,6 +18,7 @@ mod files;
 mod info;
 mod key_changes;
 mod keys;
+mod marks;
 mod master_link;
 mod migrate;
 mod replicas;
@@ -30,7 +32,7 @@ mod view;
 
 use rcsim_binary::{Input, Output, SocketId, Wait};
 use rcsim_observe::{DataPoint, Event};
-use rcsim_protocol::{Offset, SlotSet};
+use rcsim_protocol::SlotSet;
 
 use crate::Start;
 use crate::commands::ClientConnections;
@@ -38,15 +40,12 @@ use crate::context::Context;
 use crate::log_line::LogLine;
 use files::{FileFact, Files};
 use keys::KeyInspectors;
-use master_link::{LinkProgress, MasterLink};
+use marks::MarkSchedule;
+use master_link::MasterLink;
 use replicas::Replicas;
 use saving::Saving;
 use startup::Startup;
 use state::DataState;
-
-/// On average, one in this many PINGs of a replication stream gets a `stream-mark`. Each costs a snapshot on every node
-/// of the shard.
-const MARKED_PINGS: u64 = 2;
 
 /// Follows the data of one server process.
 #[derive(Clone, Debug)]
@@ -56,6 +55,7 @@ pub(crate) struct DataInspector {
     keys: KeyInspectors,
     master_link: MasterLink,
     replicas: Replicas,
+    marks: MarkSchedule,
     files: Files,
     /// The results of file requests since the last run.
     file_facts: Vec<FileFact>,
@@ -78,6 +78,7 @@ impl DataInspector {
             keys: KeyInspectors::default(),
             master_link: MasterLink::default(),
             replicas: Replicas::default(),
+            marks: MarkSchedule::default(),
             files: Files::default(),
             file_facts: Vec::new(),
             startup: Some(Startup::default()),
@@ -141,7 +142,7 @@ impl DataInspector {
 
     /// Sees every output before the host does, except the log and those of bus sockets.
     pub(crate) fn on_output(&mut self, output: &Output, cx: &mut Context<'_>) {
-        let DataInspector { state, clients, keys, master_link, replicas, .. } = self;
+        let DataInspector { state, clients, keys, master_link, replicas, marks, .. } = self;
         match *output {
             Output::Read(socket @ SocketId::Accepted(_), count) => {
                 keys.writes.note_read(socket);
@@ -151,10 +152,13 @@ impl DataInspector {
                 keys.writes.note_read(socket);
                 keys.migrate.read(socket, count, cx);
                 master_link.read(socket, count, cx);
+                marks.count(count);
             }
             Output::Send(socket @ SocketId::Accepted(_), ref bytes) => {
                 clients.send(socket, bytes, |progress| keys.follow(socket, progress, state, cx));
-                replicas.send(socket, bytes, cx);
+                if replicas.send(socket, bytes, cx) {
+                    marks.count(bytes.len() as u64);
+                }
             }
             Output::Send(socket, ref bytes) => {
                 master_link.send(socket, bytes, state, cx);
@@ -205,36 +209,28 @@ impl DataInspector {
         }
         self.keys.end_run(wait.is_polling, &mut self.clients, &self.state, cx);
         self.master_link.end_run(&self.state, cx);
-        if let Some(offset) = self.replicas.take_snapshot_offset() {
-            self.mark_stream(|at| at == offset, cx);
-        }
         if wait.is_polling {
-            self.end_iteration(cx);
+            self.saving.end_iteration(cx);
         }
+        self.mark_stream(cx);
     }
 
-    fn end_iteration(&mut self, cx: &mut Context<'_>) {
-        self.saving.end_iteration(cx);
-        match (self.master_link.take_progress(), self.replicas.take_sent_ping()) {
-            (Some(LinkProgress::CameUp), _) => self.mark_stream(|_| true, cx),
-            (Some(LinkProgress::ReadPing), _) | (None, true) => self.mark_stream(is_sampled, cx),
-            (None, false) => {}
+    /// Reports the digest of the data at both ends of a full sync, after a partial resync, and as the schedule says.
+    fn mark_stream(&mut self, cx: &mut Context<'_>) {
+        let snapshot_offset = self.replicas.take_snapshot_offset();
+        let has_come_up = self.is_polling && self.master_link.take_came_up();
+        let is_query_due = self.is_polling && self.marks.is_query_due();
+        if !(has_come_up || is_query_due || snapshot_offset.is_some()) {
+            return;
         }
-    }
-
-    /// Reports the digest of the data, if the present offset is wanted.
-    fn mark_stream(&self, is_wanted: impl Fn(Offset) -> bool, cx: &mut Context<'_>) {
-        if self.state.replication(cx.process).is_some_and(|info| is_wanted(info.offset))
+        let Some(offset) = self.state.replication(cx.process).map(|info| info.offset) else { return };
+        let is_scheduled = self.is_polling && self.marks.advance(offset);
+        if (is_scheduled || has_come_up || snapshot_offset == Some(offset))
             && let Some(DataPoint { stream, offset, data }) = self.data_point(cx.process)
         {
             cx.emit(Event::StreamMark { stream, offset, data });
         }
     }
-}
-
-/// Whether a PING that ends at this offset is marked. The offset alone decides, so all nodes mark the same PINGs.
-fn is_sampled(offset: Offset) -> bool {
-    (offset.0.unsigned_abs().wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32).is_multiple_of(MARKED_PINGS)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use rcsim_observe::Event;
 use rcsim_observe::reason::ReplicaDropped;
 use rcsim_protocol::{Command, Offset};
 
-use super::sync_reply::{SyncReply, SyncReplyParser, ends_with_ping};
+use super::sync_reply::{SyncReply, SyncReplyParser};
 use crate::context::Context;
 
 /// Parts of the log lines with which a master announces that it closes a replica's connection.
@@ -24,8 +24,6 @@ pub(super) struct Replicas {
     connections: BTreeMap<SocketId, Replica>,
     /// The logged reasons for which the server is about to close connections.
     logged_causes: Vec<ReplicaDropped>,
-    /// The last bytes that a replica was sent are a PING.
-    has_sent_ping: bool,
     /// The offset of a snapshot that the server has just announced.
     snapshot: Option<Offset>,
 }
@@ -52,10 +50,9 @@ impl Replicas {
         }
     }
 
-    /// Handles bytes that the server writes to a client connection.
-    pub(super) fn send(&mut self, socket: SocketId, bytes: &[u8], cx: &mut Context<'_>) {
-        let Some(Replica { parser, offset }) = self.connections.get_mut(&socket) else { return };
-        self.has_sent_ping = ends_with_ping(bytes);
+    /// Handles bytes that the server writes to a client connection; returns whether the client is a replica.
+    pub(super) fn send(&mut self, socket: SocketId, bytes: &[u8], cx: &mut Context<'_>) -> bool {
+        let Some(Replica { parser, offset }) = self.connections.get_mut(&socket) else { return false };
         parser.feed(bytes, |reply, _| match reply {
             SyncReply::Continue => cx.emit(Event::PartialResync { offset: *offset }),
             SyncReply::Snapshot(at) => {
@@ -64,6 +61,7 @@ impl Replicas {
             }
             SyncReply::SecondConnection | SyncReply::SnapshotHeader => {}
         });
+        true
     }
 
     pub(super) fn read_log(&mut self, text: &str) {
@@ -86,11 +84,6 @@ impl Replicas {
         if self.connections.is_empty() {
             self.logged_causes.clear();
         }
-    }
-
-    /// Whether the stream ends with a PING that was sent since the last call.
-    pub(super) fn take_sent_ping(&mut self) -> bool {
-        std::mem::take(&mut self.has_sent_ping)
     }
 
     /// The offset of a snapshot that was announced since the last call.

@@ -2,9 +2,6 @@
 
 use rcsim_protocol::Offset;
 
-/// The periodic PING in a replication stream.
-const PING: &[u8] = b"*1\r\n$4\r\nping\r\n";
-
 /// A line that decides how a synchronisation continues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SyncReply {
@@ -58,9 +55,4 @@ fn parse(line: &str) -> Option<SyncReply> {
             None => word.starts_with('$').then_some(SyncReply::SnapshotHeader),
         },
     }
-}
-
-/// Whether the last command in these bytes is a PING.
-pub(super) fn ends_with_ping(bytes: &[u8]) -> bool {
-    bytes.len().checked_sub(PING.len()).is_some_and(|start| bytes[start..].eq_ignore_ascii_case(PING))
 }

@@ -95,22 +95,22 @@ fn a_master_reports_its_resyncs_and_only_the_replicas_that_it_drops_itself() {
 }
 
 #[test]
-fn master_and_replica_mark_the_same_pings_with_the_same_digest() {
-    let (mut master, mut replica, ping) = (Bench::master(&[]), replica(), resp(&["ping"]));
+fn master_and_replica_mark_the_same_few_offsets_with_the_same_digest() {
+    let (mut master, mut replica, chunk) = (Bench::master(&[]), replica(), vec![b'x'; 1000]);
     master.execute(&["PSYNC id 101"], |_| {}, "+CONTINUE\r\n");
     let read = replica.receive(LINK, b"+CONTINUE\r\n");
     replica.run(&[read]);
     let mut marks = 0;
-    for offset in (114..400).step_by(14) {
+    for offset in (1000..1_000_000).step_by(chunk.len()) {
         for bench in [&mut master, &mut replica] {
             bench.process.keys.insert("a", "1");
             bench.set_info("repl_backlog_active", 1);
             bench.set_info("master_repl_offset", offset);
         }
-        let (events, read) = (master.run(&[send(CLIENT, ping.clone())]), replica.receive(LINK, &ping));
+        let (events, read) = (master.run(&[send(CLIENT, chunk.clone())]), replica.receive(LINK, &chunk));
         assert_eq!(replica.run(&[read]), events);
         marks += events.len();
     }
-    assert!((3..20).contains(&marks), "{marks} of 21 PINGs were marked");
+    assert_eq!(marks, 27);
     assert_eq!(master.process.snapshots_taken.into_inner(), 1, "unchanged data need one snapshot");
 }
