@@ -37,7 +37,9 @@ fn assert_is_stable_at_time_zero(mut cluster: Simulation) {
     for place in (0..6).map(Place) {
         let describe = |world: &dyn WorldView| {
             let node = world.node(place).unwrap();
-            (world.id(node.me()), node.config_epoch(), node.current_epoch(), world.clock_error_ns(place))
+            // A replica does not load its own config epoch from nodes.conf.
+            let config_epoch = (place.0 < 3).then(|| node.config_epoch());
+            (world.id(node.me()), config_epoch, node.current_epoch(), world.clock_error_ns(place))
         };
         assert_eq!(describe(&cluster.look()), describe(&model.look()));
     }
@@ -127,15 +129,21 @@ fn binary_keeps_a_rewritten_configuration_only_in_a_writable_file() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_cluster_that_cannot_stay_formed_starts_at_time_zero() {
-    let cluster = r#"{ "settings": { "cluster-node-timeout": "1s" },
-        "nodes": [ { "name": "n1", "settings": { "cluster-announce-ip": "192.0.2.1" } } ] }"#;
+    // The node table names a node that does not run, which would be marked as failed during a warm-up.
+    let (own, other) = ("a".repeat(40), "b".repeat(40));
+    let cluster = &format!(
+        r#"{{ "masters": 1, "replicas": 0, "formed": false, "settings": {{ "cluster-node-timeout": "1s" }},
+        "nodes": [ {{ "name": "n1", "nodes-conf": [
+            "{own} 10.0.0.1:6379@16379 myself,master - 0 0 1 connected 0-100",
+            "{other} 10.9.9.9:6379@16379 master - 0 0 2 connected 101-16383" ] }} ] }}"#
+    );
     let run = run_cluster(cluster, &first_binary()).unwrap();
     assert!(
         run.binaries.notes.iter().any(|note| note.contains("start at time 0")),
         "{:?}",
         run.binaries.notes
     );
-    assert_eq!(run.summary.coverage.get("started"), Some(&6));
+    assert_eq!(run.summary.coverage.get("started"), Some(&1));
 }
 
 #[test]

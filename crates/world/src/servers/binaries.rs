@@ -20,6 +20,8 @@ const KEPT_LOG_BYTES: usize = 4 * 1024;
 const SHOWN_LOG_LINES: usize = 5;
 /// A server prints this text when it refuses its configuration.
 const CONFIG_ERROR_MARK: &str = "FATAL CONFIG FILE ERROR";
+/// A server logs this text when it has started.
+const READY_MARK: &[u8] = b"Ready to accept";
 
 /// The state of all binaries of a run.
 #[derive(Clone, Debug, Default)]
@@ -45,6 +47,8 @@ struct NodeServer {
     log: Vec<u8>,
     /// The index in `log` at which the output of the latest process begins.
     process_log_start: usize,
+    /// Whether the disk can hold files that make a start fail: from the scenario, or from a process that has run.
+    may_have_bad_files: bool,
 }
 
 impl Binaries {
@@ -77,6 +81,8 @@ impl Binaries {
         let binary = self.servers.binary_for(&node.name, version).cloned();
         let previous_binary = std::mem::replace(&mut node.binary, binary.clone());
         let is_upgrade = node.named_version.replace(version).is_some_and(|previous| previous != version);
+        node.may_have_bad_files |=
+            is_upgrade || scenario.cluster.node(&node.name).is_some_and(|spec| !spec.nodes_conf.is_empty());
         let Some(binary) = binary else { return version };
         // Code that steers a run can give a node a version that the check before the run did not expect.
         if let Err(refusal) = check_node(scenario, &node.name) {
@@ -142,6 +148,7 @@ impl Binaries {
     pub(crate) fn note_start(&mut self, place: Place) {
         let node = &mut self.nodes[place.index()];
         node.process_log_start = node.log.len();
+        node.may_have_bad_files |= !node.log.is_empty();
         let Some(binary) = &node.binary else { return };
         let Identity { path, product, release, sha256 } = binary.identity();
         let index = self.used_binaries.iter().position(|used| used.sha256 == *sha256).unwrap_or_else(|| {
@@ -163,6 +170,8 @@ impl Binaries {
     pub(crate) fn append_log(&mut self, place: Place, bytes: &[u8]) {
         let node = &mut self.nodes[place.index()];
         node.log.extend_from_slice(bytes);
+        node.may_have_bad_files =
+            node.may_have_bad_files || bytes.windows(READY_MARK.len()).any(|text| text == READY_MARK);
         if !self.servers.keeps_files && node.log.len() > 2 * KEPT_LOG_BYTES {
             let dropped = node.log.len() - KEPT_LOG_BYTES;
             node.log.drain(..dropped);
@@ -170,10 +179,11 @@ impl Binaries {
         }
     }
 
-    /// Notes that a server has ended by itself, and fails the run if the server has rejected its configuration.
+    /// Notes that a server has ended by itself. Fails the run if only the server's configuration can be the reason.
     pub(crate) fn note_exit(&mut self, place: Place, now: Nanos, exit: Exit) {
-        let log = self.nodes[place.index()].process_log_lines();
-        if matches!(exit, Exit::Status(_)) && log.iter().any(|line| line.contains(CONFIG_ERROR_MARK)) {
+        let node = &self.nodes[place.index()];
+        let is_config_error = || node.process_log_lines().iter().any(|line| line.contains(CONFIG_ERROR_MARK));
+        if matches!(exit, Exit::Status(1..)) && (!node.may_have_bad_files || is_config_error()) {
             let cause =
                 "the server rejects its configuration: change or remove the setting that its log names";
             self.fail_because(place, now, cause.to_owned());

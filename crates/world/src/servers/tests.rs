@@ -73,7 +73,7 @@ fn a_restart_with_another_version_but_the_same_binary_is_reported() {
 fn a_rejected_configuration_fails_the_run_with_the_log_of_that_process() {
     let servers = Servers::default().on_all_nodes(binary("Redis", "7.0.15"));
     let mut binaries = Binaries::new(&servers, &Scenario::named("x")).unwrap();
-    binaries.append_log(Place(1), b"cannot load the data\n");
+    binaries.append_log(Place(1), b"Ready to accept connections\ncannot save nodes.conf\n");
     binaries.note_exit(Place(1), Nanos::from_secs(1), Exit::Status(1));
     assert!(!binaries.has_failed());
     binaries.note_start(Place(1));
@@ -85,4 +85,14 @@ fn a_rejected_configuration_fails_the_run_with_the_log_of_that_process() {
         message.ends_with("ends with:\n    *** FATAL CONFIG FILE ERROR ***\n    >>> 'hz x'"),
         "{message}"
     );
+}
+
+#[test]
+fn a_first_process_that_exits_before_it_is_ready_fails_the_run() {
+    let servers = Servers::default().on_all_nodes(binary("Redis", "7.0.15"));
+    let mut binaries = Binaries::new(&servers, &Scenario::named("x")).unwrap();
+    binaries.note_start(Place(0));
+    binaries.append_log(Place(0), b"a bad ACL rule\n");
+    binaries.note_exit(Place(0), Nanos::ZERO, Exit::Status(1));
+    assert!(binaries.error(Default::default).unwrap().to_string().ends_with("a bad ACL rule"));
 }
