@@ -61,6 +61,8 @@ pub struct Mailbox {
     pub monotonic_ns: u64,
     /// CLOCK_REALTIME in ns.
     pub wall_ns: i64,
+    /// The ID of the running process, as the server sees it.
+    pub process_id: i32,
     /// Facts that the driver writes before the process starts.
     pub setup: Setup,
     /// Not 0 if the main thread is to answer [`query::NODE_FLAGS`] before each `epoll_wait`.
@@ -119,8 +121,7 @@ impl Area {
 pub struct Setup {
     /// The real process ID of the driver.
     pub driver_id: u64,
-    /// The process ID that the server sees.
-    pub virtual_id: u64,
+
     /// The address of each [`Function`] minus the address of the entry point; 0 if the server does not export it.
     pub functions: [i64; Function::COUNT],
 }
@@ -221,6 +222,8 @@ pub struct Shortcut {
     pub read_start: u32,
     /// The number of unread bytes there.
     pub read_length: u32,
+    /// The `sockaddr_in` of the other end, if [`Shortcut::HAS_PEER`] is set.
+    pub peer: [u8; 16],
 }
 
 impl Shortcut {
@@ -232,6 +235,10 @@ impl Shortcut {
     pub const UNWATCHED: u32 = 4;
     /// The descriptor can be modified in [`Mailbox::poller`], or removed from it.
     pub const WATCHED: u32 = 8;
+    /// The descriptor is a socket, so `setsockopt` and `close` succeed.
+    pub const SOCKET: u32 = 16;
+    /// [`Shortcut::peer`] is valid.
+    pub const HAS_PEER: u32 = 32;
 }
 
 /// The fixed part of a call.

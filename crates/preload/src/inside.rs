@@ -14,6 +14,7 @@ mod forward;
 mod inputs;
 mod linux;
 mod memory;
+pub mod names;
 mod queries;
 mod real_clocks;
 mod shortcuts;

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use rcsim_binary::BinaryError;
-use rcsim_preload::channel::{Mailbox, SLOTS};
+use rcsim_preload::channel::{Mailbox, SLOTS, Setup};
 
 use super::executable::Executable;
 use affinity::Placement;
@@ -48,10 +48,9 @@ impl Processes {
         virtual_id: i32,
     ) -> io::Result<Self> {
         let (mut memory, channel) = SharedMemory::create()?;
-        let setup = &mut memory.mailbox().setup;
-        setup.driver_id = std::process::id().into();
-        setup.virtual_id = virtual_id as u64;
-        setup.functions = executable.functions;
+        let mailbox = memory.mailbox();
+        mailbox.setup = Setup { driver_id: std::process::id().into(), functions: executable.functions };
+        mailbox.process_id = virtual_id;
         let errors = shared_memory::create_file(c"rcsim-errors")?;
         let id = spawn::spawn(&executable.file, &channel, &errors, arguments)?;
         memory.batons().real_ids[0].store(id, Ordering::Relaxed);

@@ -7,7 +7,7 @@
 #![allow(missing_docs, clippy::missing_safety_doc)]
 
 use core::ffi::{CStr, c_char, c_void};
-use core::ptr::{copy_nonoverlapping, null_mut};
+use core::ptr::copy_nonoverlapping;
 
 use super::baton::{self, with_mailbox};
 use super::forward::{self, Interruption};
@@ -49,7 +49,21 @@ system_calls! {
     writev(descriptor: i32, vectors: *const c_void, count: i32) = WRITEV;
     epoll_ctl(poller: i32, operation: i32, descriptor: i32, event: *const c_void) = EPOLL_CTL;
     getrandom(buffer: *mut u8, length: usize, flags: u32) = GETRANDOM;
-    getpid() = GETPID;
+    socket(family: i32, kind: i32, protocol: i32) = SOCKET;
+    connect(descriptor: i32, address: *const c_void, length: u32) = CONNECT;
+    getpeername(descriptor: i32, address: *mut c_void, length: *mut u32) = GETPEERNAME;
+    getsockopt(descriptor: i32, level: i32, option: i32, value: *mut c_void, length: *mut u32) = GETSOCKOPT;
+    setsockopt(descriptor: i32, level: i32, option: i32, value: *const c_void, length: u32) = SETSOCKOPT;
+}
+
+#[cfg_attr(preloaded, unsafe(no_mangle))]
+pub extern "C" fn getpid() -> i64 {
+    // SAFETY: the call has no arguments.
+    if baton::is_connected() {
+        with_mailbox(|mailbox| mailbox.process_id.into())
+    } else {
+        unsafe { call(linux::GETPID, []) }
+    }
 }
 
 #[cfg_attr(preloaded, unsafe(no_mangle))]
@@ -177,63 +191,4 @@ pub unsafe extern "C" fn mkostemp64(template: *mut c_char, flags: i32) -> i64 {
 pub unsafe extern "C" fn mkstemp64(template: *mut c_char) -> i64 {
     // SAFETY: both functions have the same contract.
     unsafe { mkostemp64(template, 0) }
-}
-
-/// `addrinfo`, followed by the memory for its socket address, as `freeaddrinfo` expects it.
-#[repr(C)]
-pub struct AddressInfo {
-    flags: i32,
-    family: i32,
-    socket_type: i32,
-    protocol: i32,
-    address_length: u32,
-    address: *mut [u16; 14],
-    canonical_name: *mut c_char,
-    next: *mut AddressInfo,
-    storage: [u16; 14],
-}
-
-/// The original reads files of the machine and asks its name servers.
-#[cfg_attr(preloaded, unsafe(no_mangle))]
-pub unsafe extern "C" fn getaddrinfo(
-    name: *const c_char,
-    service: *const c_char,
-    hints: *const [i32; 2],
-    result: *mut *mut AddressInfo,
-) -> i32 {
-    const SOCK_STREAM: i32 = 1;
-    const IPPROTO_TCP: i32 = 6;
-    const EAI_MEMORY: i32 = -10;
-    unsafe extern "C" {
-        safe fn malloc(size: usize) -> *mut AddressInfo;
-    }
-    let mut storage = [0_u16; 14];
-    // SAFETY: `hints` is null or begins with the flags and the family, the strings are null or valid, and `storage` has
-    // room for any IP socket address.
-    unsafe {
-        let [flags, family] = hints.as_ref().copied().unwrap_or_default();
-        let arguments =
-            [name as u64, service as u64, flags as u64, family as u64, &raw mut storage as u64, 0];
-        let length = forward::call(request::RESOLVE, arguments, Interruption::NONE);
-        if length < 0 {
-            return length as i32;
-        }
-        let info = malloc(size_of::<AddressInfo>());
-        if info.is_null() {
-            return EAI_MEMORY;
-        }
-        info.write(AddressInfo {
-            flags,
-            family: storage[0].into(),
-            socket_type: SOCK_STREAM,
-            protocol: IPPROTO_TCP,
-            address_length: length as u32,
-            address: &raw mut (*info).storage,
-            canonical_name: null_mut(),
-            next: null_mut(),
-            storage,
-        });
-        *result = info;
-    }
-    0
 }

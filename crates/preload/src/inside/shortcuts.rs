@@ -1,5 +1,6 @@
 //! Answers frequent calls without a round trip. The driver executes them later, and checks the predicted result.
 
+use core::mem::take;
 use core::ptr::copy_nonoverlapping;
 
 use super::baton::with_mailbox;
@@ -28,6 +29,10 @@ pub(super) unsafe fn predict(number: i64, arguments: &[u64; 6]) -> Option<i64> {
             // SAFETY: as above.
             (linux::READ, _) => unsafe { read(mailbox, arguments) },
             (linux::EPOLL_CTL, _) => change_watch(mailbox, arguments),
+            // SAFETY: as above.
+            (linux::GETPEERNAME, _) => unsafe { peer_address(shortcut(mailbox, arguments[0])?, arguments) },
+            (linux::SETSOCKOPT, _) => socket(mailbox, arguments[0]).map(|_| 0),
+            (linux::CLOSE, _) => socket(mailbox, arguments[0]).map(take).map(|_| 0),
             _ => None,
         }?;
         // SAFETY: as above.
@@ -38,6 +43,25 @@ pub(super) unsafe fn predict(number: i64, arguments: &[u64; 6]) -> Option<i64> {
 
 fn shortcut(mailbox: &mut Mailbox, descriptor: u64) -> Option<&mut Shortcut> {
     mailbox.shortcuts.get_mut(..mailbox.shortcut_count)?.get_mut(descriptor as u32 as usize)
+}
+
+fn socket(mailbox: &mut Mailbox, descriptor: u64) -> Option<&mut Shortcut> {
+    shortcut(mailbox, descriptor).filter(|shortcut| shortcut.flags & Shortcut::SOCKET != 0)
+}
+
+/// # Safety
+/// The arguments must be valid for `getpeername`.
+unsafe fn peer_address(shortcut: &Shortcut, &[_, buffer, length, ..]: &[u64; 6]) -> Option<i64> {
+    let (length, needed) = (length as *mut u32, shortcut.peer.len() as u32);
+    // SAFETY: `length` points to the size of the buffer.
+    unsafe {
+        if shortcut.flags & Shortcut::HAS_PEER == 0 || *length < needed {
+            return None;
+        }
+        (buffer as *mut [u8; 16]).write(shortcut.peer);
+        *length = needed;
+    }
+    Some(0)
 }
 
 fn write(shortcut: &mut Shortcut, length: u32) -> Option<i64> {

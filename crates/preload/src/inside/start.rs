@@ -85,7 +85,7 @@ fn replace_real_thread_state() {
     unsafe {
         let id = (block + THREAD_ID_OFFSET) as *mut u32;
         if i64::from(*id) == system_call(linux::GETPID, []) {
-            *id = with_mailbox(|mailbox| mailbox.setup.virtual_id) as u32;
+            *id = with_mailbox(|mailbox| mailbox.process_id) as u32;
         }
         if environ.is_null() {
             *((block + CANARY_OFFSET) as *mut u64) = 0x5ca1_ab1e_c0ff_ee00;

@@ -1,6 +1,6 @@
 //! Socket addresses in the layout of Linux, and name resolution.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4};
 
 use libc::{AF_INET, AF_INET6};
 use rcsim_binary::Output;
@@ -31,11 +31,21 @@ pub(super) fn decode(bytes: &[u8]) -> Outcome<SocketAddr> {
 }
 
 fn encode(address: SocketAddr) -> Vec<u8> {
-    let head = [(family_of(address.ip()) as u16).to_ne_bytes(), address.port().to_be_bytes()];
-    match address.ip() {
-        IpAddr::V4(ip) => [head.as_flattened(), &ip.octets(), &[0; 8]].concat(),
-        IpAddr::V6(ip) => [head.as_flattened(), &[0; 4], &ip.octets(), &[0; 4]].concat(),
+    match address {
+        SocketAddr::V4(address) => encode_v4(address).to_vec(),
+        SocketAddr::V6(address) => {
+            let head = [(AF_INET6 as u16).to_ne_bytes(), address.port().to_be_bytes()];
+            [head.as_flattened(), &[0; 4], &address.ip().octets(), &[0; 4]].concat()
+        }
     }
+}
+
+pub(super) fn encode_v4(address: SocketAddrV4) -> [u8; 16] {
+    let mut bytes = [0; _];
+    bytes[..2].copy_from_slice(&(AF_INET as u16).to_ne_bytes());
+    bytes[2..4].copy_from_slice(&address.port().to_be_bytes());
+    bytes[4..8].copy_from_slice(&address.ip().octets());
+    bytes
 }
 
 /// Returns an address from a call whose arguments 1 and 2 are a buffer and its length.

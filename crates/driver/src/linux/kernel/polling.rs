@@ -45,7 +45,6 @@ pub(super) struct EventLoop {
     iteration_ns: u64,
     last_return_ns: u64,
     busy_polls: u64,
-    has_just_returned: bool,
     /// The files that the last call has reported, with their ranks and events.
     reported: Vec<(u64, Watch)>,
 }
@@ -63,15 +62,10 @@ impl EventLoop {
         self.descriptor
     }
 
-    /// Whether `epoll_wait` has returned since the last call of this method.
-    pub(super) fn take_iteration_start(&mut self) -> bool {
-        std::mem::take(&mut self.has_just_returned)
-    }
-
     /// The descriptors that the last call has reported as readable.
-    pub(super) fn readable(&self) -> impl Iterator<Item = (i32, Handle)> {
+    pub(super) fn readable(&self) -> impl Iterator<Item = i32> {
         let watches = self.reported.iter().map(|(_, watch)| watch);
-        watches.filter(|watch| watch.events & EPOLLIN != 0).map(|watch| (watch.descriptor, watch.handle))
+        watches.filter(|watch| watch.events & EPOLLIN != 0).map(|watch| watch.descriptor)
     }
 
     fn busy_poll_ns(&self) -> u64 {
@@ -158,7 +152,7 @@ impl Kernel {
         }
         if is_main {
             let event_loop = &mut self.event_loop;
-            (event_loop.last_return_ns, event_loop.has_just_returned) = (now, true);
+            event_loop.last_return_ns = now;
             event_loop.busy_polls = if timeout_ms == 0 { event_loop.busy_polls + 1 } else { 0 };
         }
         Ok(count as i64)

@@ -63,8 +63,6 @@ pub(super) enum Answer {
 pub(in crate::linux) struct Turn {
     pub(in crate::linux) slot: usize,
     pub(super) order: Order,
-    /// Whether the thread returns from `epoll_wait`.
-    pub(super) begins_iteration: bool,
 }
 
 impl Turn {
@@ -289,16 +287,12 @@ impl Kernel {
         self.fire_alarms();
         loop {
             let is_ready = |thread: &Thread| matches!(thread.state, State::Ready(_));
-            let mut begins_iteration = self.event_loop.take_iteration_start();
-            if !self.threads.all.get(self.threads.current).is_some_and(is_ready) {
-                if !self.wake_oldest()? {
-                    return Ok(None);
-                }
-                begins_iteration = self.event_loop.take_iteration_start();
+            if !self.threads.all.get(self.threads.current).is_some_and(is_ready) && !self.wake_oldest()? {
+                return Ok(None);
             }
             // A signal can end the thread instead, and then another one is chosen.
             if let Some(order) = self.prepare_order() {
-                return Ok(Some(Turn { slot: self.threads.current().slot, order, begins_iteration }));
+                return Ok(Some(Turn { slot: self.threads.current().slot, order }));
             }
             self.stores.clear();
         }

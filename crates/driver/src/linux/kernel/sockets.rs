@@ -99,6 +99,11 @@ impl Connection {
         &self.unread
     }
 
+    /// The address of the other end, while there is one.
+    pub(super) fn peer(&self) -> Option<SocketAddr> {
+        matches!(self.phase, Phase::Established | Phase::ShutDown).then_some(self.remote)
+    }
+
     /// The number of bytes that a write accepts now.
     pub(super) fn writable_bytes(&self) -> u64 {
         if self.phase == Phase::Established { self.send_room } else { 0 }
@@ -371,11 +376,8 @@ impl Kernel {
     }
 
     pub(super) fn getpeername(&mut self, call: &Call<'_>) -> Outcome {
-        let connection = self.socket_of(call)?.connection_mut()?;
-        if matches!(connection.phase, Phase::Connecting | Phase::Broken) {
-            return fail(libc::ENOTCONN);
-        }
-        address::store(connection.remote, call, &mut self.stores);
+        let peer = self.socket_of(call)?.connection_mut()?.peer().ok_or(Stop::Errno(libc::ENOTCONN))?;
+        address::store(peer, call, &mut self.stores);
         Ok(0)
     }
 

@@ -282,6 +282,27 @@ fn epoll_reports_sockets_in_the_order_of_arrival_and_after_the_iteration_duratio
 }
 
 #[test]
+fn calls_that_are_answered_without_a_round_trip_agree_with_the_kernel() {
+    let body = r#"
+        struct epoll_event event;
+        struct addrinfo *found;
+        struct sockaddr_in peer;
+        char text[9];
+        int poller = epoll_create1(0), client = watch(poller, accept4(serve(), 0, 0, SOCK_NONBLOCK)), size = 99;
+        epoll_wait(poller, &event, 1, -1);
+        getpeername(client, (void *)&peer, &size);
+        getaddrinfo("10.0.1.1", "40000", 0, &found);
+        printf("%s %d %d:", inet_ntoa(peer.sin_addr), size, memcmp(&peer, found->ai_addr, found->ai_addrlen));
+        for (int i = 0; i < 3; i++) printf(" %d", read(client, text, 4));
+        for (int i = 0; i < 2; i++) printf(" %d", epoll_ctl(poller, EPOLL_CTL_DEL, client, 0));
+        for (int i = 0; i < 2; i++) printf(" %d", close(client));
+        printf(" %d\n", write(client, text, 1));"#;
+    let mut hosts = start("", body);
+    hosts.send(0, "abcde");
+    assert_eq!(finish(hosts), succeeded("10.0.1.1 16 0: 4 3 -1 0 -1 0 -1 -1\n"));
+}
+
+#[test]
 fn a_large_write_waits_for_room_and_loses_nothing() {
     let body = r#"
         int client = accept(serve(), 0, 0), size = 9 << 20;
