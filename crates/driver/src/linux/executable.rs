@@ -1,19 +1,21 @@
 //! Checks that a file can be simulated, and finds the functions that queries call.
 
 use std::fs::File;
-use std::io::Read;
-use std::os::unix::fs::MetadataExt;
+use std::io::{self, BufReader, Read, Seek};
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::time::Duration;
 
 use elf::endian::AnyEndian;
 use elf::file::Class;
-use elf::{ElfBytes, abi};
+use elf::{ElfStream, abi};
 use rcsim_preload::channel::Function;
 use sha2::{Digest, Sha256};
 
 /// The processor time after which a process that makes no system call is ended.
 const SPIN_LIMIT: Duration = Duration::from_secs(10);
+
+type Elf<'a> = ElfStream<AnyEndian, &'a File>;
 
 /// A dynamically linked program for this platform.
 #[derive(Debug)]
@@ -30,22 +32,29 @@ impl Executable {
     pub(super) fn open(path: &Path) -> Result<(Self, String), String> {
         check_mode(path)?;
         let mut file = File::open(path).map_err(|error| error.to_string())?;
-        let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes).map_err(|error| error.to_string())?;
-        if bytes.starts_with(b"#!") {
+        let mut beginning = [0; 2];
+        if file.read_exact(&mut beginning).is_ok() && beginning == *b"#!" {
             return Err("it is a script; give the path of the server that the script starts".to_owned());
         }
-        let elf = ElfBytes::<AnyEndian>::minimal_parse(&bytes)
+        let mut elf = Elf::open_stream(&file)
             .map_err(|_| "it is not a Linux executable; give the path of redis-server or valkey-server")?;
-        check_linking(&elf)?;
-        let executable = Self { file, functions: find_functions(&elf), spin_limit: SPIN_LIMIT };
-        Ok((executable, format!("{:x}", Sha256::digest(&bytes))))
+        check_linking(&elf, &file)?;
+        let functions = find_functions(&mut elf);
+        let sha256 = hash(&file).map_err(|error| error.to_string())?;
+        Ok((Self { file, functions, spin_limit: SPIN_LIMIT }, sha256))
     }
+}
+
+fn hash(mut file: &File) -> io::Result<String> {
+    let mut hasher = Sha256::new();
+    file.rewind()?;
+    io::copy(&mut BufReader::with_capacity(1 << 16, file), &mut hasher)?;
+    Ok(format!("{:x}", hasher.finalize()))
 }
 
 fn check_mode(path: &Path) -> Result<(), String> {
     let metadata = path.metadata().map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => {
+        io::ErrorKind::NotFound => {
             "there is no such file; give the path of redis-server or valkey-server".into()
         }
         _ => error.to_string(),
@@ -62,27 +71,31 @@ fn check_mode(path: &Path) -> Result<(), String> {
     Err(reason.to_owned())
 }
 
-fn check_linking(elf: &ElfBytes<'_, AnyEndian>) -> Result<(), &'static str> {
+fn check_linking(elf: &Elf<'_>, file: &File) -> Result<(), &'static str> {
     if elf.ehdr.e_machine != abi::EM_X86_64 || elf.ehdr.class != Class::ELF64 {
         return Err("it is built for another architecture; use a build for x86-64");
     }
-    let segment = elf.segments().and_then(|all| all.iter().find(|it| it.p_type == abi::PT_INTERP));
-    match segment.and_then(|segment| elf.segment_data(&segment).ok()).map(String::from_utf8_lossy) {
-        None => {
-            Err("it is statically linked, so no library can be preloaded; use a dynamically linked build")
-        }
-        Some(loader) if loader.contains("musl") => Err("it is built for musl; use a build for glibc"),
-        Some(_) => Ok(()),
+    let Some(segment) = elf.segments().iter().find(|segment| segment.p_type == abi::PT_INTERP) else {
+        return Err(
+            "it is statically linked, so no library can be preloaded; use a dynamically linked build",
+        );
+    };
+    let mut loader = vec![0; segment.p_filesz.min(libc::PATH_MAX as u64) as usize];
+    if file.read_exact_at(&mut loader, segment.p_offset).is_ok()
+        && String::from_utf8_lossy(&loader).contains("ld-musl")
+    {
+        return Err("it is built for musl; use a build for glibc");
     }
+    Ok(())
 }
 
-fn find_functions(elf: &ElfBytes<'_, AnyEndian>) -> [i64; Function::COUNT] {
-    let mut offsets = [0; Function::COUNT];
+fn find_functions(elf: &mut Elf<'_>) -> [i64; Function::COUNT] {
+    let (mut offsets, entry_point) = ([0; Function::COUNT], elf.ehdr.e_entry);
     let Ok(Some((symbols, names))) = elf.dynamic_symbol_table() else { return offsets };
     for symbol in symbols.iter().filter(|it| it.st_symtype() == abi::STT_FUNC && !it.is_undefined()) {
         let name = names.get(symbol.st_name as usize).unwrap_or_default();
         if let Some((function, _)) = Function::SYMBOLS.iter().find(|(_, symbols)| symbols.contains(&name)) {
-            offsets[*function as usize] = symbol.st_value.wrapping_sub(elf.ehdr.e_entry) as i64;
+            offsets[*function as usize] = symbol.st_value.wrapping_sub(entry_point) as i64;
         }
     }
     offsets

@@ -151,6 +151,8 @@ impl Kernel {
             }
             SYS_newfstatat => self.stat(descriptor, input, third),
             SYS_stat | SYS_lstat => self.stat(AT_FDCWD, input, second),
+            // A server checks its own file in this way before it restarts itself, and would report that the file is missing.
+            SYS_access if call.int(1) == X_OK => Err(refuse(SYS_execve)),
             SYS_access => self.stat(AT_FDCWD, input, 0),
             SYS_faccessat => self.stat(descriptor, input, 0),
             SYS_rename => self.rename([AT_FDCWD; 2], call.inputs),

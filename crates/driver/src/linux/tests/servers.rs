@@ -51,6 +51,16 @@ fn binary_saves_in_a_child_replicates_and_shuts_down() {
 
 #[test]
 #[ignore = "needs server binaries"]
+fn binary_cannot_restart_itself() {
+    for binary in &*BINARIES {
+        let mut hosts = start(binary, 1, "");
+        hosts.send(0, "DEBUG RESTART");
+        assert!(hosts.run_for(100 * MS).unwrap_err().to_string().contains("DEBUG RESTART"));
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
 fn binary_answers_every_query() {
     for binary in &*BINARIES {
         let mut hosts = start(binary, 1, "--cluster-enabled yes");
