@@ -1,5 +1,8 @@
 //! Each kind of fault on the hosts of binaries, and clusters in which binaries and models are mixed.
 
+use std::path::Path;
+use std::sync::LazyLock;
+
 use rcsim::binaries::{self, Servers};
 use rcsim::prelude::*;
 
@@ -7,23 +10,34 @@ use super::binaries;
 
 /// The cluster settings of all tests; they keep a run short.
 const SETTINGS: &str = r#""cluster-node-timeout": "1s", "repl-diskless-sync-delay": "0""#;
-const CLIENT: &str = r#""clients": [{ "name": "c1", "rate": "50/s", "keys": 60 }]"#;
+const CLIENT: &str = r#""clients": [{ "name": "c1", "rate": "50/s", "keys": 300 }]"#;
 
-/// Runs three masters with a replica each, and fails unless the run passes with all its expectations.
+/// For each binary: n1 and its replica n4 run the binary. The other nodes run the model, which is faster.
+static FIRST_SHARDS: LazyLock<Vec<Servers>> =
+    LazyLock::new(|| binaries().iter().map(|path| on_nodes(&["n1", "n4"], path)).collect());
+
+fn on_nodes(nodes: &[&str], path: &Path) -> Servers {
+    nodes.iter().try_fold(Servers::default(), |servers, node| servers.node(node, path)).unwrap()
+}
+
+/// Runs three masters with a replica each, and fails unless the run passes with all its expectations. The models have
+/// the given version. Returns the version of the binary.
 #[track_caller]
-fn assert_passes(servers: &Servers, settings: &str, keys: &str) {
-    let cluster = format!(r#"{{ "masters": 3, "replicas": 1, "settings": {{ {SETTINGS} {settings} }} }}"#);
+fn assert_passes(servers: &Servers, version: Version, settings: &str, keys: &str) -> Version {
+    let cluster = format!(r#"{{ "version": "{version}", "settings": {{ {SETTINGS} {settings} }} }}"#);
     let scenario = rcsim::parse(&format!(r#"{{ "name": "test", "cluster": {cluster}, {keys} }}"#)).unwrap();
-    let summary = binaries::run(&scenario, &Options::seeded(1), servers).unwrap().summary;
+    let run = binaries::run(&scenario, &Options::seeded(1), servers).unwrap();
+    let summary = &run.summary;
     let failed: Vec<_> = summary.expectations.iter().filter(|it| it.held != Some(true)).collect();
     let passed = summary.verdict == Verdict::Passed && failed.is_empty();
-    assert!(passed, "{servers:?}\n{}\n{failed:#?}", rcsim::verdict_line(&summary));
+    assert!(passed, "{:?}\n{}\n{failed:#?}", run.binaries.binaries, rcsim::verdict_line(summary));
+    run.binaries.binaries[0].version
 }
 
 #[track_caller]
 fn assert_passes_with_each_binary(settings: &str, keys: &str) {
-    for path in binaries() {
-        assert_passes(&Servers::all(path).unwrap(), settings, keys);
+    for servers in FIRST_SHARDS.iter() {
+        assert_passes(servers, Version::default(), settings, keys);
     }
 }
 
@@ -41,7 +55,7 @@ fn binary_masters_are_replaced_after_each_fault_that_silences_them() {
         let expect =
             r#"{ "event": "promoted", "node": "n4" }, { "role": { "node": "n1", "is": "replica" } }"#;
         let keys =
-            format!(r#""timeline": [{{ "at": "1s", {fault} }}], "expect": [{expect}], "until": "12s""#);
+            format!(r#""timeline": [{{ "at": "1s", {fault} }}], "expect": [{expect}], "until": "10s""#);
         assert_passes_with_each_binary("", &keys);
     }
 }
@@ -49,10 +63,11 @@ fn binary_masters_are_replaced_after_each_fault_that_silences_them() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_power_loss_keeps_acknowledged_writes_only_if_fsync_is_honest() {
-    let lie = r#"{ "at": "1s", "disk": { "node": "all", "fsync": "lie" }, "for": "2500ms" },"#;
+    let lie = r#"{ "at": "1s", "disk": { "node": ["n1", "n4"], "fsync": "lie" }, "for": "2500ms" },"#;
     for (fault, lost) in [("", "0"), (lie, r#"{ "at-least": 1 }"#)] {
-        let timeline =
-            format!(r#"{fault} {{ "at": "3s", "power-off": "all" }}, {{ "at": "4s", "restart": "all" }}"#);
+        let timeline = format!(
+            r#"{fault} {{ "at": "3s", "power-off": ["n1", "n4"] }}, {{ "at": "4s", "restart": ["n1", "n4"] }}"#
+        );
         let expect = format!(r#"{{ "lost-acknowledged-writes": {lost} }}"#);
         let keys = format!(r#"{CLIENT}, "timeline": [{timeline}], "expect": [{expect}], "until": "9s""#);
         assert_passes_with_each_binary(r#", "appendonly": "yes", "appendfsync": "always""#, &keys);
@@ -63,9 +78,9 @@ fn binary_power_loss_keeps_acknowledged_writes_only_if_fsync_is_honest() {
 #[ignore = "needs server binaries"]
 fn binary_reports_a_full_disk_and_sees_a_clock_jump() {
     let keys = r#""timeline": [
-        { "at": "1s", "disk": { "node": "n2", "full": true }, "for": "1s" },
-        { "at": "1100ms", "command": { "node": "n2", "argv": ["SAVE"] }, "reply": { "contains": "ERR" } },
-        { "at": "2100ms", "command": { "node": "n2", "argv": ["SAVE"] }, "reply": "OK" },
+        { "at": "1s", "disk": { "node": "n1", "full": true }, "for": "1s" },
+        { "at": "1100ms", "command": { "node": "n1", "argv": ["SAVE"] }, "reply": { "error": "ERR" } },
+        { "at": "2100ms", "command": { "node": "n1", "argv": ["SAVE"] }, "reply": "OK" },
         { "at": "2200ms", "command": { "node": "n1", "argv": ["SET", "b", "1", "EX", "20"] }, "reply": "OK" },
         { "at": "3s", "clock": { "node": "n1", "jump": "+30s" } },
         { "at": "3100ms", "command": { "node": "n1", "argv": ["TTL", "b"] }, "reply": { "contains": "-2" } }
@@ -101,7 +116,7 @@ fn binary_answers_loading_while_it_loads_slowly() {
             {{ "at": "2s", "command": {{ "node": "n4", "argv": ["SAVE"] }}, "reply": "OK" }},
             {{ "at": "3s", "crash": "n4" }},
             {{ "at": "4s", "restart": "n4" }},
-            {{ "at": "4500ms", "command": {{ "node": "n4", "argv": ["DBSIZE"] }}, "reply": {{ "contains": "LOADING" }} }},
+            {{ "at": "4500ms", "command": {{ "node": "n4", "argv": ["DBSIZE"] }}, "reply": {{ "error": "LOADING" }} }},
             {{ "at": "7s", "command": {{ "node": "n4", "argv": ["DBSIZE"] }}, "reply": {{ "contains": "500" }} }}
         ], "until": "8s""#
     );
@@ -116,7 +131,7 @@ fn binary_and_model_replicate_fail_over_and_migrate_keys_in_both_directions() {
             {{ "at": "1s", "network": {{ "between": ["n1", "n4"], "reset": true }}, "for": "5ms" }},
             {{ "at": "3s", "crash": "n1" }},
             {{ "at": "7s", "restart": "n1" }},
-            {{ "at": "9s", "cli": "--cluster reshard n2:6379 --cluster-from {{id-of:n4}} --cluster-to {{id-of:n2}} --cluster-slots 600 --cluster-yes", "exit": 0 }}
+            {{ "at": "9s", "cli": "--cluster reshard n2:6379 --cluster-from {{id-of:n4}} --cluster-to {{id-of:n2}} --cluster-slots 100 --cluster-yes", "exit": 0 }}
         ], "expect": [
             {{ "event": "partial-resync", "node": "n1" }},
             {{ "event": "promoted", "node": "n4" }},
@@ -126,10 +141,8 @@ fn binary_and_model_replicate_fail_over_and_migrate_keys_in_both_directions() {
         ], "until": "15s""#
     );
     for path in binaries() {
-        for nodes in [["n1", "n2"], ["n3", "n4"]] {
-            let servers =
-                nodes.iter().try_fold(Servers::default(), |servers, node| servers.node(node, &path));
-            assert_passes(&servers.unwrap(), "", &keys);
-        }
+        let version = assert_passes(&on_nodes(&["n1", "n2"], &path), Version::default(), "", &keys);
+        // Now the model loads the snapshot of the binary, which an older version could not read.
+        assert_passes(&on_nodes(&["n4"], &path), version, "", &keys);
     }
 }

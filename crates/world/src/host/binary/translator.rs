@@ -200,13 +200,14 @@ fn check_that_model_understands(
 #[cold]
 fn unreadable(why: impl Display, conn: ConnId, end: End, cx: &HostContext<'_>) -> BinaryError {
     let peer = name_of_peer(conn, end, cx);
-    let is_model = |place| cx.other_host(place).is_some_and(|host| host.model_process().is_some());
-    BinaryError::Unsupported(if cx.io.node_at_end(conn, end.other()).is_some_and(is_model) {
-        format!(
-            "{peer} runs the model, which cannot read what the binary sent ({why}); run a binary on {peer} too"
-        )
-    } else {
-        format!("rcsim cannot read what the binary sent to {peer} ({why}); please report this")
+    let host = cx.io.node_at_end(conn, end.other()).and_then(|place| cx.other_host(place));
+    BinaryError::Unsupported(match host.filter(|host| host.model_process().is_some()) {
+        Some(host) => format!(
+            "{peer} runs the model of {}, which cannot read what the binary sent ({why}); give {peer} the \
+             binary's version, or run a binary there too",
+            host.machine.behaviour.version
+        ),
+        None => format!("rcsim cannot read what the binary sent to {peer} ({why}); please report this"),
     })
 }
 
