@@ -24,7 +24,7 @@ const LAYERS: [&str; 14] = [
 ];
 
 /// The types that hold the state of a part, each with the file that declares it.
-const STATE_TYPES: [(&str, &str); 16] = [
+const STATE_TYPES: [(&str, &str); 17] = [
     ("servers/binaries.rs", "Binaries"),
     ("world/mod.rs", "World"),
     ("io/addresses.rs", "Addresses"),
@@ -34,6 +34,7 @@ const STATE_TYPES: [(&str, &str); 16] = [
     ("host/mod.rs", "Hosts"),
     ("host/mod.rs", "Host"),
     ("host/model/mod.rs", "ModelProcess"),
+    ("host/binary/mod.rs", "HostedBinary"),
     ("clients/mod.rs", "Clients"),
     ("timeline/ledger.rs", "Ledger"),
     ("timeline/triggers.rs", "Triggers"),

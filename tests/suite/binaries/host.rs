@@ -31,7 +31,7 @@ fn assert_passes(servers: &Servers, version: Version, settings: &str, keys: &str
     let failed: Vec<_> = summary.expectations.iter().filter(|it| it.held != Some(true)).collect();
     let passed = summary.verdict == Verdict::Passed && failed.is_empty();
     assert!(passed, "{:?}\n{}\n{failed:#?}", run.binaries.binaries, rcsim::verdict_line(summary));
-    run.binaries.binaries[0].version
+    run.binaries.binaries[0].judged_as
 }
 
 #[track_caller]
