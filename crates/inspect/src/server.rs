@@ -4,6 +4,7 @@ mod view;
 
 use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Output, SocketId, Wait};
 use rcsim_observe::{CrashReport, Event, NodeView, StoredValue};
+use rcsim_protocol::settings::LogLevel;
 use rcsim_protocol::{Registry, Settings, Version};
 
 use crate::cluster::ClusterInspector;
@@ -15,7 +16,7 @@ use crate::log_line::LineSplitter;
 /// The facts about a server that are known before it starts.
 #[derive(Clone, Debug)]
 pub struct Start {
-    /// The settings with which the server starts.
+    /// The settings with which the server starts. Its log level must be `verbose`, whatever these say.
     pub settings: Settings,
     /// The simulated version that is closest to the server's release.
     pub version: Version,
@@ -66,7 +67,7 @@ impl InspectedServer {
     pub fn new(process: Box<dyn BinaryProcess>, start: Start) -> InspectedServer {
         let inspectors = Inspectors {
             data: DataInspector::new(&start),
-            settings: start.settings,
+            settings: Settings { loglevel: LogLevel::Verbose, ..start.settings },
             version: start.version,
             log: LineSplitter::default(),
             cluster: ClusterInspector::default(),

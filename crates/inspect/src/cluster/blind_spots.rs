@@ -5,6 +5,8 @@ use rcsim_observe::{BlindSpot, EventKind, Fact};
 const NOT_SHOWN: &str = "the server neither logs nor sends it";
 const NO_TABLE: &str = "the binary does not export the function that describes its node table";
 const OTHER_WORDING: &str = "the server's log has a wording that rcsim does not know";
+const QUIET_LOG: &str = "CONFIG SET has raised the server's log level above verbose";
+const STATE_NOT_LOGGED: &str = "the server has not logged a change of its state";
 const UNREADABLE_PACKETS: &str = "the server sends bus packets that rcsim cannot decode";
 
 /// No server shows these.
@@ -36,31 +38,36 @@ pub(super) const WITHOUT_TABLE_QUERY: &[BlindSpot] = &[
     BlindSpot::reason(EventKind::SlotClosed, NO_TABLE),
 ];
 
+pub(super) const WITHOUT_LOG: &[BlindSpot] = &shown_by_log(OTHER_WORDING);
+pub(super) const WITH_QUIET_LOG: &[BlindSpot] = &shown_by_log(QUIET_LOG);
+
 /// Only the log shows these.
-pub(super) const WITHOUT_LOG: &[BlindSpot] = &[
-    BlindSpot::fact(Fact::Candidacy, OTHER_WORDING),
-    BlindSpot::fact(Fact::FailureReports, OTHER_WORDING),
-    BlindSpot::event(EventKind::FailureReportWithdrawn, OTHER_WORDING),
-    BlindSpot::event(EventKind::StaleClaim, OTHER_WORDING),
-    BlindSpot::event(EventKind::CannotFailover, OTHER_WORDING),
-    BlindSpot::event(EventKind::ElectionScheduled, OTHER_WORDING),
-    BlindSpot::event(EventKind::RankWorsened, OTHER_WORDING),
-    BlindSpot::event(EventKind::ElectionHastened, OTHER_WORDING),
-    BlindSpot::event(EventKind::VoteDenied, OTHER_WORDING),
-    BlindSpot::event(EventKind::ManualFailoverRequested, OTHER_WORDING),
-    BlindSpot::event(EventKind::ManualFailoverPaused, OTHER_WORDING),
-    BlindSpot::event(EventKind::ManualFailoverOffset, OTHER_WORDING),
-    BlindSpot::event(EventKind::ManualFailoverCaughtUp, OTHER_WORDING),
-    BlindSpot::event(EventKind::ManualFailoverTimedOut, OTHER_WORDING),
-    BlindSpot::event(EventKind::ManualFailoverEnded, OTHER_WORDING),
-    BlindSpot::event(EventKind::HandedOver, OTHER_WORDING),
-    BlindSpot::reason(EventKind::Reconfigured, OTHER_WORDING),
-];
+const fn shown_by_log(cause: &'static str) -> [BlindSpot; 17] {
+    [
+        BlindSpot::fact(Fact::Candidacy, cause),
+        BlindSpot::fact(Fact::FailureReports, cause),
+        BlindSpot::event(EventKind::FailureReportWithdrawn, cause),
+        BlindSpot::event(EventKind::StaleClaim, cause),
+        BlindSpot::event(EventKind::CannotFailover, cause),
+        BlindSpot::event(EventKind::ElectionScheduled, cause),
+        BlindSpot::event(EventKind::RankWorsened, cause),
+        BlindSpot::event(EventKind::ElectionHastened, cause),
+        BlindSpot::event(EventKind::VoteDenied, cause),
+        BlindSpot::event(EventKind::ManualFailoverRequested, cause),
+        BlindSpot::event(EventKind::ManualFailoverPaused, cause),
+        BlindSpot::event(EventKind::ManualFailoverOffset, cause),
+        BlindSpot::event(EventKind::ManualFailoverCaughtUp, cause),
+        BlindSpot::event(EventKind::ManualFailoverTimedOut, cause),
+        BlindSpot::event(EventKind::ManualFailoverEnded, cause),
+        BlindSpot::event(EventKind::HandedOver, cause),
+        BlindSpot::reason(EventKind::Reconfigured, cause),
+    ]
+}
 
 /// The headers of packets show a change of the state only with the next heartbeat.
 pub(super) const WITHOUT_LOGGED_STATE: &[BlindSpot] = &[
-    BlindSpot::fact(Fact::ClusterState, OTHER_WORDING),
-    BlindSpot::fact(Fact::WriteAcceptance, OTHER_WORDING),
+    BlindSpot::fact(Fact::ClusterState, STATE_NOT_LOGGED),
+    BlindSpot::fact(Fact::WriteAcceptance, STATE_NOT_LOGGED),
 ];
 
 /// Only packets show these.

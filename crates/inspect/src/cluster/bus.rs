@@ -70,6 +70,7 @@ pub(super) struct Bus {
     /// The argument of DEBUG DROP-CLUSTER-PACKET-FILTER.
     packet_filter: Option<i32>,
     has_sent_unreadable_packet: bool,
+    has_been_used: bool,
 }
 
 impl Bus {
@@ -164,6 +165,11 @@ impl Bus {
         self.packet_filter = Some(filter);
     }
 
+    /// Whether the server has read from the bus, which it does not do before it has loaded its data (BT-3).
+    pub(super) fn has_been_used(&self) -> bool {
+        self.has_been_used
+    }
+
     /// Whether the server has sent bytes that the codec cannot read, other than packets of an unknown type.
     pub(super) fn has_sent_unreadable_packet(&self) -> bool {
         self.has_sent_unreadable_packet
@@ -172,6 +178,7 @@ impl Bus {
     fn on_read(&mut self, socket: SocketId, count: u64, observations: &mut Vec<Observation>) -> bool {
         let Some(connection) = self.connections.get_mut(&socket) else { return false };
         connection.read += count;
+        self.has_been_used = true;
         let complete = connection.unread.partition_point(|(_, end)| *end <= connection.read);
         for (message, _) in connection.unread.drain(..complete) {
             if !self.packet_filter.is_some_and(|filter| filter == -2 || filter == message.kind() as i32) {

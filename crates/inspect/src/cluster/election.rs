@@ -3,7 +3,7 @@
 //! Votes are counted from the packets that the server has read, and not taken from the server, so a win without a majority
 //! shows as such.
 
-use std::mem::{Discriminant, discriminant};
+use std::mem::discriminant;
 
 use rcsim_binary::{BinaryProcess, Query};
 use rcsim_observe::reason::CannotFailover;
@@ -28,7 +28,7 @@ pub(super) struct Elections {
     is_campaigning: bool,
     /// The Unix ms at which the reason for the replica's inaction is examined next; `None` while it has no reason to act.
     next_check_ms: Option<i64>,
-    last_obstacle: Option<Discriminant<CannotFailover>>,
+    last_obstacle: Option<CannotFailover>,
     has_unlogged_election: bool,
 }
 
@@ -97,20 +97,24 @@ impl Elections {
             return;
         }
         self.next_check_ms = Some(evidence.now_ms + CRON_MS);
-        let has_old_data =
-            self.last_obstacle == Some(discriminant(&CannotFailover::DataAge { age_ms: 0, limit_ms: 0 }));
         let is_logged = evidence.statements().any(|statement| *statement == Statement::DataTooOld);
-        let why = if is_logged {
-            Some(data_age(evidence, process))
-        } else if has_old_data {
-            None
-        } else {
-            self.find_obstacle(master, is_manual, evidence, process)
-        };
-        if let Some(why) = why.filter(|why| self.last_obstacle != Some(discriminant(why))) {
-            self.last_obstacle = Some(discriminant(&why));
+        if is_logged {
+            self.emit_obstacle(data_age(evidence, process), sink);
+        } else if !self.has_old_data()
+            && let Some(why) = self.find_obstacle(master, is_manual, evidence, process)
+        {
+            self.emit_obstacle(why, sink);
+        }
+    }
+
+    fn emit_obstacle(&mut self, why: CannotFailover, sink: &mut EventSink) {
+        if self.last_obstacle.replace(why).is_none_or(|last| discriminant(&last) != discriminant(&why)) {
             sink.emit(Event::CannotFailover { why });
         }
+    }
+
+    fn has_old_data(&self) -> bool {
+        matches!(self.last_obstacle, Some(CannotFailover::DataAge { .. }))
     }
 
     fn find_obstacle(
@@ -155,9 +159,7 @@ impl Elections {
             Statement::ElectionScheduled { delay_ms, rank, offset } => {
                 self.schedule(evidence.now_ms + delay_ms, rank);
                 self.next_check_ms = Some(evidence.now_ms + CRON_MS);
-                if self.last_obstacle
-                    == Some(discriminant(&CannotFailover::DataAge { age_ms: 0, limit_ms: 0 }))
-                {
+                if self.has_old_data() {
                     self.last_obstacle = None;
                 }
                 sink.emit(Event::ElectionScheduled { delay_ms, rank, offset });
@@ -167,6 +169,7 @@ impl Elections {
                 let remaining_ms = self.candidacy.map_or(0, |candidacy| candidacy.due_ms - evidence.now_ms);
                 self.postpone(None, -remaining_ms.max(0), sink);
             }
+            Statement::CannotFailover(why) => self.emit_obstacle(why, sink),
             Statement::ElectionReset => self.is_campaigning = false,
             Statement::DataTooOld => self.next_check_ms = Some(evidence.now_ms),
             Statement::ElectionStarted(epoch) => self.start(epoch, is_manual, evidence.now_ms, sink),

@@ -51,11 +51,9 @@ impl Failures {
                 self.set_fail(subject, evidence, links, sink)
             }
             Observation::Logged(Statement::Report { reporter, subject }) => {
-                let report = Report { read_ms: evidence.now_ms, has_event: false };
-                let report = self.reports.entry((subject, reporter)).or_insert(report);
-                if !std::mem::replace(&mut report.has_event, true) {
-                    sink.emit(Event::FailureReport { subject, reporter });
-                }
+                self.reports
+                    .insert((subject, reporter), Report { read_ms: evidence.now_ms, has_event: true });
+                sink.emit(Event::FailureReport { subject, reporter });
             }
             Observation::Logged(Statement::FailReceived { from, subject }) => {
                 self.set_flags(subject, NodeFlags::FAIL);

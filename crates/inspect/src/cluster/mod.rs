@@ -32,6 +32,7 @@ mod votes;
 use rcsim_binary::{Exit, Input, Output, Query, Wait};
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{BlindSpot, CandidacyView, Event, EventKind, PeerView};
+use rcsim_protocol::settings::LogLevel;
 use rcsim_protocol::{NodeFlags, NodeId, NodeIx, Registry, Settings, SlotSet};
 
 use crate::context::{ClusterFacts, Context};
@@ -65,6 +66,8 @@ pub(crate) struct ClusterInspector {
     is_listening: bool,
     has_polled: bool,
     has_logged_identity: bool,
+    /// Whether CONFIG SET has ever raised the log level above `verbose`.
+    has_quiet_log: bool,
     lacks_table_query: bool,
     /// The cause in the last log line that announced an exit.
     fatal_error: Option<ExitCause>,
@@ -142,12 +145,20 @@ impl ClusterInspector {
             self.protocol.slot_moves.note_command(&command);
             self.commands.push(command);
         }
-        if self.table.is_none() && (wait.is_polling || (self.is_listening && may_start)) {
+        let wait = Wait { is_polling: wait.is_polling && !has_exited, ..wait };
+        if self.table.is_none() && (wait.is_polling || (self.is_listening && (may_start || has_exited))) {
             self.start(wait, cx);
+        }
+        if !wait.is_polling && !has_exited && roles::is_changing_role(&self.observations, &self.commands) {
+            return self.sink.events.drain(..);
+        }
+        if !matches!(cx.settings.loglevel, LogLevel::Debug | LogLevel::Verbose) {
+            self.has_quiet_log = true;
+            self.protocol.state.distrust_log();
         }
         let new_table =
             if !has_exited && self.may_have_changed(cx) { self.read_table(wait, cx) } else { None };
-        self.derive_events(new_table, wait.is_polling && !has_exited, cx);
+        self.derive_events(new_table, wait.is_polling, cx);
         self.observations.clear();
         if wait.is_polling {
             self.has_polled = true;
@@ -216,7 +227,7 @@ impl ClusterInspector {
             process: cx.process,
             config_file: &self.config_file,
             has_new_table: new_table.is_some(),
-            is_starting: !self.has_polled,
+            is_starting: !self.bus.has_been_used(),
             is_polling,
         };
         self.protocol.derive_events(
@@ -294,6 +305,7 @@ impl ClusterInspector {
             (true, blind_spots::ALWAYS),
             (self.lacks_table_query, blind_spots::WITHOUT_TABLE_QUERY),
             (has_other_wording, blind_spots::WITHOUT_LOG),
+            (self.has_quiet_log, blind_spots::WITH_QUIET_LOG),
             (self.protocol.state.is_seen_late(), blind_spots::WITHOUT_LOGGED_STATE),
             (self.bus.has_sent_unreadable_packet(), blind_spots::WITHOUT_PACKETS),
         ];

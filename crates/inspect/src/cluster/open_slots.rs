@@ -8,7 +8,7 @@ use super::command::ClusterCommand;
 use super::evidence::{EventSink, Evidence};
 use super::membership::was_reset;
 
-/// Emits the changes of open slots. `is_starting` is true until the server has entered its event loop.
+/// Emits the changes of open slots. `is_starting` is true until the server has read from the bus.
 pub(super) fn compare_tables(evidence: &Evidence<'_>, is_starting: bool, sink: &mut EventSink) {
     let (before, after) = (evidence.before, evidence.after);
     for (slot, mark, other) in

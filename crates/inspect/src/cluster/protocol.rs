@@ -28,7 +28,7 @@ pub(super) struct Run<'a> {
     pub config_file: &'a ConfigFile,
     /// Whether the table was read again.
     pub has_new_table: bool,
-    /// Whether the server had not yet entered its event loop before this run.
+    /// Whether the server has not yet read from the bus.
     pub is_starting: bool,
     /// Whether the run ended between two iterations of the event loop.
     pub is_polling: bool,

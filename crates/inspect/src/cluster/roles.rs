@@ -6,9 +6,10 @@ use rcsim_protocol::NodeFlags;
 use rcsim_protocol::bus::Body;
 
 use super::command::ClusterCommand;
-use super::evidence::{EventSink, Evidence, Packet};
+use super::evidence::{EventSink, Evidence, Observation, Packet};
 use super::membership::was_reset;
 use super::statement::Statement;
+use super::table::NodeTable;
 
 /// Emits the changes of role of other nodes.
 pub(super) fn emit_seen_roles(evidence: &Evidence<'_>, sink: &mut EventSink) {
@@ -22,6 +23,19 @@ pub(super) fn emit_seen_roles(evidence: &Evidence<'_>, sink: &mut EventSink) {
             sink.emit(Event::RoleSeen { node, master, is_master, was_master });
         }
     }
+}
+
+/// Whether the server has begun a promotion or a reset, and not yet begun the save that ends it. If it blocks on another
+/// file in between, its table is half changed.
+pub(super) fn is_changing_role(observations: &[Observation], commands: &[ClusterCommand]) -> bool {
+    let last_step = observations.iter().rev().find_map(|observation| match observation {
+        Observation::Logged(
+            Statement::ElectionWon | Statement::ManualFailoverRequested(ManualFailoverKind::Takeover),
+        ) => Some(true),
+        Observation::ConfigOpened | Observation::ConfigSaved { .. } => Some(false),
+        _ => None,
+    });
+    last_step.unwrap_or_else(|| commands.contains(&ClusterCommand::Reset))
 }
 
 /// The cause of the node's promotion, if it was promoted in this run. A promotion that nothing else explains counts as an
@@ -79,8 +93,7 @@ pub(super) fn emit_reconfiguration(evidence: &Evidence<'_>, sink: &mut EventSink
         _ => None,
     });
     let shard_master = before.master.unwrap_or(before.node);
-    let has_slots =
-        |table: &super::table::NodeTable| table.get(shard_master).is_some_and(|entry| entry.is_voter());
+    let has_slots = |table: &NodeTable| table.get(shard_master).is_some_and(|entry| entry.is_voter());
     let shown = if evidence.has_command(&ClusterCommand::Replicate) {
         Some(ReconfigureCause::Command)
     } else if has_slots(evidence.before) && !has_slots(evidence.after) {

@@ -45,7 +45,7 @@ impl SlotMoves {
         }
     }
 
-    /// Emits the moves of a run. `is_starting` is true until the server has entered its event loop.
+    /// Emits the moves of a run. `is_starting` is true until the server has read from the bus.
     pub(super) fn compare_tables(
         &mut self,
         evidence: &Evidence<'_>,

@@ -15,6 +15,7 @@ pub(super) struct ClusterState {
     /// Whether the log has stated a change. Until then the state is read from the headers of sent packets, which show
     /// it later.
     is_logged: bool,
+    is_seen_late: bool,
 }
 
 impl ClusterState {
@@ -24,7 +25,12 @@ impl ClusterState {
 
     /// Whether a change of the state was only seen in a packet.
     pub(super) fn is_seen_late(&self) -> bool {
-        self.is_ok && !self.is_logged
+        self.is_seen_late
+    }
+
+    /// Reads the state from headers again, because the log may leave out changes.
+    pub(super) fn distrust_log(&mut self) {
+        self.is_logged = false;
     }
 
     pub(super) fn observe(
@@ -46,6 +52,7 @@ impl ClusterState {
         if std::mem::replace(&mut self.is_ok, is_ok) == is_ok {
             return;
         }
+        self.is_seen_late |= !self.is_logged;
         if is_ok {
             return sink.emit(Event::StateOk);
         }

@@ -1,7 +1,7 @@
 //! The log messages that state a decision of the cluster protocol, or the cause of an exit.
 
 use rcsim_observe::reason::{
-    EpochCause, ExitCause, FailCleared, ManualFailoverKind, ReconfigureCause, VoteDenied,
+    CannotFailover, EpochCause, ExitCause, FailCleared, ManualFailoverKind, ReconfigureCause, VoteDenied,
 };
 use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, Registry, Slot};
 
@@ -40,6 +40,8 @@ pub(super) enum Statement {
         owner: NodeIx,
     },
     DataTooOld,
+    /// Any other reason why a replica has not replaced its master.
+    CannotFailover(CannotFailover),
     ElectionScheduled {
         delay_ms: i64,
         rank: u32,
@@ -103,6 +105,9 @@ const PATTERNS: &[(&str, Reader)] = &[
     ("Node {} has old slots configuration{} about {}", |[id, _, owner], ids| Some(S::StaleClaim { sender: node(id, ids)?, owner: node(owner, ids)? })),
 
     ("Currently unable to failover: Disconnected from", |_, _| Some(S::DataTooOld)),
+    ("Currently unable to failover: Waiting the delay", |_, _| Some(S::CannotFailover(CannotFailover::WaitingDelay))),
+    ("Currently unable to failover: Waiting for votes", |_, _| Some(S::CannotFailover(CannotFailover::WaitingVotes))),
+    ("Currently unable to failover: Failover attempt expired", |_, _| Some(S::CannotFailover(CannotFailover::Expired))),
     ("Start of election delayed for {}(rank #{}offset {}", |[delay, rank, offset], _| Some(S::ElectionScheduled { delay_ms: signed(delay)?, rank: count(rank)?, offset: Offset(signed(offset)?) })),
     ("Replica rank updated to #{}added {}", |[rank, added, _], _| Some(S::ElectionMoved { rank: Some(count(rank)?), added_ms: signed(added)? })),
     ("Failed master rank updated{}added {}", |[_, added, _], _| Some(S::ElectionMoved { rank: None, added_ms: signed(added)? })),

@@ -110,3 +110,12 @@ fn denials_have_the_logged_reason() {
         assert_eq!(events, [Event::VoteDenied { candidate: D, why }]);
     }
 }
+
+#[test]
+fn a_promotion_that_blocks_halfway_is_reported_as_a_whole() {
+    let mut bench = candidate(&[B, C]);
+    bench.log("Failover election won: I'm the new master.").set(&["D master - 4"]);
+    assert_eq!(bench.file(FileRequest::Unlink { path: "/data/temp-1.rdb".into() }, FileAnswer::Done), []);
+    let events = bench.set(&PROMOTED).run();
+    assert!(matches!(events.last(), Some(Event::Promoted { slots: 100, .. })), "{events:?}");
+}
