@@ -6,6 +6,7 @@
 //! RCSIM_BINARIES=/usr/bin/redis-server cargo test --workspace -- --ignored binary_
 //! ```
 
+mod cluster;
 mod data;
 mod host;
 mod judge;
