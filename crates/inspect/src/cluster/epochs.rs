@@ -50,6 +50,10 @@ impl Epochs {
             Observation::Logged(Statement::VoteGranted(_, epoch)) => {
                 (self.current, self.last_vote) = (epoch, epoch)
             }
+            // Some versions log a new epoch only after they have saved it, so the table has shown it already.
+            Observation::Logged(
+                Statement::ConfigEpoch(epoch, _) | Statement::EpochCollision { new_epoch: epoch, .. },
+            ) if epoch == self.config => (),
             // The event of a reset follows those of the nodes that it removes.
             Observation::Logged(Statement::ConfigEpoch(_, EpochCause::Reset)) => (),
             Observation::Logged(Statement::ConfigEpoch(epoch, cause)) => {

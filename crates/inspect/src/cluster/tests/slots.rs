@@ -55,3 +55,13 @@ fn a_command_explains_only_its_own_slots() {
     let causes: Vec<_> = moves(&bench.read_heartbeat(A, &[]).run()).iter().map(|fields| fields.5).collect();
     assert_eq!(causes, [BindCause::Command, BindCause::Claim]);
 }
+
+#[test]
+fn a_collision_that_is_logged_after_its_save_is_reported_once() {
+    let mut bench = Bench::member(B);
+    bench.set(&["C master - 2 200-16383"]).read_heartbeat(C, &[]).set(&["B master - 4 100-199"]);
+    let mut events = bench.save("nodes.conf", 0, &[]);
+    events.extend(bench.log("WARNING: configEpoch collision with node <C>. configEpoch set to 4").run());
+    assert_eq!(events[0], Event::EpochCollision { other: C, epoch: Epoch(2) });
+    assert_eq!(kinds(&events[1..]), [EventKind::ConfigEpochChanged, EventKind::ConfigSaved]);
+}
