@@ -115,6 +115,18 @@ impl ConfigFile {
         self.saved.as_ref().unwrap_or(&self.loaded)
     }
 
+    /// The text of the current save, while the server waits for its write.
+    pub(super) fn text_being_written(&self) -> Option<&[u8]> {
+        let save = self.open.as_ref().filter(|_| matches!(self.awaited, Some((_, Awaited::Write))))?;
+        Some(&save.text)
+    }
+
+    /// Whether the server has begun to open the file, and has not written to it yet.
+    pub(super) fn is_about_to_write(&self) -> bool {
+        matches!(self.awaited, Some((_, Awaited::Open { .. })))
+            || self.open.as_ref().is_some_and(|save| save.text.is_empty())
+    }
+
     /// The epochs in [`ConfigFile::text`].
     pub(super) fn epochs(&self) -> SavedEpochs {
         parse_epochs(self.text()).unwrap_or_default()

@@ -149,7 +149,8 @@ impl ClusterInspector {
         if self.table.is_none() && (wait.is_polling || (self.is_listening && (may_start || has_exited))) {
             self.start(wait, cx);
         }
-        if !wait.is_polling && !has_exited && roles::is_changing_role(&self.observations, &self.commands) {
+        if !wait.is_polling && !has_exited && self.is_table_unsettled() {
+            // The observations wait for the table that shows their effect.
             return self.sink.events.drain(..);
         }
         if !matches!(cx.settings.loglevel, LogLevel::Debug | LogLevel::Verbose) {
@@ -177,11 +178,21 @@ impl ClusterInspector {
     }
 
     fn start(&mut self, wait: Wait, cx: &mut Context<'_>) {
-        let Some(table) = self.read_table(wait, cx) else { return };
+        let Some(table) =
+            self.read_table(wait, cx).or_else(|| NodeTable::parse(self.config_file.text(), cx.registry))
+        else {
+            return;
+        };
         self.protocol.epochs.start(self.config_file.epochs(), &table);
         self.protocol.failures.start(&table);
         self.sink.emit(Event::Started { node: table.me(), fresh: self.config_file.was_missing() });
         self.table = Some(table);
+    }
+
+    /// Whether a server that is blocked inside an iteration of its event loop has changes that its table cannot show yet.
+    fn is_table_unsettled(&self) -> bool {
+        roles::is_changing_role(&self.observations, &self.commands)
+            || (self.lacks_table_query && self.config_file.is_about_to_write())
     }
 
     fn may_have_changed(&mut self, cx: &Context<'_>) -> bool {
@@ -189,17 +200,18 @@ impl ClusterInspector {
         let overdue_before_ms = now_ms(cx) - cx.settings.cluster_node_timeout / 2;
         self.refresh.has_sign(table, &self.observations, cx.clock, cx.registry)
             || !self.has_polled
+            || (self.lacks_table_query && self.config_file.text_being_written().is_some())
             || !self.commands.is_empty()
             || self.refresh.have_flags_changed(table, &self.protocol.links, overdue_before_ms, cx.process)
     }
 
-    /// Asks the server for its table. If the server cannot answer, nodes.conf is used in place of the answer.
+    /// Asks the server for its table. If the server cannot answer, each write of nodes.conf serves as an answer.
     fn read_table(&mut self, wait: Wait, cx: &mut Context<'_>) -> Option<NodeTable> {
         let answer = cx.process.query(Query::NodeTable).and_then(|text| NodeTable::parse(&text, cx.registry));
+        // A server that has not reached its event loop may answer later.
         self.lacks_table_query |= answer.is_none() && wait.is_polling;
-        let uses_file = self.lacks_table_query || self.table.is_none();
-        let table = answer
-            .or_else(|| NodeTable::parse(self.config_file.text(), cx.registry).filter(|_| uses_file))?;
+        let table =
+            answer.or_else(|| NodeTable::parse(self.config_file.text_being_written()?, cx.registry))?;
         self.refresh.note_read(&table, cx.clock);
         Some(table)
     }

@@ -76,6 +76,11 @@ fn without_the_query_the_view_comes_from_the_file_and_says_so() {
     assert_eq!(kinds(&bench.run()), [EventKind::Started]);
     assert_eq!(bench.view().table(), [A, B, C, D]);
     assert!(bench.is_blind_to(Observable::Fact(Fact::NodeTable)));
+
+    bench.set(&["A master,fail - 1 0-99"]).process.script().table = None;
+    let events = bench.log("FAIL message received from <C> about <A>").save("nodes.conf", 0, &[SYNC]);
+    assert_eq!(kinds(&events), [EventKind::FailReceived, EventKind::ConfigSaved]);
+    assert!(bench.view().peer(A).unwrap().flags.any(NodeFlags::FAIL));
 }
 
 #[test]
