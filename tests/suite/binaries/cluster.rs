@@ -17,7 +17,7 @@ fn assert_both_show(keys: &str, events: &str) {
     for path in binaries() {
         let run = binaries::run(&parse(""), &options, &Servers::all(&path).unwrap()).unwrap();
         assert_eq!(run.binaries.unjudged_invariants, [], "{}", path.display());
-        let version = run.binaries.nodes[0].binaries[0].version;
+        let version = run.binaries.binaries[0].judged_as;
         let model =
             binaries::run(&parse(&format!(r#""version": "{version}","#)), &options, &Servers::default());
         for (name, summary) in [(path.to_str().unwrap(), run.summary), ("the model", model.unwrap().summary)]
