@@ -168,3 +168,34 @@ fn binary_is_refused_with_the_reason_if_the_scenario_needs_the_model() {
     run_cluster(r#"{ "nodes": [ { "name": "n1", "without": ["one-vote-per-epoch"] } ] }"#, &other_node)
         .unwrap();
 }
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_replica_without_its_masters_password_starts_in_sync_like_the_model() {
+    let cluster = r#"{ "masters": 1, "settings": { "requirepass": "x", "cluster-node-timeout": "1s" } }"#;
+    let scenario =
+        rcsim::parse(&format!(r#"{{ "name": "x", "cluster": {cluster}, "until": "1s" }}"#)).unwrap();
+    let mut cluster = Simulation::from_scenario_with(&scenario, 1, &first_binary()).unwrap();
+    assert_eq!(cluster.holds(State::ReplicasAttached), Ok(()));
+    assert!(reply(&mut cluster, "n2", "PING").contains("NOAUTH"));
+    cluster.crash("n2").unwrap();
+    cluster.restart("n2").unwrap();
+    cluster.run_for(Duration::from_secs(8));
+    assert!(cluster.holds(State::ReplicasAttached).is_err());
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_starts_formed_beside_models_of_every_version() {
+    for path in binaries() {
+        let servers = Servers::default().node("n1", &path).unwrap();
+        for (version, ..) in Version::ALL {
+            let cluster = quick_cluster().version(*version).build_with(&servers).unwrap();
+            assert_eq!(
+                cluster.binary_report().notes.iter().find(|note| note.contains("time 0")),
+                None,
+                "{version}"
+            );
+        }
+    }
+}

@@ -44,6 +44,7 @@ struct NodeServer {
     /// The version that the scenario has last given the node.
     named_version: Option<Version>,
     configuration: Configuration,
+    extra_arguments: Vec<String>,
     log: Vec<u8>,
     /// The index in `log` at which the output of the latest process begins.
     process_log_start: usize,
@@ -122,10 +123,17 @@ impl Binaries {
 
     /// The command line of a node's binary, without the program's name.
     pub(crate) fn arguments(&self, place: Place) -> Vec<String> {
-        match self.has_config_file {
+        let node = &self.nodes[place.index()];
+        let usual = match self.has_config_file {
             true => vec![CONFIG_FILE.to_owned()],
-            false => self.nodes[place.index()].configuration.to_arguments(),
-        }
+            false => node.configuration.to_arguments(),
+        };
+        [usual, node.extra_arguments.clone()].concat()
+    }
+
+    /// Sets arguments that override the settings of a node's next processes.
+    pub(crate) fn set_extra_arguments(&mut self, place: Place, arguments: &[&str]) {
+        self.nodes[place.index()].extra_arguments = arguments.iter().map(|it| (*it).to_owned()).collect();
     }
 
     /// The path and the initial text of a binary's redis.conf; `None` if the scenario gives the nodes no such file.

@@ -7,7 +7,7 @@
 use rcsim_engine::{Nanos, Span};
 use rcsim_node::nodes_conf::{SavedConfig, parse};
 use rcsim_observe::{NodeView, Place};
-use rcsim_protocol::{NodeFlags, NodeId, Registry, Settings};
+use rcsim_protocol::{Command, NodeFlags, NodeId, Registry, Settings};
 
 use super::initial_replication_id;
 use crate::host::{Hosts, INITIAL_OFFSET};
@@ -57,9 +57,14 @@ impl WarmUp {
             let machine = models[place].machine();
             let file = machine.disk().read(&machine.settings().cluster_config_file)?;
             let spec = io.scenario.cluster.node(io.directory.name(host_of(place)));
+            let text = String::from_utf8_lossy(file);
             Some(Member {
                 place,
-                nodes_conf: String::from_utf8_lossy(file).into_owned(),
+                nodes_conf: if io.scenario.cluster.formed {
+                    remove_client_ips(&text)
+                } else {
+                    text.into_owned()
+                },
                 config: parse(file).ok(),
                 is_down: spec.is_some_and(|spec| spec.down_for.is_some()),
             })
@@ -111,6 +116,43 @@ impl WarmUp {
         }
     }
 
+    /// Lets each replica that lacks its master's password start with that password, because a formed cluster has all
+    /// replication links. The replica gets no password of its own, so that [`WarmUp::restore_passwords`] needs none.
+    pub(crate) fn lend_passwords(&self, cx: &mut ClusterContext<'_>) {
+        for (place, password) in self.missing_passwords(cx) {
+            cx.io.binaries.set_extra_arguments(place, &["--masterauth", &password, "--requirepass", ""]);
+        }
+    }
+
+    /// Undoes [`WarmUp::lend_passwords`]. An established replication link stays up.
+    pub(crate) fn restore_passwords(&self, cx: &mut ClusterContext<'_>) {
+        for (place, _) in self.missing_passwords(cx) {
+            cx.io.binaries.set_extra_arguments(place, &[]);
+            let Settings { masterauth, requirepass, .. } = cx.hosts[place].machine().settings();
+            let command =
+                Command::new(["CONFIG", "SET", "masterauth", masterauth, "requirepass", requirepass]);
+            // The timeline numbers its commands from 1, and the reply is discarded with the warm-up's journal.
+            cx.host(place).run_console_command(0, 0, command);
+        }
+    }
+
+    /// The binary replicas whose `masterauth` differs from their master's `requirepass`, each with the latter.
+    fn missing_passwords(&self, cx: &ClusterContext<'_>) -> Vec<(Place, String)> {
+        let missing_password = |replica: &Member| {
+            let master_id = replica.master_id()?;
+            let master = self.members.iter().find(|member| member.own_id() == Some(master_id))?;
+            let [own, masters] = [replica, master].map(|member| cx.hosts[member.place].machine().settings());
+            let accepts_config_set = own.user.0.is_empty() && own.rename_command.is_empty();
+            let is_binary = cx.io.binaries.binary_of(replica.place).is_some();
+            (is_binary
+                && accepts_config_set
+                && own.masteruser.is_empty()
+                && own.masterauth != masters.requirepass)
+                .then(|| (replica.place, masters.requirepass.clone()))
+        };
+        self.members.iter().filter_map(missing_password).collect()
+    }
+
     /// Removes the snapshots that [`WarmUp::begin`] has installed; a model has none at time 0 either.
     pub(crate) fn remove_snapshots(&self, hosts: &mut Hosts) {
         for member in &self.members {
@@ -146,6 +188,15 @@ impl Member {
     fn master_id(&self) -> Option<NodeId> {
         self.config.as_ref()?.nodes.iter().find(|node| node.flags.any(NodeFlags::MYSELF))?.master
     }
+}
+
+/// Removes the `client-ipv4` fields from a nodes.conf; nodes learn them again from heartbeats. For a peer that runs
+/// Redis 8, Valkey writes a value there with which it cannot start.
+fn remove_client_ips(nodes_conf: &str) -> String {
+    let mut parts = nodes_conf.split(",client-ipv4=");
+    let start = parts.next().unwrap_or_default();
+    let rests = parts.map(|part| part.trim_start_matches(|letter| !matches!(letter, ',' | ' ')));
+    std::iter::once(start).chain(rests).collect()
 }
 
 /// A node that boots late must not be suspected by those that boot early.

@@ -14,6 +14,9 @@ use crate::setup::{self, Readiness, WarmUp};
 use crate::terminals::Terminals;
 use crate::timeline::{ClusterContext, Ledger, Triggers};
 
+/// The time that nodes get for the commands at the end of a warm-up.
+const LAST_COMMANDS_TIME: Span = Span::from_millis(50);
+
 /// Creates the world of a scenario and schedules its first events.
 pub fn start(scenario: &Scenario, seed: u64) -> Engine<World> {
     start_at(scenario, seed, None)
@@ -115,6 +118,9 @@ fn run_before_time_zero(
 ) -> Result<Engine<World>, ServerError> {
     let triggers = std::mem::take(&mut engine.parts().0.triggers);
     plan.begin(duration, &mut cluster_of(&mut engine));
+    plan.lend_passwords(&mut cluster_of(&mut engine));
+    engine.run_until(Nanos::ZERO + duration - LAST_COMMANDS_TIME);
+    plan.restore_passwords(&mut cluster_of(&mut engine));
     engine.run_until(Nanos::ZERO + duration);
     if let Some(error) = engine.world().server_error() {
         return Err(error.before_time_zero());
