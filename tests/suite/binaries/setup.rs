@@ -199,3 +199,11 @@ fn binary_starts_formed_beside_models_of_every_version() {
         }
     }
 }
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_master_without_replicas_has_no_replication_offset() {
+    let mut cluster = quick_cluster().masters(1).replicas(0).build_with(&first_binary()).unwrap();
+    reply(&mut cluster, "n1", "SET a b");
+    assert!(reply(&mut cluster, "n1", "INFO replication").contains("master_repl_offset:0"));
+}

@@ -105,7 +105,11 @@ impl WarmUp {
             machine.install_nodes_conf(member.nodes_conf.clone());
             if let Some(id) = member.own_id() {
                 cx.io.node_ids.assign_id_to_host(cx.io.registry.node(id), member.place);
-                machine.install_snapshot(Some(empty_snapshot(member.master_id().unwrap_or(id), cx.io)));
+                // A master that never had a replica has no backlog, and its offset stays 0.
+                let master = member.master_id().unwrap_or(id);
+                if self.members.iter().any(|other| other.master_id() == Some(master)) {
+                    machine.install_snapshot(Some(empty_snapshot(master, cx.io)));
+                }
             }
             if !member.is_down {
                 let spread = boot_spread(machine.settings()).min(duration).0.max(1);
