@@ -26,7 +26,7 @@ pub(crate) fn of_run(
         details: report.to_owned(),
     });
     let warning = line.filter(|_| has_concerns && failure.is_none()).map(str::to_owned);
-    Check { name, file, place: None, failure, warning }
+    Check { name, file, failure, warning, ..Check::default() }
 }
 
 /// The findings of a sweep, and how it ended if that is another failure.
@@ -38,12 +38,19 @@ pub(crate) fn of_sweep(
 ) -> Vec<Check> {
     let sweep = json::to_json(description, swept, command);
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let servers: Vec<String> = description.binaries.iter().map(ToString::to_string).collect();
     let of_finding = |finding: &Value| {
         let [id, kind, example, seeds, first, again] =
             ["signature", "kind", "example", "seeds", "first_seed", "command"].map(|key| text(&finding[key]));
         let details = format!("{seeds} of {} seeds, the first is {first}\n{again}", sweep["done"]);
         let failure = FailedCheck { kind, message: example, details };
-        Check { name: id, file: file.clone(), failure: Some(failure), ..Check::default() }
+        Check {
+            name: id,
+            file: file.clone(),
+            failure: Some(failure),
+            servers: servers.clone(),
+            ..Check::default()
+        }
     };
     let findings: Vec<Check> = sweep["findings"].as_array().into_iter().flatten().map(of_finding).collect();
     if !findings.is_empty() {
@@ -52,7 +59,7 @@ pub(crate) fn of_sweep(
     let verdict = text(&sweep["verdict"]);
     let failed = (sweep["exit"] != 0).then_some(&*verdict);
     let name = format!("{} seeds from {} on", sweep["done"], text(&sweep["first_seed"]));
-    vec![of_run(name, file, failed, !swept.tally.concerns().is_empty(), report)]
+    vec![Check { servers, ..of_run(name, file, failed, !swept.tally.concerns().is_empty(), report) }]
 }
 
 /// A scenario file: as one check for JUnit, and as one for each error for annotations, which stand at a line.
@@ -70,7 +77,7 @@ pub(crate) fn of_file(is_junit: bool, path: &str, diagnostics: &Diagnostics) -> 
                 file: Some(file.to_owned()),
                 place: Some((line, column)),
                 failure: Some(failure),
-                warning: None,
+                ..Check::default()
             }
         })
         .collect();

@@ -122,11 +122,13 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
         RunFormat::Junit | RunFormat::Github => {
             let reproduction = reproduction::of_run(arguments, seed);
             let has_concerns = !VerdictText::of(&summary).with_binaries(&binaries).concerns.is_empty();
+            let identities = binaries.binaries.iter().map(rcsim_report::binaries::identity).collect();
             let about = RunInfo { wall_ms, reproduction, binaries, ..RunInfo::default() };
             let details = human(&summary, &about, None, &Plain);
             let verdict = (summary.verdict != Verdict::Passed).then(|| summary.verdict.name());
-            let check =
+            let mut check =
                 checks::of_run(format!("seed {seed}"), source.file(), verdict, has_concerns, &details);
+            check.servers = identities;
             let is_junit = arguments.format == RunFormat::Junit;
             terminal.exact(&checks::written(is_junit, &scenario.name, &[check]))?;
         }

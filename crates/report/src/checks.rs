@@ -1,5 +1,6 @@
 //! Results as services for continuous integration show them: files of JUnit, and annotations of GitHub.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use crate::escape::in_lines;
@@ -18,6 +19,8 @@ pub struct Check {
     pub failure: Option<FailedCheck>,
     /// A line about damage in a check that passed, such as lost writes.
     pub warning: Option<String>,
+    /// The server binaries that were tested, each with its release and hash.
+    pub servers: Vec<String>,
 }
 
 /// Why something failed.
@@ -39,6 +42,13 @@ pub fn junit(suite: &str, checks: &[Check]) -> String {
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites tests=\"{tests}\" failures=\"{failures}\">\n  \
          <testsuite name=\"{suite}\" tests=\"{tests}\" failures=\"{failures}\">\n"
     );
+    let servers: BTreeSet<&String> = checks.iter().flat_map(|check| &check.servers).collect();
+    if !servers.is_empty() {
+        let property =
+            |server: &String| format!("      <property name=\"server\" value=\"{}\"/>\n", text(server));
+        let properties: String = servers.into_iter().map(property).collect();
+        let _ = write!(file, "    <properties>\n{properties}    </properties>\n");
+    }
     for check in checks {
         let _ = write!(file, "    <testcase classname=\"{suite}\" name=\"{}\"", text(&check.name));
         if let Some(path) = &check.file {
@@ -110,7 +120,7 @@ mod tests {
             file: Some("a,b.json".into()),
             place: Some((3, 4)),
             failure: Some(failure),
-            warning: None,
+            ..Check::default()
         };
         [Check { name: "seed 1".into(), ..Check::default() }, failed]
     }
@@ -130,6 +140,17 @@ mod tests {
   </testsuite>
 </testsuites>
 "#
+        );
+    }
+
+    #[test]
+    fn a_file_of_junit_names_each_server_binary_once() {
+        let check = Check { servers: vec!["Valkey <9>".to_owned()], ..Check::default() };
+        let file = junit("x", &[check.clone(), check]);
+        assert_eq!(
+            file.matches(r#"<property name="server" value="Valkey &lt;9&gt;"/>"#).count(),
+            1,
+            "{file}"
         );
     }
 
