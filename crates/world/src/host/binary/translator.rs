@@ -35,7 +35,7 @@ pub(super) enum Translator {
     /// Any other connection to a binary, with the kind of traffic that this end sends.
     Bytes(Traffic),
     /// Any other connection to a model, a client or a program.
-    Messages(Decoder),
+    Messages(Box<Decoder>),
 }
 
 impl Translator {
@@ -56,12 +56,12 @@ impl Translator {
         Ok(match end {
             End::Opener if is_to_binary => Translator::Bytes(Traffic::Command),
             End::Acceptor if is_to_binary => Translator::Bytes(Traffic::Reply),
-            End::Opener => Translator::Messages(Decoder::Commands(CommandDecoder::default())),
+            End::Opener => Translator::Messages(Box::new(Decoder::Commands(CommandDecoder::default()))),
             End::Acceptor => {
                 let socket = Socket { conn, end: End::Opener, label: Label::default() };
                 match model.and_then(|model| model.socket_use(socket)) {
                     Some(SocketUse::Slots(_)) => return Err(refuse_slot_migration(conn, end, cx)),
-                    purpose => Translator::Messages(Decoder::for_connection_opened_as(purpose)),
+                    purpose => Translator::Messages(Box::new(Decoder::for_connection_opened_as(purpose))),
                 }
             }
         })
