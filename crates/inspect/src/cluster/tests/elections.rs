@@ -75,7 +75,10 @@ fn every_vote_on_the_bus_counts_even_without_a_log_line() {
         master_failed: false,
         answered: true,
     };
-    assert_eq!(bench.log("Failover auth granted to <D> () for epoch 4").run(), [granted.clone()]);
+    assert_eq!(
+        bench.log("Failover auth granted to <D> () for epoch 4").run(),
+        std::slice::from_ref(&granted)
+    );
     let vote = bench.message(B, 4, Body::AuthAck);
     assert_eq!(bench.send(D, &vote).run(), [Event::LinkUp { peer: D }, Event::VoteSent { epoch }]);
     assert_eq!(bench.send(D, &vote).run(), [granted, Event::VoteSent { epoch }]);

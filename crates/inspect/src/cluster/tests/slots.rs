@@ -2,8 +2,10 @@ use rcsim_observe::reason::{BindCause, ReconfigureCause};
 
 use super::*;
 
-/// The owners, epochs, abandonment and cause of each move.
-fn moves(events: &[Event]) -> Vec<(Option<NodeIx>, Option<NodeIx>, u64, u64, bool, BindCause)> {
+/// The owners, epochs, abandonment and cause of a move.
+type MoveFields = (Option<NodeIx>, Option<NodeIx>, u64, u64, bool, BindCause);
+
+fn moves(events: &[Event]) -> Vec<MoveFields> {
     let fields = events.iter().filter_map(|event| match *event {
         Event::SlotsMoved { from, to, from_epoch, to_epoch, abandoned, cause, .. } => {
             Some((from, to, from_epoch.0, to_epoch.0, abandoned, cause))
