@@ -1,12 +1,18 @@
 //! The start of a cluster with binaries, its refusals, and the library.
 
+use std::sync::LazyLock;
+
 use rcsim::binaries::{self, Error, Servers};
 use rcsim::prelude::*;
 
 use super::binaries;
 
 fn all_nodes_of_each_binary() -> impl Iterator<Item = Servers> {
-    binaries().into_iter().map(|path| Servers::all(path).expect("the binary can be simulated"))
+    // Opening a binary hashes the whole file, so all tests share the result.
+    static SERVERS: LazyLock<Vec<Servers>> = LazyLock::new(|| {
+        binaries().into_iter().map(|path| Servers::all(path).expect("the binary can be simulated")).collect()
+    });
+    SERVERS.iter().cloned()
 }
 
 fn first_binary() -> Servers {
