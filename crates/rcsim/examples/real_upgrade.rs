@@ -1,7 +1,7 @@
 //! Does a cluster of real servers keep its data through a rolling upgrade?
 //!
-//! Six nodes run the old binary. Each node is stopped and started with the new binary, replicas first; a master hands its
-//! slots over before it stops. All of it happens in virtual time, and a seed always gives the same run.
+//! Six nodes run the old binary. Each node is killed and restarted with the new binary, replicas first; a master hands its
+//! slots over first. All of it happens in virtual time, and a seed always gives the same run.
 //!
 //! ```text
 //! cargo run --release --features binaries --example real_upgrade -- /usr/bin/redis-server ./valkey-server
