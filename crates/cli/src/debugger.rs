@@ -18,9 +18,11 @@ const IGNORE_SIGSYS: &str = "handle SIGSYS nostop noprint pass";
 pub(crate) fn stop_at(servers: Servers, at: Span, terminal: &Terminal) -> Servers {
     let terminal = terminal.clone();
     let wait = move |running: &[RunningBinary]| {
-        terminal.aside(&instructions(at, running));
-        // The end of the input continues the run, as Enter does.
-        drop(interrupt::ending_at_once(|| input_line::read(&mut io::stdin().lock())));
+        interrupt::wait_unless_interrupted(|| {
+            terminal.aside(&instructions(at, running));
+            // The end of the input continues the run, as Enter does.
+            drop(input_line::read(&mut io::stdin().lock()));
+        });
     };
     servers.stopping_at(at.as_nanos(), Arc::new(wait))
 }

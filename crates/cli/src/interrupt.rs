@@ -32,10 +32,12 @@ pub(crate) fn flag() -> &'static AtomicBool {
     &RAISED
 }
 
-/// Runs a function that blocks and cannot check the flag. Meanwhile the first Ctrl-C ends the process.
-pub(crate) fn ending_at_once<T>(wait: impl FnOnce() -> T) -> T {
-    let was_heeded = IS_HEEDED.swap(false, Ordering::Relaxed);
-    let result = wait();
+/// Runs a function that blocks and cannot check the flag, unless Ctrl-C was already pressed. Meanwhile the first Ctrl-C
+/// ends the process.
+pub(crate) fn wait_unless_interrupted(wait: impl FnOnce()) {
+    let was_heeded = IS_HEEDED.swap(false, Ordering::SeqCst);
+    if !RAISED.load(Ordering::SeqCst) {
+        wait();
+    }
     IS_HEEDED.store(was_heeded, Ordering::Relaxed);
-    result
 }
