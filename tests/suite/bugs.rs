@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::{Finding, Verdict};
+use rcsim_observe::{BinaryReport, Finding, Unjudged, Verdict};
 use rcsim_protocol::RuleSet;
-use rcsim_runner::{Bug, Demonstration, Keep, Options, Presence, bugs};
+use rcsim_runner::{Bug, Demonstration, Keep, Observed, Options, Presence, bugs};
 use rcsim_scenario::Expectation;
 
 use crate::committed::{Committed, SCENARIOS, on_threads};
@@ -95,4 +95,20 @@ fn every_known_weakness_is_in_the_table_under_its_title_and_the_other_way_round(
         bugs().filter(is_there).map(|bug| (bug.id.to_owned(), bug.title.to_owned())).collect();
     assert!(table.len() > 50, "{}", table.len());
     assert_eq!(told, table);
+}
+
+#[test]
+fn a_bug_is_observed_by_what_the_servers_did_and_not_by_their_version() {
+    let bug = rcsim_runner::bug("EL-05").expect("a known bug");
+    let mut run = scenario_of(bug).expect("it has a scenario").run(Keep::Nothing);
+    let mut binaries = BinaryReport::default();
+    let mut observe_as = |name, binaries: &BinaryReport| {
+        run.findings.iter_mut().for_each(|finding| finding.known_as = name);
+        bug.observed_in(&run, binaries)
+    };
+    assert_eq!(observe_as(Some("EL-05"), &binaries), Observed::Shown);
+    assert_eq!(observe_as(None, &binaries), Observed::Shown, "a regression in a version with the fix");
+    assert_eq!(observe_as(Some("EL-11"), &binaries), Observed::NotShown, "another weakness explains it");
+    binaries.unjudged_invariants.push(Unjudged::new("L4", "failover", "it is hidden"));
+    assert!(matches!(observe_as(Some("EL-11"), &binaries), Observed::Unobservable(_)));
 }

@@ -31,7 +31,9 @@ impl BlindSpots {
                 let names: Vec<String> = blind.map(|place| world.place_name(*place)).collect();
                 let nodes = match names.len() {
                     0 => return None,
-                    count if count > 1 && count == self.binaries.len() => "any binary".to_owned(),
+                    count if count > 1 && count == world.place_count() as usize => {
+                        "any server of this run".to_owned()
+                    }
                     _ => names.join(", "),
                 };
                 Some(format!("{needed} cannot be observed on {nodes}: {}", spot.cause))

@@ -18,17 +18,28 @@ pub fn identity(binary: &UsedBinary) -> String {
     format!("{} {} (sha256 {hash})", binary.product, binary.release)
 }
 
-/// One line for each binary, each invariant that was not judged, and each note.
+/// One line for each binary, each reason why invariants were not judged, and each note.
 pub fn lines(report: &BinaryReport, names: &Names) -> Vec<String> {
     let binary = |binary: &UsedBinary| {
         let (nodes, version) = (named(&binary.places, names), binary.judged_as.name());
         format!("{nodes}: {}, {}, judged as {version}", identity(binary), binary.path)
     };
-    let unjudged = |it: &Unjudged| format!("not judged: {} ({}), because {}", it.id, it.title, it.reason);
     let mut lines: Vec<String> = report.binaries.iter().map(binary).collect();
-    lines.extend(report.unjudged_invariants.iter().map(unjudged));
+    lines.extend(unjudged_lines(&report.unjudged_invariants));
     lines.extend(report.notes.iter().cloned());
     lines
+}
+
+fn unjudged_lines(all: &[Unjudged]) -> Vec<String> {
+    let is_first_of_reason =
+        |(index, it): &(usize, &Unjudged)| all[..*index].iter().all(|earlier| earlier.reason != it.reason);
+    let line = |(_, first): (usize, &Unjudged)| {
+        let ids: Vec<String> =
+            all.iter().filter(|it| it.reason == first.reason).map(|it| it.id.clone()).collect();
+        let title = if ids.len() == 1 { format!(" ({})", first.title) } else { String::new() };
+        format!("not judged: {}{title}, because {}", enumerated(&ids), first.reason)
+    };
+    all.iter().enumerate().filter(is_first_of_reason).map(line).collect()
 }
 
 /// The clause for the verdict: `S14 and S17 could not be judged`.
@@ -127,6 +138,16 @@ mod tests {
         ] {
             assert!(text.contains(wanted), "{wanted} is not in {text}");
         }
+    }
+
+    #[test]
+    fn invariants_with_the_same_reason_share_a_line() {
+        let all =
+            [("S4", "a"), ("S8", "b"), ("L1", "a")].map(|(id, reason)| Unjudged::new(id, "name", reason));
+        assert_eq!(
+            unjudged_lines(&all),
+            ["not judged: S4 and L1, because a", "not judged: S8 (name), because b"]
+        );
     }
 
     #[test]
