@@ -65,7 +65,10 @@ impl Invariant for LegalVote {
                     self.requests.insert(node.me(), (epoch, request));
                 }
             }
-            Event::VoteGranted { candidate, master, epoch, forced, .. } => {
+            Event::VoteGranted { candidate, master, epoch, forced, master_failed, .. } => {
+                if (master_failed || forced) && is_demoted_after_vote(place, node, scene) {
+                    return;
+                }
                 let vote = CheckedVote { candidate, master, epoch, forced };
                 let complaint =
                     illegal_voter(node, vote, scene).or_else(|| self.stale_claim(node, vote, scene));
@@ -108,6 +111,14 @@ impl LegalVote {
         places.push(place);
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
     }
+}
+
+/// Whether a server binary voted as a master with slots, and lost them later in the same iteration of its event loop. Its
+/// view then says nothing about the vote.
+fn is_demoted_after_vote(place: Place, voter: &dyn NodeView, scene: Scene<'_>) -> bool {
+    voter.has_guessed(EventKind::VoteGranted)
+        && scene.facts.claims.of(place).is_some_and(|claim| claim.owns_slots())
+        && voter.peer(voter.me()).is_some_and(|myself| myself.slots.is_empty())
 }
 
 /// The contents of a candidate's request: the slots and the epoch of its master.
@@ -205,5 +216,16 @@ mod tests {
         bench.world.places[1].node.peers.get_mut(&node(0)).expect("a peer").config_epoch = Epoch(6);
         bench.event(1, grant(3, 0, 7));
         assert_eq!(bench.broken("S6"), 0);
+    }
+
+    #[test]
+    fn a_binary_that_is_demoted_right_after_its_vote_has_voted_legally() {
+        let mut bench = CheckBench::new(3, 3);
+        let voter = bench.run_binary(1);
+        voter.guessed = Some(EventKind::VoteGranted);
+        voter.move_slots(1, 4, Epoch(7));
+        voter.follow(node(1), node(4));
+        bench.event(1, grant(3, 0, 7));
+        assert_eq!((bench.broken("S6"), bench.checks.unobservable(&bench.world)), (0, Vec::new()));
     }
 }
