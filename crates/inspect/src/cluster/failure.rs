@@ -175,8 +175,9 @@ impl Failures {
     /// Emits the event for a FAIL that the server decided itself.
     fn set_fail(&mut self, subject: NodeIx, evidence: &Evidence<'_>, links: &Links, sink: &mut EventSink) {
         // A PFAIL that lasted less than one run appears in no table. It is only assumed if the node really was silent.
-        let timeout_ms = evidence.settings.cluster_node_timeout;
-        if links.unanswered_since_ms(subject).is_some_and(|since_ms| evidence.now_ms - since_ms > timeout_ms)
+        // Half the node timeout is enough: the server counts from when it queued its PING, which a slow event loop sends later.
+        let silence_ms = evidence.settings.cluster_node_timeout / 2;
+        if links.unanswered_since_ms(subject).is_some_and(|since_ms| evidence.now_ms - since_ms > silence_ms)
         {
             self.set_pfail(subject, sink);
         }
