@@ -216,7 +216,10 @@ impl FoundedFail {
             );
             report(scene, findings, concerned, text, known_as);
         }
-        let quorum = view.quorum(node, subject, account);
+        // A binary may have lost its slots later in the same iteration; its claim is read again only at that event.
+        let was_voter =
+            node.is_binary() && scene.facts.claims.of(place).is_some_and(|claim| claim.owns_slots());
+        let quorum = view.quorum(node, subject, account, was_voter);
         let Quorum { needed, counted, strict, .. } = quorum;
         if strict < needed || quorum.is_stale {
             let text = format!(
@@ -260,7 +263,13 @@ impl Suspicions {
         });
     }
 
-    fn quorum(&self, view: &dyn NodeView, subject: NodeIx, account: ReportedQuorum) -> Quorum {
+    fn quorum(
+        &self,
+        view: &dyn NodeView,
+        subject: NodeIx,
+        account: ReportedQuorum,
+        was_voter: bool,
+    ) -> Quorum {
         let ReportedQuorum { reports, own_vote, needed: needed_there } = account;
         let reporters = self.reports.get(&subject).into_iter().flat_map(LiteMap::iter);
         let reporters: Vec<_> = reporters.filter(|(_, role)| role.was_master).collect();
@@ -270,7 +279,8 @@ impl Suspicions {
         let seen = |node: NodeIx| view.peer(node);
         let is_master = |node: NodeIx| seen(node).is_some_and(|peer| peer.flags.any(NodeFlags::MASTER));
         let has_slots = |node: NodeIx| seen(node).is_some_and(|peer| !peer.slots.is_empty());
-        let own = u32::from(own_vote && is_master(view.me()));
+        let own = u32::from(own_vote && (was_voter || is_master(view.me())));
+        let has_own_slots = was_voter || has_slots(view.me());
         let strict = count(&|node, _| is_master(node) && has_slots(node));
         let is_slotless = |node: NodeIx| is_master(node) && !has_slots(node);
         let size =
@@ -279,9 +289,9 @@ impl Suspicions {
         Quorum {
             needed,
             counted: own + reports.min(reporters.len() as u32),
-            strict: own * u32::from(has_slots(view.me())) + strict.min(reports),
+            strict: own * u32::from(has_own_slots) + strict.min(reports),
             demoted: count(&|node, _| !is_master(node)),
-            slotless: own * u32::from(!has_slots(view.me())) + count(&|node, _| is_slotless(node)),
+            slotless: own * u32::from(!has_own_slots) + count(&|node, _| is_slotless(node)),
             emptied: count(&|node, role| is_slotless(node) && role.has_lost_slots),
             is_stale: needed_there < needed && own + reports < needed,
         }
