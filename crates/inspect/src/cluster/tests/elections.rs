@@ -1,3 +1,5 @@
+//! The events of elections, votes and manual failovers.
+
 use rcsim_observe::reason::{CannotFailover, ManualFailoverKind, PromotionCause, VoteDenied};
 
 use super::*;

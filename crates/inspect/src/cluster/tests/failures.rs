@@ -1,3 +1,5 @@
+//! The events of failure detection and of the cluster state.
+
 use rcsim_observe::reason::{FailCleared, StateCause};
 
 use super::*;

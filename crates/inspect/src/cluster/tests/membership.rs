@@ -1,3 +1,5 @@
+//! The events of handshakes, links and nodes that leave the table.
+
 use rcsim_observe::reason::{Arrival, Departure, LinkDown};
 
 use super::*;

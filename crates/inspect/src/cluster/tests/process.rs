@@ -1,3 +1,5 @@
+//! The events of a process: its start, its saves of nodes.conf and its end.
+
 use rcsim_binary::Exit;
 use rcsim_observe::Fact;
 use rcsim_observe::reason::ExitCause;

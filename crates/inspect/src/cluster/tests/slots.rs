@@ -1,3 +1,5 @@
+//! The events of slots that change their owner, and of role changes.
+
 use rcsim_observe::reason::{BindCause, ReconfigureCause};
 
 use super::*;
