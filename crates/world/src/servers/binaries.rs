@@ -187,13 +187,17 @@ impl Binaries {
         }
     }
 
-    /// Notes that a server has ended by itself. Fails the run if only the server's configuration can be the reason.
+    /// Notes that a server has ended by itself. Fails the run if no fault of the scenario can be the reason.
     pub(crate) fn note_exit(&mut self, place: Place, now: Nanos, exit: Exit) {
         let node = &self.nodes[place.index()];
         let is_config_error = || node.process_log_lines().iter().any(|line| line.contains(CONFIG_ERROR_MARK));
         if matches!(exit, Exit::Status(1..)) && (!node.may_have_bad_files || is_config_error()) {
-            let cause =
-                "the server rejects its configuration: change or remove the setting that its log names";
+            let cause = if is_config_error() {
+                "the server rejects its configuration: change or remove the setting that its log names"
+            } else {
+                "the server exits before it is ready: its log names the cause, such as a setting, or a file that is \
+                 too new for its release"
+            };
             self.fail_because(place, now, cause.to_owned());
         }
     }

@@ -94,5 +94,7 @@ fn a_first_process_that_exits_before_it_is_ready_fails_the_run() {
     binaries.note_start(Place(0));
     binaries.append_log(Place(0), b"a bad ACL rule\n");
     binaries.note_exit(Place(0), Nanos::ZERO, Exit::Status(1));
-    assert!(binaries.error(Default::default).unwrap().to_string().ends_with("a bad ACL rule"));
+    let message = binaries.error(Default::default).unwrap().to_string();
+    assert!(message.starts_with("n1 at 0.000 s: the server exits before it is ready"), "{message}");
+    assert!(message.ends_with("a bad ACL rule"), "{message}");
 }
