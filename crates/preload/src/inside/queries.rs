@@ -119,7 +119,8 @@ unsafe fn node_table() -> Option<()> {
 /// The server must have initialised its cluster state.
 unsafe fn node_flags() -> Option<()> {
     type Id = *const [u8; 40];
-    type NodeInfo = extern "C" fn(*mut c_void, Id, *mut c_char, *mut c_char, *mut i32, *mut i32) -> i32;
+    type NodeInfo =
+        extern "C" fn(*mut c_void, *const u8, *mut c_char, *mut c_char, *mut i32, *mut i32) -> i32;
     const FORBID_RESIZING: i32 = 2;
     // SAFETY: these are the signatures of the module API, whose functions for nodes do not use their context.
     unsafe {
@@ -137,8 +138,12 @@ unsafe fn node_flags() -> Option<()> {
         // A lookup would otherwise advance the rehashing of the node table, and so change the order of gossip.
         set_resize_policy(FORBID_RESIZING);
         let answer = (0..count).map(|index| *ids.add(index)).try_for_each(|id| {
-            let mut flags = 0;
-            node_info(null_mut(), id, null_mut(), null_mut(), null_mut(), &raw mut flags);
+            // The IDs of the list end without a zero byte, but Redis 7.0 needs one to look a node up.
+            let (mut name, mut flags) = ([0; 41], 0);
+            name[..40].copy_from_slice(&*id);
+            if node_info(null_mut(), name.as_ptr(), null_mut(), null_mut(), null_mut(), &raw mut flags) != 0 {
+                return None;
+            }
             append_answer(&[&*id, b" "])?;
             append_number(flags as u32, b"\n")
         });

@@ -85,6 +85,23 @@ fn binary_answers_every_query() {
 
 #[test]
 #[ignore = "needs server binaries"]
+fn binary_shows_the_flags_of_every_node_in_a_busy_heap() {
+    for binary in &*BINARIES {
+        let mut hosts = start(binary, 6, "--cluster-enabled yes --cluster-node-timeout 1000");
+        (1..6).for_each(|host| drop(hosts.call(0, &format!("CLUSTER MEET {} 6379", ip_of(host)))));
+        hosts.run_for(2000 * MS).unwrap();
+        for host in &hosts.all {
+            let flags = text(&*host.process, Query::NodeFlags);
+            let mut numbers: Vec<&str> = flags.lines().map(|line| &line[41..]).collect();
+            numbers.sort_unstable();
+            // 2 is a master, and 3 the master that answers.
+            assert_eq!(numbers, ["2", "2", "2", "2", "2", "3"], "{flags}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
 fn binary_runs_the_same_with_and_without_queries() {
     fn ask_everything(process: &dyn BinaryProcess) {
         let sections = ["replication", "persistence", "stats", "keyspace"];
