@@ -156,7 +156,7 @@ fn needed_seeds(shown_by_model: u64) -> u64 {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
 
     /// One master: its dead replica stays PFAIL in 7.0.
@@ -165,12 +165,16 @@ mod tests {
       "timeline": [{ "at": "2s", "crash": "n2" }], "until": "12s"
     }"#;
 
+    /// [`SCENARIO`] with these keys replaced.
+    pub(crate) fn one_master_with(set: &[(&str, &str)]) -> Scenario {
+        rcsim_scenario::check(SCENARIO, "one", &rcsim_runner::vocabulary(), set).0.expect("it is valid")
+    }
+
     /// The answer for a model that stands in for the binary.
     fn answer(bug: &str, tested: &[(&str, &str)], with_bug: &[(&str, &str)]) -> TrialAnswer {
-        let read =
-            |set| rcsim_scenario::check(SCENARIO, "one", &rcsim_runner::vocabulary(), set).0.expect("valid");
         let bug = rcsim_runner::bug(bug).expect("a known bug");
-        let trial = BugTrial { bug, scenario: read(tested), with_bug: read(with_bug), least_seeds: 3 };
+        let (scenario, with_bug) = (one_master_with(tested), one_master_with(with_bug));
+        let trial = BugTrial { bug, scenario, with_bug, least_seeds: 3 };
         trial.answer(&Servers::default(), &|| true)
     }
 

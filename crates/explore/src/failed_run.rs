@@ -17,7 +17,7 @@ pub struct FailedRun {
     pub error: ServerError,
 }
 
-/// Of the runs that failed on any thread, the one with the smallest seed.
+/// The failed run with the smallest seed, from any thread.
 #[derive(Debug, Default)]
 pub(crate) struct FirstFailure(Mutex<Option<FailedRun>>);
 

@@ -43,22 +43,13 @@ fn shows(bug: &Bug, run: &Summary) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// One master: its dead replica stays PFAIL in 7.0.
-    const SCENARIO: &str = r#"{
-      "name": "one master", "cluster": { "masters": 1, "replicas": 1, "settings": { "cluster-node-timeout": "1s" } },
-      "timeline": [{ "at": "2s", "crash": "n2" }], "until": "12s"
-    }"#;
+    use crate::bug_trial::tests::one_master_with;
 
     #[test]
     fn a_bug_is_shown_where_it_is_and_not_where_it_was_cured() {
-        let case = |version: &str| {
-            let set = [("cluster.version", version)];
-            let (scenario, _) = rcsim_scenario::check(SCENARIO, "one", &rcsim_runner::vocabulary(), &set);
-            BugCase {
-                bug: rcsim_runner::bug("FD-02").expect("a known bug"),
-                scenario: scenario.expect("it is valid"),
-            }
+        let case = |version: &str| BugCase {
+            bug: rcsim_runner::bug("FD-02").expect("a known bug"),
+            scenario: one_master_with(&[("cluster.version", version)]),
         };
         let shown = shown_bugs(&[case("redis-7.0"), case("redis-8")], 1, &AtomicBool::new(false));
         assert_eq!(shown, [Some(true), Some(false)]);

@@ -4,7 +4,7 @@ use rcsim_binary::{BinaryProcess, Clock};
 use rcsim_observe::Event;
 use rcsim_protocol::{NodeIx, Registry, Settings, Version};
 
-use crate::Step;
+use crate::{Start, Step};
 
 /// The node's own entry in its node table, as last seen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -29,10 +29,30 @@ pub(crate) struct Context<'a> {
     pub cluster: ClusterFacts,
     pub steps: &'a mut Vec<Step>,
     /// The commands for the cluster inspector.
-    pub commands: &'a mut Vec<Vec<Vec<u8>>>,
+    pub commands: Vec<Vec<Vec<u8>>>,
 }
 
-impl Context<'_> {
+impl<'a> Context<'a> {
+    pub(crate) fn new(
+        process: &'a dyn BinaryProcess,
+        clock: Clock,
+        registry: &'a mut Registry,
+        Start { settings, version }: &'a mut Start,
+        cluster: ClusterFacts,
+        steps: &'a mut Vec<Step>,
+    ) -> Context<'a> {
+        Context {
+            process,
+            clock,
+            registry,
+            version: *version,
+            settings,
+            cluster,
+            steps,
+            commands: Vec::new(),
+        }
+    }
+
     /// Records an event.
     pub(crate) fn emit(&mut self, event: Event) {
         self.steps.push(Step::Event(event));

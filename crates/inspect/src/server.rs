@@ -43,8 +43,8 @@ pub struct InspectedServer {
 /// Everything that is known about the process.
 #[derive(Clone, Debug)]
 struct Inspectors {
-    settings: Settings,
-    version: Version,
+    /// Its settings follow CONFIG SET.
+    start: Start,
     log: LineSplitter,
     cluster: ClusterInspector,
     data: DataInspector,
@@ -67,8 +67,7 @@ impl InspectedServer {
     pub fn new(process: Box<dyn BinaryProcess>, start: Start) -> InspectedServer {
         let inspectors = Inspectors {
             data: DataInspector::new(&start),
-            settings: Settings { loglevel: LogLevel::Verbose, ..start.settings },
-            version: start.version,
+            start: Start { settings: Settings { loglevel: LogLevel::Verbose, ..start.settings }, ..start },
             log: LineSplitter::default(),
             cluster: ClusterInspector::default(),
             crash_log: CrashLog::default(),
@@ -79,8 +78,8 @@ impl InspectedServer {
 
     /// See [`BinaryProcess::push`].
     pub fn push(&mut self, input: Input) {
-        let Inspectors { cluster, data, settings, .. } = &mut self.inspectors;
-        if !cluster.on_input(&input, settings) {
+        let Inspectors { cluster, data, start, .. } = &mut self.inspectors;
+        if !cluster.on_input(&input, &start.settings) {
             data.on_input(&input);
         }
         self.process.push(input);
@@ -139,17 +138,7 @@ impl Inspectors {
         steps: &mut Vec<Step>,
     ) {
         let contested = self.cluster.before_run(registry);
-        let (version, settings, cluster) = (self.version, &mut self.settings, self.cluster.facts());
-        let mut cx = Context {
-            process,
-            clock,
-            registry,
-            version,
-            settings,
-            cluster,
-            steps,
-            commands: &mut Vec::new(),
-        };
+        let mut cx = Context::new(process, clock, registry, &mut self.start, self.cluster.facts(), steps);
         self.data.before_run(contested.as_ref(), &mut cx);
     }
 
@@ -163,17 +152,7 @@ impl Inspectors {
         steps: &mut Vec<Step>,
     ) {
         let first_step = steps.len();
-        let (version, settings, cluster) = (self.version, &mut self.settings, self.cluster.facts());
-        let mut cx = Context {
-            process,
-            clock,
-            registry,
-            version,
-            settings,
-            cluster,
-            steps,
-            commands: &mut Vec::new(),
-        };
+        let mut cx = Context::new(process, clock, registry, &mut self.start, self.cluster.facts(), steps);
         let mut exit = None;
         for output in outputs.drain(..) {
             match &output {

@@ -191,7 +191,7 @@ impl Simulation {
     /// # Errors
     /// The first error.
     pub fn check_servers(&self) -> Result<(), Error> {
-        self.run.world().server_error().map_or(Ok(()), |error| Err(to_public_error(error)))
+        self.run.world().binaries().error().map_or(Ok(()), |error| Err(to_public_error(error)))
     }
 
     /// The binaries so far with their crashes, logs and files, and the invariants that could not be judged.
@@ -204,7 +204,7 @@ impl Simulation {
     /// # Errors
     /// [`Error::UnknownNode`](crate::Error::UnknownNode)
     pub fn server_log(&self, node: &str) -> Result<String, crate::Error> {
-        Ok(String::from_utf8_lossy(self.run.world().server_log(self.place(node)?)).into_owned())
+        Ok(String::from_utf8_lossy(self.run.world().binaries().log(self.place(node)?)).into_owned())
     }
 }
 

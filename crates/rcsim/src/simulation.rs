@@ -236,7 +236,7 @@ impl Simulation {
 /// Keeps only the first `completed` operations of a summary, and withdraws its verdict if a binary has failed.
 fn restrict_summary(mut summary: Summary, completed: usize, run: &JudgedRun) -> Summary {
     summary.operations.truncate(completed);
-    if run.world().has_server_error() {
+    if run.world().binaries().has_failed() {
         summary.findings.truncate(count_valid_findings(&summary.findings, run));
         summary.losses.clear();
         summary.verdict = Verdict::Unknown;
@@ -246,7 +246,7 @@ fn restrict_summary(mut summary: Summary, completed: usize, run: &JudgedRun) -> 
 
 /// The number of findings before a binary could no longer be simulated. Later findings may only show its absence.
 fn count_valid_findings(findings: &[Finding], run: &JudgedRun) -> usize {
-    let failed_ns = run.world().server_error_time_ns().unwrap_or(u64::MAX);
+    let failed_ns = run.world().binaries().error_time_ns().unwrap_or(u64::MAX);
     findings.iter().take_while(|finding| finding.at_ns < failed_ns).count()
 }
 

@@ -42,7 +42,7 @@ impl Simulation {
     fn wait_for(&mut self, states: &[State], limit: Span, otherwise: &str) -> Result<Span, Failure> {
         let (start, end) = (self.now(), self.now().saturating_add(limit));
         loop {
-            if let Some(error) = self.run.world().server_error() {
+            if let Some(error) = self.run.world().binaries().error() {
                 return Err(self.failure(error));
             }
             let Err(why) = states.iter().try_for_each(|state| self.holds(*state)) else {

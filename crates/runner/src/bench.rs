@@ -66,7 +66,7 @@ impl BenchCluster {
 
     /// The reason why a binary could not be simulated, which makes the measurement void.
     pub fn server_error(&self) -> Option<ServerError> {
-        self.engine.world().server_error()
+        self.engine.world().binaries().error()
     }
 
     /// Runs the cluster for this many virtual milliseconds. The caller measures the real time.

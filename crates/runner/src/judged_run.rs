@@ -72,7 +72,7 @@ impl JudgedRun {
         with_model(|servers| JudgedRun::steered_with_servers(scenario, seed, unix_ms, servers))
     }
 
-    /// Like [`JudgedRun::steered`], with server binaries. The caller must watch [`World::server_error`].
+    /// Like [`JudgedRun::steered`], with server binaries. The caller must watch [`World::binaries`] for errors.
     ///
     /// # Errors
     /// The scenario needs the model, or a binary does not start.

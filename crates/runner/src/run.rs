@@ -52,7 +52,7 @@ pub fn run_with_servers(
         run.advance(until_ns, observer, &mut |run| {
             let handled = run.engine().handled();
             (handled >= budget
-                || (handled.is_multiple_of(ASK_EVERY) && (!go_on() || run.world().has_server_error())))
+                || (handled.is_multiple_of(ASK_EVERY) && (!go_on() || run.world().binaries().has_failed())))
                 && run.engine().next_at().is_some_and(|at| at.0 <= until_ns)
         })
     };
@@ -61,7 +61,7 @@ pub fn run_with_servers(
         if let Some((at_ns, on_stop)) = breakpoint.take_if(|(at_ns, _)| *at_ns <= until_ns)
             && execute(run, observer, at_ns)
         {
-            on_stop(&run.world().running_binaries());
+            on_stop(&run.world().binaries().running());
         }
         let is_reached = execute(run, observer, until_ns);
         if is_reached {
@@ -94,5 +94,5 @@ pub(crate) fn with_model<T>(call: impl FnOnce(&Servers) -> Result<T, ServerError
 
 /// Returns the error of the world's binaries, if there is one.
 pub(crate) fn check_servers(world: &World) -> Result<(), ServerError> {
-    world.server_error().map_or(Ok(()), Err)
+    world.binaries().error().map_or(Ok(()), Err)
 }

@@ -42,7 +42,7 @@ pub use io::{CommandResult, EntryEdge};
 pub use quantities::longest_latency_ns;
 pub use rcsim_binary::{Binary, Identity};
 pub use rcsim_node::StackStore;
-pub use servers::{RunningBinary, ServerError, Servers, closest_version};
+pub use servers::{BinariesView, RunningBinary, ServerError, Servers, closest_version};
 pub use terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle};
 pub use view::holds;
 pub use world::{World, start, start_at, start_with_servers};

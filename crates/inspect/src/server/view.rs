@@ -24,11 +24,11 @@ impl NodeView for InspectedServer {
     }
 
     fn settings(&self) -> &Settings {
-        &self.inspectors.settings
+        &self.inspectors.start.settings
     }
 
     fn version(&self) -> Version {
-        self.inspectors.version
+        self.inspectors.start.version
     }
 
     fn is_binary(&self) -> bool {

@@ -21,7 +21,7 @@ use crate::verdict::{excuse, is_void, verdict};
 impl JudgedRun {
     /// The server binaries that nodes have run so far, their crashes, and the invariants that could not be judged.
     pub fn binary_report(&self) -> BinaryReport {
-        let mut report = self.world().binary_report();
+        let mut report = self.world().binaries().report();
         report.crashes = self.judge.crashes().to_vec();
         report.unjudged_invariants = self.judge.unjudged_invariants(&self.world().at(self.now_ns()));
         report.unjudged_expectations.clone_from(&self.unjudged_expectations);

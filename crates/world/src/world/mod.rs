@@ -14,7 +14,6 @@ use std::net::{IpAddr, SocketAddr};
 
 use rcsim_client::Program;
 use rcsim_engine::Nanos;
-use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
 use rcsim_observe::{ClientFailure, DetailKinds, Details, Operation, Packet, Place, Record};
 use rcsim_protocol::resp::CommandDecoder;
@@ -26,7 +25,7 @@ use crate::faults::Faults;
 use crate::host::{DiskTrap, Hosts};
 use crate::io::{CommandResult, EntryEdge, Io, RealServer, WireEncoder, host_of};
 use crate::real_servers::{RealServers, RealServersHandle};
-use crate::servers::{RunningBinary, ServerError};
+use crate::servers::BinariesView;
 use crate::terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle, Terminals};
 use crate::timeline::{ClusterContext, Ledger, Triggers};
 use crate::view::At;
@@ -280,39 +279,9 @@ impl World {
 
 /// Server binaries.
 impl World {
-    /// Whether a binary could not be simulated. The world continues without its process, so later results are void.
-    pub fn has_server_error(&self) -> bool {
-        self.io.binaries.has_failed()
-    }
-
-    /// The first reason why a binary could not be simulated.
-    pub fn server_error(&self) -> Option<ServerError> {
-        self.io.binaries.error(|| self.binary_report())
-    }
-
-    /// The virtual time of [`World::server_error`], in ns.
-    pub fn server_error_time_ns(&self) -> Option<u64> {
-        self.io.binaries.failure_time_ns()
-    }
-
-    /// The log of a node's binaries: all of it if the run keeps files, otherwise its end.
-    pub fn server_log(&self, place: Place) -> &[u8] {
-        self.io.binaries.log(place)
-    }
-
-    /// The binaries that nodes have run so far, with notes and kept files.
-    pub fn binary_report(&self) -> BinaryReport {
-        self.io.binaries.report(|place| self.hosts[place].machine().read_all_files().into_iter().collect())
-    }
-
-    /// The processes of binaries that exist now.
-    pub fn running_binaries(&self) -> Vec<RunningBinary> {
-        let describe = |place| {
-            let path = self.io.binaries.binary_of(place)?.identity().path.clone();
-            let process_id = self.hosts[place].real_process_id()?;
-            Some(RunningBinary { node: self.place_name(place).to_owned(), path, process_id })
-        };
-        self.io.directory.places().filter_map(describe).collect()
+    /// The logs, processes and errors of the nodes that run server binaries.
+    pub fn binaries(&self) -> BinariesView<'_> {
+        BinariesView::new(&self.io, &self.hosts)
     }
 }
 

@@ -122,7 +122,7 @@ fn run_before_time_zero(
     engine.run_until(Nanos::ZERO + duration - LAST_COMMANDS_TIME);
     plan.restore_passwords(&mut cluster_of(&mut engine));
     engine.run_until(Nanos::ZERO + duration);
-    if let Some(error) = engine.world().server_error() {
+    if let Some(error) = engine.world().binaries().error() {
         return Err(error.before_time_zero());
     }
     engine.restart_time();

@@ -96,7 +96,7 @@ fn anything_that_the_model_cannot_take_ends_the_run_with_an_error() {
         (6379, b"CLUSTER SYNCSLOTS ESTABLISH\r\n".to_vec(), "an atomic slot migration between a binary and"),
     ] {
         let n1 = ScriptedBinary::new([vec![connect_to_n2(port), send(200, OPENED, &bytes)]]);
-        let error = run(&[&n1], "").server_error().expect("the run fails").to_string();
+        let error = run(&[&n1], "").binaries().error().expect("the run fails").to_string();
         assert!(error.contains(cause), "{error}");
     }
 }

@@ -191,9 +191,10 @@ impl Bench {
             settings: &mut self.settings,
             cluster: self.cluster,
             steps: &mut steps,
-            commands: &mut self.commands,
+            commands: Vec::new(),
         };
         action(&mut self.data, &mut cx);
+        self.commands.append(&mut cx.commands);
         let event = |step| if let Step::Event(event) = step { Some(event) } else { None };
         steps.into_iter().filter_map(event).collect()
     }
