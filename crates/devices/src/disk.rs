@@ -14,7 +14,7 @@
 //! An fsync of the directory only affects names. A completed fsync makes the contents of the file at its *start*
 //! durable, and all earlier changes of names (as journalling file systems do). A rename may survive although the
 //! file's contents were not synced: write, fsync, then rename. Only what takes the place of another file is written
-//! before its name, as ext4 does by default, unless a fault keeps the disk from it. After a failed fsync the pages count as clean, as in
+//! before its name, as ext4 does by default, unless the disk lies. After a failed fsync the pages count as clean, as in
 //! Linux, so the next fsync succeeds without writing them (only the tail is written when the file grows again).
 //!
 //! Operations that take time return the time of their completion. An fsync takes effect only when the world calls
@@ -280,11 +280,7 @@ impl Disk {
     /// [`FileError::NoSuchFile`] if there is none called `from`.
     pub fn rename(&mut self, now: Nanos, from: &str, to: &str) -> Result<Nanos, FileError> {
         let file = self.inode(from)?;
-        let breaks_syncs = |fault: &DiskFault| {
-            matches!(fault, DiskFault::FsyncStall | DiskFault::FsyncFail | DiskFault::FsyncLie)
-        };
-        let is_faulty = self.faults.has(breaks_syncs);
-        if self.inode(to).is_ok() && !is_faulty {
+        if self.inode(to).is_ok() && !self.faults.has(|fault| *fault == DiskFault::FsyncLie) {
             let file = self.files.get_mut(&file).expect("a name leads to a file");
             let sync = file.start_sync();
             file.finish_sync(sync);

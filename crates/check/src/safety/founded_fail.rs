@@ -370,6 +370,22 @@ mod tests {
     }
 
     #[test]
+    fn a_binary_that_is_demoted_right_after_its_fail_had_a_vote() {
+        for (is_binary, expected) in [(true, 0), (false, 1)] {
+            let mut bench = CheckBench::new(3, 2);
+            if is_binary {
+                bench.run_binary(1);
+            }
+            bench.event(1, Event::Pfail { subject: node(0) });
+            let view = &mut bench.world.places[1].node;
+            view.move_slots(1, 4, rcsim_protocol::Epoch(7));
+            view.follow(node(1), node(4));
+            fail(&mut bench, 1, &[2]);
+            assert_eq!(bench.broken("S19"), expected);
+        }
+    }
+
+    #[test]
     fn fd_7_masters_without_slots_count_in_7_0_15() {
         let mut bench = CheckBench::new(3, 2);
         bench.world.everywhere(|view| view.lead(node(4)));

@@ -146,6 +146,23 @@ fn a_synced_file_renamed_is_there_under_the_old_or_the_new_name() {
 }
 
 #[test]
+fn only_a_lying_disk_replaces_a_file_by_one_that_it_has_not_written() {
+    let is_ever_torn = |fault: DiskFault| {
+        (0..50).any(|seed| {
+            let mut disk = disk(seed);
+            disk.install("nodes.conf", b"old".to_vec());
+            disk.start_fault(fault);
+            disk.append(at(0), "temp", b"new").unwrap();
+            disk.rename(at(0), "temp", "nodes.conf").unwrap();
+            disk.power_loss(at(1));
+            !matches!(disk.read("nodes.conf"), Some(b"old" | b"new"))
+        })
+    };
+    let faults = [DiskFault::FsyncStall, DiskFault::FsyncFail, DiskFault::FsyncLie];
+    assert_eq!(faults.map(is_ever_torn), [false, false, true]);
+}
+
+#[test]
 fn a_removed_file_is_gone_for_good_after_the_journal_has_committed() {
     let mut disk = disk(1);
     disk.install(FILE, b"old".to_vec());

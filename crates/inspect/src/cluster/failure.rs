@@ -175,12 +175,13 @@ impl Failures {
     /// Emits the event for a FAIL that the server decided itself.
     fn set_fail(&mut self, subject: NodeIx, evidence: &Evidence<'_>, links: &Links, sink: &mut EventSink) {
         // A PFAIL that lasted less than one run appears in no table. It is only assumed if the node really was silent.
-        // Half the node timeout is enough: the server counts from when it queued its PING, which a slow event loop sends later.
-        let silence_ms = evidence.settings.cluster_node_timeout / 2;
-        if links.unanswered_since_ms(subject).is_some_and(|since_ms| evidence.now_ms - since_ms > silence_ms)
-        {
+        let timeout_ms = evidence.settings.cluster_node_timeout;
+        let silence_ms = links.unanswered_since_ms(subject).map_or(0, |since_ms| evidence.now_ms - since_ms);
+        if silence_ms > timeout_ms {
             self.set_pfail(subject, sink);
         }
+        // The server counts from when it queued its PING, which a slow event loop sends later.
+        let may_lack_pfail_event = self.flags_of(subject) == NodeFlags::NONE && silence_ms > timeout_ms / 2;
         let reporters: Vec<NodeIx> = self.live_reporters(subject, evidence).collect();
         for &reporter in &reporters {
             let report = self.reports.get_mut(&(subject, reporter));
@@ -192,7 +193,7 @@ impl Failures {
         // The server does not show its quorum, but it cannot have needed more than it had.
         let needed = evidence.after.majority().min(reports + u32::from(own_vote));
         self.set_flags(subject, NodeFlags::FAIL);
-        sink.emit(Event::Fail { subject, reports, own_vote, needed });
+        sink.emit_or_guess(Event::Fail { subject, reports, own_vote, needed }, !may_lack_pfail_event);
     }
 
     /// The masters whose reports about a node are not older than twice the node timeout (FD-4).

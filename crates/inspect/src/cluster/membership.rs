@@ -71,6 +71,8 @@ impl Bans {
 /// Emits the events for new entries and new addresses. Returns the temporary IDs of the completed handshakes.
 pub(super) fn emit_arrivals(evidence: &Evidence<'_>, links: &mut Links, sink: &mut EventSink) -> Vec<NodeIx> {
     let mut completed = Vec::new();
+    // A server reads the gossip of a packet after it has added the sender.
+    let mut gossiped = Vec::new();
     for entry in evidence.after.peers() {
         let node = entry.node;
         if let Some(before) = evidence.before.get(node) {
@@ -82,9 +84,10 @@ pub(super) fn emit_arrivals(evidence: &Evidence<'_>, links: &mut Links, sink: &m
             completed.push(temporary);
             sink.emit(Event::HandshakeCompleted { temporary, node });
         } else {
-            sink.emit(Event::NodeAdded { node, how: Arrival::Gossip });
+            gossiped.push(node);
         }
     }
+    gossiped.into_iter().for_each(|node| sink.emit(Event::NodeAdded { node, how: Arrival::Gossip }));
     let (before, myself) = (evidence.before.myself(), evidence.after.myself());
     let has_new_ip =
         evidence.registry.address_of(before.address).ip != evidence.registry.address_of(myself.address).ip;

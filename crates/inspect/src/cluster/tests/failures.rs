@@ -1,6 +1,7 @@
 //! The events of failure detection and of the cluster state.
 
 use rcsim_observe::reason::{FailCleared, StateCause};
+use rcsim_observe::{EventKind, NodeView};
 
 use super::*;
 
@@ -48,4 +49,20 @@ fn flags_change_without_log_lines_too() {
         suspecting().set(&[CLUSTER[0]]).read_heartbeat(A, &[]).run(),
         [Event::PfailCleared { subject: A }]
     );
+}
+
+#[test]
+fn a_pfail_that_no_table_showed_is_assumed_only_after_the_node_timeout() {
+    // Whether PFAIL precedes the FAIL, and whether the FAIL is a guess.
+    let fail_after = |silence_ms| {
+        let mut bench = Bench::member(B);
+        let ping = bench.message(B, 3, Body::Ping(Heartbeat::default()));
+        bench.send(A, &ping).run();
+        bench.wait(silence_ms).read_heartbeat(C, &[A]).set(&["A master,fail - 1 0-99"]);
+        let events = bench.log("Marking node <A> as failing (quorum reached).").run();
+        (events.contains(&Event::Pfail { subject: A }), bench.server.has_guessed(EventKind::Fail))
+    };
+    assert_eq!(fail_after(TIMEOUT_MS + 1), (true, false));
+    assert_eq!(fail_after(TIMEOUT_MS), (false, true));
+    assert_eq!(fail_after(TIMEOUT_MS / 2), (false, false));
 }

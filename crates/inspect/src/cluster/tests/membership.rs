@@ -29,6 +29,15 @@ fn a_handshake_ends_in_one_of_three_ways() {
 }
 
 #[test]
+fn the_sender_of_a_meet_is_added_before_the_nodes_of_its_gossip() {
+    let mut bench = Bench::member(B);
+    let meet = bench.message(F, 3, Body::Meet(Heartbeat::default()));
+    let events = bench.read(A, &meet).set(&["E master - 0", "F handshake - 0"]).run();
+    let added = |node, how| Event::NodeAdded { node, how };
+    assert_eq!(events, [added(F, Arrival::MetBy), added(E, Arrival::Gossip)]);
+}
+
+#[test]
 fn another_id_at_an_address_is_a_mismatch() {
     let mut bench = Bench::member(B);
     let pong = bench.heartbeat(F, &[]);
