@@ -1,7 +1,7 @@
 //! `rcsim bench`: measures the speed of simulated clusters on this machine.
 
 use rcsim_runner::{BenchCluster, BenchRun, Keep, Options, Servers};
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Action, Entry, Scenario, Span, Target, When};
 
 use crate::arguments::{BenchArguments, ScenarioArguments};
 use crate::exit::{CommandError, Exit};
@@ -18,7 +18,9 @@ const QUIET_BINARIES: &[u32] = &[6, 30];
 /// A server binary runs this many times fewer virtual seconds than the model by default.
 const BINARY_SLOWDOWN: u32 = 10;
 /// The scenarios whose complete runs are measured with server binaries, and the number of seeds of each.
-const WHOLE_RUNS: [(&str, u64); 2] = [("lessons/kill-a-master", 5), ("library/nemesis-3+3", 3)];
+const WHOLE_RUNS: [(&str, u64); 2] = [("lessons/kill-a-master", 5), ("library/nemesis-3+3", 5)];
+/// The number of seeds of [`plain_failover`].
+const FAILOVER_SEEDS: u64 = 20;
 /// Duration of the warm-up of a cluster with clients, in ms, so that they have their slot maps and connections. It also
 /// keeps the start of server binaries out of the measurement.
 const WARM_UP_MS: u64 = 200;
@@ -100,9 +102,13 @@ fn whole_runs(first_seed: u64, servers: &Servers, terminal: &Terminal) -> Result
     };
     terminal
         .result(&format!("\n{}", row(["scenario", "seeds", "virtual s/run", "wall ms/run", "runs/s"])))?;
+    let mut cases = vec![("a failover, no clients", plain_failover(), FAILOVER_SEEDS)];
     for (name, seeds) in WHOLE_RUNS {
         let (scenario, _) =
             source::scenario(&source::embedded(name), &ScenarioArguments::default(), terminal)?;
+        cases.push((name, scenario, seeds));
+    }
+    for (name, scenario, seeds) in cases {
         let (watch, mut sim_ns) = (Stopwatch::start(), 0);
         for seed in (0..seeds).map(|index| first_seed.wrapping_add(index)) {
             let options = Options { keep: Keep::Nothing, ..Options::seeded(seed) };
@@ -115,6 +121,16 @@ fn whole_runs(first_seed: u64, servers: &Servers, terminal: &Terminal) -> Result
         terminal.result(&row([name, &seeds.to_string(), &virtual_s, &wall_ms, &rate]))?;
     }
     Ok(())
+}
+
+/// Six nodes run for 30 s with a node timeout of 5 s, and a master is killed after 10 s.
+fn plain_failover() -> Scenario {
+    let mut scenario = Scenario::named("failover");
+    scenario.cluster.settings = vec![("cluster-node-timeout".to_owned(), "5000".to_owned())];
+    let (when, action) = (When::At(Span::from_secs(10)), Action::Crash(Target::Node("n1".to_owned())));
+    scenario.timeline.push(Entry { id: "crash".to_owned(), when, action, must_fire: true });
+    scenario.until = Span::from_secs(30);
+    scenario
 }
 
 fn measure(cluster: &mut BenchCluster, seconds: u32) -> Result<(BenchRun, f64), CommandError> {

@@ -122,3 +122,31 @@ fn binary_of_valkey_marks_a_node_failed_alone_after_a_restart_w_x_9() {
         assert_eq!(named, if is_valkey { vec![("S19", Some("X-9"))] } else { vec![] });
     }
 }
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_crash_at_an_unsaved_vote_loses_the_vote_x_20() {
+    let text = crate::repository::read("scenarios/regressions/X-20-a-voter-votes-twice.json");
+    let scenario = Scenario { until: "17s".parse().unwrap(), ..rcsim::parse(&text).unwrap() };
+    for path in binaries() {
+        let run = binaries::run(&scenario, &Options::seeded(1), &Servers::all(path).unwrap()).unwrap();
+        // The timeline is timed for this version.
+        if run.binaries.binaries[0].judged_as == scenario.cluster.version {
+            assert!(finding_ids(&run).contains(&"S1"), "{:?}", finding_ids(&run));
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_gossip_in_a_meet_is_no_finding() {
+    let meet = |node| {
+        format!(
+            r#"{{ "at": "1s", "command": {{ "node": "n1", "argv": ["CLUSTER", "MEET", "ip-of:{node}", "6379"] }} }}"#
+        )
+    };
+    let meets = ["e1", "e2", "e3"].map(meet).join(", ");
+    for run in runs(&format!(r#""cluster": {{ "extra": 3 }}, "timeline": [{meets}], "until": "2s""#)) {
+        assert_eq!(finding_ids(&run), [""; 0]);
+    }
+}

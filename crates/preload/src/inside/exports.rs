@@ -11,7 +11,7 @@ use core::ptr::copy_nonoverlapping;
 
 use super::baton::{self, with_mailbox};
 use super::forward::{self, Interruption};
-use super::{Global, clock, linux, queries, real_clocks, threads};
+use super::{Global, clock, linux, queries, threads};
 use crate::channel::{PROCESS_STATUS, query, request};
 
 /// The descriptor of `/proc/self/stat`, which the driver never hears of.
@@ -71,7 +71,6 @@ pub unsafe extern "C" fn epoll_wait(poller: i32, events: *mut c_void, capacity: 
     if threads::current() == threads::MAIN && baton::is_connected() {
         if timeout_ms != 0 {
             clock::end_iteration();
-            real_clocks::count_iteration();
         }
         if with_mailbox(|mailbox| mailbox.wants_node_flags != 0) {
             let arguments = linux::pad([queries::answer(query::NODE_FLAGS).into()]);

@@ -9,14 +9,6 @@ use super::linux::{self, Context, SignalInfo, system_call};
 use super::{Global, forward};
 use crate::channel::request;
 
-const PR_SET_TSC: u64 = 26;
-const PR_TSC_ENABLE: u64 = 1;
-const PR_TSC_SIGSEGV: u64 = 2;
-
-/// Trapping the counter makes every context switch slower, and a run by a tenth. A server that uses the counter as its
-/// clock reads it in each iteration of its event loop, so the trap is removed after this many iterations without a read.
-const PROBATION: u32 = 32;
-
 /// The functions of the vDSO, with the system calls that do the same.
 const VDSO_FUNCTIONS: [(&CStr, i64); 6] = [
     (c"__vdso_clock_gettime", linux::CLOCK_GETTIME),
@@ -29,32 +21,23 @@ const VDSO_FUNCTIONS: [(&CStr, i64); 6] = [
 
 /// The address and the size of the vDSO.
 static VDSO: Global<(u64, u64)> = Global::new((0, 0));
-/// The iterations until the trap is removed; `None` if it stays as it is.
-static REMAINING_ITERATIONS: Global<Option<u32>> = Global::new(None);
-static HAS_ITERATED: Global<bool> = Global::new(false);
 
-/// Makes the vDSO at an address, and the counter, raise SIGSEGV.
+/// Makes the vDSO at an address, and the counter, raise SIGSEGV. Trapping the counter slows every context switch down, but
+/// a server could read it at any time.
 pub(super) fn forbid(vdso: u64) {
+    const PR_SET_TSC: u64 = 26;
+    const PR_TSC_SIGSEGV: u64 = 2;
     const PAGE: u64 = 4096;
     const PROT_READ: u64 = 1;
     linux::set_attribute(PR_SET_TSC, PR_TSC_SIGSEGV);
-    let is_vdso_closed = vdso == 0 || {
+    if vdso != 0 {
         // SAFETY: the address comes from Linux. The section headers are the end of the file.
         let size = unsafe { sections(vdso) }.as_ptr_range().end as u64 - vdso;
         VDSO.set((vdso, size.next_multiple_of(PAGE)));
+        // Some kernels seal the vDSO and refuse this. Then its use of the counter reveals it.
         // SAFETY: the pages stay readable, for unwinders and debuggers.
-        unsafe { system_call(linux::MPROTECT, [vdso, VDSO.get().1, PROT_READ]) == 0 }
-    };
-    // Some kernels seal the vDSO. Then only its use of the counter can reveal it.
-    REMAINING_ITERATIONS.set(is_vdso_closed.then_some(PROBATION));
-}
-
-pub(super) fn count_iteration() {
-    HAS_ITERATED.set(true);
-    if REMAINING_ITERATIONS.get() == Some(0) {
-        linux::set_attribute(PR_SET_TSC, PR_TSC_ENABLE);
+        unsafe { system_call(linux::MPROTECT, [vdso, VDSO.get().1, PROT_READ]) };
     }
-    REMAINING_ITERATIONS.set(REMAINING_ITERATIONS.get().and_then(|count| count.checked_sub(1)));
 }
 
 /// Emulates a function of the vDSO, or `rdtsc` or `rdtscp` with a counter of 1 GHz. Returns `false` for other faults.
@@ -80,9 +63,6 @@ pub(super) unsafe fn handle_fault(info: &SignalInfo, Context { registers, .. }: 
         0x0f if byte(1) == 0x01 && byte(2) == 0xf9 => 3,
         _ => return false,
     };
-    if HAS_ITERATED.get() {
-        REMAINING_ITERATIONS.set(None);
-    }
     let ticks = with_mailbox(|mailbox| mailbox.monotonic_ns);
     (registers[Context::RDX], registers[Context::RAX]) = (ticks >> 32, ticks & 0xffff_ffff);
     if length == 3 {

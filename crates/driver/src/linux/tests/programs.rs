@@ -124,11 +124,11 @@ fn clock_reads_inside_the_c_library_are_virtual() {
 }
 
 #[test]
-fn the_timestamp_counter_stays_virtual_for_a_program_that_uses_it_as_its_clock() {
+fn the_timestamp_counter_is_virtual_for_a_program_that_first_reads_it_late() {
     let body = r#"
         struct epoll_event event;
         int poller = epoll_create1(0);
-        for (int i = 0; i < 1000; i++) epoll_wait(poller, &event, 1, 1), __builtin_ia32_rdtsc();
+        for (int i = 0; i < 1000; i++) epoll_wait(poller, &event, 1, 1);
         printf("%lld\n", __builtin_ia32_rdtsc());"#;
     assert_eq!(finish(start("", body)), succeeded("1000000000\n"));
 }

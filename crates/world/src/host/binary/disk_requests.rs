@@ -20,6 +20,8 @@ use crate::servers::CONFIG_FILE;
 pub(super) struct DiskRequests {
     files: Files,
     pending: LiteMap<RequestId, (Task, Stage)>,
+    /// Whether the next write to the disk waits for the timeline entries that are due now.
+    is_next_write_postponed: bool,
 }
 
 /// The state of a request after it has run as far as it can.
@@ -34,7 +36,7 @@ pub(super) enum DiskProgress {
 
 #[derive(Clone, Debug)]
 enum Stage {
-    /// The request has not begun, because a fault stalls all writes.
+    /// The request has not begun, because it is postponed or a fault stalls all writes.
     Stalled(FileRequest),
     /// The request has been executed, but the virtual time that it takes has not passed yet.
     Executed(FileAnswer),
@@ -47,6 +49,11 @@ enum Stage {
 }
 
 impl DiskRequests {
+    /// Lets the timeline entries that are due now run before the next write to the disk. No virtual time passes.
+    pub(super) fn postpone_next_write(&mut self) {
+        self.is_next_write_postponed = true;
+    }
+
     pub(super) fn start(
         &mut self,
         id: RequestId,
@@ -55,6 +62,11 @@ impl DiskRequests {
         cx: &mut HostContext<'_>,
     ) -> DiskProgress {
         let (now, uses_disk) = (cx.now(), self.files.writes_to_data_disk(&request, cx.machine));
+        if uses_disk && std::mem::take(&mut self.is_next_write_postponed) {
+            cx.wake_after(Span::ZERO, Wakeup::Binary(BinaryWakeup::Disk(id)));
+            self.pending.insert(id, (task, Stage::Stalled(request)));
+            return DiskProgress::Unanswered;
+        }
         if uses_disk && !cx.survives_disk_operation() {
             return DiskProgress::Unanswered;
         }

@@ -24,7 +24,7 @@ use rcsim_devices::{ConnId, Delivery, FsyncOp, What};
 use rcsim_engine::{Nanos, Span};
 use rcsim_inspect::{InspectedServer, Start, Step};
 use rcsim_node::ConnectionId;
-use rcsim_observe::{NodeView, StoredValue};
+use rcsim_observe::{Event, NodeView, StoredValue};
 use rcsim_protocol::Command;
 use rcsim_scenario::ConfigFile;
 
@@ -199,7 +199,13 @@ impl HostedBinary {
             match step {
                 // A disk trap has killed the process, which never got this far.
                 _ if !cx.machine.has_process() && !has_exited => break,
-                Step::Event(event) => cx.record(self.server.node_view(), event),
+                Step::Event(event) => {
+                    // A crash that this event triggers comes between the vote and its save, as with the model.
+                    if matches!(event, Event::VoteUnsaved { .. }) {
+                        self.disk_requests.postpone_next_write();
+                    }
+                    cx.record(self.server.node_view(), event);
+                }
                 Step::Output(output) => {
                     has_exited |= matches!(output, Output::Exit(_));
                     if let Some(answer) = self.carry_out(output, cx)? {
