@@ -269,6 +269,8 @@ pub enum EpochCause {
     Update,
     /// CLUSTER RESET HARD (CM-22).
     Reset,
+    /// A late message of the master that it replaced had an older epoch for it (DV-8). Only server binaries report this.
+    LateMessage,
 }
 
 /// Why a slot got another owner in a node's view.

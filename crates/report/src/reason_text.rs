@@ -182,6 +182,7 @@ pub fn epoch(cause: EpochCause) -> &'static str {
         EpochCause::Collision => "another master had the same one",
         EpochCause::Command => "CLUSTER SET-CONFIG-EPOCH",
         EpochCause::Update => "an UPDATE about itself says so",
+        EpochCause::LateMessage => "a late message of its former master had this older epoch",
         EpochCause::Reset => "CLUSTER RESET HARD",
     }
 }

@@ -100,7 +100,16 @@ impl Invariant for Epochs {
             self.last.remove(&place);
             return;
         }
-        let Some(look) = scene.world.node(place).and_then(Look::at) else { return };
+        let Some(node) = scene.world.node(place) else { return };
+        let Some(actual) = Look::at(node) else { return };
+        let mut look = actual;
+        // A binary's view is that after its whole iteration, so a lower config epoch is judged at the event with its cause.
+        if node.is_binary()
+            && !matches!(record.event, Event::ConfigEpochChanged { .. })
+            && let Some(before) = self.last.get(&place).filter(|it| it.node == look.node && it.is_master)
+        {
+            look.config = look.config.max(before.config);
+        }
         let before = self.last.insert(place, look).filter(|before| before.node == look.node);
         let complaint = match (&record.event, before) {
             (Event::Started { .. }, _) => self
@@ -135,7 +144,7 @@ impl Invariant for Epochs {
                 self.floors.insert(place, Floor { saved: look.vote, config, ..Floor::empty(look.node) });
             }
         }
-        self.raise_floor(place, record, look);
+        self.raise_floor(place, record, actual);
     }
 }
 
@@ -186,7 +195,11 @@ impl Look {
 
     /// Whether the node hears a master say that it follows this very node now.
     fn is_named_by(self, event: &Event) -> bool {
-        matches!(event, Event::RoleSeen { master: Some(master), was_master: true, .. } if *master == self.node)
+        match *event {
+            Event::RoleSeen { master, was_master, .. } => was_master && master == Some(self.node),
+            Event::ConfigEpochChanged { cause, .. } => cause == EpochCause::LateMessage,
+            _ => false,
+        }
     }
 
     fn incoherence(self) -> Option<String> {
@@ -261,6 +274,23 @@ mod tests {
             bench.world.places[0].node.set_config_epoch(Epoch(7));
             let master = Some(node(successor));
             bench.event(0, Event::RoleSeen { node: node(1), master, is_master: false, was_master: true });
+            assert_eq!(bench.known("S5"), [known_as]);
+        }
+    }
+
+    #[test]
+    fn ep_9_the_lower_epoch_of_a_binary_is_judged_by_its_cause() {
+        for (cause, known_as) in
+            [(EpochCause::LateMessage, Some(known::LOWERED_EPOCH)), (EpochCause::Update, None)]
+        {
+            let mut bench = CheckBench::of_version(3, 0, Version::Redis8);
+            let binary = bench.run_binary(0);
+            binary.current_epoch = Epoch(9);
+            binary.set_config_epoch(Epoch(9));
+            bench.event(0, SAVED);
+            bench.world.places[0].node.set_config_epoch(Epoch(7));
+            bench.event(0, SAVED);
+            bench.event(0, Event::ConfigEpochChanged { epoch: Epoch(7), cause });
             assert_eq!(bench.known("S5"), [known_as]);
         }
     }

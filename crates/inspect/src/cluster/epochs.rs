@@ -84,6 +84,10 @@ impl Epochs {
             self.current = self.current.max(epoch);
         } else if evidence.has_command(&ClusterCommand::SetConfigEpoch) {
             self.change_config_epoch(epoch, EpochCause::Command, sink);
+        } else if epoch < self.config
+            && evidence.heartbeats().any(|packet| packet.message.header.master == Some(myself.node))
+        {
+            self.change_config_epoch(epoch, EpochCause::LateMessage, sink);
         } else if epoch < self.config || evidence.packets().any(|packet| is_about_me(&packet.message.body)) {
             self.change_config_epoch(epoch, EpochCause::Update, sink);
         } else if let Some(rival) = rival.filter(|_| evidence.commands.is_empty()) {

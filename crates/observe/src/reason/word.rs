@@ -124,6 +124,7 @@ words! {
         Command = "command",
         Update = "update",
         Reset = "reset",
+        LateMessage = "late-message",
     }
     BindCause {
         Claim = "claim",

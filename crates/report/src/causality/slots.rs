@@ -36,7 +36,9 @@ fn epoch(cause: EpochCause, past: &Past<'_>) -> Option<usize> {
             .last_here(|event| matches!(event, Event::ManualFailoverRequested { .. }))
             .max(past.command_here()),
         EpochCause::Command | EpochCause::Reset => past.command_here(),
-        EpochCause::Update => past.last(|record| matches!(record.event, Event::Promoted { .. })),
+        EpochCause::Update | EpochCause::LateMessage => {
+            past.last(|record| matches!(record.event, Event::Promoted { .. }))
+        }
     }
 }
 

@@ -18,6 +18,16 @@ fn moves(events: &[Event]) -> Vec<MoveFields> {
 }
 
 #[test]
+fn a_lower_own_epoch_is_traced_to_the_message_of_a_follower_ep_9() {
+    let mut bench = Bench::member(B);
+    let mut ping = bench.heartbeat(A, &[]);
+    ping.header.master = Some(B);
+    let events = bench.read(A, &ping).set(&["A slave B 1", "B master - 1 0-199"]).run();
+    let cause = rcsim_observe::reason::EpochCause::LateMessage;
+    assert!(events.contains(&Event::ConfigEpochChanged { epoch: Epoch(1), cause }), "{events:?}");
+}
+
+#[test]
 fn a_master_that_loses_its_slots_follows_the_claimant() {
     let mut bench = Bench::member(A);
     let events = bench.set(&["A slave D 4", "D master - 4 0-99"]).read_heartbeat(D, &[]).run();
