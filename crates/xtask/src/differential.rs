@@ -6,6 +6,7 @@
 //! | `forms` | the forms of these commands |
 //! | `coverage` | the commands that are never sent, and why |
 //! | `settings` | CONFIG GET and CONFIG SET of every directive, for 7.0.15 |
+//! | `table` | COMMAND INFO of every command |
 //! | `real` | a real server, which this process starts and ends |
 //! | `simulated` | the simulated node, its connections and its disk |
 //! | `stream` | what both propagate to a replica |
@@ -23,6 +24,7 @@ mod real;
 mod settings;
 mod simulated;
 mod stream;
+mod table;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -31,7 +33,7 @@ use clap::Args;
 use rcsim_engine::Streams;
 use rcsim_protocol::{Command, Reply, Version};
 
-use commands::{CONNECTIONS, Sequence};
+use commands::{CONNECTIONS, Sequence, Topic};
 use real::{RedisClient, RedisServer, ServerProgram};
 use simulated::Simulated;
 use stream::Propagated;
@@ -57,9 +59,9 @@ pub(crate) struct DifferentialArguments {
     /// Compare what both believe after packets of the cluster bus and CLUSTER commands
     #[arg(long)]
     bus: bool,
-    /// Send only commands on hash fields that expire
-    #[arg(long, requires = "server", conflicts_with = "bus")]
-    fields: bool,
+    /// Send only the commands of one topic of later versions
+    #[arg(long, conflicts_with = "bus")]
+    only: Option<Topic>,
     /// The first seed
     #[arg(long, default_value_t = 1)]
     seed: u64,
@@ -107,7 +109,7 @@ pub(crate) fn differential(arguments: &DifferentialArguments) -> Result<(), Stri
     for seed in arguments.seed..arguments.seed + seeds {
         let mut sides = CommandSides::new(&server, program.version)?;
         let done = sides
-            .play(Sequence::new(&Streams::new(seed), program.version, arguments.fields), arguments.commands);
+            .play(Sequence::new(&Streams::new(seed), program.version, arguments.only), arguments.commands);
         compared += sides.compared;
         if let Err(difference) = done {
             println!("seed {seed}: {difference}\n");
@@ -115,6 +117,12 @@ pub(crate) fn differential(arguments: &DifferentialArguments) -> Result<(), Stri
         }
         settings::restore(&mut control, &defaults)?;
     }
+    let (commands, different) = table::compare(&mut CommandSides::new(&server, program.version)?)?;
+    for difference in different {
+        println!("command table: {difference}\n");
+        *differences.entry("command table".to_owned()).or_default() += 1;
+    }
+    println!("COMMAND INFO of {commands} commands was compared");
     let mut not_sent = coverage::NOT_SENT.to_vec();
     // Later versions have many directives that a node does not know.
     if program.version == Version::Redis70 {
@@ -253,6 +261,12 @@ impl CommandSides {
         self.compared += 1;
         self.note_queued(connection, command);
         self.renew_closed(command)
+    }
+
+    /// The replies of the node and of the server to a command on the first connection.
+    fn ask_both(&mut self, command: &Command) -> Result<[Reply; 2], String> {
+        let ours = self.simulated.say(0, command, self.control.now_ms()?).pop();
+        Ok([ours.ok_or("the node does not reply")?.1, self.real[0].ask(command)?])
     }
 
     /// All commands since MULTI, because a client with CLIENT REPLY OFF does not learn which of them were queued.

@@ -2,8 +2,9 @@
 //!
 //! No reply depends on the speed of the two sides: there are no keys that expire during the comparison, for example.
 
+use clap::ValueEnum;
 use rcsim_engine::{Stream, Streams};
-use rcsim_protocol::{Change, Command, Version};
+use rcsim_protocol::{Command, Version};
 
 use super::forms;
 
@@ -116,16 +117,48 @@ const PAYLOADS: &[&[u8]] = &[
     b"",
 ];
 
+/// A topic of later versions. A sequence about it has only its forms, so that the commands often meet the same keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum Topic {
+    /// Hash fields that expire
+    Fields,
+    /// Conditional writes and bitmaps
+    Strings,
+    /// SORT with patterns, ranks and scans
+    Collections,
+    /// Deletion policies and consumer groups
+    Streams,
+    /// ACL rules and their denials
+    Users,
+    /// Clients and logs
+    Server,
+}
+
+impl Topic {
+    fn forms(self) -> &'static str {
+        match self {
+            Topic::Fields => forms::EXPIRING_FIELDS,
+            Topic::Strings => forms::later::STRINGS,
+            Topic::Collections => forms::later::COLLECTIONS,
+            Topic::Streams => forms::later::STREAMS,
+            Topic::Users => forms::later::USERS,
+            Topic::Server => forms::later::SERVER,
+        }
+    }
+}
+
 /// The commands of one seed.
 pub(super) struct Sequence {
     dice: Stream,
     groups: [Vec<&'static str>; 6],
     /// The greatest id of an entry so far.
     entries: u32,
+    /// Whether the last connection only listens to keyspace notifications.
+    has_listener: bool,
 }
 
 impl Sequence {
-    pub(super) fn new(streams: &Streams, version: Version, only_fields: bool) -> Sequence {
+    pub(super) fn new(streams: &Streams, version: Version, topic: Option<Topic>) -> Sequence {
         let lines = |text: &'static str| text.lines().filter(|line| !line.is_empty()).collect::<Vec<_>>();
         let mut groups: [Vec<&str>; 6] = [
             forms::DATA,
@@ -137,19 +170,19 @@ impl Sequence {
         ]
         .map(lines);
         groups[1].extend(lines(forms::ADMINISTRATION));
-        if version != Version::Redis70 {
-            groups[1].extend(lines(forms::LATER));
-        }
+        groups[1].extend(lines(forms::later::SERVER));
         let mut dice = streams.stream("differential", &[]);
-        if only_fields || version.has(Change::FieldsExpire) && dice.chance(1, 3) {
-            groups.fill(lines(forms::EXPIRING_FIELDS));
-            return Sequence { dice, groups, entries: 0 };
+        let share = if version == Version::Redis70 { 5 } else { 2 };
+        let random_topic = dice.pick(Topic::value_variants()).copied().filter(|_| dice.chance(1, share));
+        if let Some(topic) = topic.or(random_topic) {
+            groups.fill(lines(topic.forms()));
+            return Sequence { dice, groups, entries: 0, has_listener: true };
         }
         // Half of the sequences are about one type, so that their commands meet the same keys more often.
         if let Some(theme) = dice.pick(THEMES).filter(|theme| !theme.is_empty()) {
             groups[4].retain(|form: &&str| form.split(' ').any(|word| word == *theme));
         }
-        Sequence { dice, groups, entries: 0 }
+        Sequence { dice, groups, entries: 0, has_listener: false }
     }
 
     /// The first commands of each connection.
@@ -157,10 +190,14 @@ impl Sequence {
         let version =
             |connection| (connection, Command::new(["HELLO", ["2", "3"][self.dice.below(2) as usize]]));
         let mut opening: Vec<(u32, Command)> = (0..CONNECTIONS).map(version).collect();
+        // A key with an expiry time in the past would otherwise be deleted by the timers of the two sides at different times.
+        opening.push((0, Command::new(["DEBUG", "SET-ACTIVE-EXPIRE", "0"])));
         // Some sequences have a client that caches keys. One that subscribes to events of keys would hear of its own changes
         // sometimes before the reply and sometimes behind it (CM-34); a recording of a real server holds these events.
-        if self.dice.chance(1, 4) {
-            let line = |line: &str| (CONNECTIONS - 1, Command::new(line.split(' ')));
+        let line = |line: &str| (CONNECTIONS - 1, Command::new(line.split(' ')));
+        if self.has_listener {
+            opening.extend(["CONFIG SET notify-keyspace-events EAnm", "PSUBSCRIBE __keyevent*"].map(line));
+        } else if self.dice.chance(1, 4) {
             opening.extend(["HELLO 3", "CLIENT TRACKING ON"].map(line));
         }
         opening
@@ -168,7 +205,7 @@ impl Sequence {
 
     /// The next command, and on which connection.
     pub(super) fn next(&mut self) -> (u32, Command) {
-        let connection = self.dice.below(CONNECTIONS + 2).saturating_sub(2);
+        let connection = self.dice.below(CONNECTIONS + 2 - u32::from(self.has_listener)).saturating_sub(2);
         let group = [0, 0, 0, 0, 1, 1, 2, 2, 3, 4, 4, 4, 4, 4, 4, 4, 4, 5, 5][self.dice.below(19) as usize];
         loop {
             let form = *self.dice.pick(&self.groups[group]).expect("no group is empty");
@@ -203,13 +240,12 @@ impl Sequence {
         lines.iter().map(|line| Command::new(line.split(' '))).collect()
     }
 
-    /// What stands in the place of a word: one word, or for a place two.
+    /// What stands in the place of a word: one word, or for a place or a filter two.
     fn words(&mut self, word: &str) -> Vec<Vec<u8>> {
-        if word != "geo-place" {
-            return vec![self.word(word)];
-        }
-        let place = self.dice.pick(GEO_PLACES).expect("some");
-        place.split(' ').map(|part| part.as_bytes().to_vec()).collect()
+        let phrases = if word == "geo-place" { Some(GEO_PLACES) } else { forms::later::replacements(word) };
+        let Some(phrases) = phrases else { return vec![self.word(word)] };
+        let phrase = self.dice.pick(phrases).expect("some");
+        phrase.split(' ').map(|part| part.as_bytes().to_vec()).collect()
     }
 
     /// The id of an entry, mostly greater than those before.
@@ -298,6 +334,7 @@ fn is_container(name: &[u8]) -> bool {
         b"CLUSTER",
         b"CONFIG",
         b"COMMAND",
+        b"COMMANDLOG",
         b"OBJECT",
         b"PUBSUB",
         b"DEBUG",

@@ -30,7 +30,7 @@ mod tests {
     fn never_sent(version: Version) -> BTreeSet<&'static str> {
         let mut names: BTreeSet<&str> = rcsim_node::command_names(version).collect();
         for seed in 1..=SEEDS {
-            let mut sequence = Sequence::new(&Streams::new(seed), version, false);
+            let mut sequence = Sequence::new(&Streams::new(seed), version, None);
             for _ in 0..COMMANDS {
                 let (_, command) = sequence.next();
                 let word =

@@ -15,6 +15,7 @@
 mod administration;
 mod collections;
 mod fields;
+pub(super) mod later;
 mod scripts;
 
 pub(super) use administration::{ADMINISTRATION, RULES, USERS};
@@ -281,23 +282,6 @@ WAIT 0 0
 WAIT value 0
 WAIT 0 value
 QUIT
-";
-
-/// Commands that only later versions have.
-pub(super) const LATER: &str = "
-CLIENT CAPA value
-CLIENT NO-TOUCH OFF
-CLIENT NO-TOUCH value
-CLIENT SETINFO LIB-NAME value
-CLIENT SETINFO value value
-CLUSTER CANCELSLOTMIGRATIONS
-CLUSTER FLUSHSLOT 7629
-CLUSTER GETSLOTMIGRATIONS
-CLUSTER MYSHARDID
-CLUSTER SLOT-STATS SLOTSRANGE index index
-SCRIPT SHOW digest
-WAITAOF 0 0 0
-WAITAOF 1 0 0
 ";
 
 /// Transactions.

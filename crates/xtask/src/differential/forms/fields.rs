@@ -1,5 +1,4 @@
-//! The forms of commands on hash fields that expire, for the versions that have them (DV-82). A third of the sequences
-//! consist of these alone. `condition` is replaced by NX, XX, GT or LT.
+//! The forms of commands on hash fields that expire (DV-82). `condition` is replaced by NX, XX, GT or LT.
 
 pub(in crate::differential) const EXPIRING_FIELDS: &str = "
 COPY hash hash REPLACE
