@@ -46,6 +46,7 @@ const HOUSE: &[Arrows] = &[
             "sha1_smol",
             "sha2",
             "thiserror",
+            "xxhash-rust",
         ],
     ),
     arrows("binary", &[], &["thiserror"]),

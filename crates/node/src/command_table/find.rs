@@ -1,17 +1,33 @@
-//! Command lookup by name.
+//! The command table of each version, and lookup by name.
 //!
+//! A version's table is built on first use from the rows of Redis 7.0, the rows that the version adds, and its revisions.
 //! Names are case-insensitive. The first eight letters are hashed and compared as one integer, which nearly always
-//! settles the lookup. Rules: CM-1.
+//! settles the lookup. Rules: CM-1, DV-90.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use rcsim_protocol::settings::RenamedCommands;
 use rcsim_protocol::{Change, Command, Reply, Version, key_hash};
 
 use crate::command_table::flags::Flags;
-use crate::command_table::subcommands;
-use crate::command_table::{COMMANDS, CommandHandler, DataHandler, Declaration, LATER_COMMANDS};
+use crate::command_table::later_rows::LATER_COMMANDS;
+use crate::command_table::revisions::revise;
+use crate::command_table::rows::COMMANDS;
+use crate::command_table::{Declaration, subcommands};
 use crate::commands::cluster;
-use crate::text::arguments::{shown, wrong_arity};
+use crate::text::arguments::{not_simulated, shown, wrong_arity};
 use crate::text::wording::NO_ARGUMENTS;
+
+/// The commands and subcommands added after Redis 7.0, each with the change that adds it. A row replaces an earlier
+/// row of the same name.
+const LATER: [&[(Change, Declaration)]; 3] = [cluster::LATER, subcommands::LATER, LATER_COMMANDS];
+
+/// The name prefixes of the commands of the modules in the official image of Redis 8.
+const MODULE_PREFIXES: [&str; 9] = ["bf.", "cf.", "cms.", "ft.", "_ft.", "json.", "tdigest.", "topk.", "ts."];
+/// The commands of the built-in module for vector sets.
+const VECTOR_SET_COMMANDS: &str =
+    "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim";
 
 /// The maximum number of bytes of a command's name, and of its arguments, that an error message quotes.
 const LONGEST_SHOWN: usize = 128;
@@ -37,125 +53,122 @@ const fn bucket_of(prefix: u64) -> usize {
     (prefix.wrapping_mul(key_hash::BASE) >> (u64::BITS - BUCKET_BITS)) as usize
 }
 
-/// The hash table of commands, with linear probing: each bucket holds a name prefix and a row index.
-static ROWS: [Option<(u64, u16)>; BUCKETS] = {
-    let (mut rows, mut row) = ([None; BUCKETS], 0);
-    while row < COMMANDS.len() {
-        let prefix = lowercase_prefix(COMMANDS[row].name.as_bytes());
-        let mut bucket = bucket_of(prefix);
-        while rows[bucket].is_some() {
+/// The commands of one version.
+pub(crate) struct CommandTable {
+    version: Version,
+    /// The commands in the order of their names.
+    commands: Vec<Declaration>,
+    /// A hash table with linear probing: each bucket holds a name prefix and an index into `commands`.
+    buckets: Box<[Option<(u64, u16)>; BUCKETS]>,
+}
+
+impl CommandTable {
+    /// The table of a version.
+    #[inline(always)]
+    pub(crate) fn of(version: Version) -> &'static CommandTable {
+        static TABLES: [OnceLock<CommandTable>; Version::ALL.len()] =
+            [const { OnceLock::new() }; Version::ALL.len()];
+        TABLES[version as usize].get_or_init(|| CommandTable::build(version))
+    }
+
+    #[cold]
+    fn build(version: Version) -> CommandTable {
+        let first = COMMANDS.iter().flat_map(Declaration::with_subcommands);
+        let added = LATER.into_iter().flatten().filter(|(change, _)| version.has(*change));
+        let rows = first.chain(added.flat_map(|(_, row)| row.with_subcommands()));
+        let (mut commands, mut subcommands) = (BTreeMap::new(), BTreeMap::<_, BTreeMap<_, _>>::new());
+        for row in rows.map(|row| revise(*row, version)) {
+            match row.name.split_once('|') {
+                Some((container, name)) => subcommands.entry(container).or_default().insert(name, row),
+                None => commands.insert(row.name, row),
+            };
+        }
+        for (container, rows) in subcommands {
+            let container = commands.get_mut(container).expect("each subcommand has a command");
+            // The table lives as long as the process.
+            container.subcommands = Vec::from_iter(rows.into_values()).leak();
+        }
+        let (commands, mut buckets) = (Vec::from_iter(commands.into_values()), Box::new([None; BUCKETS]));
+        for (index, command) in commands.iter().enumerate() {
+            let prefix = lowercase_prefix(command.name.as_bytes());
+            let mut bucket = bucket_of(prefix);
+            while buckets[bucket].is_some() {
+                bucket = (bucket + 1) % BUCKETS;
+            }
+            buckets[bucket] = Some((prefix, index as u16));
+        }
+        CommandTable { version, commands, buckets }
+    }
+
+    /// The commands, without their subcommands.
+    pub(crate) fn commands(&self) -> impl Iterator<Item = &Declaration> {
+        self.commands.iter()
+    }
+
+    /// All commands, each followed by its subcommands.
+    pub(crate) fn rows(&self) -> impl Iterator<Item = &Declaration> {
+        self.commands.iter().flat_map(Declaration::with_subcommands)
+    }
+
+    /// The command with this name.
+    pub(crate) fn find(&self, name: &[u8]) -> Option<&Declaration> {
+        let wanted = lowercase_prefix(name);
+        let mut bucket = bucket_of(wanted);
+        loop {
+            let (prefix, index) = self.buckets[bucket]?;
+            let declaration = &self.commands[usize::from(index)];
+            let known = declaration.name.as_bytes();
+            if prefix == wanted
+                && known.len() == name.len()
+                && (name.len() <= 8 || known.eq_ignore_ascii_case(name))
+            {
+                return Some(declaration);
+            }
             bucket = (bucket + 1) % BUCKETS;
         }
-        rows[bucket] = Some((prefix, row as u16));
-        row += 1;
     }
-    rows
-};
 
-const _: () = {
-    let mut index = 1;
-    while index < COMMANDS.len() {
-        let (before, next) = (COMMANDS[index - 1].name.as_bytes(), COMMANDS[index].name.as_bytes());
-        assert!(precedes(before, next), "the table of commands is in the order of the names");
-        index += 1;
-    }
-};
-
-const fn precedes(before: &[u8], next: &[u8]) -> bool {
-    let mut index = 0;
-    while index < before.len() && index < next.len() && before[index] == next[index] {
-        index += 1;
-    }
-    index < next.len() && (index == before.len() || before[index] < next[index])
-}
-
-/// The command with this name.
-pub(crate) fn find(name: &[u8]) -> Option<&'static Declaration> {
-    let wanted = lowercase_prefix(name);
-    let mut bucket = bucket_of(wanted);
-    loop {
-        let (prefix, row) = ROWS[bucket]?;
-        let declaration = &COMMANDS[usize::from(row)];
-        let known = declaration.name.as_bytes();
-        if prefix == wanted
-            && known.len() == name.len()
-            && (name.len() <= 8 || known.eq_ignore_ascii_case(name))
-        {
-            return Some(declaration);
+    /// The command or subcommand with a name such as `get` or `config|get`.
+    pub(crate) fn find_by_full_name(&self, name: &[u8]) -> Option<&Declaration> {
+        match name.iter().position(|letter| *letter == b'|') {
+            None => self.find(name),
+            Some(bar) => self.find(&name[..bar])?.find_subcommand(&name[bar + 1..]),
         }
-        bucket = (bucket + 1) % BUCKETS;
     }
-}
 
-/// The subcommand with this name.
-#[inline(never)]
-pub(crate) fn find_subcommand(container: &Declaration, name: &[u8]) -> Option<&'static Declaration> {
-    container.subcommands.iter().find(|known| known.last_name().as_bytes().eq_ignore_ascii_case(name))
-}
-
-/// Looks up a command or subcommand of Redis 7.0; fails if it is unknown or has the wrong number of arguments.
-#[inline(always)]
-pub(crate) fn look_up(command: &Command) -> Result<&'static Declaration, Reply> {
-    let declaration = look_up_name(command)?;
-    if satisfies_arity(declaration.arity, command.len()) {
-        Ok(declaration)
-    } else {
-        Err(wrong_arity(declaration.name))
+    /// Looks up a command or subcommand; fails if it is unknown or has the wrong number of arguments.
+    #[inline(always)]
+    pub(crate) fn look_up(&self, command: &Command) -> Result<&Declaration, Reply> {
+        let declaration = self.look_up_name(command)?;
+        if satisfies_arity(declaration.arity, command.len()) {
+            Ok(declaration)
+        } else {
+            Err(wrong_arity(declaration.name))
+        }
     }
-}
 
-/// Looks up a command or subcommand of Redis 7.0, without checking the number of arguments.
-#[inline(always)]
-pub(crate) fn look_up_name(command: &Command) -> Result<&'static Declaration, Reply> {
-    let found = find(command.name()).ok_or_else(|| unknown_command(command))?;
-    match (!found.subcommands.is_empty()).then(|| command.word(1)).flatten() {
-        Some(name) => find_subcommand(found, name).ok_or_else(|| unknown_subcommand(name, found)),
-        None => Ok(found),
+    /// Looks up a command or subcommand, without checking the number of arguments.
+    #[inline(always)]
+    pub(crate) fn look_up_name(&self, command: &Command) -> Result<&Declaration, Reply> {
+        let found = self.find(command.name()).ok_or_else(|| unknown_command(command, self.version))?;
+        match (!found.subcommands.is_empty()).then(|| command.word(1)).flatten() {
+            Some(name) => found.find_subcommand(name).ok_or_else(|| unknown_subcommand(name, found)),
+            None => Ok(found),
+        }
     }
-}
 
-/// The commands and subcommands added after Redis 7.0, each with the change that adds it. COMMAND lists only the last
-/// group.
-const LATER: [&[(Change, Declaration)]; 5] = [
-    cluster::LATER,
-    subcommands::LATER_CLIENT,
-    subcommands::LATER_SCRIPT,
-    subcommands::LATER_SERVER_COMMANDS,
-    LATER_COMMANDS,
-];
+    /// Checks whether a command from an append-only file can be replayed.
+    pub(crate) fn check_replayable(&self, command: &Command) -> ReplayCheck {
+        match self.look_up_name(command) {
+            Err(_) => ReplayCheck::Unknown,
+            Ok(found) if command.len() < found.arity.unsigned_abs() as usize => ReplayCheck::TooFewWords,
+            Ok(_) => ReplayCheck::Runs,
+        }
+    }
 
-/// All commands and subcommands added after Redis 7.0, in any version.
-pub(crate) fn all_later() -> impl Iterator<Item = &'static Declaration> {
-    LATER.into_iter().flatten().map(|(_, declaration)| declaration)
-}
-
-/// The command or subcommand (`client|setinfo`) with this name, if this version has it and 7.0 does not.
-pub(crate) fn find_later(name: &[u8], version: Version) -> Option<&'static Declaration> {
-    let own = LATER.into_iter().flatten().filter(|(change, _)| version.has(*change));
-    own.map(|(_, declaration)| declaration).find(|known| name.eq_ignore_ascii_case(known.name.as_bytes()))
-}
-
-/// The rows added after Redis 7.0 that match this command's name and subcommand.
-fn post_7_0_rows(command: &Command) -> impl Iterator<Item = &'static (Change, Declaration)> {
-    let has_name = move |(_, known): &&(Change, Declaration)| {
-        let (name, subcommand) = known.name.split_once('|').unwrap_or((known.name, ""));
-        command.is(0, name) && (subcommand.is_empty() || command.is(1, subcommand))
-    };
-    LATER.into_iter().flatten().filter(has_name)
-}
-
-/// Looks up a command that this version added after Redis 7.0; `first` is the error from the lookup in 7.0.
-#[cold]
-pub(crate) fn look_up_later(
-    command: &Command,
-    version: Version,
-    first: Reply,
-) -> Result<&'static Declaration, Reply> {
-    match post_7_0_rows(command).find(|(change, _)| version.has(*change)) {
-        Some((_, declaration)) if satisfies_arity(declaration.arity, command.len()) => Ok(declaration),
-        Some((_, declaration)) => Err(wrong_arity(declaration.name)),
-        None if find(command.name()).is_none() => Err(unknown_command_in(command, version)),
-        None => Err(first),
+    /// Whether a replicated command has the flag `denyoom`.
+    pub(crate) fn may_need_memory(&self, command: &Command) -> bool {
+        self.look_up_name(command).is_ok_and(|declaration| declaration.flags.any(Flags::DENY_OOM))
     }
 }
 
@@ -169,34 +182,13 @@ pub(crate) fn with_usual_name(
     if renamed.is_empty() {
         return Ok(command);
     }
-    renamed.with_usual_name(&command).ok_or_else(|| unknown_command_in(&command, version))
+    renamed.with_usual_name(&command).ok_or_else(|| unknown_command(&command, version))
 }
 
-#[cold]
-fn unknown_command_in(command: &Command, version: Version) -> Reply {
-    if command.len() > 1 {
-        return unknown_command(command);
-    }
-    let name = shown(command.name(), LONGEST_SHOWN);
-    Reply::err(format_args!("unknown command '{name}'{}", NO_ARGUMENTS.of(version)))
-}
-
-/// Looks up a command of any version, without checking the number of arguments.
-pub(crate) fn look_up_any(command: &Command) -> Option<&'static Declaration> {
-    look_up_name(command).ok().or_else(|| post_7_0_rows(command).next().map(|(_, declaration)| declaration))
-}
-
-/// The data commands that this version added after Redis 7.0.
-pub(crate) fn later_commands(version: Version) -> impl Iterator<Item = &'static Declaration> {
-    LATER_COMMANDS.iter().filter(move |(change, _)| version.has(*change)).map(|(_, declaration)| declaration)
-}
-
-/// The handler of a replicated data command that was added after Redis 7.0, and the change that adds it.
-pub(crate) fn post_7_0_data_handler(command: &Command) -> Option<(Change, DataHandler)> {
-    post_7_0_rows(command).find_map(|(change, known)| match known.run {
-        CommandHandler::Data(run) if satisfies_arity(known.arity, command.len()) => Some((*change, run)),
-        _ => None,
-    })
+/// Looks up a simulated command of any version, without checking the number of arguments.
+fn look_up_any(command: &Command) -> Option<&'static Declaration> {
+    let mut tables = Version::ALL.iter().map(|(version, ..)| CommandTable::of(*version));
+    tables.find_map(|table| table.look_up_name(command).ok()).filter(|row| row.is_simulated())
 }
 
 /// Whether a command from an append-only file can be replayed.
@@ -208,16 +200,6 @@ pub(crate) enum ReplayCheck {
     TooFewWords,
     /// The command is unknown.
     Unknown,
-}
-
-/// Checks whether a command from an append-only file can be replayed.
-pub(crate) fn check_replayable(command: &Command) -> ReplayCheck {
-    match look_up_name(command) {
-        Err(_) if post_7_0_data_handler(command).is_some() => ReplayCheck::Runs,
-        Err(_) => ReplayCheck::Unknown,
-        Ok(found) if command.len() < found.arity.unsigned_abs() as usize => ReplayCheck::TooFewWords,
-        Ok(_) => ReplayCheck::Runs,
-    }
 }
 
 /// Whether a replica knows this command of a replication stream. It skips all others.
@@ -236,11 +218,9 @@ pub fn keys_of(command: &Command) -> Option<Vec<&[u8]>> {
     look_up_any(command).map(|declaration| declaration.keys.of(command).collect())
 }
 
-/// The names of all commands and subcommands of a version, the latter like `config|get`.
+/// The names of all simulated commands and subcommands of a version, the latter like `config|get`.
 pub fn command_names(version: Version) -> impl Iterator<Item = &'static str> {
-    let later = LATER.into_iter().flatten().filter(move |(change, _)| version.has(*change));
-    let all = COMMANDS.iter().flat_map(|command| std::iter::once(command).chain(command.subcommands));
-    all.chain(later.map(|(_, declaration)| declaration)).map(|declaration| declaration.name)
+    CommandTable::of(version).rows().filter(|row| row.is_simulated()).map(|row| row.name)
 }
 
 /// Whether a command of `words` words, including its name, satisfies this arity.
@@ -251,7 +231,14 @@ pub(crate) fn satisfies_arity(arity: i32, words: usize) -> bool {
 
 /// The "unknown command" error, which quotes up to 128 bytes of the name and of the arguments.
 #[cold]
-fn unknown_command(command: &Command) -> Reply {
+fn unknown_command(command: &Command, version: Version) -> Reply {
+    let name = shown(command.name(), LONGEST_SHOWN);
+    if version.has(Change::ModulesAreBundled) && is_module_command(&name) {
+        return not_simulated(format_args!("the module command {}", name.to_ascii_uppercase()));
+    }
+    if command.len() == 1 {
+        return Reply::err(format_args!("unknown command '{name}'{}", NO_ARGUMENTS.of(version)));
+    }
     let mut arguments = String::new();
     for word in command.words().skip(1) {
         if arguments.len() >= LONGEST_SHOWN {
@@ -259,7 +246,6 @@ fn unknown_command(command: &Command) -> Reply {
         }
         arguments += &format!("'{}' ", shown(word, LONGEST_SHOWN - arguments.len()));
     }
-    let name = shown(command.name(), LONGEST_SHOWN);
     Reply::err(format_args!("unknown command '{name}', with args beginning with: {arguments}"))
 }
 
@@ -269,7 +255,8 @@ fn unknown_subcommand(name: &[u8], container: &Declaration) -> Reply {
     Reply::err(format_args!("unknown subcommand '{name}'. Try {container} HELP."))
 }
 
-/// Whether a replicated command has the flag `denyoom`.
-pub(crate) fn may_need_memory(command: &Command) -> bool {
-    look_up_any(command).is_some_and(|declaration| declaration.flags.any(Flags::DENY_OOM))
+fn is_module_command(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    MODULE_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+        || VECTOR_SET_COMMANDS.split(' ').any(|known| known == name)
 }

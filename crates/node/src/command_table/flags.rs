@@ -20,6 +20,7 @@ const SHOWN: &[&str] = &[
     "stale",
     "skip_monitor",
     "skip_slowlog",
+    "skip_commandlog",
     "asking",
     "fast",
     "no_auth",
@@ -30,9 +31,9 @@ const SHOWN: &[&str] = &[
     "movablekeys",
 ];
 
-/// Flags that COMMAND INFO does not show: the command may be propagated although it is no write, or it needs random
-/// numbers.
-const HIDDEN: &[&str] = &["may_replicate", "chance"];
+/// Flags that COMMAND INFO does not show: the command may be propagated although it is no write, it needs random
+/// numbers, or it reads keys that patterns name.
+const HIDDEN: &[&str] = &["may_replicate", "chance", "key_patterns"];
 
 /// The ACL categories in the order in which COMMAND INFO shows them.
 const GROUPS: &[&str] = &[
@@ -74,7 +75,7 @@ impl Flags {
     pub(crate) const ADMIN: Flags = Flags::of("admin");
     pub(crate) const ALLOW_BUSY: Flags = Flags::of("allow_busy");
     pub(crate) const FAST: Flags = Flags::of("fast");
-    pub(crate) const SKIP_SLOWLOG: Flags = Flags::of("skip_slowlog");
+    pub(crate) const SKIP_SLOWLOG: Flags = Flags::of("skip_slowlog skip_commandlog");
     pub(crate) const WRITE: Flags = Flags::of("write");
     pub(crate) const READONLY: Flags = Flags::of("readonly");
     pub(crate) const DENY_OOM: Flags = Flags::of("denyoom");
@@ -90,6 +91,8 @@ impl Flags {
     pub(crate) const BLOCKING: Flags = Flags::of("blocking");
     /// The command needs random numbers.
     pub(crate) const CHANCE: Flags = Flags::of("chance");
+    /// The command may read keys that are not among its arguments, as SORT does.
+    pub(crate) const KEY_PATTERNS: Flags = Flags::of("key_patterns");
     /// Commands that block during CLIENT PAUSE WRITE (MF-11).
     pub(crate) const MAY_REPLICATE: Flags = Flags(Flags::of("write").0 | Flags::of("may_replicate").0);
     pub(crate) const NONE: Flags = Flags(0);

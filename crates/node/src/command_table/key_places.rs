@@ -2,7 +2,7 @@
 //!
 //! Rules: RD-2, RD-3.
 
-use rcsim_protocol::Command;
+use rcsim_protocol::{Change, Command, Version};
 
 use crate::text::numbers::parse_canonical_integer;
 
@@ -296,6 +296,30 @@ impl KeySpec {
             KeyExtent::Unknown => return Vec::new(),
         };
         (first..end.max(first)).step_by(step.max(1)).filter(|place| *place < len).collect()
+    }
+}
+
+/// Resolves key flags with `variable_flags` by the arguments of the command; other flags are returned unchanged.
+pub(crate) fn resolve_variable_flags(
+    uses: &'static str,
+    command: &Command,
+    version: Version,
+) -> &'static str {
+    let has_option = |first, options: &[&str]| {
+        (first..command.len()).any(|at| options.iter().any(|it| command.is(at, it)))
+    };
+    let compares = |first| {
+        version.has(Change::ValuesHaveDigests) && has_option(first, &["ifeq", "ifne", "ifdeq", "ifdne"])
+    };
+    match () {
+        () if !uses.ends_with("variable_flags") => uses,
+        () if command.is(0, "delex") && compares(2) => "RW delete",
+        () if command.is(0, "delex") => "RM delete",
+        () if command.is(0, "bitfield") && has_option(2, &["set", "incrby"]) => "RW access update",
+        () if command.is(0, "bitfield") => "RO access",
+        () if has_option(3, &["get"]) => "RW access update",
+        () if compares(3) => "RW update",
+        () => "OW update",
     }
 }
 

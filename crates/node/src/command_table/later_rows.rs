@@ -1,11 +1,13 @@
-//! The commands on keys that 7.0 does not have, each with the change that brought it. Rules: DV-82.
+//! The commands that Redis 7.0 lacks, each with the change that adds it. Rules: DV-82, DV-90.
 
 use rcsim_protocol::Change::{
-    self, FieldsAreSetWithExpiry, FieldsAreTaken, FieldsExpire, KeysAreSetWithExpiry,
+    self, ClustersAreScanned, CommandLogs, DelifeqDeletes, DisksAreWaitedFor, FieldsAreSetWithExpiry,
+    FieldsAreTaken, FieldsExpire, HotKeysAreTracked, KeysAreSetWithExpiry, StreamsHaveDeletePolicies,
+    StreamsHaveProducers, TargetsFetchSlots, ValuesHaveDigests,
 };
 
 use crate::command_table::key_places::{COUNTED_PAIRS, KeyPlaces, one};
-use crate::command_table::{Declaration, data};
+use crate::command_table::{Declaration, container, data, not_simulated, session, subcommands};
 use crate::data::Data;
 
 const READ: KeyPlaces = one("RO access");
@@ -13,12 +15,23 @@ const UPDATE: KeyPlaces = one("RW update");
 
 /// In the order of their names.
 #[rustfmt::skip]
-pub(crate) const LATER_COMMANDS: &[(Change, Declaration)] = &[
+pub(super) const LATER_COMMANDS: &[(Change, Declaration)] = &[
+    (
+        ClustersAreScanned,
+        not_simulated("clusterscan", -2, "readonly @keyspace")
+            .keys(one("not_key"))
+            .tips("nondeterministic_output request_policy:special response_policy:special"),
+    ),
+    (CommandLogs, container("commandlog", subcommands::COMMANDLOG)),
+    (ValuesHaveDigests, data("delex", -2, "write fast @string", one("RW delete variable_flags"), Data::delex_command)),
+    (DelifeqDeletes, data("delifeq", 3, "write fast @string", one("RM delete"), Data::delifeq_command)),
+    (ValuesHaveDigests, data("digest", 2, "readonly fast @string", READ, Data::digest_command)),
     (FieldsExpire, data("hexpire", -6, "write fast @hash", UPDATE, Data::hexpire_command)),
     (FieldsExpire, data("hexpireat", -6, "write fast @hash", UPDATE, Data::hexpireat_command)),
     (FieldsExpire, data("hexpiretime", -5, "readonly fast @hash", READ, Data::hexpiretime_command)),
     (FieldsAreTaken, data("hgetdel", -5, "write fast @hash", one("RW access delete"), Data::hgetdel_command)),
     (FieldsAreSetWithExpiry, data("hgetex", -5, "write fast @hash", one("RW access update"), Data::hgetex_command)),
+    (HotKeysAreTracked, container("hotkeys", subcommands::HOTKEYS)),
     (FieldsExpire, data("hpersist", -5, "write fast @hash", UPDATE, Data::hpersist_command)),
     (FieldsExpire, data("hpexpire", -6, "write fast @hash", UPDATE, Data::hpexpire_command)),
     (FieldsExpire, data("hpexpireat", -6, "write fast @hash", UPDATE, Data::hpexpireat_command)),
@@ -31,4 +44,19 @@ pub(crate) const LATER_COMMANDS: &[(Change, Declaration)] = &[
         data("msetex", -4, "write denyoom movablekeys @string", COUNTED_PAIRS, Data::msetex_command)
             .tips("request_policy:multi_shard response_policy:all_succeeded"),
     ),
+    (TargetsFetchSlots, not_simulated("trimslots", -5, "write @keyspace @dangerous")),
+    (
+        DisksAreWaitedFor,
+        session("waitaof", 4, "blocking @connection", |node, client, command, cx| {
+            node.server.waitaof_command(client, command, &mut node.data, cx)
+        })
+        .tips("request_policy:all_shards response_policy:agg_min"),
+    ),
+    (
+        StreamsHaveDeletePolicies,
+        data("xackdel", -6, "write fast @stream", one("RW update delete"), Data::xackdel_command),
+    ),
+    (StreamsHaveProducers, not_simulated("xcfgset", -2, "write fast @stream").keys(UPDATE)),
+    (StreamsHaveDeletePolicies, data("xdelex", -5, "write fast @stream", one("RW delete"), Data::xdelex_command)),
+    (StreamsHaveProducers, not_simulated("xidmprecord", 5, "write denyoom fast @stream").keys(UPDATE)),
 ];

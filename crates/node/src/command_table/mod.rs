@@ -5,9 +5,10 @@
 //!
 //! | file | what is in it |
 //! |---|---|
-//! | `rows`, `later_rows` | the commands, each declared once: those of 7.0, and later ones on keys |
+//! | `rows`, `later_rows` | the commands, each declared once: those of 7.0, and later ones |
+//! | `revisions` | later changes to the flags, tips or arity of a row |
 //! | `subcommands` | the subcommands of ACL, CLIENT, CONFIG and the like |
-//! | `find` | finding a command by its words |
+//! | `find` | the table of each version, and lookup by name |
 //! | `flags`, `key_places` | what is to be known of it before it runs |
 //! | `docs` | what COMMAND DOCS tells |
 
@@ -16,11 +17,11 @@ pub(crate) mod find;
 pub(crate) mod flags;
 pub(crate) mod key_places;
 mod later_rows;
+mod revisions;
 mod rows;
 mod subcommands;
 
-pub(crate) use later_rows::LATER_COMMANDS;
-pub(crate) use rows::COMMANDS;
+pub(crate) use find::CommandTable;
 
 use rcsim_protocol::{Command, Reply};
 
@@ -54,10 +55,12 @@ pub(crate) enum CommandHandler {
     Session(SessionHandler),
     /// Only its subcommands run.
     Container,
+    /// The real server has the command; the node lists it in COMMAND and ACL CAT, and refuses to run it.
+    NotSimulated,
 }
 
 /// One command of the table.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Declaration {
     /// Its name, in lower case; of a subcommand with the command before it: `config|get`.
     pub(crate) name: &'static str,
@@ -139,7 +142,31 @@ const fn container(name: &'static str, subcommands: &'static [Declaration]) -> D
     }
 }
 
+const fn not_simulated(name: &'static str, arity: i32, flags: &str) -> Declaration {
+    Declaration { arity, flags: Flags::of(flags), run: CommandHandler::NotSimulated, ..container(name, &[]) }
+}
+
 impl Declaration {
+    /// Whether the node can run the command, or one of its subcommands.
+    pub(crate) fn is_simulated(&self) -> bool {
+        match self.run {
+            CommandHandler::NotSimulated => false,
+            CommandHandler::Container => self.subcommands.iter().any(Declaration::is_simulated),
+            _ => true,
+        }
+    }
+
+    /// The command, followed by its subcommands.
+    pub(crate) fn with_subcommands(&self) -> impl Iterator<Item = &Declaration> {
+        std::iter::once(self).chain(self.subcommands)
+    }
+
+    /// The subcommand with this name.
+    #[inline(never)]
+    pub(crate) fn find_subcommand(&self, name: &[u8]) -> Option<&'static Declaration> {
+        self.subcommands.iter().find(|known| known.last_name().as_bytes().eq_ignore_ascii_case(name))
+    }
+
     /// Its flags.
     pub(crate) fn flags(&self) -> Flags {
         self.flags

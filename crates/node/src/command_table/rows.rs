@@ -4,10 +4,12 @@
 use rcsim_protocol::Reply;
 
 use crate::command_table::key_places::{
-    MIGRATED, NONE, SORTED, SORTED_ONLY, all, all_but_last, both, counted, one, one_and_store, pairs,
+    MIGRATED, NONE, SORTED, SORTED_ONLY, all, all_but_last, both, counted, one, one_and_store, one_at, pairs,
     result_and_all, result_and_counted, source_and_destination, streams, two,
 };
-use crate::command_table::{Declaration, container, data, server, session, subcommands, waiting};
+use crate::command_table::{
+    Declaration, container, data, not_simulated, server, session, subcommands, waiting,
+};
 use crate::commands::{cluster, dispatch, publish, scripts, shutdown};
 use crate::data::Data;
 use crate::data::commands::stream_reads::parse_block_deadline;
@@ -23,7 +25,7 @@ const NO_REPLICAOF: &str = "REPLICAOF not allowed in cluster mode.";
 const NO_FAILOVER: &str = "FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.";
 
 /// All commands, in the order of their names.
-pub(crate) const COMMANDS: &[Declaration] = &[
+pub(super) const COMMANDS: &[Declaration] = &[
     container("acl", subcommands::ACL),
     data("append", 3, "write denyoom fast @string", one("RW insert"), Data::append_command),
     session("asking", 1, "fast @connection", |node, client, _, _| node.server.asking_command(client)),
@@ -37,7 +39,9 @@ pub(crate) const COMMANDS: &[Declaration] = &[
         node.data.bgrewriteaof_command(node.server.is_in_exec_or_script(), cx)
     }),
     server("bgsave", -1, "admin noscript no_async_loading", |node, command, cx| {
-        node.data.bgsave_command(command, node.server.is_in_exec_or_script(), cx)
+        let inside_exec = node.server.is_in_exec_or_script();
+        let (data, host) = &mut node.split_data();
+        data.bgsave_command(command, inside_exec, host, cx)
     }),
     data("bitcount", -2, "readonly @bitmap", one("RO access"), Data::bitcount_command),
     data(
@@ -307,6 +311,7 @@ pub(crate) const COMMANDS: &[Declaration] = &[
     data("pexpiretime", 2, "readonly fast @keyspace", one("RO access"), Data::pexpiretime_command),
     data("pfadd", -2, "write denyoom fast @hyperloglog", one("RW insert"), Data::pfadd_command),
     data("pfcount", -2, "readonly @hyperloglog may_replicate", all("RW access"), Data::pfcount_command),
+    not_simulated("pfdebug", 3, "write denyoom admin @hyperloglog").keys(one_at(2, "RW access")),
     data(
         "pfmerge",
         -2,
@@ -410,14 +415,14 @@ pub(crate) const COMMANDS: &[Declaration] = &[
     data(
         "sort",
         -2,
-        "write denyoom movablekeys @set @sortedset @list @dangerous",
+        "write denyoom movablekeys key_patterns @set @sortedset @list @dangerous",
         SORTED,
         Data::sort_command,
     ),
     data(
         "sort_ro",
         -2,
-        "readonly movablekeys @set @sortedset @list @dangerous",
+        "readonly movablekeys key_patterns @set @sortedset @list @dangerous",
         SORTED_ONLY,
         Data::sort_ro_command,
     ),

@@ -3,10 +3,10 @@
 use rcsim_protocol::{Change, Reply};
 
 use crate::command_table::key_places::one_at;
-use crate::command_table::{Declaration, server, session};
+use crate::command_table::{Declaration, not_simulated, server, session};
 use crate::commands::config::config_set;
 use crate::server::clients::SubscriptionKind::{Channel, Shard};
-use crate::server::commands::{acl, client, config, memory, module, monitoring, pubsub};
+use crate::server::commands::{acl, client, command_log, config, memory, module, monitoring, pubsub};
 use crate::server::scripts;
 use crate::text::wording::help;
 
@@ -63,8 +63,12 @@ pub(super) const CLIENT: &[Declaration] = &[
     session("client|kill", -3, "admin noscript loading stale @connection", |node, client, command, cx| {
         node.with_server(|server, parts| server.client_kill(client, command, parts, cx))
     }),
-    server("client|list", -2, "admin noscript loading stale @connection", |node, command, cx| {
-        node.server.client_list(command, &node.data, &node.cluster, cx)
+    session("client|list", -2, "admin noscript loading stale @connection", |node, client, command, cx| {
+        Some(
+            node.server
+                .client_list(client, command, &node.data, &node.cluster, cx)
+                .unwrap_or_else(|error| error),
+        )
     })
     .tips("nondeterministic_output"),
     session("client|no-evict", 3, "admin noscript loading stale @connection", |node, client, command, _| {
@@ -93,8 +97,8 @@ pub(super) const CLIENT: &[Declaration] = &[
     }),
 ];
 
-/// Rows that Redis 7.0 lacks, each with the change that adds it.
-pub(super) const LATER_CLIENT: &[(Change, Declaration)] = &[
+/// The subcommands of CLIENT and SCRIPT that Redis 7.0 lacks, each with the change that adds it.
+pub(super) const LATER: &[(Change, Declaration)] = &[
     (
         Change::LibrariesAreNamed,
         session("client|setinfo", 4, "noscript loading stale @connection", |node, client, command, _| {
@@ -112,6 +116,11 @@ pub(super) const LATER_CLIENT: &[(Change, Declaration)] = &[
         session("client|capa", -3, "noscript loading stale @connection", |node, client, command, _| {
             node.server.client_capa(client, command)
         }),
+    ),
+    (Change::ImportMode, not_simulated("client|import-source", 3, "noscript loading stale @connection")),
+    (
+        Change::ScriptsAreShown,
+        server("script|show", 3, "noscript @scripting", |node, command, _| node.server.script_show(command)),
     ),
 ];
 
@@ -281,12 +290,6 @@ pub(super) const SCRIPT: &[Declaration] = &[
     .tips("request_policy:all_nodes response_policy:all_succeeded"),
 ];
 
-/// Rows that Redis 7.0 lacks, each with the change that adds it.
-pub(super) const LATER_SCRIPT: &[(Change, Declaration)] = &[(
-    Change::ScriptsAreShown,
-    server("script|show", 3, "noscript @scripting", |node, command, _| node.server.script_show(command)),
-)];
-
 pub(super) const SLOWLOG: &[Declaration] = &[
     server("slowlog|get", -2, "admin loading stale", |node, command, _| node.server.slowlog_get(command))
         .tips("request_policy:all_nodes nondeterministic_output"),
@@ -299,10 +302,25 @@ pub(super) const SLOWLOG: &[Declaration] = &[
         .tips("request_policy:all_nodes response_policy:all_succeeded"),
 ];
 
-/// Rows that Redis 7.0 lacks, each with the change that adds it.
-pub(super) const LATER_SERVER_COMMANDS: &[(Change, Declaration)] = &[(
-    Change::DisksAreWaitedFor,
-    session("waitaof", 4, "@connection", |node, client, command, cx| {
-        node.server.waitaof_command(client, command, &mut node.data, cx)
-    }),
-)];
+const COMMAND_LOG_FLAGS: &str = "admin loading stale";
+
+pub(super) const COMMANDLOG: &[Declaration] = &[
+    server("commandlog|get", 4, COMMAND_LOG_FLAGS, |node, command, _| node.server.commandlog_get(command))
+        .tips("request_policy:all_nodes nondeterministic_output"),
+    server("commandlog|help", 2, "loading stale", |node, _, _| Ok(help(command_log::HELP, node.version()))),
+    server("commandlog|len", 3, COMMAND_LOG_FLAGS, |node, command, _| node.server.commandlog_len(command))
+        .tips("request_policy:all_nodes response_policy:agg_sum nondeterministic_output"),
+    server("commandlog|reset", 3, COMMAND_LOG_FLAGS, |node, command, _| {
+        node.server.commandlog_reset(command)
+    })
+    .tips("request_policy:all_nodes response_policy:all_succeeded"),
+];
+
+pub(super) const HOTKEYS: &[Declaration] = &[
+    not_simulated("hotkeys|get", 2, "admin noscript")
+        .tips("nondeterministic_output request_policy:special response_policy:special"),
+    not_simulated("hotkeys|help", 2, "loading stale"),
+    not_simulated("hotkeys|reset", 2, "admin noscript").tips("request_policy:special"),
+    not_simulated("hotkeys|start", -2, "admin noscript").tips("request_policy:special"),
+    not_simulated("hotkeys|stop", 2, "admin noscript").tips("request_policy:special"),
+];

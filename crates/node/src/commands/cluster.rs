@@ -46,9 +46,13 @@ pub(crate) const SUBCOMMANDS: &[Declaration] = &[
 
 /// Subcommands that later versions have, each with the change that brought it.
 pub(crate) const LATER: &[(Change, Declaration)] = &[
-    (Change::ShardIds, server("cluster|myshardid", 2, "stale", run)),
-    (Change::ReplicaCanLeave, server("cluster|replicate", -4, "admin stale no_async_loading", run)),
-    (Change::SlotsAreCounted, server("cluster|slot-stats", -4, "loading stale", run)),
+    (Change::ShardIds, server("cluster|myshardid", 2, "stale", run).tips("nondeterministic_output")),
+    (Change::ReplicaCanLeave, server("cluster|replicate", -3, "admin stale no_async_loading", run)),
+    (
+        Change::SlotsAreCounted,
+        server("cluster|slot-stats", -4, "loading stale", run)
+            .tips("nondeterministic_output request_policy:all_shards"),
+    ),
     (
         Change::SlotsAreFlushed,
         data(
@@ -63,11 +67,21 @@ pub(crate) const LATER: &[(Change, Declaration)] = &[
         Change::SlotsMoveWhole,
         server("cluster|migrateslots", -4, "admin stale no_async_loading", migrateslots),
     ),
-    (Change::SlotsMoveWhole, server("cluster|cancelslotmigrations", 2, "admin stale", cancelslotmigrations)),
-    (Change::SlotsMoveWhole, server("cluster|getslotmigrations", 2, "admin stale", getslotmigrations)),
+    (
+        Change::SlotsMoveWhole,
+        server("cluster|cancelslotmigrations", 2, "admin stale no_async_loading", cancelslotmigrations),
+    ),
+    (
+        Change::SlotsMoveWhole,
+        server("cluster|getslotmigrations", 2, "admin stale no_async_loading", getslotmigrations),
+    ),
     (Change::SlotsMoveWhole, session("cluster|syncslots", -3, "admin stale no_async_loading", syncslots)),
-    (Change::TargetsFetchSlots, server("cluster|migration", -4, "admin stale", migration)),
-    (Change::TargetsFetchSlots, session("cluster|syncslots", -3, "admin stale no_async_loading", syncslots)),
+    (Change::TargetsFetchSlots, server("cluster|migration", -4, "admin stale no_async_loading", migration)),
+    (
+        Change::TargetsFetchSlots,
+        session("cluster|syncslots", -3, "admin stale no_async_loading", syncslots)
+            .tips("nondeterministic_output"),
+    ),
 ];
 
 /// Hands a subcommand to the cluster protocol.

@@ -10,6 +10,7 @@ use crate::context::Context;
 use crate::input::ConnectionId;
 use crate::node::Node;
 use crate::server::commands::wait::AckWaitCheck;
+use crate::text::arguments::not_simulated;
 
 /// Processes a command that has just arrived, or queues it if its client is blocked.
 #[inline]
@@ -62,10 +63,12 @@ pub(super) fn call_handler(
         ),
         CommandHandler::Server(run) => Some(run(node, command, cx).unwrap_or_else(|error| error)),
         CommandHandler::Session(run) => run(node, connection, command, cx),
+        CommandHandler::NotSimulated => {
+            Some(not_simulated(declaration.name.to_uppercase().replace('|', " ")))
+        }
         CommandHandler::Container => panic!("{command} has no subcommand, and its arity let it pass"),
     };
-    let has_failed = reply.as_ref().is_some_and(Reply::is_error);
-    node.with_server(|server, parts| server.end_call(call, has_failed, parts, cx));
+    node.with_server(|server, parts| server.end_call(call, reply.as_ref(), parts, cx));
     reply
 }
 

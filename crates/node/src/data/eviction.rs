@@ -10,7 +10,7 @@ use rcsim_protocol::Command;
 use rcsim_protocol::settings::MaxmemoryPolicy;
 
 use super::keyspace::{Among, Bytes, FrequencyRules, KeyChange};
-use crate::command_table::find::may_need_memory;
+use crate::command_table::CommandTable;
 use crate::context::Context;
 use crate::data::Data;
 
@@ -94,7 +94,8 @@ impl Data {
     ) -> bool {
         let fits = !self.exceeds_maxmemory()
             || self.evict_keys(cx)
-            || command.is_some_and(|command| !may_need_memory(command));
+            || command
+                .is_some_and(|command| !CommandTable::of(self.behaviour.version).may_need_memory(command));
         self.replication.strayed |= !fits;
         fits
     }

@@ -6,7 +6,7 @@
 
 use rcsim_protocol::Command;
 
-use crate::command_table::find;
+use crate::command_table::CommandTable;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, KeyChange};
 
@@ -50,7 +50,8 @@ impl Data {
         if self.keyspace.has_journal() {
             let records = self.keyspace.take_key_events();
             if !records.is_empty() {
-                self.notices.extend(build_key_notices(command, records));
+                let row = CommandTable::of(self.behaviour.version).look_up_name(command);
+                self.notices.extend(build_key_notices(row.map_or("", |row| row.name), command, records));
             }
         }
     }
@@ -70,8 +71,11 @@ impl Data {
     }
 }
 
-fn build_key_notices(command: &Command, records: Vec<(KeyChange, Bytes)>) -> Vec<KeyNotice> {
-    let name = find::look_up_any(command).map_or("", |declaration| declaration.name);
+fn build_key_notices(
+    name: &'static str,
+    command: &Command,
+    records: Vec<(KeyChange, Bytes)>,
+) -> Vec<KeyNotice> {
     let is_upkeep = |change| matches!(change, KeyChange::Expired | KeyChange::Evicted | KeyChange::Missed);
     // These commands delete the destination key first, which raises no event of its own.
     let replaced = match name {
@@ -145,7 +149,7 @@ fn build_key_notice(change: KeyChange, key: Bytes, author: Option<Author<'_>>) -
     let is_changed = match author.map(|author| author.name) {
         Some("xgroup|create") if change == KeyChange::Created => true,
         Some(name) if change == KeyChange::Written && name.starts_with('x') => {
-            matches!(name, "xadd" | "xdel" | "xtrim")
+            matches!(name, "xadd" | "xdel" | "xdelex" | "xackdel" | "xtrim")
         }
         _ => is_changed,
     };
@@ -193,6 +197,7 @@ fn event_for_write(Author { name, command, is_first }: Author<'_>) -> Option<Key
         | "zunionstore" | "zrangestore" | "geosearchstore" => ('z', name),
         "georadius" | "georadiusbymember" => ('z', "georadiusstore"),
         "xadd" | "xdel" | "xsetid" | "xtrim" => ('t', name),
+        "xdelex" | "xackdel" => ('t', "xdel"),
         "xgroup|create" => ('t', "xgroup-create"),
         "xgroup|createconsumer" => ('t', "xgroup-createconsumer"),
         "xgroup|delconsumer" => ('t', "xgroup-delconsumer"),

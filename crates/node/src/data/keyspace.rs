@@ -39,8 +39,8 @@ pub use self::list::{ListValue, Side};
 pub use self::set::{SetForm, SetLimits, SetValue};
 pub use self::sorted_set::SortedSetValue;
 pub use self::stream::{
-    ConsumerGroup, EntryId, NodeLimits, PendingEntry, StreamConsumer, StreamNode, StreamRecord, StreamTrim,
-    StreamValue, TrimTo,
+    ConsumerGroup, DeletePolicy, EntryId, NodeLimits, PendingEntry, StreamConsumer, StreamNode, StreamRecord,
+    StreamTrim, StreamValue, TrimTo,
 };
 pub(crate) use self::usage::FrequencyRules;
 use self::usage::UseClock;

@@ -10,7 +10,7 @@ use litemap::LiteMap;
 use rcsim_protocol::{Command, Slot, SlotSet, key_slot};
 
 use super::replication::StreamChunk;
-use crate::command_table::find::look_up_any;
+use crate::command_table::CommandTable;
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::commands::rebuild::commands_to_recreate_key;
@@ -193,7 +193,10 @@ impl Data {
     /// Queues a write for the export that contains its slot. Commands without keys, such as MULTI, are skipped: the
     /// target hides the slots until they are complete.
     pub(super) fn queue_write_for_exports(&mut self, command: &Command) {
-        let keys = look_up_any(command).and_then(|known| known.keys.of(command).next().map(key_slot));
+        let keys = CommandTable::of(self.behaviour.version)
+            .look_up_name(command)
+            .ok()
+            .and_then(|known| known.keys.of(command).next().map(key_slot));
         let Some(slot): Option<Slot> = keys else { return };
         for (_, export) in &mut self.exports {
             if export.has_snapshot_started() && export.slots.contains(slot) {

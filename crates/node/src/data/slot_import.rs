@@ -5,7 +5,7 @@
 
 use rcsim_protocol::{Command, SlotSet, key_slot};
 
-use crate::command_table::find::may_need_memory;
+use crate::command_table::CommandTable;
 use crate::context::Context;
 use crate::data::Data;
 
@@ -32,7 +32,9 @@ impl Data {
 
     /// Applies and propagates a write from the migration's source. Returns false if `maxmemory` leaves no room for it.
     pub(crate) fn apply_imported_write(&mut self, command: &Command, cx: &mut Context<'_>) -> bool {
-        let fits = !self.exceeds_maxmemory() || self.evict_keys(cx) || !may_need_memory(command);
+        let fits = !self.exceeds_maxmemory()
+            || self.evict_keys(cx)
+            || !CommandTable::of(self.behaviour.version).may_need_memory(command);
         if fits {
             if let Some(usual) = self.settings.rename_command.with_usual_name(command) {
                 self.apply_write(&usual);

@@ -93,6 +93,8 @@ pub(crate) struct Server {
     tracking: Tracking,
     stats: Stats,
     slow_log: SlowLog,
+    large_requests: SlowLog,
+    large_replies: SlowLog,
     /// The samples of the latency monitor, by event.
     latencies: LiteMap<&'static str, EventSamples>,
     /// MONITOR lines that have not been sent yet.
@@ -132,6 +134,8 @@ impl Server {
             tracking: Tracking::default(),
             stats: Stats::default(),
             slow_log: SlowLog::default(),
+            large_requests: SlowLog::default(),
+            large_replies: SlowLog::default(),
             latencies: LiteMap::new(),
             monitored: Vec::new(),
             slept_us: 0,

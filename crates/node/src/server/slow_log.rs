@@ -1,6 +1,7 @@
 //! The slow log: the latest slow commands, or all commands if `slowlog-log-slower-than` is 0.
 //!
-//! Only DEBUG SLEEP and scripts take time in the simulation.
+//! Only DEBUG SLEEP and scripts take time in the simulation. The logs of large requests and replies in Valkey have the same
+//! form, with bytes instead of microseconds.
 
 use std::collections::VecDeque;
 
@@ -17,7 +18,8 @@ const SECRET: [&str; 3] = ["masterauth", "masteruser", "requirepass"];
 struct SlowLogEntry {
     id: i64,
     at_s: i64,
-    micros: u64,
+    /// The duration in µs, or the size in bytes.
+    amount: u64,
     words: Vec<Vec<u8>>,
     client: String,
     client_name: String,
@@ -36,11 +38,11 @@ impl SlowLog {
         &mut self,
         command: &Command,
         (client, client_name): (String, String),
-        (at_s, micros): (i64, u64),
+        (at_s, amount): (i64, u64),
         most: i64,
     ) {
         let (id, words) = (self.next_id, abbreviate_arguments(command));
-        self.entries.push_front(SlowLogEntry { id, at_s, micros, words, client, client_name });
+        self.entries.push_front(SlowLogEntry { id, at_s, amount, words, client, client_name });
         self.next_id += 1;
         self.entries.truncate(usize::try_from(most).unwrap_or(usize::MAX));
     }
@@ -59,7 +61,7 @@ impl SlowLog {
             Reply::Array(vec![
                 Reply::Integer(entry.id),
                 Reply::Integer(entry.at_s),
-                Reply::Integer(entry.micros.cast_signed()),
+                Reply::Integer(entry.amount.cast_signed()),
                 Reply::Array(entry.words.iter().map(Reply::bulk).collect()),
                 Reply::bulk(&entry.client),
                 Reply::bulk(&entry.client_name),

@@ -326,6 +326,18 @@ directives! {
     "slowlog-max-len" or "commandlog-slow-execution-max-len" =>
         slowlog_max_len: i64 = "128", Count(0, I64), AtRunTime, Live,
         "how many commands the slow log keeps";
+    "commandlog-request-larger-than" =>
+        commandlog_request_larger_than: i64 = "1048576", Count(-1, I64), AtRunTime, Live,
+        "the size in bytes from which COMMANDLOG records a request; -1 means never" since - Valkey81;
+    "commandlog-reply-larger-than" =>
+        commandlog_reply_larger_than: i64 = "1048576", Count(-1, I64), AtRunTime, Live,
+        "the size in bytes from which COMMANDLOG records a reply; -1 means never" since - Valkey81;
+    "commandlog-large-request-max-len" =>
+        commandlog_large_request_max_len: i64 = "128", Count(0, I64), AtRunTime, Live,
+        "how many large requests COMMANDLOG keeps" since - Valkey81;
+    "commandlog-large-reply-max-len" =>
+        commandlog_large_reply_max_len: i64 = "128", Count(0, I64), AtRunTime, Live,
+        "how many large replies COMMANDLOG keeps" since - Valkey81;
     "latency-monitor-threshold" => latency_monitor_threshold: i64 = "0", Milliseconds(0, I64), AtRunTime, Live,
         "the minimum duration of a command that LATENCY records; 0 turns it off";
     "latency-tracking" => latency_tracking: bool = "yes", YesNo, AtRunTime, Live,

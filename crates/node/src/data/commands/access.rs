@@ -7,7 +7,7 @@
 
 use rcsim_protocol::{Change, Command, Reply, Rule, Version};
 
-use crate::command_table::{CommandHandler, DataHandler, find};
+use crate::command_table::{CommandHandler, CommandTable, DataHandler};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::chance::Chooser;
@@ -44,6 +44,8 @@ pub(crate) struct Execution {
     pub(in crate::data) chooser: Chooser,
     /// Whether the client uses RESP3.
     speaks_resp3: bool,
+    /// Whether the ACL keeps the client from reading some keys, which rules out the patterns of SORT.
+    has_unreadable_keys: bool,
 }
 
 /// Returns the collection in an entry, or a WRONGTYPE error.
@@ -60,8 +62,7 @@ pub(in crate::data) fn as_collection<C: Collection>(entry: Option<&KeyEntry>) ->
 fn keeps_client_command_name(propagated: &Command, sent: &Command, version: Version) -> bool {
     let is = |name: &str| sent.is(0, name) && propagated.is(0, name);
     if is("set") {
-        let keeps_time = sent.is(3, "pxat") && version.has(Change::SetPxatKeepsName);
-        return !propagated.is(3, "pxat") || keeps_time || version.has(Change::SetExpiryKeepsName);
+        return !propagated.is(3, "pxat") || version.has(Change::SetExpiryKeepsName);
     }
     ["xadd", "xtrim", "restore", "restore-asking"].into_iter().any(is)
 }
@@ -70,6 +71,16 @@ impl Data {
     /// Sets the RESP version (2 or 3) of the client whose commands run next.
     pub(crate) fn set_protocol(&mut self, version: i64) {
         self.execution.speaks_resp3 = version > 2;
+    }
+
+    /// Records whether the ACL lets the client of the next command read all keys.
+    pub(crate) fn set_may_read_all_keys(&mut self, may_read: bool) {
+        self.execution.has_unreadable_keys = !may_read;
+    }
+
+    /// Whether the running command may read keys that it does not name.
+    pub(in crate::data) fn may_read_all_keys(&self) -> bool {
+        self.execution.replayed || !self.execution.has_unreadable_keys
     }
 
     /// Seeds the random choices of the next command.
@@ -130,14 +141,12 @@ impl Data {
     /// Replays a command from the replication stream or the AOF: without checks, reply or propagation. Commands that do
     /// not touch data are ignored.
     pub(in crate::data) fn apply_write(&mut self, command: &Command) {
-        let run = match find::look_up_name(command).map(|found| found.run) {
-            Ok(CommandHandler::Data(run)) => Some(run),
-            Ok(_) if command.is(0, "function") => Some(Data::replay_function_command as DataHandler),
-            Ok(_) => None,
-            Err(_) => find::post_7_0_data_handler(command)
-                .and_then(|(change, run)| self.behaviour.has(change).then_some(run)),
-        };
-        let Some(run) = run else { return };
+        let run: DataHandler =
+            match CommandTable::of(self.behaviour.version).look_up(command).map(|found| found.run) {
+                Ok(CommandHandler::Data(run)) => run,
+                Ok(_) if command.is(0, "function") => Data::replay_function_command,
+                _ => return,
+            };
         self.execution.replayed = true;
         self.keyspace.set_access_clock(self.clock.cached_s(), self.frequency_rules());
         // Its reply, an error included, is dropped: the master has answered the client.

@@ -1,10 +1,10 @@
 //! Strings as bitmaps: SETBIT, GETBIT, BITCOUNT, BITPOS, BITOP. Bit 0 is the most significant bit of the first byte.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply};
 
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, KeyEntry, StringForm, Value};
-use crate::text::arguments::{ReplyResult, integer, required_integer, syntax_error, word};
+use crate::text::arguments::{ReplyResult, integer, required_integer, syntax_error, text, word};
 
 /// Checks that a bit offset fits into a string of at most `longest` bytes.
 pub(super) fn bit_offset(word: Option<i64>, longest: usize) -> Result<usize, Reply> {
@@ -59,6 +59,56 @@ fn parse_bit_or_byte(command: &Command, index: usize) -> Result<bool, Reply> {
     }
 }
 
+/// The start and the end of a range as given, and whether they count bits instead of bytes.
+type Bounds = (i64, i64, bool);
+
+/// Parses `[start [end [BYTE | BIT]]]`, which begins at the argument `first`.
+fn parse_bounds(command: &Command, first: usize) -> Result<Bounds, Reply> {
+    if command.len() > first + 3 {
+        return Err(syntax_error());
+    }
+    let bound =
+        |index, default| if index < command.len() { required_integer(command, index) } else { Ok(default) };
+    Ok((
+        bound(first, 0)?,
+        bound(first + 1, -1)?,
+        first + 2 < command.len() && parse_bit_or_byte(command, first + 2)?,
+    ))
+}
+
+/// Computes one byte of the result of BITOP from the byte of the first source and the bytes of the other sources.
+type BitOperator = fn(u8, &[u8]) -> u8;
+
+/// Parses the operator of BITOP, and checks the number of sources; `has_more` allows those of Redis 8 (DV-91).
+fn parse_operator(command: &Command, has_more: bool) -> Result<BitOperator, Reply> {
+    fn union(bytes: &[u8]) -> u8 {
+        bytes.iter().fold(0, |all, byte| all | byte)
+    }
+    let (name, has_one_source) = (text(command, 1).to_ascii_uppercase(), command.len() == 4);
+    Ok(match &*name {
+        "AND" => |first, others| others.iter().fold(first, |all, byte| all & byte),
+        "OR" => |first, others| first | union(others),
+        "XOR" => |first, others| others.iter().fold(first, |all, byte| all ^ byte),
+        "NOT" if has_one_source => |first, _| !first,
+        "NOT" => return Err(Reply::err("BITOP NOT must be called with a single source key.")),
+        _ if !has_more => return Err(syntax_error()),
+        "DIFF" | "DIFF1" | "ANDOR" if has_one_source => {
+            return Err(Reply::err(format_args!(
+                "BITOP {name} must be called with at least two source keys."
+            )));
+        }
+        "DIFF" => |first, others| first & !union(others),
+        "DIFF1" => |first, others| !first & union(others),
+        "ANDOR" => |first, others| first & union(others),
+        "ONE" => |first, others| {
+            let count = |(once, twice): (u8, u8), byte: &u8| (once | byte, twice | once & byte);
+            let (once, twice) = others.iter().fold((first, 0), count);
+            once & !twice
+        },
+        _ => return Err(syntax_error()),
+    })
+}
+
 impl Data {
     pub(crate) fn getbit_command(&mut self, command: &Command) -> ReplyResult {
         let offset = bit_offset(integer(command, 2), self.max_string_length())?;
@@ -89,16 +139,13 @@ impl Data {
 
     /// `BITCOUNT key [start end [BYTE | BIT]]`
     pub(crate) fn bitcount_command(&mut self, command: &Command) -> ReplyResult {
-        let Some(bytes) = self.string_at(word(command, 1))? else { return Ok(Reply::Integer(0)) };
         let bounds = match command.len() {
-            2 => None,
-            4 | 5 => {
-                let (start, end) = (required_integer(command, 2)?, required_integer(command, 3)?);
-                Some((start, end, command.len() == 5 && parse_bit_or_byte(command, 4)?))
-            }
-            _ => return Err(syntax_error()),
+            3 if !self.behaviour.has(Change::BitcountEndIsOptional) => Err(syntax_error()),
+            _ => parse_bounds(command, 2),
         };
-        let (start, end, in_bits) = bounds.unwrap_or((0, -1, false));
+        let Some((bytes, (start, end, in_bits))) = self.read_bitmap(word(command, 1), bounds)? else {
+            return Ok(Reply::Integer(0));
+        };
         let range = BitRange::resolve(start, end, bytes.len(), in_bits);
         let count =
             range.map_or(0, |range| range.bytes(&bytes).map(|(_, byte)| i64::from(byte.count_ones())).sum());
@@ -111,13 +158,14 @@ impl Data {
         if !matches!(wanted, 0 | 1) {
             return Err(Reply::err("The bit argument must be 1 or 0."));
         }
-        let Some(bytes) = self.string_at(word(command, 1))? else { return Ok(Reply::Integer(-wanted)) };
-        if command.len() > 6 {
-            return Err(syntax_error());
-        }
-        let start = if command.len() > 3 { required_integer(command, 3)? } else { 0 };
-        let in_bits = command.len() == 6 && parse_bit_or_byte(command, 5)?;
-        let end = if command.len() > 4 { required_integer(command, 4)? } else { -1 };
+        // BITPOS checks the unit before the end.
+        let bounds = match command.len() {
+            6 if integer(command, 3).is_some() => parse_bit_or_byte(command, 5).and(parse_bounds(command, 3)),
+            _ => parse_bounds(command, 3),
+        };
+        let Some((bytes, (start, end, in_bits))) = self.read_bitmap(word(command, 1), bounds)? else {
+            return Ok(Reply::Integer(-wanted));
+        };
         let Some(range) = BitRange::resolve(start, end, bytes.len(), in_bits) else {
             return Ok(Reply::Integer(-1));
         };
@@ -135,19 +183,21 @@ impl Data {
         }))
     }
 
-    /// `BITOP AND | OR | XOR | NOT destination key...`
+    /// Looks up a bitmap, unless the version reports invalid `bounds` before that (DV-91). `None` for a missing key.
+    fn read_bitmap(
+        &mut self,
+        key: &[u8],
+        bounds: Result<Bounds, Reply>,
+    ) -> Result<Option<(Bytes, Bounds)>, Reply> {
+        match bounds {
+            Err(error) if self.behaviour.has(Change::BitRangesAreCheckedFirst) => Err(error),
+            _ => self.string_at(key)?.map(|bytes| Ok((bytes, bounds?))).transpose(),
+        }
+    }
+
+    /// `BITOP operator destination key...`
     pub(crate) fn bitop_command(&mut self, command: &Command) -> ReplyResult {
-        let combine: fn(u8, u8) -> u8 = match () {
-            () if command.is(1, "and") => |one, other| one & other,
-            () if command.is(1, "or") => |one, other| one | other,
-            () if command.is(1, "xor") => |one, other| one ^ other,
-            // NOT has a single source, so nothing is combined; the bits are inverted below.
-            () if command.is(1, "not") && command.len() == 4 => |one, _| one,
-            () if command.is(1, "not") => {
-                return Err(Reply::err("BITOP NOT must be called with a single source key."));
-            }
-            () => return Err(syntax_error()),
-        };
+        let combine = parse_operator(command, self.behaviour.has(Change::BitopHasMoreOperators))?;
         self.begin_reading_sources();
         let mut sources: Vec<Bytes> = Vec::new();
         for key in command.words().skip(3) {
@@ -160,10 +210,12 @@ impl Data {
             self.add_dirty(usize::from(was_there));
             return Ok(Reply::Integer(0));
         }
-        let turned = if command.is(1, "not") { 0xff } else { 0 };
+        let mut others = Vec::new();
         let combined = |index: usize| {
-            let bytes = sources.iter().map(|bytes| bytes.get(index).copied().unwrap_or(0));
-            bytes.reduce(combine).expect("there is a source") ^ turned
+            let byte = |bytes: &Bytes| bytes.get(index).copied().unwrap_or(0);
+            others.clear();
+            others.extend(sources[1..].iter().map(byte));
+            combine(byte(&sources[0]), &others)
         };
         let result: Vec<u8> = (0..len).map(combined).collect();
         self.look_up(key);

@@ -5,6 +5,7 @@
 use rcsim_protocol::{Change, Command, Reply};
 
 use crate::data::Data;
+use crate::data::keyspace::KeyChange;
 use crate::text::arguments::{ReplyResult, argument_for_error, required_integer, word};
 
 /// An expiry argument of a command: its index, its unit, and whether it is relative.
@@ -145,7 +146,12 @@ impl Data {
     pub(in crate::data) fn set_expiry_or_delete(&mut self, key: &[u8], until: i64, options: &[&[u8]]) {
         self.add_dirty(1);
         if self.expires_immediately(until) {
-            self.keyspace.remove(key);
+            if self.behaviour.has(Change::PastExpiryDeletes) {
+                self.keyspace.remove_with_reason(KeyChange::Expired, key);
+                self.counts.expired_keys += 1;
+            } else {
+                self.keyspace.remove(key);
+            }
             return self.propagate_as(&[self.expiry_delete_command(), key]);
         }
         self.keyspace.set_expiry(key, Some(until));

@@ -3,6 +3,7 @@
 pub(crate) mod access;
 mod bit_fields;
 mod bitmaps;
+mod comparisons;
 mod counted_keys;
 pub(crate) mod digest;
 mod expiry;
@@ -35,6 +36,7 @@ mod sorted_algebra;
 mod sorted_ranges;
 mod sorted_sets;
 mod stream_claims;
+mod stream_deletions;
 pub(crate) mod stream_groups;
 mod stream_ids;
 pub(crate) mod stream_info;

@@ -2,10 +2,10 @@
 //!
 //! Rules: AO-13, RB-1, RB-7. Texts were compared with a running 7.0.15.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply};
 
 use crate::context::Context;
-use crate::data::Data;
+use crate::data::{Data, DataHost};
 use crate::input::ConnectionId;
 use crate::text::arguments::{ReplyResult, syntax_error};
 
@@ -30,8 +30,12 @@ impl Data {
         &mut self,
         command: &Command,
         inside_exec: bool,
+        host: &mut impl DataHost,
         cx: &mut Context<'_>,
     ) -> ReplyResult {
+        if command.len() == 2 && command.is(1, "cancel") && self.behaviour.has(Change::SavesAreCancelled) {
+            return self.cancel_bgsave(host, cx);
+        }
         let schedule = command.len() == 2 && command.is(1, "schedule");
         if command.len() > 1 && !schedule {
             return Err(syntax_error());
@@ -51,6 +55,18 @@ impl Data {
         }
         self.start_bgsave(cx);
         Ok(Reply::simple("Background saving started"))
+    }
+
+    /// BGSAVE CANCEL (DV-95).
+    fn cancel_bgsave(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) -> ReplyResult {
+        if self.persistence.snapshots.child.is_some() {
+            self.kill_bgsave_child(host, cx);
+            Ok(Reply::simple("Background saving cancelled"))
+        } else if std::mem::take(&mut self.persistence.snapshots.is_scheduled) {
+            Ok(Reply::simple("Scheduled background saving cancelled"))
+        } else {
+            Err(Reply::err("Background saving is currently not in progress or scheduled"))
+        }
     }
 
     /// LASTSAVE: the Unix time of the last successful save, in seconds; initially the start time of the process.

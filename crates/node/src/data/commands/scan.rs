@@ -3,7 +3,7 @@
 //! Keys come in the [iteration order of the keyspace](crate::data::keyspace). COUNT limits the keys examined, before
 //! MATCH and TYPE filter them. Cursors are parsed as leniently as by `strtoul`.
 
-use rcsim_protocol::{Change, Command, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use crate::context::Context;
 use crate::data::Data;
@@ -14,18 +14,40 @@ use crate::text::pattern::matches;
 /// The number of keys that RANDOMKEY tries before it returns an expired one, if all keys have a TTL.
 const TRIES: usize = 100;
 
+/// The options that leave values out of the reply, each with the change that adds it and the command that takes it.
+const OMISSIONS: [(Change, &str, &str); 2] =
+    [(Change::ScansOmitValues, "NOVALUES", "HSCAN"), (Change::ScansOmitScores, "NOSCORES", "ZSCAN")];
+
 /// The options COUNT, MATCH and TYPE of the SCAN commands.
 pub(super) struct ScanFilter<'a> {
     pub(super) count: usize,
     pattern: Option<&'a [u8]>,
     kind: Option<&'a [u8]>,
+    /// NOVALUES or NOSCORES: only the names of the elements are returned (DV-92).
+    pub(super) omits_values: bool,
 }
 
 impl<'a> ScanFilter<'a> {
     /// Parses the options after the cursor, which is the argument at index `cursor`. Only SCAN itself accepts TYPE.
-    pub(super) fn parse(command: &'a Command, cursor: usize) -> Result<ScanFilter<'a>, Reply> {
-        let mut wanted = ScanFilter { count: 10, pattern: None, kind: None };
-        for index in (cursor + 1..command.len()).step_by(2) {
+    pub(super) fn parse(
+        command: &'a Command,
+        cursor: usize,
+        version: Version,
+    ) -> Result<ScanFilter<'a>, Reply> {
+        let mut wanted = ScanFilter { count: 10, pattern: None, kind: None, omits_values: false };
+        let mut indexes = cursor + 1..command.len();
+        while let Some(index) = indexes.next() {
+            let is_given = |(change, option, _): &&(Change, &str, &str)| {
+                version.has(*change) && command.is(index, option)
+            };
+            if let Some((_, option, name)) = OMISSIONS.iter().find(is_given) {
+                if !command.is(0, name) {
+                    return Err(Reply::err(format_args!("{option} option can only be used in {name}")));
+                }
+                wanted.omits_values = true;
+                continue;
+            }
+            indexes.next();
             let value = command.word(index + 1).ok_or_else(syntax_error)?;
             if command.is(index, "count") {
                 let count = usize::try_from(required_integer(command, index + 1)?);
@@ -90,7 +112,7 @@ impl Data {
 
     pub(crate) fn scan_command(&mut self, command: &Command) -> ReplyResult {
         let cursor = parse_cursor(word(command, 1)).ok_or_else(|| Reply::err("invalid cursor"))?;
-        let wanted = ScanFilter::parse(command, 1)?;
+        let wanted = ScanFilter::parse(command, 1, self.behaviour.version)?;
         if let Some(kind) = wanted.kind.filter(|_| self.behaviour.has(Change::TypesAreChecked)) {
             let known = ["string", "list", "set", "zset", "hash", "stream"];
             if !known.iter().any(|known| known.as_bytes().eq_ignore_ascii_case(kind)) {

@@ -53,8 +53,9 @@ impl Data {
         let reply = |next: usize, found: Vec<Reply>| {
             Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
         };
+        let version = self.behaviour.version;
         let Some(collection) = self.collection::<C>(word(command, 1))? else { return reply(0, Vec::new()) };
-        let wanted = ScanFilter::parse(command, 2)?;
+        let wanted = ScanFilter::parse(command, 2, version)?;
         let (len, is_packed) = shape(collection);
         let places = if is_packed {
             0..len
@@ -65,6 +66,7 @@ impl Data {
         let next = if is_packed { 0 } else { places.start };
         let elements = places.filter_map(|place| nth(collection, place, is_packed));
         let found = elements.filter(|(name, _)| wanted.fits(name));
+        let found = found.map(|(name, value)| (name, value.filter(|_| !wanted.omits_values)));
         reply(next, found.flat_map(|(name, value)| [Some(Reply::bulk(name)), value]).flatten().collect())
     }
 }

@@ -1,93 +1,48 @@
 //! SORT and SORT_RO on lists, sets and sorted sets.
 //!
-//! In cluster mode GET is refused, and BY accepts only a pattern without `*`, which means "do not sort".
+//! In cluster mode Redis 7.0 refuses GET, and BY accepts only a pattern without `*`, which means "do not sort". Later
+//! versions accept patterns whose hash tag keeps all their keys in the slot of the sorted key (DV-92).
 
 use std::cmp::Ordering;
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::slot::hash_tag;
+use rcsim_protocol::{Change, Command, Reply, key_slot};
 
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, ListValue, SortedSetValue, Value};
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word, wrong_type};
 use crate::text::numbers::float;
 
-struct SortOptions {
+/// The GET pattern that stands for the element itself.
+const ELEMENT: &[u8] = b"#";
+
+#[derive(Default)]
+struct SortOptions<'a> {
     descends: bool,
     by_text: bool,
     /// BY has a pattern without `*`, so the elements are not sorted.
     keeps_order: bool,
+    /// The BY pattern, which names the weight of each element.
+    weights: Option<&'a [u8]>,
+    /// The GET patterns, which name the values to return for each element.
+    outputs: Vec<&'a [u8]>,
     offset: i64,
     count: i64,
-    store: Option<Bytes>,
+    store: Option<&'a [u8]>,
 }
 
-impl SortOptions {
-    fn parse(command: &Command, may_store: bool) -> Result<SortOptions, Reply> {
-        let mut options = SortOptions {
-            descends: false,
-            by_text: false,
-            keeps_order: false,
-            offset: 0,
-            count: -1,
-            store: None,
-        };
-        let mut index = 2;
-        while index < command.len() {
-            let behind = command.len() - index - 1;
-            match () {
-                () if command.is(index, "asc") => options.descends = false,
-                () if command.is(index, "desc") => options.descends = true,
-                () if command.is(index, "alpha") => options.by_text = true,
-                () if command.is(index, "limit") && behind >= 2 => {
-                    options.offset = required_integer(command, index + 1)?;
-                    options.count = required_integer(command, index + 2)?;
-                    index += 2;
-                }
-                () if may_store && command.is(index, "store") && behind >= 1 => {
-                    index += 1;
-                    options.store = Some(word(command, index).into());
-                }
-                () if command.is(index, "by") && behind >= 1 => {
-                    index += 1;
-                    options.keeps_order = !word(command, index).contains(&b'*');
-                    if !options.keeps_order {
-                        return Err(Reply::err("BY option of SORT denied in Cluster mode."));
-                    }
-                }
-                () if command.is(index, "get") && behind >= 1 => {
-                    return Err(Reply::err("GET option of SORT denied in Cluster mode."));
-                }
-                () => return Err(syntax_error()),
-            }
-            index += 1;
-        }
-        Ok(options)
-    }
+/// Whether all keys that a pattern can name are in the slot of `key`: no wildcard comes before the end of its hash tag.
+fn stays_in_slot(pattern: &[u8], key: &[u8]) -> bool {
+    let literal = pattern.split(|byte| b"*?[\\".contains(byte)).next().unwrap_or_default();
+    let is_fixed = literal == pattern || hash_tag(literal) != literal;
+    is_fixed && key_slot(literal) == key_slot(key)
+}
 
-    fn sort(&self, elements: &mut [Bytes]) -> Result<(), Reply> {
-        if self.by_text {
-            elements.sort();
-        } else {
-            let number = |element: &Bytes| {
-                // Parse like `strtod`: a NUL byte ends the number, leading blanks are skipped, and an empty string is 0.
-                let digits = element.split(|byte| *byte == 0).next().unwrap_or_default().trim_ascii_start();
-                let number = if digits.is_empty() { Some(0.0) } else { float(digits) };
-                Some((number?, element.clone()))
-            };
-            let numbers: Option<Vec<(f64, Bytes)>> = elements.iter().map(number).collect();
-            let mut numbers =
-                numbers.ok_or_else(|| Reply::err("One or more scores can't be converted into double"))?;
-            numbers.sort_by(|(one, text), (other, text_of_other)| {
-                let by_number = one.partial_cmp(other).unwrap_or(Ordering::Equal);
-                by_number.then_with(|| text.cmp(text_of_other))
-            });
-            elements.iter_mut().zip(numbers).for_each(|(place, (_, element))| *place = element);
-        }
-        if self.descends {
-            elements.reverse();
-        }
-        Ok(())
-    }
+/// Parses a weight like `strtod`: a NUL byte ends the number, leading blanks are skipped, and an empty string is 0.
+fn parse_weight(text: &[u8]) -> Result<f64, Reply> {
+    let digits = text.split(|byte| *byte == 0).next().unwrap_or_default().trim_ascii_start();
+    let number = if digits.is_empty() { Some(0.0) } else { float(digits) };
+    number.ok_or_else(|| Reply::err("One or more scores can't be converted into double"))
 }
 
 impl Data {
@@ -100,42 +55,142 @@ impl Data {
     }
 
     fn sort_elements(&mut self, command: &Command, may_store: bool) -> ReplyResult {
-        let (options, key) = (SortOptions::parse(command, may_store)?, word(command, 1));
+        let (mut options, key) = (self.parse_sort_options(command, may_store)?, word(command, 1));
         self.begin_reading_sources();
-        let mut is_sorted_set = false;
-        let mut elements: Vec<Bytes> = match self.look_up(key).map(|entry| &entry.value) {
+        let value = self.look_up(key).map(|entry| &entry.value);
+        let mut elements: Vec<Bytes> = match value {
             None => Vec::new(),
             Some(Value::List(list)) => list.iter().cloned().collect(),
             Some(Value::Set(set)) => set.iter().cloned().collect(),
-            Some(Value::SortedSet(set)) => {
-                is_sorted_set = true;
-                set.iter().map(|(member, _)| member.clone()).collect()
-            }
+            Some(Value::SortedSet(set)) => set.iter().map(|(member, _)| member.clone()).collect(),
             Some(_) => return Err(wrong_type()),
         };
-        if is_sorted_set {
+        let is_set = matches!(value, Some(Value::Set(_)));
+        if matches!(value, Some(Value::SortedSet(_))) {
             // Redis converts a sorted set to a skiplist before SORT; OBJECT ENCODING shows this.
             self.keyspace.edit(key, |set: &mut SortedSetValue| {
                 set.unpack();
                 0
             });
         }
-        let len = elements.len();
+        if options.keeps_order && is_set && options.store.is_some() {
+            // A set has no order that a replica would reproduce, so it is sorted after all.
+            (options.keeps_order, options.by_text, options.weights) = (false, true, None);
+        }
         if !options.keeps_order {
-            options.sort(&mut elements)?;
-        } else if options.descends && is_sorted_set {
+            elements = self.sort_by_weight(elements, &options)?;
+        } else if options.descends && !is_set {
             elements.reverse();
         }
-        let start = usize::try_from(options.offset).unwrap_or(0).min(len);
-        let end = usize::try_from(options.count).map_or(len, |count| start.saturating_add(count).min(len));
-        let shown = elements[start..end].iter();
-        if let Some(key) = &options.store {
-            let result: ListValue = shown.cloned().collect();
-            let stored = result.len();
-            self.store_result(key, result);
+        let offset = usize::try_from(options.offset).unwrap_or(0);
+        let shown =
+            elements.into_iter().skip(offset).take(usize::try_from(options.count).unwrap_or(usize::MAX));
+        let patterns = if options.outputs.is_empty() { &[ELEMENT][..] } else { &options.outputs };
+        let mut values = Vec::new();
+        for element in shown {
+            values.extend(patterns.iter().map(|pattern| self.look_up_by_pattern(pattern, &element)));
+        }
+        if let Some(key) = options.store {
+            let stored = values.len();
+            self.store_result(key, values.into_iter().map(Option::unwrap_or_default).collect::<ListValue>());
             self.add_dirty(stored.max(1) - 1);
             return Ok(Reply::Integer(stored as i64));
         }
-        Ok(Reply::Array(shown.map(Reply::bulk).collect()))
+        Ok(Reply::Array(values.into_iter().map(|value| value.map_or(Reply::Null, Reply::bulk)).collect()))
+    }
+
+    fn parse_sort_options<'a>(
+        &self,
+        command: &'a Command,
+        may_store: bool,
+    ) -> Result<SortOptions<'a>, Reply> {
+        let mut options = SortOptions { count: -1, ..SortOptions::default() };
+        let mut index = 2;
+        while index < command.len() {
+            let (behind, argument) = (command.len() - index - 1, word(command, index + 1));
+            match () {
+                () if command.is(index, "asc") => options.descends = false,
+                () if command.is(index, "desc") => options.descends = true,
+                () if command.is(index, "alpha") => options.by_text = true,
+                () if command.is(index, "limit") && behind >= 2 => {
+                    options.offset = required_integer(command, index + 1)?;
+                    options.count = required_integer(command, index + 2)?;
+                    index += 2;
+                }
+                () if may_store && command.is(index, "store") && behind >= 1 => {
+                    options.store = Some(argument);
+                    index += 1;
+                }
+                () if command.is(index, "by") && behind >= 1 => {
+                    match argument.contains(&b'*') {
+                        true => self.check_pattern("BY", argument, word(command, 1))?,
+                        false => options.keeps_order = true,
+                    }
+                    options.weights = Some(argument);
+                    index += 1;
+                }
+                () if command.is(index, "get") && behind >= 1 => {
+                    self.check_pattern("GET", argument, word(command, 1))?;
+                    options.outputs.push(argument);
+                    index += 1;
+                }
+                () => return Err(syntax_error()),
+            }
+            index += 1;
+        }
+        Ok(options)
+    }
+
+    /// Checks that the keys which a BY or GET pattern names are in the slot of `key`, and that the client may read them.
+    fn check_pattern(&self, option: &str, pattern: &[u8], key: &[u8]) -> Result<(), Reply> {
+        let reason = match () {
+            () if !self.behaviour.has(Change::SortPatternsStayInSlot) => "in Cluster mode",
+            () if pattern != ELEMENT && !stays_in_slot(pattern, key) => {
+                "in Cluster mode when keys formed by the pattern may be in different slots"
+            }
+            () if !self.may_read_all_keys() => "due to insufficient ACL permissions",
+            () => return Ok(()),
+        };
+        Err(Reply::err(format_args!("{option} option of SORT denied {reason}.")))
+    }
+
+    /// Sorts elements by their weights. A missing weight is 0, or with ALPHA smaller than all strings.
+    fn sort_by_weight(
+        &mut self,
+        elements: Vec<Bytes>,
+        options: &SortOptions<'_>,
+    ) -> Result<Vec<Bytes>, Reply> {
+        let pattern = options.weights.unwrap_or(ELEMENT);
+        let weigh = |element: Bytes| (self.look_up_by_pattern(pattern, &element), element);
+        let mut weighed: Vec<(Option<Bytes>, Bytes)> = elements.into_iter().map(weigh).collect();
+        let directed = |order: Ordering| if options.descends { order.reverse() } else { order };
+        if options.by_text {
+            weighed.sort_by(|(one, _), (other, _)| directed(one.cmp(other)));
+            return Ok(weighed.into_iter().map(|(_, element)| element).collect());
+        }
+        let parse = |(weight, element): (Option<Bytes>, Bytes)| {
+            Ok((parse_weight(weight.as_deref().unwrap_or_default())?, element))
+        };
+        let mut numbers = weighed.into_iter().map(parse).collect::<Result<Vec<(f64, Bytes)>, Reply>>()?;
+        numbers.sort_by(|one, other| directed(one.partial_cmp(other).unwrap_or(Ordering::Equal)));
+        Ok(numbers.into_iter().map(|(_, element)| element).collect())
+    }
+
+    /// Reads the string that a pattern names for an element: the element replaces the first `*`, and a following
+    /// `->field` selects a field of a hash.
+    fn look_up_by_pattern(&mut self, pattern: &[u8], element: &Bytes) -> Option<Bytes> {
+        if pattern == ELEMENT {
+            return Some(Bytes::clone(element));
+        }
+        let star = pattern.iter().position(|byte| *byte == b'*')?;
+        let (prefix, rest) = (&pattern[..star], &pattern[star + 1..]);
+        let arrow = rest.windows(2).position(|pair| pair == b"->").filter(|arrow| arrow + 2 < rest.len());
+        let key = [prefix, element, &rest[..arrow.unwrap_or(rest.len())]].concat();
+        let now_ms = self.field_expiry_now_ms();
+        match (&self.look_up(&key)?.value, arrow.map(|arrow| &rest[arrow + 2..])) {
+            (Value::String(value), None) => Some(Bytes::clone(value)),
+            (Value::Hash(hash), Some(field)) if !hash.is_expired(field, now_ms) => hash.get(field).cloned(),
+            _ => None,
+        }
     }
 }

@@ -4,7 +4,7 @@ use rcsim_protocol::{Command, Reply};
 
 use crate::data::Data;
 use crate::data::keyspace::SortedSetValue;
-use crate::text::arguments::{ReplyResult, count, syntax_error, word};
+use crate::text::arguments::{ReplyResult, count, syntax_error, word, wrong_arity};
 use crate::text::numbers::{float, float_text};
 
 /// The options of ZADD.
@@ -148,15 +148,29 @@ impl Data {
     }
 
     pub(crate) fn zrank_command(&mut self, command: &Command) -> ReplyResult {
-        let set = self.collection::<SortedSetValue>(word(command, 1))?;
-        let rank = set.and_then(|set| set.rank(word(command, 2)));
-        Ok(rank.map_or(Reply::Null, |rank| Reply::Integer(rank as i64)))
+        self.find_rank(command, false)
     }
 
     pub(crate) fn zrevrank_command(&mut self, command: &Command) -> ReplyResult {
-        let set = self.collection::<SortedSetValue>(word(command, 1))?;
-        let rank = set.and_then(|set| Some(set.len() - 1 - set.rank(word(command, 2))?));
-        Ok(rank.map_or(Reply::Null, |rank| Reply::Integer(rank as i64)))
+        self.find_rank(command, true)
+    }
+
+    /// `ZRANK key member [WITHSCORE]`, or ZREVRANK. The arity of Redis 7.0 rules out the option (DV-92).
+    fn find_rank(&mut self, command: &Command, is_reversed: bool) -> ReplyResult {
+        let with_score = match command.len() {
+            3 => false,
+            4 if command.is(3, "withscore") => true,
+            4 => return Err(syntax_error()),
+            _ => return Err(wrong_arity(if is_reversed { "zrevrank" } else { "zrank" })),
+        };
+        let (set, member) = (self.collection::<SortedSetValue>(word(command, 1))?, word(command, 2));
+        let Some((len, rank, score)) =
+            set.and_then(|set| Some((set.len(), set.rank(member)?, set.score(member)?)))
+        else {
+            return Ok(if with_score { Reply::NullArray } else { Reply::Null });
+        };
+        let rank = Reply::Integer(if is_reversed { len - 1 - rank } else { rank } as i64);
+        Ok(if with_score { Reply::Array(vec![rank, self.score_reply(score)]) } else { rank })
     }
 
     pub(crate) fn zrandmember_command(&mut self, command: &Command) -> ReplyResult {

@@ -1,13 +1,14 @@
 //! Commands on the entries of one stream. XADD is propagated with the generated ID, and an approximate trim as an exact
 //! one (RP-3).
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
+use super::stream_deletions::parse_policy;
 use super::stream_ids::{
     entry_reply, id_reply, invalid_id, parse_id, parse_id_argument, parse_range_end, parse_range_start,
 };
 use crate::data::Data;
-use crate::data::keyspace::{Bytes, EntryId, KeyChange, StreamTrim, StreamValue, TrimTo};
+use crate::data::keyspace::{Bytes, DeletePolicy, EntryId, KeyChange, StreamTrim, StreamValue, TrimTo};
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word, wrong_arity};
 
 /// The ID argument of XADD.
@@ -31,10 +32,10 @@ struct EditOptions {
 }
 
 impl EditOptions {
-    fn parse(command: &Command, adds: bool) -> Result<EditOptions, Reply> {
+    fn parse(command: &Command, adds: bool, version: Version) -> Result<EditOptions, Reply> {
         let mut options =
             EditOptions { trim: None, trim_index: 0, creates: true, id: NewId::Any, end: command.len() };
-        let (mut limit, mut index) = (None, 2);
+        let (mut limit, mut policy, mut index) = (None, None, 2);
         while index < command.len() {
             let behind = command.len() - index - 1;
             let (by_length, by_id) = (command.is(index, "maxlen"), command.is(index, "minid"));
@@ -56,13 +57,24 @@ impl EditOptions {
                 } else {
                     TrimTo::Id(parse_id_argument(command, index)?)
                 };
-                (options.trim, options.trim_index) = (Some(StreamTrim { to, is_rough, most: 0 }), index);
+                (options.trim, options.trim_index) =
+                    (Some(StreamTrim { to, is_rough, most: 0, policy: DeletePolicy::default() }), index);
             } else if command.is(index, "limit") && behind >= 1 {
                 index += 1;
                 let most = usize::try_from(required_integer(command, index)?);
                 limit = Some(most.map_err(|_| Reply::err("The LIMIT argument must be >= 0."))?);
             } else if adds && command.is(index, "nomkstream") {
                 options.creates = false;
+            } else if let Some(given) = parse_policy(command, index)
+                && policy.is_none()
+                && version.has(Change::StreamsHaveDeletePolicies)
+            {
+                policy = Some(given);
+            } else if adds
+                && version.has(Change::StreamsHaveProducers)
+                && (command.is(index, "idmp") || command.is(index, "idmpauto"))
+            {
+                return Err(crate::text::arguments::not_simulated("XADD IDMP"));
             } else if adds {
                 (options.id, options.end) = (NewId::parse(word(command, index))?, index);
                 break;
@@ -71,6 +83,7 @@ impl EditOptions {
             }
             index += 1;
         }
+        options.trim = options.trim.map(|trim| StreamTrim { policy: policy.unwrap_or_default(), ..trim });
         options.apply_limit_option(limit, adds)
     }
 
@@ -132,7 +145,7 @@ impl Data {
     }
 
     pub(crate) fn xadd_command(&mut self, command: &Command) -> ReplyResult {
-        let mut options = EditOptions::parse(command, true)?;
+        let mut options = EditOptions::parse(command, true, self.behaviour.version)?;
         options.trim = options.trim.map(|trim| self.with_trim_limit(trim, command)).transpose()?;
         let fields: Vec<Bytes> = command.words().skip(options.end + 1).map(Bytes::from).collect();
         if fields.is_empty() || fields.len() % 2 == 1 {
@@ -173,7 +186,7 @@ impl Data {
     }
 
     pub(crate) fn xtrim_command(&mut self, command: &Command) -> ReplyResult {
-        let options = EditOptions::parse(command, false)?;
+        let options = EditOptions::parse(command, false, self.behaviour.version)?;
         let trim = options.trim.map(|trim| self.with_trim_limit(trim, command)).transpose()?;
         let key = word(command, 1);
         let (Some(_), Some(trim)) = (self.collection::<StreamValue>(key)?, trim) else {

@@ -3,8 +3,9 @@
 //! Some are propagated in another form: SET with a relative TTL as SET PXAT, GETDEL as DEL, GETEX as PEXPIREAT or
 //! PERSIST, and GETSET as SET (RP-3).
 
-use rcsim_protocol::{Change, Command, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
+use super::comparisons::Comparison;
 use super::expiry::Expiry;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, KeyChange, KeyEntry, StringForm, Value};
@@ -13,15 +14,16 @@ use crate::text::long_double::LongDouble;
 
 /// The options of SET.
 #[derive(Default)]
-struct SetOptions {
+struct SetOptions<'a> {
     only_new: bool,
     only_old: bool,
     get: bool,
     keep_ttl: bool,
     expiry: Option<Expiry>,
+    comparison: Option<Comparison<'a>>,
 }
 
-impl SetOptions {
+impl SetOptions<'_> {
     fn needs_existing_key(&self) -> bool {
         self.only_new || self.only_old || self.keep_ttl
     }
@@ -37,7 +39,11 @@ impl Data {
     }
 
     pub(crate) fn set_command(&mut self, command: &Command) -> ReplyResult {
-        let options = if command.len() > 3 { parse_set_options(command, 3)? } else { SetOptions::default() };
+        let options = if command.len() > 3 {
+            parse_set_options(command, 3, self.behaviour.version)?
+        } else {
+            SetOptions::default()
+        };
         let (key, value) = (word(command, 1), word(command, 2));
         let until = options.expiry.map(|expiry| expiry.time(command, self.clock.cached_ms)).transpose()?;
         let old = if options.get { Some(bulk(self.read_old_string(key)?)) } else { None };
@@ -52,6 +58,20 @@ impl Data {
             return Ok(old.unwrap_or(Reply::Null));
         }
         let kept = there.filter(|_| options.keep_ttl).and_then(|entry| entry.expires_at_ms);
+        if let Some(comparison) = options.comparison
+            && !comparison.is_met_by(self.string_at(key)?.as_deref())?
+        {
+            return Ok(old.unwrap_or(Reply::Null));
+        }
+        if let Some(until) = until
+            && self.behaviour.has(Change::PastExpiryDeletes)
+            && self.expires_immediately(until)
+        {
+            if self.keyspace.get(key).is_some() {
+                self.set_expiry_or_delete(key, until, &[]);
+            }
+            return Ok(old.unwrap_or_else(Reply::ok));
+        }
         match until.or(kept) {
             None => self.keyspace.insert_string(key, value),
             expires_at_ms => {
@@ -59,9 +79,11 @@ impl Data {
             }
         }
         self.add_dirty(1);
-        if let Some(until) = until {
+        if let Some((expiry, until)) = options.expiry.zip(until) {
             self.keyspace.note(KeyChange::Expires, key);
-            self.propagate_as(&[b"SET", key, value, b"PXAT", until.to_string().as_bytes()]);
+            if expiry.relative || expiry.seconds || !self.behaviour.has(Change::SetPxatKeepsName) {
+                self.propagate_as(&[b"SET", key, value, b"PXAT", until.to_string().as_bytes()]);
+            }
         } else if options.get {
             let is_get = |(index, word): &(usize, &[u8])| *index > 2 && word.eq_ignore_ascii_case(b"get");
             let kept = command.words().enumerate().filter(|word| !is_get(word)).map(|(_, word)| word);
@@ -181,8 +203,9 @@ impl Data {
                 Reply::err("wrong number of key-value pairs")
             });
         }
-        let options =
-            Some(parse_set_options(command, end)?).filter(|options| !options.get).ok_or_else(syntax_error)?;
+        let options = Some(parse_set_options(command, end, self.behaviour.version)?)
+            .filter(|options| !options.get && options.comparison.is_none())
+            .ok_or_else(syntax_error)?;
         let until = options.expiry.map(|expiry| expiry.time(command, self.clock.cached_ms)).transpose()?;
         let places = (2..end).step_by(2);
         let is_conditional = options.only_new || options.only_old;
@@ -330,16 +353,18 @@ fn resolve_byte_range(start: i64, end: i64, len: usize) -> std::ops::Range<usize
 }
 
 /// Parses the options of SET, starting with the argument at index `first`.
-fn parse_set_options(command: &Command, first: usize) -> Result<SetOptions, Reply> {
+fn parse_set_options(command: &Command, first: usize, version: Version) -> Result<SetOptions<'_>, Reply> {
     let mut options = SetOptions::default();
     let mut index = first;
     while index < command.len() {
         let expiry = Expiry::parse_option(command, index);
         let ends =
             options.expiry.zip(expiry).is_some_and(|(old, new)| !old.is_same_option(new)) || options.keep_ttl;
-        if command.is(index, "nx") && !options.only_old {
+        // Valkey takes no condition after IFEQ. Redis takes NX, XX, and the same comparison again.
+        let takes_condition = options.comparison.is_none() || version.has(Change::ValuesHaveDigests);
+        if command.is(index, "nx") && !options.only_old && takes_condition {
             options.only_new = true;
-        } else if command.is(index, "xx") && !options.only_new {
+        } else if command.is(index, "xx") && !options.only_new && takes_condition {
             options.only_old = true;
         } else if command.is(index, "get") {
             options.get = true;
@@ -347,6 +372,13 @@ fn parse_set_options(command: &Command, first: usize) -> Result<SetOptions, Repl
             options.keep_ttl = true;
         } else if expiry.is_some() && !ends {
             options.expiry = expiry;
+            index += 1;
+        } else if let Some(comparison) = Comparison::parse(command, index, version)
+            && takes_condition
+            && !(options.only_new || options.only_old)
+            && options.comparison.is_none_or(|earlier| earlier.is_same_option(comparison))
+        {
+            options.comparison = Some(comparison);
             index += 1;
         } else {
             return Err(syntax_error());

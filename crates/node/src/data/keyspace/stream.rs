@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `id` | the id of an entry |
 //! | `node` | entries in one piece of memory |
-//! | `trim` | the removal of the oldest entries |
+//! | `trim` | the removal of the oldest entries, and the policies for entries that groups refer to |
 //! | `group` | consumer groups, their consumers, and what was delivered and not acknowledged |
 //!
 //! As in Redis, entries are stored in nodes of up to a hundred: an approximate trim removes whole nodes, and DUMP shows
@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 pub use group::{ConsumerGroup, PendingEntry, StreamConsumer};
 pub use id::EntryId;
 pub use node::{NodeLimits, StreamNode, StreamRecord};
-pub use trim::{StreamTrim, TrimTo};
+pub use trim::{DeletePolicy, StreamTrim, TrimTo};
 
 use super::Bytes;
 use super::digest::Totals;

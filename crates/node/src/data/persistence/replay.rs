@@ -8,7 +8,8 @@ use rcsim_protocol::Command;
 use rcsim_protocol::settings::RenamedCommands;
 
 use super::damage::DataDamage;
-use crate::command_table::find::{ReplayCheck, check_replayable};
+use crate::command_table::CommandTable;
+use crate::command_table::find::ReplayCheck;
 use crate::text::words::leading_integer;
 
 /// At most this many bytes of an AOF line are read at once.
@@ -41,6 +42,7 @@ pub(super) fn parse_aof(
     start: usize,
     file: &str,
     renamed: &RenamedCommands,
+    table: &CommandTable,
 ) -> Result<ReplayedFile, DataDamage> {
     let mut replay = ReplayedFile { valid_until: start, ..ReplayedFile::default() };
     let mut position = start;
@@ -61,7 +63,7 @@ pub(super) fn parse_aof(
             Err(Stop::BadFormat) => return Err(DataDamage::BadFormat(file.to_owned())),
             Err(Stop::Crash) => return Err(DataDamage::Crash(file.to_owned())),
         };
-        let command = resolve_runnable_command(&command, file, renamed)?;
+        let command = resolve_runnable_command(&command, file, renamed, table)?;
         if command.is(0, "multi") {
             before_transaction = replay.valid_until;
         }
@@ -88,8 +90,9 @@ fn resolve_runnable_command(
     command: &Command,
     file: &str,
     renamed: &RenamedCommands,
+    table: &CommandTable,
 ) -> Result<Command, DataDamage> {
-    match renamed.with_usual_name(command).map(|usual| (check_replayable(&usual), usual)) {
+    match renamed.with_usual_name(command).map(|usual| (table.check_replayable(&usual), usual)) {
         Some((ReplayCheck::Runs, usual)) => Ok(usual),
         Some((ReplayCheck::TooFewWords, _)) => Err(DataDamage::Crash(file.to_owned())),
         Some((ReplayCheck::Unknown, _)) | None => {

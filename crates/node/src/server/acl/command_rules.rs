@@ -1,11 +1,14 @@
 //! Describes a selector's allowed commands as ACL rules: a few categories, then the exceptions.
 //!
 //! Redis 7.0 stores only the resulting set of commands, and derives categories that fit it. This code picks the same
-//! categories. Single commands are listed alphabetically; Redis lists them in hash-table order.
+//! categories. Single commands are listed alphabetically; Redis lists them in hash-table order. Later versions show
+//! the rules as they were given (DV-94).
 
 use std::collections::BTreeSet;
 
-use super::selector::{Selector, all_commands};
+use rcsim_protocol::Change;
+
+use super::selector::Selector;
 use crate::command_table::flags::Flags;
 
 impl Selector {
@@ -17,6 +20,7 @@ impl Selector {
             words.push("resetchannels".to_owned());
         }
         words.extend(channels);
+        words.extend(self.version.has(Change::AclHasDatabases).then(|| self.databases.to_string()));
         words.push(self.command_rules());
         words.join(" ")
     }
@@ -25,8 +29,11 @@ impl Selector {
     pub(super) fn command_rules(&self) -> String {
         let adds = !self.allows_future;
         let sign = if adds { '+' } else { '-' };
-        let mut described = Selector::default();
         let first = if adds { "-@all" } else { "+@all" };
+        if self.version.has(Change::AclKeepsRules) {
+            return self.given_rules.iter().fold(first.to_owned(), |all, rule| all + " " + rule);
+        }
+        let mut described = Selector::new(self.version);
         described.apply(first.as_bytes()).expect("a rule that there is");
         let mut words = vec![first.to_owned()];
         for category in self.fitting_categories(adds) {
@@ -34,7 +41,7 @@ impl Selector {
             described.apply(rule.as_bytes()).expect("a category that there is");
             words.push(rule);
         }
-        for command in all_commands() {
+        for command in self.all_commands() {
             let is_allowed = self.allows_name(command.name);
             if is_allowed != described.allows_name(command.name) {
                 words.push(format!("{}{}", if is_allowed { '+' } else { '-' }, command.name));
@@ -44,11 +51,6 @@ impl Selector {
                 words.push(format!("+{}|{}", command.name, String::from_utf8_lossy(word)));
             }
         }
-        for name in
-            self.named_later.iter().filter(|name| self.allows_name(name) != described.allows_name(name))
-        {
-            words.push(format!("{}{name}", if self.allows_name(name) { '+' } else { '-' }));
-        }
         words.join(" ")
     }
 
@@ -57,7 +59,7 @@ impl Selector {
     fn fitting_categories(&self, adds: bool) -> Vec<&'static str> {
         let mut rest = self.clone();
         let commands: Vec<(&str, Vec<&str>)> =
-            all_commands().map(|command| (command.name, command.flags.groups().collect())).collect();
+            self.all_commands().map(|command| (command.name, command.flags.groups().collect())).collect();
         let categories: Vec<&'static str> = Flags::all_groups().collect();
         let mut left: BTreeSet<usize> = (0..categories.len()).collect();
         let mut found = Vec::new();

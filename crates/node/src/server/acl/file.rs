@@ -43,12 +43,12 @@ pub(super) fn read(
         return Err(errors
             + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed");
     }
-    users.entry(DEFAULT.into()).or_insert_with(|| User::default_user(""));
+    users.entry(DEFAULT.into()).or_insert_with(|| User::default_user("", version));
     Ok(users)
 }
 
 fn user_from_rules(rules: &[Vec<u8>], settings: &Settings, version: Version) -> Result<User, String> {
-    let mut user = User::new();
+    let mut user = User::new(version);
     if allows_all_channels_by_default(settings) {
         user.apply(b"allchannels", true, version).expect("a rule that there is");
     }

@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use rcsim_protocol::Reply;
+use rcsim_protocol::{Change, Reply, Version};
 
 use crate::data::keyspace::Bytes;
 use crate::text::numbers::seconds;
@@ -33,12 +33,18 @@ pub(crate) struct Refusal {
 struct AclLogEntry {
     refusal: Refusal,
     count: i64,
+    id: i64,
+    /// The Unix time in ms of the first refusal; `at_ms` is the time of the latest.
+    created_ms: i64,
     at_ms: i64,
 }
 
 /// The refusals, the latest first.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AclLog(VecDeque<AclLogEntry>);
+pub(crate) struct AclLog {
+    entries: VecDeque<AclLogEntry>,
+    next_id: i64,
+}
 
 impl AclLog {
     /// Adds a refusal, and drops the oldest entries above `most`.
@@ -49,20 +55,27 @@ impl AclLog {
                 == (new.reason, new.context, &new.object, &new.user)
                 && at_ms - entry.at_ms <= JOINED_MS
         };
-        let known = self.0.iter().take(COMPARED).position(is_same).and_then(|place| self.0.remove(place));
-        let count = known.map_or(0, |entry| entry.count) + 1;
-        self.0.push_front(AclLogEntry { refusal, count, at_ms });
-        self.0.truncate(usize::try_from(most).unwrap_or(usize::MAX));
+        let known =
+            self.entries.iter().take(COMPARED).position(is_same).and_then(|place| self.entries.remove(place));
+        let (count, id, created_ms) = known.map_or_else(
+            || {
+                self.next_id += 1;
+                (1, self.next_id - 1, at_ms)
+            },
+            |entry| (entry.count + 1, entry.id, entry.created_ms),
+        );
+        self.entries.push_front(AclLogEntry { refusal, count, id, created_ms, at_ms });
+        self.entries.truncate(usize::try_from(most).unwrap_or(usize::MAX));
     }
 
     pub(crate) fn clear(&mut self) {
-        self.0.clear();
+        self.entries.clear();
     }
 
     /// The latest `count` entries, as ACL LOG shows them.
-    pub(crate) fn show(&self, count: usize, now_ms: i64) -> Reply {
-        let entry = |AclLogEntry { refusal, count, at_ms }: &AclLogEntry| {
-            let fields = [
+    pub(crate) fn show(&self, count: usize, now_ms: i64, version: Version) -> Reply {
+        let entry = |AclLogEntry { refusal, count, id, created_ms, at_ms }: &AclLogEntry| {
+            let mut fields = vec![
                 ("count", Reply::Integer(*count)),
                 ("reason", Reply::bulk(refusal.reason)),
                 ("context", Reply::bulk(refusal.context)),
@@ -71,8 +84,13 @@ impl AclLog {
                 ("age-seconds", Reply::Double(seconds(now_ms - at_ms).into())),
                 ("client-info", Reply::bulk(&refusal.client)),
             ];
+            if version.has(Change::AclKeepsRules) {
+                let later =
+                    [("entry-id", id), ("timestamp-created", created_ms), ("timestamp-last-updated", at_ms)];
+                fields.extend(later.map(|(name, number)| (name, Reply::Integer(*number))));
+            }
             Reply::Map(fields.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
         };
-        Reply::Array(self.0.iter().take(count).map(entry).collect())
+        Reply::Array(self.entries.iter().take(count).map(entry).collect())
     }
 }

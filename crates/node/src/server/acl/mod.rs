@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `user` | passwords, and the rules about a user |
 //! | `selector` | which commands, keys and channels are allowed |
+//! | `databases` | the databases that a selector allows |
 //! | `command_rules` | allowed commands as the rules that ACL LIST shows |
 //! | `denial`, `rule_error` | why a command, or a rule, is refused |
 //! | `file` | the file of users |
@@ -12,6 +13,7 @@
 //! Users are not replicated: each node has its own. Rules: CM-36.
 
 mod command_rules;
+mod databases;
 pub(crate) mod denial;
 pub(crate) mod file;
 pub(crate) mod log;
@@ -21,15 +23,15 @@ mod user;
 
 use litemap::LiteMap;
 use rcsim_protocol::settings::PubsubDefault;
-use rcsim_protocol::{Command, Reply, Settings, Version};
+use rcsim_protocol::{Change, Command, Reply, Settings, Version};
 
-use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
+use crate::command_table::{CommandTable, Declaration};
 use crate::data::keyspace::Bytes;
 use crate::text::arguments::shown;
 use denial::Denial;
 use log::AclLog;
-use selector::{Selector, all_commands, is_in_category};
+use selector::{Selector, is_in_category};
 use user::User;
 
 /// The user that new connections start as.
@@ -53,7 +55,7 @@ impl Acl {
     /// The invalid `user` line, and the reason.
     pub(crate) fn new(settings: &Settings, version: Version) -> Result<Acl, String> {
         let mut acl = Acl {
-            users: LiteMap::from_iter([(DEFAULT.into(), User::default_user(&settings.requirepass))]),
+            users: LiteMap::from_iter([(DEFAULT.into(), User::default_user(&settings.requirepass, version))]),
             is_open: true,
             version,
             log: AclLog::default(),
@@ -97,7 +99,7 @@ impl Acl {
         let allows_all_channels_by_default = allows_all_channels_by_default(settings);
         let rules = join_selectors(rules)?;
         let mut user = self.users.get(name).cloned().unwrap_or_else(|| {
-            let mut user = User::new();
+            let mut user = User::new(self.version);
             if allows_all_channels_by_default {
                 user.apply(b"allchannels", true, self.version).expect("a rule that there is");
             }
@@ -145,7 +147,22 @@ impl Acl {
     /// Why a user may not run a command.
     #[inline]
     pub(crate) fn denial(&self, name: &[u8], declaration: &Declaration, command: &Command) -> Option<Denial> {
-        if self.is_open { None } else { self.users.get(name)?.denial(declaration, command) }
+        if self.is_open { None } else { self.find_denial(name, declaration, command) }
+    }
+
+    fn find_denial(&self, name: &[u8], declaration: &Declaration, command: &Command) -> Option<Denial> {
+        let denial = self.users.get(name)?.denial(declaration, command)?;
+        Some(Denial { user: self.version.has(Change::AclKeepsRules).then(|| name.into()), ..denial })
+    }
+
+    /// Whether a user may run a command that reads keys which it does not name.
+    pub(crate) fn may_read_all_keys(
+        &self,
+        name: &[u8],
+        declaration: &Declaration,
+        command: &Command,
+    ) -> bool {
+        self.users.get(name).is_none_or(|user| user.may_read_all_keys(declaration, command))
     }
 
     /// Whether a user may subscribe to a channel or a channel pattern.
@@ -172,7 +189,7 @@ impl Acl {
 
     /// The `user` lines for CONFIG REWRITE; none if `requirepass` or the ACL file already describes all users.
     pub(crate) fn config_lines(&self, settings: &Settings) -> Vec<String> {
-        let default = User::default_user(&settings.requirepass).rules();
+        let default = User::default_user(&settings.requirepass, self.version).rules();
         let is_plain = !settings.aclfile.is_empty()
             || self.users.len() == 1 && self.users.values().all(|user| user.rules() == default);
         if is_plain { Vec::new() } else { self.lines() }
@@ -185,11 +202,15 @@ impl Acl {
             Reply::Map(fields.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
         };
         let rules = |selector: &Selector| {
-            vec![
+            let mut fields = vec![
                 ("commands", Reply::bulk(selector.command_rules())),
                 ("keys", Reply::bulk(selector.key_rules().join(" "))),
                 ("channels", Reply::bulk(selector.channel_rules().join(" "))),
-            ]
+            ];
+            if self.version.has(Change::AclHasDatabases) {
+                fields.push(("databases", Reply::bulk(selector.databases.to_string())));
+            }
+            fields
         };
         let mut fields = vec![
             ("flags", Reply::Set(user.flags().into_iter().map(Reply::bulk).collect())),
@@ -208,8 +229,11 @@ pub(crate) fn categories() -> impl Iterator<Item = &'static str> {
 }
 
 /// The names of the commands in a category.
-pub(crate) fn commands_in(category: &str) -> impl Iterator<Item = &'static str> {
-    all_commands().filter(move |command| is_in_category(command, category)).map(|command| command.name)
+pub(crate) fn commands_in(category: &str, version: Version) -> impl Iterator<Item = &'static str> {
+    CommandTable::of(version)
+        .rows()
+        .filter(move |command| is_in_category(command, category))
+        .map(|command| command.name)
 }
 
 /// Whether a new user may use all channels.

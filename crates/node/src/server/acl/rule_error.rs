@@ -13,6 +13,7 @@ pub(crate) enum RuleError {
     NoSuchPassword,
     NotAHash,
     FirstWordOfSubcommand,
+    DatabaseOutOfRange,
 }
 
 impl fmt::Display for RuleError {
@@ -35,6 +36,7 @@ impl fmt::Display for RuleError {
                 "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
                     .to_owned()
             }
+            RuleError::DatabaseOutOfRange => "The provided database ID is out of range".to_owned(),
             RuleError::FirstWordOfSubcommand => {
                 "Allowing first-arg of a subcommand is not supported".to_owned()
             }

@@ -7,12 +7,14 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_protocol::settings::Releases;
-use rcsim_protocol::{Command, Version};
+use rcsim_protocol::{Change, Command, Version};
 
+use super::databases::Databases;
 use super::denial::{Denial, DenialReason, needed_access};
 use super::rule_error::RuleError;
 use crate::command_table::flags::Flags;
-use crate::command_table::{COMMANDS, Declaration, find};
+use crate::command_table::key_places::resolve_variable_flags;
+use crate::command_table::{CommandTable, Declaration};
 use crate::data::keyspace::Bytes;
 use crate::text::pattern::matches;
 
@@ -34,12 +36,14 @@ impl Access {
 /// One set of permissions. A command is allowed if a single selector allows the command and all its keys and channels.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Selector {
+    /// The server version, which decides the commands that rules may name.
+    pub(super) version: Version,
     /// The names of the allowed commands and subcommands; empty while `has_all_commands` is set.
     commands: BTreeSet<&'static str>,
     /// Commands that are allowed only with one of these first arguments.
     pub(super) first_words: LiteMap<&'static str, Vec<Vec<u8>>>,
-    /// The commands added after Redis 7.0 that a rule has named explicitly.
-    pub(super) named_later: BTreeSet<&'static str>,
+    /// The command rules since the last `+@all` or `-@all`, in lower case, without those that a later one overrides.
+    pub(super) given_rules: Vec<String>,
     /// All commands are allowed.
     has_all_commands: bool,
     /// Whether the command rules start from `+@all` rather than `-@all`.
@@ -48,16 +52,7 @@ pub(super) struct Selector {
     keys: Vec<(Bytes, Access)>,
     has_all_channels: bool,
     channels: Vec<Bytes>,
-}
-
-/// All commands of Redis 7.0, each followed by its subcommands.
-pub(super) fn all_commands() -> impl Iterator<Item = &'static Declaration> {
-    COMMANDS.iter().flat_map(|command| std::iter::once(command).chain(command.subcommands))
-}
-
-/// All commands and subcommands, including those added after Redis 7.0.
-fn with_later_commands() -> impl Iterator<Item = &'static Declaration> {
-    all_commands().chain(find::all_later())
+    pub(super) databases: Databases,
 }
 
 /// Whether a command is in a category, which is named without `@`.
@@ -66,27 +61,27 @@ pub(super) fn is_in_category(declaration: &Declaration, category: &str) -> bool 
 }
 
 impl Selector {
+    /// A selector that allows nothing.
+    pub(super) fn new(version: Version) -> Selector {
+        Selector { version, ..Selector::default() }
+    }
+
+    /// All commands of the selector's version, each followed by its subcommands.
+    pub(super) fn all_commands(&self) -> impl Iterator<Item = &'static Declaration> + use<> {
+        CommandTable::of(self.version).rows()
+    }
+
     /// Whether it allows everything.
     pub(super) fn allows_all(&self) -> bool {
-        self.has_all_commands && self.has_all_keys && self.has_all_channels
+        self.has_all_commands && self.has_all_keys && self.has_all_channels && self.databases.has_first()
     }
 
-    /// Applies one ACL rule, which may name any command of this server version.
-    pub(super) fn apply_for_version(&mut self, rule: &[u8], version: Version) -> Result<(), RuleError> {
-        let applied = self.apply(rule);
-        let (Err(RuleError::Unknown), [sign @ (b'+' | b'-'), name @ ..]) = (&applied, rule) else {
-            return applied;
-        };
-        if let Some(command) = find::find_later(name, version) {
-            self.set_command(command, *sign == b'+');
-            self.named_later.insert(command.name);
-            return Ok(());
-        }
-        // A command that is not simulated cannot be run, so its rule changes nothing.
-        if Releases::of(version).iter().any(|release| release.has_command(name)) { Ok(()) } else { applied }
+    /// Whether it allows reading every key.
+    pub(super) fn reads_all_keys(&self) -> bool {
+        self.has_all_keys || self.keys.iter().any(|(pattern, access)| access.reads && **pattern == *b"*")
     }
 
-    /// Applies one rule of 7.0, such as `+get` or `~key:*`.
+    /// Applies one rule, such as `+get` or `~key:*`.
     pub(super) fn apply(&mut self, rule: &[u8]) -> Result<(), RuleError> {
         let is = |words: &[&str]| words.iter().any(|word| rule.eq_ignore_ascii_case(word.as_bytes()));
         match rule {
@@ -107,11 +102,27 @@ impl Selector {
                     self.channels.push(pattern.into());
                 }
             }
-            [sign @ (b'+' | b'-'), b'@', category @ ..] => self.set_category(category, *sign == b'+')?,
-            [sign @ (b'+' | b'-'), name @ ..] => self.set_command_by_name(name, *sign == b'+')?,
+            [sign @ (b'+' | b'-'), name @ ..] => {
+                match name.strip_prefix(b"@") {
+                    Some(category) => self.set_category(category, *sign == b'+')?,
+                    None => self.set_command_by_name(name, *sign == b'+')?,
+                }
+                self.remember_rule(rule);
+            }
+            _ if self.version.has(Change::AclHasDatabases) => self.databases = Databases::parse(rule)?,
             _ => return Err(RuleError::Syntax),
         }
         Ok(())
+    }
+
+    /// Appends a command rule to `given_rules`, and drops earlier rules for the same name or its subcommands.
+    fn remember_rule(&mut self, rule: &[u8]) {
+        let rule = String::from_utf8_lossy(rule).to_ascii_lowercase();
+        let is_overridden = |earlier: &str| {
+            earlier[1..].strip_prefix(&rule[1..]).is_some_and(|rest| rest.is_empty() || rest.starts_with('|'))
+        };
+        self.given_rules.retain(|earlier| !is_overridden(earlier));
+        self.given_rules.push(rule);
     }
 
     fn add_keys(&mut self, pattern: &[u8], access: Access) -> Result<(), RuleError> {
@@ -130,7 +141,7 @@ impl Selector {
     fn set_all_commands(&mut self, is_allowed: bool) {
         (self.has_all_commands, self.allows_future) = (is_allowed, is_allowed);
         self.first_words.clear();
-        self.named_later.clear();
+        self.given_rules.clear();
         self.commands.clear();
     }
 
@@ -139,7 +150,7 @@ impl Selector {
         if !Flags::all_groups().any(|group| group[1..] == *category) {
             return Err(RuleError::Unknown);
         }
-        for command in with_later_commands().filter(|command| is_in_category(command, &category)) {
+        for command in self.all_commands().filter(|command| is_in_category(command, &category)) {
             self.set_command(command, is_allowed);
         }
         Ok(())
@@ -147,18 +158,14 @@ impl Selector {
 
     /// Allows or denies a command together with all its subcommands.
     pub(super) fn set_command(&mut self, command: &'static Declaration, is_allowed: bool) {
-        let is_below =
-            |later: &&Declaration| later.name.split_once('|').is_some_and(|(name, _)| name == command.name);
-        for command in
-            std::iter::once(command).chain(command.subcommands).chain(find::all_later().filter(is_below))
-        {
+        for command in command.with_subcommands() {
             self.first_words.remove(command.name);
             match (is_allowed, self.has_all_commands) {
                 (true, true) => {}
                 (true, false) => _ = self.commands.insert(command.name),
                 (false, is_all) => {
                     if is_all {
-                        self.commands.extend(with_later_commands().map(|command| command.name));
+                        self.commands.extend(self.all_commands().map(|command| command.name));
                         self.has_all_commands = false;
                     }
                     self.commands.remove(command.name);
@@ -171,13 +178,17 @@ impl Selector {
     /// `select|0`.
     fn set_command_by_name(&mut self, name: &[u8], is_allowed: bool) -> Result<(), RuleError> {
         let mut parts = name.split(|byte| *byte == b'|');
-        let command = parts.next().and_then(find::find).ok_or(RuleError::Unknown)?;
+        let Some(command) = parts.next().and_then(|name| CommandTable::of(self.version).find(name)) else {
+            // Another release of this version has the command. The node cannot run it, so its rule changes nothing.
+            let exists = Releases::of(self.version).iter().any(|release| release.has_command(name));
+            return if exists { Ok(()) } else { Err(RuleError::Unknown) };
+        };
         let (second, more) = (parts.next(), parts.next());
         let command = match second {
             None => command,
             Some(_) if more.is_some() && is_allowed => return Err(RuleError::FirstWordOfSubcommand),
             Some(second) if !command.subcommands.is_empty() && more.is_none() => {
-                find::find_subcommand(command, second).ok_or(RuleError::Unknown)?
+                command.find_subcommand(second).ok_or(RuleError::Unknown)?
             }
             Some(b"") if is_allowed => return Err(RuleError::Syntax),
             Some(word) if is_allowed => {
@@ -200,9 +211,11 @@ impl Selector {
 
     /// Checks a command with its keys and channels; returns the reason if it is denied.
     pub(super) fn denial(&self, declaration: &Declaration, command: &Command) -> Option<Denial> {
+        if let Some(object) = self.databases.find_denied(declaration, command) {
+            return Some(Denial::new(DenialReason::Database, object, 0));
+        }
         if !self.allows_command(declaration, command) {
-            let object = declaration.name.as_bytes().into();
-            return Some(Denial { reason: DenialReason::Command, object, place: 0 });
+            return Some(Denial::new(DenialReason::Command, declaration.name.as_bytes(), 0));
         }
         self.denied_key(declaration, command).or_else(|| self.denied_channel(declaration, command))
     }
@@ -212,16 +225,7 @@ impl Selector {
             let allowed = self.first_words.get(declaration.name).into_iter().flatten();
             command.word(1).is_some_and(|word| allowed.clone().any(|known| known.eq_ignore_ascii_case(word)))
         };
-        // A subcommand added after Redis 7.0 is allowed whenever its parent command is.
-        let is_later = || {
-            let container = declaration.name.split_once('|').map(|(container, _)| container);
-            container.is_some_and(|container| self.commands.contains(container))
-                && all_commands().all(|known| known.name != declaration.name)
-        };
-        self.allows_name(declaration.name)
-            || declaration.flags.any(Flags::NO_AUTH)
-            || has_first_word()
-            || is_later()
+        self.allows_name(declaration.name) || declaration.flags.any(Flags::NO_AUTH) || has_first_word()
     }
 
     fn denied_key(&self, declaration: &Declaration, command: &Command) -> Option<Denial> {
@@ -231,11 +235,11 @@ impl Selector {
         let keys = declaration.keys.with_key_flags(command).into_iter().enumerate();
         let mut denied =
             keys.filter(|(_, (_, uses))| !uses.contains("not_key")).filter(|(_, (key, uses))| {
-                let needed = needed_access(declaration, command, uses);
+                let needed = needed_access(resolve_variable_flags(uses, command, self.version));
                 !self.keys.iter().any(|(pattern, access)| access.covers(needed) && matches(pattern, key))
             });
         let (place, (key, _)) = denied.next()?;
-        Some(Denial { reason: DenialReason::Key, object: key.into(), place })
+        Some(Denial::new(DenialReason::Key, key, place))
     }
 
     fn denied_channel(&self, declaration: &Declaration, command: &Command) -> Option<Denial> {
@@ -250,7 +254,7 @@ impl Selector {
         };
         let mut channels = command.words().skip(1).take(count).enumerate();
         let (place, channel) = channels.find(|(_, channel)| !self.allows_channel(channel, is_pattern))?;
-        Some(Denial { reason: DenialReason::Channel, object: channel.into(), place })
+        Some(Denial::new(DenialReason::Channel, channel, place))
     }
 
     /// Whether a channel is allowed. A PSUBSCRIBE pattern must equal an allowed pattern literally.

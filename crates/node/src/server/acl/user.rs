@@ -2,7 +2,7 @@
 //!
 //! Rules: CM-36. Passwords are stored only as SHA-256 hashes.
 
-use rcsim_protocol::{Command, Version};
+use rcsim_protocol::{Change, Command, Version};
 use sha2::{Digest, Sha256};
 
 use super::denial::Denial;
@@ -26,19 +26,19 @@ pub(crate) struct User {
 
 impl User {
     /// A disabled user without any permissions.
-    pub(super) fn new() -> User {
+    pub(super) fn new(version: Version) -> User {
         User {
             is_on: false,
             needs_no_password: false,
-            sanitizes: None,
+            sanitizes: version.has(Change::AclKeepsRules).then_some(true),
             passwords: Vec::new(),
-            selectors: vec![Selector::default()],
+            selectors: vec![Selector::new(version)],
         }
     }
 
     /// The user `default`, with this password if it is not empty.
-    pub(super) fn default_user(password: &str) -> User {
-        let mut user = User { is_on: true, ..User::new() };
+    pub(super) fn default_user(password: &str, version: Version) -> User {
+        let mut user = User { is_on: true, ..User::new(version) };
         for rule in ["+@all", "~*", "&*"] {
             user.selectors[0].apply(rule.as_bytes()).expect("a rule that there is");
         }
@@ -79,7 +79,7 @@ impl User {
             _ if is("skip-sanitize-payload") => self.sanitizes = Some(false),
             _ if is("clearselectors") => self.selectors.truncate(1),
             _ if is("reset") => {
-                *self = User { sanitizes: Some(true), ..User::new() };
+                *self = User { sanitizes: Some(true), ..User::new(version) };
                 if opens_channels {
                     self.selectors[0].apply(b"allchannels")?;
                 }
@@ -89,15 +89,15 @@ impl User {
             [b'<', password @ ..] => self.remove_password(&sha256(password))?,
             [b'!', hash @ ..] => self.remove_password(&parse_password_hash(hash)?)?,
             [b'(', rules @ .., b')'] => {
-                let mut selector = Selector::default();
+                let mut selector = Selector::new(version);
                 if opens_channels {
                     selector.apply(b"allchannels")?;
                 }
                 let mut rules = rules.split(|byte| *byte == b' ').filter(|rule| !rule.is_empty());
-                rules.try_for_each(|rule| selector.apply_for_version(rule, version))?;
+                rules.try_for_each(|rule| selector.apply(rule))?;
                 self.selectors.push(selector);
             }
-            _ => self.selectors[0].apply_for_version(rule, version)?,
+            _ => self.selectors[0].apply(rule)?,
         }
         Ok(())
     }
@@ -126,6 +126,11 @@ impl User {
             }
         }
         closest
+    }
+
+    /// Whether one selector allows both the command and reading every key.
+    pub(super) fn may_read_all_keys(&self, declaration: &Declaration, command: &Command) -> bool {
+        self.selectors.iter().any(|it| it.reads_all_keys() && it.denial(declaration, command).is_none())
     }
 
     /// Whether the user may subscribe to a channel or a channel pattern.

@@ -3,9 +3,9 @@
 //! Users come from redis.conf, where CONFIG REWRITE keeps them, or from the ACL file (`aclfile`), which only ACL SAVE
 //! writes. Rules: CM-36. Texts were compared with a running 7.0.15.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
-use crate::command_table::find;
+use crate::command_table::{CommandTable, find};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::disk::DiskJob;
@@ -49,12 +49,11 @@ pub(crate) const HELP: &[&str] = &[
     "    Return the current connection username.",
 ];
 
-fn no_acl_file_error() -> Reply {
-    Reply::err(
-        "This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER \
+fn no_acl_file_error(version: Version) -> Reply {
+    let text = "This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER \
          command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store \
-         users in the Redis configuration.",
-    )
+         users in the Redis configuration.";
+    Reply::err(if version.has(Change::TextsSayValkey) { text.replace("Redis ", "") } else { text.to_owned() })
 }
 
 impl Server {
@@ -67,7 +66,7 @@ impl Server {
                     let unknown = argument_for_error(command, 2);
                     return Err(Reply::err(format_args!("Unknown category '{unknown}'")));
                 }
-                commands_in(&category).collect()
+                commands_in(&category, self.version()).collect()
             }
             _ => return Err(subcommand_syntax_error(command, "ACL")),
         };
@@ -82,7 +81,7 @@ impl Server {
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
         if self.settings.aclfile.is_empty() {
-            return Some(no_acl_file_error());
+            return Some(no_acl_file_error(self.version()));
         }
         let steps = atomic_replace_steps(&self.settings.aclfile, &self.acl.file_text());
         self.acl_saver = Some(connection);
@@ -97,7 +96,7 @@ impl Server {
         }
         let inner = Command::new(command.words().skip(3));
         let unknown = || Reply::err(format_args!("Command '{}' not found", argument_for_error(command, 3)));
-        let declaration = find::look_up_name(&inner).map_err(|_| unknown())?;
+        let declaration = CommandTable::of(self.version()).look_up_name(&inner).map_err(|_| unknown())?;
         if !find::satisfies_arity(declaration.arity, inner.len()) {
             return Err(wrong_arity(declaration.name));
         }
@@ -135,7 +134,7 @@ impl Server {
             3 => required_integer(command, 2)?,
             _ => return Err(subcommand_syntax_error(command, "ACL")),
         };
-        Ok(self.acl.log.show(usize::try_from(count).unwrap_or(0), self.clock.cached_ms))
+        Ok(self.acl.log.show(usize::try_from(count).unwrap_or(0), self.clock.cached_ms, self.version()))
     }
 
     pub(crate) fn acl_getuser(&self, command: &Command) -> Reply {
@@ -238,7 +237,7 @@ impl Server {
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
         if self.settings.aclfile.is_empty() {
-            return Some(no_acl_file_error());
+            return Some(no_acl_file_error(self.version()));
         }
         if let Err(errors) = self.acl.load_file(&self.acl_file, &self.settings) {
             return Some(Reply::err(errors));

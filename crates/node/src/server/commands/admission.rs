@@ -198,9 +198,7 @@ impl Server {
     }
 
     fn refuse_if_not_allowed_in_multi(&self, request: &CheckedCommand<'_>) -> Option<Reply> {
-        let is_nested = request.is_one_of(&["multi", "watch"]) && self.has(Change::NestedMultiAborts);
-        let refused = is_nested || request.declaration.flags.any(Flags::NO_MULTI);
-        if request.transaction.is_none() || !refused {
+        if request.transaction.is_none() || !request.declaration.flags.any(Flags::NO_MULTI) {
             return None;
         }
         let name = request.declaration.name;

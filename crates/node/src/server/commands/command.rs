@@ -7,10 +7,10 @@ use rcsim_protocol::settings::RenamedCommands;
 use rcsim_protocol::{Change, Command, Reply, Version};
 
 use crate::command_table::docs::documented;
-use crate::command_table::find::{find, find_subcommand, later_commands, look_up_name, satisfies_arity};
+use crate::command_table::find::satisfies_arity;
 use crate::command_table::flags::Flags;
-use crate::command_table::key_places::{KeyBegin, KeyExtent, KeyPlaces, KeySpec};
-use crate::command_table::{COMMANDS, Declaration};
+use crate::command_table::key_places::{KeyBegin, KeyExtent, KeyPlaces, KeySpec, resolve_variable_flags};
+use crate::command_table::{CommandTable, Declaration};
 use crate::server::Server;
 use crate::text::arguments::{ReplyResult, syntax_error, text};
 use crate::text::pattern::matches;
@@ -90,7 +90,7 @@ impl Server {
             5 if command.is(2, "filterby") => parse_filter(command)?,
             _ => return Err(syntax_error()),
         };
-        let all = self.list_commands().flat_map(|known| std::iter::once(known).chain(known.subcommands));
+        let all = self.list_commands().flat_map(Declaration::with_subcommands);
         Ok(Reply::Array(all.filter(|known| wanted(known)).map(|known| Reply::bulk(known.name)).collect()))
     }
 
@@ -110,11 +110,8 @@ impl Server {
 
     pub(crate) fn command_getkeysandflags(&self, command: &Command) -> ReplyResult {
         let (inner, known) = parse_inner_command(command, &self.settings.rename_command, self.version())?;
-        let gets = (3..inner.len()).any(|index| inner.is(index, "get"));
-        let words = |uses: &'static str| {
-            // The arguments are known here, so `variable_flags` is resolved: SET reads its key only with GET.
-            let uses = if known.name == "set" && !gets { "OW update" } else { uses };
-            uses.split(' ').filter(|word| *word != "variable_flags").map(status_reply).collect()
+        let words = |uses| {
+            resolve_variable_flags(uses, &inner, self.version()).split(' ').map(status_reply).collect()
         };
         let shown = |(key, uses)| Reply::Array(vec![Reply::bulk(key), Reply::Set(words(uses))]);
         Ok(Reply::Array(known.keys.with_key_flags(&inner).into_iter().map(shown).collect()))
@@ -131,30 +128,19 @@ impl Server {
         let is_enabled = |known: &&Declaration| {
             !self.settings.rename_command.present_name(known.name.as_bytes()).is_empty()
         };
-        COMMANDS.iter().chain(later_commands(self.version())).filter(is_enabled)
+        CommandTable::of(self.version()).commands().filter(is_enabled)
     }
 
     /// Finds a command's table row by the name that clients use, with `rename-command` applied; also for `config|get`.
     fn find_declaration(&self, name: &[u8]) -> Option<&'static Declaration> {
         let (name, subcommand) = name.split_at(name.iter().position(|it| *it == b'|').unwrap_or(name.len()));
-        find_by_original_name(
-            &[self.settings.rename_command.usual_name(name)?, subcommand].concat(),
-            self.version(),
-        )
+        let usual = [self.settings.rename_command.usual_name(name)?, subcommand].concat();
+        CommandTable::of(self.version()).find_by_full_name(&usual)
     }
 }
 
 fn status_reply(word: &'static str) -> Reply {
     Reply::simple(word)
-}
-
-/// Finds a command's table row by its original name; also for a subcommand such as `config|get`.
-fn find_by_original_name(name: &[u8], version: Version) -> Option<&'static Declaration> {
-    match name.iter().position(|letter| *letter == b'|') {
-        None => find(name)
-            .or_else(|| later_commands(version).find(|it| name.eq_ignore_ascii_case(it.name.as_bytes()))),
-        Some(bar) => find_subcommand(find(&name[..bar])?, &name[bar + 1..]),
-    }
 }
 
 /// Returns the command that COMMAND GETKEYS is asked about, and its table row; an error if it has no keys.
@@ -165,8 +151,9 @@ fn parse_inner_command(
 ) -> Result<(Command, &'static Declaration), Reply> {
     let inner = renamed.with_usual_name(&Command::new(command.words().skip(2)));
     let inner = inner.ok_or_else(|| Reply::err("Invalid command specified"))?;
-    let known = look_up_name(&inner).ok().or_else(|| later_commands(version).find(|it| inner.is(0, it.name)));
-    let known = known.ok_or_else(|| Reply::err("Invalid command specified"))?;
+    let known = CommandTable::of(version)
+        .look_up_name(&inner)
+        .map_err(|_| Reply::err("Invalid command specified"))?;
     if known.keys.specs().all(|spec| spec.uses == "not_key") {
         return Err(Reply::err("The command has no key arguments"));
     }
@@ -239,6 +226,8 @@ fn describe_key_specs(known: &Declaration) -> Vec<Reply> {
             KeyExtent::Unknown => vec![("type", text("unknown")), ("spec", map(Vec::new()))],
         };
         let note = NOTES.iter().find(|(name, of, _)| (*name, *of) == (known.name, place));
+        // The note of HGETEX explains a flag that Valkey does not give it.
+        let note = note.filter(|_| known.name != "hgetex" || spec.uses.contains("update"));
         let mut told: Vec<_> = note.map(|(.., note)| ("notes", text(note))).into_iter().collect();
         told.push(("flags", Reply::Set(spec.uses.split(' ').map(status_reply).collect())));
         told.extend([("begin_search", map(begin)), ("find_keys", map(extent))]);
@@ -255,6 +244,7 @@ const NOTES: &[(&str, usize, &str)] = &[
     ("fcall", 0, "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE"),
     ("fcall_ro", 0, "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"),
     ("getex", 0, "RW and UPDATE because it changes the TTL"),
+    ("hgetex", 0, "RW and UPDATE because it changes the TTL"),
     (
         "pfcount",
         0,

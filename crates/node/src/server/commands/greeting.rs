@@ -12,7 +12,7 @@ use crate::data::Data;
 use crate::data::keyspace::Bytes;
 use crate::input::ConnectionId;
 use crate::server::acl::DEFAULT;
-use crate::server::acl::denial::{Denial, DenialReason};
+use crate::server::acl::denial::Denial;
 use crate::server::acl::log::Refusal;
 use crate::server::clients::ReplyMode;
 use crate::server::{LowerParts, Server};
@@ -168,11 +168,7 @@ impl Server {
             () if session.transaction.is_some() || self.transaction.is_some() => "multi",
             () => "toplevel",
         };
-        let reason = match denial.reason {
-            DenialReason::Command => "command",
-            DenialReason::Key => "key",
-            DenialReason::Channel => "channel",
-        };
+        let reason = denial.reason.name();
         self.add_acl_log_entry(connection, (reason, context), (&denial.object, &user), data, cluster, cx);
     }
 

@@ -13,6 +13,7 @@ mod admission;
 
 pub(crate) mod client;
 pub(crate) mod command;
+pub(crate) mod command_log;
 pub(crate) mod config;
 pub(crate) mod connection;
 mod debug;
@@ -30,10 +31,10 @@ pub(crate) mod transactions;
 pub(crate) mod wait;
 
 use rcsim_observe::Event;
-use rcsim_protocol::{Command, Reply, Rule, key_slot};
+use rcsim_protocol::{Change, Command, Reply, Rule, key_slot};
 
 use crate::command_table::flags::Flags;
-use crate::command_table::{Declaration, find};
+use crate::command_table::{CommandTable, Declaration, find};
 use crate::context::Context;
 use crate::data::Data;
 use crate::input::ConnectionId;
@@ -69,9 +70,7 @@ impl Server {
                 return None;
             }
         };
-        let found = find::look_up(&command);
-        let found = found.or_else(|error| find::look_up_later(&command, self.version(), error));
-        let declaration = match found {
+        let declaration = match CommandTable::of(self.version()).look_up(&command) {
             Ok(declaration) => declaration,
             // As in Redis, close a connection that speaks HTTP: a web page may be attacking through a local browser.
             Err(_) if command.is(0, "post") || command.is(0, "host:") => {
@@ -118,13 +117,7 @@ impl Server {
             Admission::Forbid(denial) => {
                 self.stats.count_rejection(declaration.name);
                 self.log_acl_denial(connection, declaration, &denial, parts.data, parts.cluster, cx);
-                self.reject_command(
-                    connection,
-                    declaration.name == "exec",
-                    denial.reply(declaration),
-                    parts,
-                    cx,
-                );
+                self.reject_command(connection, declaration.name == "exec", denial.reply(), parts, cx);
             }
             Admission::Refuse(error) => {
                 self.stats.count_rejection(declaration.name);
@@ -166,6 +159,11 @@ impl Server {
         let session = self.clients.session(connection);
         let (protocol, is_untouched) = session.map_or((2, false), |it| (it.protocol, it.leaves_untouched));
         data.set_protocol(self.scripts.protocol().unwrap_or(protocol));
+        if declaration.flags.any(Flags::KEY_PATTERNS) {
+            data.set_may_read_all_keys(
+                session.is_none_or(|it| self.acl.may_read_all_keys(it.user(), declaration, command)),
+            );
+        }
         let is_no_use =
             self.settings.maxmemory_policy.counts_only_writes() && !declaration.flags.any(Flags::WRITE);
         data.leave_untouched(is_no_use || is_untouched && declaration.name != "touch");
@@ -177,11 +175,12 @@ impl Server {
     pub(crate) fn end_call(
         &mut self,
         call: Call<'_>,
-        has_failed: bool,
+        reply: Option<&Reply>,
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) {
         let Call { connection, declaration, command, keys_before, changes_before } = call;
+        let has_failed = reply.is_some_and(Reply::is_error);
         // Commands from the replication stream always touch their keys.
         parts.data.leave_untouched(false);
         self.notify_key_changes(Some(connection), parts, cx);
@@ -189,6 +188,9 @@ impl Server {
         self.stats.count_call(declaration.name, has_failed);
         let slept_us = std::mem::take(&mut self.slept_us);
         self.record_duration(connection, declaration, command, slept_us);
+        if self.has(Change::CommandLogs) {
+            self.record_sizes(connection, declaration, command, reply);
+        }
         self.queue_for_monitors(connection, declaration, command);
         if declaration.flags.any(Flags::ASKING) && !has_failed {
             let slot = key_slot(command.word(1).unwrap_or_default());
@@ -254,7 +256,7 @@ impl Server {
 
     /// Counts a command from the master's replication stream in `commandstats`.
     pub(crate) fn count_replicated_command(&mut self, command: &Command) {
-        if let Ok(declaration) = find::look_up_name(command) {
+        if let Ok(declaration) = CommandTable::of(self.version()).look_up_name(command) {
             self.stats.count_call(declaration.name, false);
         }
     }

@@ -6,7 +6,7 @@ use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
 use crate::input::ConnectionId;
 use crate::server::Server;
-use crate::text::arguments::{ReplyResult, required_integer, subcommand_syntax_error, text};
+use crate::text::arguments::{ReplyResult, integer, subcommand_syntax_error, text};
 
 /// The number of entries that SLOWLOG GET shows by default.
 const SHOWN: usize = 10;
@@ -42,6 +42,13 @@ pub(crate) const LATENCY_HELP: &[&str] = &[
     "    If no commands are specified then all histograms are replied.",
 ];
 
+/// Parses the number of entries that SLOWLOG GET or COMMANDLOG GET is to show; -1 means all.
+pub(super) fn parse_entry_count(command: &Command, index: usize) -> Result<usize, Reply> {
+    let count =
+        integer(command, index).and_then(|it| if it == -1 { Some(usize::MAX) } else { it.try_into().ok() });
+    count.ok_or_else(|| Reply::err("count should be greater than or equal to -1"))
+}
+
 impl Server {
     /// Records a command's duration in µs for INFO, the slow log and the latency monitor.
     pub(in crate::server) fn record_duration(
@@ -73,13 +80,7 @@ impl Server {
     pub(crate) fn slowlog_get(&self, command: &Command) -> ReplyResult {
         let count = match command.len() {
             2 => SHOWN,
-            3 => {
-                let range = || Reply::err("count should be greater than or equal to -1");
-                match required_integer(command, 2).map_err(|_| range())? {
-                    -1 => usize::MAX,
-                    count => usize::try_from(count).map_err(|_| range())?,
-                }
-            }
+            3 => parse_entry_count(command, 2)?,
             _ => return Err(subcommand_syntax_error(command, "SLOWLOG")),
         };
         Ok(self.slow_log.show(count))

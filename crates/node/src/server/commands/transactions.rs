@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use rcsim_protocol::{Command, Reply};
 
 use crate::cluster::Cluster;
-use crate::command_table::{Declaration, find};
+use crate::command_table::{CommandTable, Declaration};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::keyspace::Bytes;
@@ -205,7 +205,7 @@ impl Server {
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        if let Ok(declaration) = find::look_up_name(command) {
+        if let Ok(declaration) = CommandTable::of(self.version()).look_up_name(command) {
             self.stats.count_rejection(declaration.name);
         }
         self.reject_command(connection, command.is(0, "exec"), error, parts, cx);

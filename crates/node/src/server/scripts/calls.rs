@@ -4,7 +4,7 @@ use rcsim_protocol::{Change, Command, Reply, RespVersion, key_slot};
 
 use crate::cluster::Cluster;
 use crate::command_table::flags::Flags;
-use crate::command_table::{Declaration, find};
+use crate::command_table::{CommandTable, Declaration};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::commands::access::Reach;
@@ -169,15 +169,14 @@ impl Server {
     }
 
     fn look_up_by_usual_name(&self, command: &Command) -> Result<&'static Declaration, Reply> {
-        let found = find::look_up(command);
-        let found = found.or_else(|error| find::look_up_later(command, self.version(), error));
-        found.map_err(|error| {
-            let said = match find::look_up_name(command) {
+        let table = CommandTable::of(self.version());
+        table.look_up(command).map_err(|error| {
+            let said = match table.look_up_name(command) {
                 Ok(_) => wording::WRONG_NUMBER,
                 // Valkey 9.1 names the unknown subcommand.
                 Err(_)
                     if self.version().has(Change::ScriptEnginesAreModules)
-                        && find::find(command.name()).is_some() =>
+                        && table.find(command.name()).is_some() =>
                 {
                     return error;
                 }
@@ -207,9 +206,8 @@ impl Server {
         cluster: &Cluster,
         cx: &Context<'_>,
     ) -> Option<Reply> {
-        let waits = declaration.flags.any(Flags::BLOCKING) || declaration.name.starts_with("wait");
         let may_wait = self.version().has(Change::ScriptsMayWait);
-        if declaration.flags.any(Flags::NO_SCRIPT) && !(waits && may_wait) {
+        if declaration.flags.any(Flags::NO_SCRIPT) {
             return Some(Reply::err(wording::NOT_ALLOWED.of(self.version())));
         }
         if let Some(denial) = self.check_script_acl(script, declaration, command) {

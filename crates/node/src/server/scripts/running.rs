@@ -13,7 +13,7 @@ use super::run::{self, Compiled};
 use super::shebang::Shebang;
 use super::stack_store::{StackStore, StackTicket};
 use super::{LoadedScript, LuaState, ScriptArguments};
-use crate::command_table::find;
+use crate::command_table::CommandTable;
 use crate::context::Context;
 use crate::data::Data;
 use crate::effect::Effect;
@@ -180,7 +180,7 @@ impl Server {
         if !script.has_waited {
             // EVAL itself is still running, and records this as its own duration.
             self.slept_us = micros;
-        } else if let Ok(declaration) = find::look_up_name(command) {
+        } else if let Ok(declaration) = CommandTable::of(self.version()).look_up_name(command) {
             self.record_duration(script.connection, declaration, command, micros);
         }
     }

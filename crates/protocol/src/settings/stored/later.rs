@@ -55,14 +55,6 @@ stored! {
     "vset-force-single-threaded-execution" = "no", YesNo, AtRunTime, Outside,
         "commands on vector sets run in the main thread" since Redis86 -;
 
-    "commandlog-request-larger-than" = "1048576", Count(-1, I64), AtRunTime, DataPath,
-        "the size in bytes from which COMMANDLOG records a request; -1 means never" since - Valkey81;
-    "commandlog-reply-larger-than" = "1048576", Count(-1, I64), AtRunTime, DataPath,
-        "the size in bytes from which COMMANDLOG records a reply; -1 means never" since - Valkey81;
-    "commandlog-large-request-max-len" = "128", Count(0, I64), AtRunTime, DataPath,
-        "how many large requests COMMANDLOG keeps" since - Valkey81;
-    "commandlog-large-reply-max-len" = "128", Count(0, I64), AtRunTime, DataPath,
-        "how many large replies COMMANDLOG keeps" since - Valkey81;
     "slowlog-entry-max-argc" = "32", Count(2, I32), AtRunTime, DataPath,
         "how many arguments of a command the slow log keeps" since Redis88 -;
     "slowlog-entry-max-string-len" = "128", Count(1, I64), AtRunTime, DataPath,

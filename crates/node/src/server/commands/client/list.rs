@@ -14,8 +14,8 @@ use crate::server::Server;
 use crate::server::clients::{Session, SubscriptionKind};
 use crate::text::arguments::{ReplyResult, integer, syntax_error};
 
-/// The TYPE or ID filter of CLIENT LIST.
-type ClientFilter<'a> = Box<dyn Fn(ConnectionId, &Session) -> bool + 'a>;
+/// The selection of the clients that CLIENT LIST shows.
+type Selection<'a> = Box<dyn Fn(ConnectionId, &Session) -> bool + 'a>;
 
 impl Server {
     pub(crate) fn client_info(
@@ -31,15 +31,21 @@ impl Server {
 
     pub(crate) fn client_list(
         &self,
+        caller: ConnectionId,
         command: &Command,
         data: &Data,
         cluster: &Cluster,
         cx: &mut Context<'_>,
     ) -> ReplyResult {
-        let wanted: ClientFilter<'_> = match command.len() {
+        let wanted: Selection<'_> = match command.len() {
             2 => Box::new(|_, _| true),
+            4.. if self.has(Change::ClientFiltersAreShared) => {
+                let filter = self.parse_client_filter(command, false)?;
+                let found = self.find_clients(&filter, caller, &self.local_address(cluster, cx), data);
+                Box::new(move |connection, _| found.contains(&connection))
+            }
             4 if command.is(2, "type") => {
-                let class = Class::parse(command, 3)?;
+                let class = Class::parse(command, 3, self.version())?;
                 Box::new(move |connection, session| self.classify_client(connection, session, data) == class)
             }
             4.. if command.is(2, "id") => {
@@ -75,7 +81,6 @@ impl Server {
         cluster: &Cluster,
         cx: &Context<'_>,
     ) -> String {
-        let mine = cx.registry.address_of(cluster.address(cluster.me()));
         let seconds = |since: i64| (self.clock.cached_ms - since) / 1000;
         let listens = |topic| session.subscribed.to(topic).len();
         let queued = session.transaction.as_ref().map_or(-1, |queue| queue.queued().len() as i64);
@@ -84,11 +89,10 @@ impl Server {
         let with = |change, text: String| self.version().has(change).then_some(text);
         let fields = [
             Some(format!(
-                "id={} addr={} laddr={}:{} fd={} name={} age={} idle={} flags={}",
+                "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={}",
                 session.id,
                 session.remote,
-                mine.ip_text(),
-                self.settings.port,
+                self.local_address(cluster, cx),
                 connection.0,
                 session.name,
                 seconds(session.opened_ms),
@@ -119,7 +123,17 @@ impl Server {
         fields.into_iter().flatten().collect::<Vec<_>>().join(" ")
     }
 
-    fn format_client_flags(&self, connection: ConnectionId, session: &Session, data: &Data) -> String {
+    /// The node's own `ip:port`, as `laddr` shows it.
+    pub(super) fn local_address(&self, cluster: &Cluster, cx: &Context<'_>) -> String {
+        format!("{}:{}", cx.registry.address_of(cluster.address(cluster.me())).ip_text(), self.settings.port)
+    }
+
+    pub(super) fn format_client_flags(
+        &self,
+        connection: ConnectionId,
+        session: &Session,
+        data: &Data,
+    ) -> String {
         let class = self.classify_client(connection, session, data);
         let tracking = session.tracking.as_ref();
         let letters = [

@@ -5,18 +5,20 @@
 //! | `claims` | SETINFO and CAPA |
 //! | `list` | LIST and INFO |
 //! | `kill` | KILL |
+//! | `filter` | the filters of KILL and LIST |
 //! | `tracking` | TRACKING, CACHING, GETREDIR and TRACKINGINFO |
 //! | `unblock` | UNBLOCK |
 //!
 //! Rules: MF-11, CM-35, CM-38.
 
 mod claims;
+mod filter;
 mod kill;
 mod list;
 mod tracking;
 mod unblock;
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 pub(crate) use self::claims::LibraryInfo;
 
@@ -88,7 +90,10 @@ pub(super) enum Class {
 }
 
 impl Class {
-    fn parse(command: &Command, index: usize) -> Result<Class, Reply> {
+    fn parse(command: &Command, index: usize, version: Version) -> Result<Class, Reply> {
+        if command.is(index, "primary") && version.has(Change::ClientFiltersAreShared) {
+            return Ok(Class::Master);
+        }
         let known = [
             ("normal", Class::Normal),
             ("master", Class::Master),

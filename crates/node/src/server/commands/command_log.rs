@@ -1,0 +1,83 @@
+//! COMMANDLOG of Valkey: the slow log, and the logs of large requests and large replies.
+//!
+//! Rules: DV-95.
+
+use rcsim_protocol::{Command, Reply, RespVersion};
+
+use super::monitoring::parse_entry_count;
+use crate::command_table::Declaration;
+use crate::command_table::flags::Flags;
+use crate::input::ConnectionId;
+use crate::server::Server;
+use crate::server::slow_log::SlowLog;
+use crate::text::arguments::ReplyResult;
+
+pub(crate) const HELP: &[&str] = &[
+    "COMMANDLOG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "GET <count> <type>",
+    "    List the newest <count> entries of a log, or all with -1. <type> is slow, large-request or large-reply.",
+    "    An entry has: ID, Unix time, microseconds or bytes, arguments, client address, client name.",
+    "LEN <type>",
+    "    Count the entries of a log.",
+    "RESET <type>",
+    "    Empty a log.",
+];
+
+impl Server {
+    /// Adds a client's command to the logs of large requests and replies if it reaches their thresholds.
+    pub(super) fn record_sizes(
+        &mut self,
+        connection: ConnectionId,
+        declaration: &Declaration,
+        command: &Command,
+        reply: Option<&Reply>,
+    ) {
+        let is_exempt = declaration.flags.any(Flags::SKIP_SLOWLOG) || self.scripts.protocol().is_some();
+        let Some(session) = self.clients.session(connection).filter(|_| !is_exempt) else { return };
+        let protocol = if session.protocol == 3 { RespVersion::Resp3 } else { RespVersion::Resp2 };
+        // A queued command was received earlier, so Valkey does not count its size when EXEC runs it.
+        let request_bytes = if self.is_in_exec_or_script() { 0 } else { command.resp_len() };
+        let (settings, now_s) = (&self.settings, self.clock.cached_s());
+        let record = |log: &mut SlowLog, bytes: u64, threshold: i64, most: i64| {
+            if threshold >= 0 && bytes.cast_signed() >= threshold && most > 0 {
+                log.add(command, (session.remote.to_string(), session.name.clone()), (now_s, bytes), most);
+            }
+        };
+        record(
+            &mut self.large_requests,
+            request_bytes,
+            settings.commandlog_request_larger_than,
+            settings.commandlog_large_request_max_len,
+        );
+        record(
+            &mut self.large_replies,
+            reply.map_or(0, |reply| reply.resp_len(protocol)),
+            settings.commandlog_reply_larger_than,
+            settings.commandlog_large_reply_max_len,
+        );
+    }
+
+    pub(crate) fn commandlog_get(&mut self, command: &Command) -> ReplyResult {
+        let count = parse_entry_count(command, 2)?;
+        Ok(self.find_command_log(command, 3)?.show(count))
+    }
+
+    pub(crate) fn commandlog_len(&mut self, command: &Command) -> ReplyResult {
+        Ok(Reply::Integer(self.find_command_log(command, 2)?.len() as i64))
+    }
+
+    pub(crate) fn commandlog_reset(&mut self, command: &Command) -> ReplyResult {
+        self.find_command_log(command, 2)?.clear();
+        Ok(Reply::ok())
+    }
+
+    /// The log that the argument at `index` names.
+    fn find_command_log(&mut self, command: &Command, index: usize) -> Result<&mut SlowLog, Reply> {
+        match () {
+            () if command.is(index, "slow") => Ok(&mut self.slow_log),
+            () if command.is(index, "large-request") => Ok(&mut self.large_requests),
+            () if command.is(index, "large-reply") => Ok(&mut self.large_replies),
+            () => Err(Reply::err("type should be one of the following: slow, large-request, large-reply")),
+        }
+    }
+}
