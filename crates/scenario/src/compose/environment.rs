@@ -52,9 +52,14 @@ fn read_file(file: &TreeNode, own: &Values, values: &mut Values, import: &mut Im
     if import.budget.is_spent() || may_be_missing && !import.surroundings.exists(&path) {
         return;
     }
+    let format = file.get("format");
+    if let Some(format) = format.filter(|format| format.text() != Some("raw")) {
+        import.error_once(code::NOT_COMPOSE, format.place, "the only format of an env_file is raw");
+        return;
+    }
     match import.surroundings.read(&path) {
         Ok(text) => {
-            let is_raw = file.get("format").and_then(TreeNode::text) == Some("raw");
+            let is_raw = format.is_some();
             env_file::read(&EnvFile { path: &path, text: &text, is_raw, own }, values, import);
         }
         Err(why) => {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::merge::{Resets, merge, remove_repeated_mounts};
+use super::merge::{Resets, merge, remove_mounts_of_base, remove_replaced};
 use super::paths::{self, Base};
 use super::tree::{child, remove};
 use super::{Import, loader, plain, shapes};
@@ -78,9 +78,7 @@ impl Resolver<'_, '_> {
         self.chain.pop();
         let resets = name.0.as_ref().map_or(self.resets, |file| &self.other_resets[file]);
         resets.of_service(&name.1).into_iter().for_each(|resets| resets.apply(&mut whole));
-        if base.0 == name.0 {
-            remove_repeated_mounts(&mut service, &whole, |_| true);
-        }
+        remove_mounts_of_base(&mut service, &whole);
         merge(&mut whole, service, &["services", &name.1], self.import);
         self.services.insert(name.clone(), whole.clone());
         Some(whole)
@@ -94,6 +92,7 @@ impl Resolver<'_, '_> {
             let base = Base { folder: paths::folder_of(&file), surroundings: self.import.surroundings };
             let resets = loader::prepare(&mut root, &base, self.import)?;
             shapes::check_extended_file(&mut root, self.import)?;
+            remove_replaced(&mut root);
             if let Some(TreeNode { data: TreeData::Object(fields), .. }) = remove(&mut root, "services") {
                 self.services
                     .extend(fields.into_iter().map(|field| ((Some(file.clone()), field.key), field.value)));

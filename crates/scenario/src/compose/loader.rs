@@ -226,6 +226,7 @@ fn combine(
             for element in list.elements() {
                 let mut below = included(element, &base, open, depth + 1, import)?;
                 resets.apply(&mut below);
+                merge::remove_mounts_of_earlier_documents(&mut root, &below);
                 merge::merge(&mut below, root, &[], import);
                 root = below;
             }

@@ -131,31 +131,39 @@ fn merge_fields(old: &mut Vec<Field>, new: Vec<Field>, path: &[&str], import: &m
     }
 }
 
-/// Removes the mounts that a document repeats from earlier documents. Docker has rewritten the earlier short forms by then,
-/// so it recognises only a mount in the long form.
+/// Removes the mounts that a document repeats from an earlier or included one. Docker has rewritten the earlier short forms by
+/// then, so it recognises only a mount in the long form.
 pub(super) fn remove_mounts_of_earlier_documents(root: &mut TreeNode, earlier: &TreeNode) {
     let earlier = earlier.get("services").map(TreeNode::fields).unwrap_or_default();
     let earlier: BTreeMap<&str, &TreeNode> = earlier.iter().map(|it| (it.key.as_str(), &it.value)).collect();
     let Some(TreeNode { data: TreeData::Object(services), .. }) = child(root, "services") else { return };
     for Field { key, value, .. } in services {
         if let Some(base) = earlier.get(key.as_str()) {
-            remove_repeated_mounts(value, base, |mount| mount.text().is_none());
+            remove_repeated_mounts(value, base, |mount| mount.text().is_none().then(|| spelling(mount)));
         }
     }
 }
 
-/// Removes the mounts that a service repeats from its base, if Docker recognises them. Docker does not add them again, so they
-/// do not replace another mount with the same target.
-pub(super) fn remove_repeated_mounts(
+/// Removes the mounts that a service repeats from the service that it extends. Docker recognises a short form only inside
+/// one file.
+pub(super) fn remove_mounts_of_base(service: &mut TreeNode, base: &TreeNode) {
+    remove_repeated_mounts(service, base, |mount| {
+        Some((mount.text().map(|_| mount.place.source), spelling(mount)))
+    });
+}
+
+/// Docker does not add a mount again that it recognises by its `identity`, so that mount replaces no other one with the same
+/// target.
+fn remove_repeated_mounts<T: Ord>(
     service: &mut TreeNode,
     base: &TreeNode,
-    is_recognised: fn(&TreeNode) -> bool,
+    identity: fn(&TreeNode) -> Option<T>,
 ) {
     for key in MOUNT_LISTS {
-        let known: BTreeSet<String> =
-            base.get(key).into_iter().flat_map(TreeNode::elements).map(spelling).collect();
+        let known: BTreeSet<T> =
+            base.get(key).into_iter().flat_map(TreeNode::elements).filter_map(identity).collect();
         if let Some(TreeNode { data: TreeData::List(own), .. }) = child(service, key) {
-            own.retain(|mount| !(is_recognised(mount) && known.contains(&spelling(mount))));
+            own.retain(|mount| identity(mount).is_none_or(|identity| !known.contains(&identity)));
         }
     }
 }
@@ -181,6 +189,7 @@ pub(super) fn remove_replaced(root: &mut TreeNode) {
                 "volumes" => {
                     // Docker compares the targets as they are written, and later once more without a `/` at the end.
                     keep_last(elements, |volume| written_target(volume).map(str::to_owned));
+                    elements.iter_mut().for_each(normalize_short_target);
                     keep_last(elements, mount_target);
                 }
                 "ports" => keep_last(elements, port_identity),
@@ -210,6 +219,17 @@ pub(super) fn expand_short_forms(root: &mut TreeNode) {
 /// The path at which a volume is mounted.
 pub(super) fn mount_target(volume: &TreeNode) -> Option<String> {
     written_target(volume).map(paths::normalized)
+}
+
+/// Removes a `/` at the end of the target in `source:target:mode`.
+fn normalize_short_target(volume: &mut TreeNode) {
+    let TreeData::Text(text) = &mut volume.data else { return };
+    let mut parts: Vec<&str> = text.split(':').collect();
+    let index = usize::from(parts.len() > 1);
+    if let Some(target) = parts[index].strip_suffix('/').filter(|target| !target.is_empty()) {
+        parts[index] = target;
+        *text = parts.join(":");
+    }
 }
 
 fn written_target(volume: &TreeNode) -> Option<&str> {
@@ -264,6 +284,7 @@ fn to_assignments(node: &mut TreeNode) {
 }
 
 fn to_list(node: &mut TreeNode) {
+    to_assignments(node);
     if node.text().is_some() {
         node.data = TreeData::List(vec![node.clone()]);
     }

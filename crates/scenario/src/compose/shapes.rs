@@ -52,7 +52,11 @@ const SCALAR: Shape = Either(&[Text, Number]);
 const VARIABLES: Shape = Either(&[Map(&Either(&[Text, Number, Flag, Null])), TEXTS]);
 const COMMAND: Shape = Either(&[Text, TEXTS, Null]);
 const PORTS: Shape = List(&Either(&[Syntax(is_port, "7001:6379"), Number, PORT]));
-const MOUNTS: Shape = List(&Either(&[Syntax(is_volume, "data:/data"), MOUNT]));
+const SHORT_MOUNT: Shape = Syntax(is_volume, "data:/data");
+const MOUNTS: Shape = List(&Either(&[SHORT_MOUNT, MOUNT]));
+/// Docker asks for the type of a mount only after merging.
+const EXTENDED_MOUNTS: Shape =
+    Either(&[List(&Either(&[SHORT_MOUNT, Record(MOUNT_KEYS, Some("target"))])), Null]);
 const EXTERNAL: Shape = Either(&[Flag, Map(&Text)]);
 const CONTENT_USES: Shape = List(&Either(&[
     Text,
@@ -118,11 +122,12 @@ const PORT: Shape = Record(&[
     ("app_protocol", Text),
 ], Some("target"));
 
+const MOUNT: Shape = Record(MOUNT_KEYS, Some("type"));
 #[rustfmt::skip]
-const MOUNT: Shape = Record(&[
+const MOUNT_KEYS: &[(&str, Shape)] = &[
     ("type", Word(&["bind", "volume", "tmpfs", "image", "npipe", "cluster"])), ("source", Text), ("target", Text),
     ("read_only", Flag), ("consistency", Text), ("bind", Any), ("volume", Any), ("tmpfs", Any), ("image", Any),
-], Some("type"));
+];
 
 #[rustfmt::skip]
 const DEPENDENCY: Shape = Record(&[
@@ -130,8 +135,7 @@ const DEPENDENCY: Shape = Record(&[
     ("required", Flag), ("restart", Flag),
 ], Some("condition"));
 
-const ENV_FILE: Shape =
-    Record(&[("path", Text), ("required", Flag), ("format", Word(&["raw"]))], Some("path"));
+const ENV_FILE: Shape = Record(&[("path", Text), ("required", Flag), ("format", Text)], Some("path"));
 const NETWORK_USE: Shape = Judged(&spec::NETWORK_USE, &[("aliases", TEXTS), ("ipv4_address", Text)]);
 
 #[rustfmt::skip]
@@ -193,7 +197,7 @@ pub(super) fn check_extended_file(root: &mut TreeNode, import: &mut Import<'_>) 
             );
             return None;
         }
-        for (key, shape) in [("ports", &PORTS), ("volumes", &Either(&[MOUNTS, Null]))] {
+        for (key, shape) in [("ports", &PORTS), ("volumes", &EXTENDED_MOUNTS)] {
             child(service, key).into_iter().try_for_each(|node| check(node, shape, key, import))?;
         }
     }
