@@ -3,7 +3,7 @@
 use crate::builtins::{conditions, control, declarations, jobs, printing, reading};
 use crate::interpreter::{CommandOutcome, Interpreter, Running};
 use crate::options::Options;
-use crate::tools::{awk, columns, files, grep, lines, network, runners, sed, supervisor, system};
+use crate::tools::{awk, columns, files, grep, lines, network, redis_trib, runners, sed, supervisor, system};
 
 /// Programs that a script may name in a branch that it does not take.
 pub(crate) const REFUSED_WHEN_CALLED: [&str; 9] =
@@ -131,8 +131,10 @@ pub(crate) static COMMANDS: &[CommandEntry] = commands! {
     "readlink" Program "f" now files::resolve;
     "readonly" Special "+ a" now declarations::declare;
     "realpath" Program "" now files::resolve;
+    "redis-trib.rb" Program "*" later redis_trib::redis_trib;
     "return" Special "*" now control::exit;
     "rm" Program "r=recursive R f=force" now files::remove;
+    "ruby" Program "*" later redis_trib::ruby;
     "sed" Program "n=quiet=silent E=regexp-extended r e:=expression i=in-place" now sed::sed;
     "seq" Program "+ # s:=separator w=equal-width !f:=format" now lines::seq;
     "set" Special "*" now control::set;

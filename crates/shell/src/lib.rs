@@ -49,6 +49,7 @@ pub use calls::{OPEN_INPUT_VARIABLE, is_program_name};
 pub use interpreter::Interpreter;
 pub use machine::{Call, DETACHED, Dialect, Ending, Folder, Machine, RunningCall, STAYS, Signal, Writer};
 pub use parser::{SyntaxError, parse};
+pub use tools::redis_trib::REDIS_TRIB_VARIABLE;
 
 /// Whether a script may name this command. A call can still be refused when it is executed.
 pub fn is_known(command: &str) -> bool {

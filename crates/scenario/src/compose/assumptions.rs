@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use super::container::{Container, Project};
+use super::health::Health;
 use super::image::{self, ImageKind};
 use super::interpolate::Lookup;
 use super::script::MACHINE;
@@ -15,6 +16,8 @@ use crate::source::TextRange;
 
 /// The variable with which a user confirms guesses about unknown images.
 const CONFIRMATION: &str = "RCSIM_ASSUME";
+/// A master that has run without a cluster reports `cluster_state:fail` for up to this long after the creation.
+const LONGEST_REJOIN_DELAY_MS: u64 = 5_000;
 
 impl Import<'_> {
     /// Records a guess that decides the result.
@@ -51,6 +54,7 @@ impl Project<'_> {
         self.note_dynamic_addresses(import);
         self.note_images_and_owners(import);
         self.note_race(import);
+        self.note_short_health_checks(import);
     }
 
     fn note_machine_addresses(&self, import: &mut Import<'_>) {
@@ -81,13 +85,18 @@ impl Project<'_> {
     fn note_dynamic_addresses(&self, import: &mut Import<'_>) {
         for container in self.containers.iter().filter(|container| container.rehearsal.forms_a_cluster()) {
             let text = container.script_with_files();
+            let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+            let written: BTreeSet<&str> = lines
+                .flat_map(|line| line.split(|letter: char| !letter.is_ascii_digit() && letter != '.'))
+                .collect();
             let hosts: BTreeSet<String> =
                 container.calls().flat_map(|call| call.addresses()).map(|(host, _)| host).collect();
             let is_dynamic = |address: IpAddr| {
                 network::is_in_networks(self.file, address) && !network::is_fixed(self.file, address)
             };
-            if let Some(host) =
-                hosts.iter().find(|host| text.contains(*host) && host.parse().is_ok_and(is_dynamic))
+            if let Some(host) = hosts
+                .iter()
+                .find(|host| written.contains(host.as_str()) && host.parse().is_ok_and(is_dynamic))
             {
                 import.assume(format!("{} names the address {host}, which no service has as its ipv4_address; rcsim gives out addresses in the \
                      order of the file, and Docker may give out others",
@@ -129,6 +138,21 @@ impl Project<'_> {
                      server that runs as another user ends with \"Permission denied\""
                         .to_owned(),
                 );
+            }
+        }
+    }
+
+    /// Notes a health check that waits for the cluster state, and may give up before the state changes.
+    fn note_short_health_checks(&self, import: &mut Import<'_>) {
+        for Container { service, health, .. } in &self.containers {
+            let (Some(check), Health::Checked(text, _)) = (&service.health, health) else { continue };
+            if text.contains("cluster_state") && check.longest_ms() <= LONGEST_REJOIN_DELAY_MS {
+                import.assume(format!(
+                    "the health check of {} gives the cluster only {} ms to come up; here all nodes run from time 0, and \
+                     with Docker the result depends on when they start",
+                    service.name,
+                    check.longest_ms()
+                ));
             }
         }
     }

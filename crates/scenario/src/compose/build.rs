@@ -107,20 +107,9 @@ fn has_nodes(project: &Project<'_>, import: &mut Import<'_>) -> bool {
 fn no_nodes(project: &Project<'_>, import: &mut Import<'_>) {
     let profiles = import.idle_profiles.clone();
     let Some(service) = project.file.services.first() else { return };
-    if let Some(why) = import
-        .unread
-        .first()
-        .filter(|_| project.others.iter().all(|it| it.configured.missing.is_none()))
-        .cloned()
-    {
-        let message = format!("rcsim finds no node, and cannot tell whether Docker starts one: {why}");
-        let help = match profiles.first() {
-            Some(profile) => format!("services with a profile are not started: try --profile {profile}"),
-            None => "if that service is a node, add build: with the folder of its Dockerfile, or give it the image redis or \
-                     valkey/valkey and its settings".to_owned(),
-        };
-        import.error(code::NOT_SIMULATED, service.place, message).help(help);
-        return;
+    let lacks_no_file = project.others.iter().all(|it| it.configured.missing.is_none());
+    if let Some(possible) = import.possible_nodes.first().filter(|_| lacks_no_file).cloned() {
+        return possible.report(import);
     }
     let Some(other) = project.others.first() else {
         let message = "no service of this file is a node of a cluster";

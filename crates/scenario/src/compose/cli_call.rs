@@ -98,6 +98,11 @@ impl CliCall {
             || ["REDISCLI_CLUSTER_YES", "VALKEYCLI_CLUSTER_YES"].iter().any(is_set)
     }
 
+    /// Whether the script has called `redis-trib.rb`, for which this call stands.
+    pub(super) fn is_trib(&self) -> bool {
+        self.environment.contains_key(rcsim_shell::REDIS_TRIB_VARIABLE)
+    }
+
     pub(super) fn is_ping(&self) -> bool {
         self.has_word("ping")
     }

@@ -304,6 +304,7 @@ pub(super) fn run_steps(
 ) -> Option<()> {
     let Some(build) = &service.build else { return Some(()) };
     let mut is_known = !image.has_foreign_files;
+    system.has_unknown_files = image.has_foreign_files;
     for BuildStep { text, folder, variables } in &image.steps {
         // Packages bring programs and folders.
         let installs = ["apt", "apk"].iter().any(|manager| text.contains(manager));
@@ -338,7 +339,7 @@ pub(super) fn run_steps(
             return None;
         } else {
             system.folders.extend(step.made_folders);
-            is_known = false;
+            (is_known, system.has_unknown_files) = (false, true);
             import.note(
                 "RUN instructions with programs that are not simulated are taken to succeed".to_owned(),
             );

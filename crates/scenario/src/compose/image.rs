@@ -4,6 +4,7 @@ use rcsim_protocol::{ServerFamily, Version};
 
 use super::dockerfile::{self, BuiltImage};
 use super::mounts::Mount;
+use super::possible_node::{PossibleNode, UnreadCause};
 use super::rehearsal::{DATA, StartedServer};
 use super::service::Service;
 use super::system::ImageSystem;
@@ -83,6 +84,12 @@ pub(super) fn kind(image: &str) -> (ImageKind, &str) {
     (kind, tag)
 }
 
+/// Whether this is a known image of Redis 3 or 4, which have `redis-trib.rb` instead of `redis-cli --cluster`.
+pub(super) fn is_before_redis_5(image: &str) -> bool {
+    let (kind, tag) = kind(image);
+    kind != ImageKind::Unknown && tag.starts_with(['3', '4'])
+}
+
 /// The simulated version that is nearest to the tag of an image. A tag without a number, such as `latest` or `alpine`,
 /// means the newest one. `None` for an unknown image, whose tag is not the version of a server.
 fn version(image: &str) -> Option<Version> {
@@ -119,13 +126,14 @@ fn built_image(service: &Service, import: &mut Import<'_>) -> Option<BuiltImage>
                 "grokzen/redis-cluster".clone_into(&mut built.base);
             }
             Err(why) if !runs_redis(service) => {
+                let is_local = !build.context.contains("://") && !build.context.starts_with("git@");
                 note_unread(
                     service,
                     "",
-                    &format!("is built from {file}, which cannot be read: {why}"),
+                    UnreadCause::Dockerfile { path: file.to_owned(), why, is_local },
                     import,
                 );
-                if !build.context.contains("://") && !build.context.starts_with("git@") {
+                if is_local {
                     import.assume(format!("the Dockerfile of {} cannot be read; docker compose up starts nothing unless that service is left out", service.name));
                 }
                 return pass_over(service, "which is built here", import);
@@ -192,7 +200,7 @@ pub(super) fn start(
             && words.iter().any(|word| word.starts_with("--cluster-enabled")))
         || launch::calls_redis(&words, &start, import);
     if !is_member && !prepares_files {
-        note_unread(service, &image, &format!("has the image {image}, which is not simulated"), import);
+        note_unread(service, &image, UnreadCause::Image(image.clone()), import);
         return pass_over(service, &format!("whose image is {image}"), import);
     }
     build_failures::check(&built, service, import)?;
@@ -303,6 +311,7 @@ fn container(service: &Service, image: &str, built: &BuiltImage) -> ContainerSta
         system: ImageSystem::of(image),
         ..ContainerStart::default()
     };
+    start.system.may_have_trib_stub = !is_before_redis_5(&server) || built.commands().contains("stable");
     start.system.folders.extend(built.folders.iter().cloned().chain([start.folder.clone()]));
     start.environment.retain(|(name, _)| service.environment.iter().all(|(other, _)| other != name));
     start.environment.extend(service.environment.iter().cloned());
@@ -320,15 +329,15 @@ fn runs_redis(service: &Service) -> bool {
 }
 
 /// Keeps the reason why a service is passed over, if its name or its image suggests a server.
-fn note_unread(service: &Service, image: &str, why: &str, import: &mut Import<'_>) {
+fn note_unread(service: &Service, image: &str, cause: UnreadCause, import: &mut Import<'_>) {
     import.unread_services.insert(service.name.clone());
-    import.suspect_creator(service, why);
+    import.suspect_creator(service, &cause.to_string());
     let names = format!("{} {image}", service.name).to_ascii_lowercase();
     let has = |words: &[&str]| words.iter().any(|word| names.contains(word));
     if has(&["redis", "valkey", "cluster"])
         && !has(&["insight", "exporter", "commander", "sentinel", "proxy"])
     {
-        import.unread.push(format!("{} {why}", service.name));
+        import.possible_nodes.push(PossibleNode::new(service, cause));
     }
 }
 

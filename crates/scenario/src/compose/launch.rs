@@ -2,7 +2,7 @@
 
 use rcsim_shell::Dialect;
 
-use super::image::{ContainerStart, ImageKind, StartScript, names_redis};
+use super::image::{ContainerStart, ImageKind, StartScript, is_before_redis_5, names_redis};
 use super::mounts::{self, MountedFile};
 use super::rehearsal::StartedServer;
 use super::service::Service;
@@ -46,7 +46,9 @@ pub(super) fn start(
         words = through_entrypoint(words, kind, &start);
         start.is_unprivileged = words.first().is_some_and(|first| first == default_server(&start));
     }
-    if start.system.name.contains("redis-trib") || words.iter().any(|word| word.ends_with("redis-trib.rb")) {
+    // In an image of Redis 3 or 4 the shell translates the call, so that it is not blamed on that image's redis-cli.
+    let calls_trib = words.iter().any(|word| word.ends_with("redis-trib.rb"));
+    if start.system.name.contains("redis-trib") || (calls_trib && !is_before_redis_5(&start.system.name)) {
         words = without_trib(&words);
     }
     let Some(program) = words.first().and_then(|first| first.rsplit('/').next()) else {

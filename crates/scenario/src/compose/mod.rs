@@ -14,7 +14,7 @@
 //! | `image`, `launch`, `bitnami`, `ready_made`, `dockerfile`, `build_failures`, `system` | what images contain and start |
 //! | `script`, `rehearsal`, `cli_call`, `trial` | the script of a service, and what it does |
 //! | `container`, `startup`, `clusters` | the containers with their servers; whether these start; the chosen cluster |
-//! | `outsiders`, `absent` | services and servers outside the chosen cluster |
+//! | `outsiders`, `absent`, `possible_node` | services and servers outside the chosen cluster, or not simulated |
 //! | `assumptions` | notes about conditions that the user's machine has to meet |
 //! | `health`, `schedule` | health checks, and the order of `depends_on` |
 //! | `conf`, `modules` | the settings of a server: redis.conf, its includes, the command line, and its modules |
@@ -58,6 +58,7 @@ mod network;
 mod outsiders;
 mod paths;
 mod ports;
+mod possible_node;
 mod reach;
 mod ready_made;
 mod rehearsal;
@@ -289,8 +290,8 @@ struct Import<'s> {
     creates: bool,
     /// A service of the chosen cluster.
     cluster: Option<String>,
-    /// The reasons why services that may hold a node were passed over.
-    unread: Vec<String>,
+    /// The services that were passed over although they may hold a node.
+    possible_nodes: Vec<possible_node::PossibleNode>,
     /// The names of the services whose programs are not simulated. They may write any file to their mounts.
     unread_services: BTreeSet<String>,
     /// The conditions that the user has to confirm, each with its place.
@@ -325,7 +326,7 @@ impl<'s> Import<'s> {
             idle_profiles: Vec::new(),
             creates: options.create,
             cluster: options.cluster.clone(),
-            unread: Vec::new(),
+            possible_nodes: Vec::new(),
             guesses: Vec::new(),
             unread_services: BTreeSet::new(),
             presently: String::new(),

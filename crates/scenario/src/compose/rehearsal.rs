@@ -280,6 +280,9 @@ impl RehearsedHost {
         if known.words.last().is_some_and(|word| word.eq_ignore_ascii_case("monitor")) {
             call.refuse("MONITOR is not simulated");
         }
+        if known.is_trib() && self.system.may_have_trib_stub {
+            call.refuse("since Redis 5 redis-trib.rb only prints a hint, and this copy may be that new; call redis-cli --cluster instead");
+        }
         let mut notes = self.notes();
         let (host, port) = known.target();
         let is_here = is_local(&host) || self.address(&host) == self.network.own;

@@ -380,7 +380,7 @@ fn check_old_tool(container: &Container<'_>, import: &mut Import<'_>) {
     let (image, place) = (&container.start.system.name, container.service.argv_place);
     for call in container.calls() {
         let met = match call.managed() {
-            Some(_) if image::kind(image).1.starts_with(['3', '4']) => {
+            Some(_) if image::is_before_redis_5(image) && !call.is_trib() => {
                 let message = format!("the redis-cli of {image} has no --cluster, which came with Redis 5");
                 return refuse(place, message, "use a later image for this service", import);
             }
@@ -390,8 +390,9 @@ fn check_old_tool(container: &Container<'_>, import: &mut Import<'_>) {
         // Without a host redis-cli fails earlier, when it connects.
         let host = script::machine_address(host_and_port(met).0);
         if !host.is_empty() && host.parse::<IpAddr>().is_err() {
+            let tool = if call.is_trib() { "redis-trib.rb" } else { "redis-cli" };
             let message = format!(
-                "the redis-cli of {image} takes no host names: the nodes answer \"ERR Invalid node address specified: {met}\""
+                "the {tool} of {image} takes no host names: the nodes answer \"ERR Invalid node address specified: {met}\""
             );
             let place = import.diagnostics.place_in(place, met, 0..met.len());
             return refuse(

@@ -61,8 +61,8 @@ const PROGRAMS: &str = "/usr/local/bin";
 /// The folder for Valkey's socket.
 const VALKEY_FOLDERS: [&str; 2] = ["/run/valkey", "/var/run/valkey"];
 /// Programs that neither the Debian nor the Alpine images have.
-const NEVER_INSTALLED: [&str; 8] =
-    ["curl", "dig", "envsubst", "host", "jq", "python3", "sudo", "supervisord"];
+const NEVER_INSTALLED: [&str; 10] =
+    ["curl", "dig", "envsubst", "host", "jq", "python3", "redis-trib.rb", "ruby", "sudo", "supervisord"];
 /// Programs that Alpine gets from BusyBox, and that the Debian images do not have.
 const ONLY_IN_ALPINE: [&str; 8] = ["ifconfig", "ip", "killall", "nc", "netstat", "nslookup", "ping", "wget"];
 
@@ -77,6 +77,10 @@ pub(super) struct ImageSystem {
     pub(super) official: Option<ServerFamily>,
     /// Whether the image has the programs of the official one, and no others.
     pub(super) has_usual_programs: bool,
+    /// Whether a `redis-trib.rb` in the image may be the stub of Redis 5 and later, which only prints a hint.
+    pub(super) may_have_trib_stub: bool,
+    /// Whether the Dockerfile downloads or makes files that rcsim does not know.
+    pub(super) has_unknown_files: bool,
     /// Folders and files that the Dockerfile makes, or that other containers have written to shared volumes.
     pub(super) folders: BTreeSet<String>,
     pub(super) files: BTreeMap<String, String>,

@@ -7,6 +7,7 @@
 use super::cli_call::CliCall;
 use super::container::Container;
 use super::image::StartScript;
+use super::possible_node::{PossibleNode, UnreadCause};
 use super::rehearsal::{Rehearsal, Stage, rehearse, replay_in};
 use super::system::ImageSystem;
 use super::{Import, script};
@@ -43,9 +44,9 @@ pub(super) fn play(container: &mut Container<'_>, host_lines: &str, import: &mut
     if is_optional && (Script::new(&text).is_err() || rehearsal.refusal().is_some()) {
         let what =
             format!("the service {}, which runs other programs, too: no part of the cluster", service.name);
-        import.unread.push(format!("the script of {} runs programs that are not simulated", service.name));
+        import.possible_nodes.push(PossibleNode::new(service, UnreadCause::Programs));
         import.unread_services.insert(service.name.clone());
-        import.suspect_creator(service, "runs programs that are not simulated");
+        import.suspect_creator(service, &UnreadCause::Programs.to_string());
         return import.ignore(&what, service.place);
     }
     // An unknown program matters only if the script gets to it.
@@ -159,8 +160,22 @@ fn failure(
         0 => errors.find(|line| line.ends_with("not found") || line.contains("No such file"))?,
         _ => errors.next_back()?,
     };
+    if stage.system.has_unknown_files && names_missing_file(error) {
+        return Some(Objection {
+            code: code::NOT_SIMULATED,
+            message: format!("needs a file that its Dockerfile may download or make: {error}"),
+            help: Some("mount the file, or COPY it from the project"),
+        });
+    }
     let message = format!("fails before it has done its work: {error}");
     Some(Objection { code: code::NOT_COMPOSE, message, help: None })
+}
+
+/// Whether an error of the shell is about a missing file. A `\r` in the name comes from the line ends of Windows instead.
+fn names_missing_file(error: &str) -> bool {
+    (error.ends_with("not found") || error.contains("No such file"))
+        && error.contains('/')
+        && !error.contains("\\r")
 }
 
 /// The script with the variables, files and folders that it needs to do the same on a terminal.

@@ -121,6 +121,22 @@ fn syntax_of_bash_fails_where_the_real_sh_lacks_it() {
 }
 
 #[test]
+fn redis_cli_runs_in_the_place_of_redis_trib() {
+    for program in ["ruby /redis/src/redis-trib.rb", "./redis-trib.rb"] {
+        let script = format!("export REDISCLI_AUTH=x; echo yes | {program} create --replicas 1 a:1 b:2");
+        assert_eq!(run(&script).calls, ["redis-cli --cluster create --cluster-replicas 1 a:1 b:2 < yes"]);
+    }
+    for script in ["ruby other.rb", "redis-trib.rb reshard a:1", "redis-trib.rb create --password x a:1"] {
+        assert!(matches!(run(script).ending, Ending::Refused(_)), "{script}");
+    }
+}
+
+#[test]
+fn ifconfig_lists_the_own_address_before_the_loopback() {
+    assert_eq!(run("ifconfig | awk '/inet / { print $2 }'").printed, "172.18.0.2\n127.0.0.1\n");
+}
+
+#[test]
 fn the_first_line_chooses_the_shell() {
     assert_eq!(
         run_in(Dialect::Dash, "#!/bin/bash -e\necho {1..2}; sh -c 'echo -e a'; false; echo no").printed,

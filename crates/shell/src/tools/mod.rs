@@ -8,6 +8,7 @@ pub(crate) mod files;
 pub(crate) mod grep;
 pub(crate) mod lines;
 pub(crate) mod network;
+pub(crate) mod redis_trib;
 pub(crate) mod runners;
 pub(crate) mod sed;
 pub(crate) mod supervisor;

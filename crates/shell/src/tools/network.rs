@@ -72,14 +72,23 @@ pub(crate) fn ip(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     shell.print(&text).map(|()| 0)
 }
 
-/// `ifconfig eth0`
+/// `ifconfig`, for all interfaces or for `eth0`.
 pub(crate) fn ifconfig(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
-    let (["eth0"], Some(own)) = (&options.words()[..], shell.machine.address("")) else {
-        return Err(options.refuse(shell));
+    let own = shell.machine.address("").ok_or_else(|| options.refuse(shell))?;
+    let (ethernet, loopback) = match shell.has_busybox() {
+        true => (
+            format!("eth0      Link encap:Ethernet\n          inet addr:{own}  Mask:255.255.0.0"),
+            "lo        Link encap:Local Loopback\n          inet addr:127.0.0.1  Mask:255.0.0.0",
+        ),
+        false => (
+            format!("eth0: flags=4163<UP>  mtu 1500\n        inet {own}  netmask 255.255.0.0"),
+            "lo: flags=73<UP>  mtu 65536\n        inet 127.0.0.1  netmask 255.0.0.0",
+        ),
     };
-    let text = match shell.has_busybox() {
-        true => format!("eth0      Link encap:Ethernet\n          inet addr:{own}  Mask:255.255.0.0"),
-        false => format!("eth0: flags=4163<UP>  mtu 1500\n        inet {own}  netmask 255.255.0.0"),
+    let text = match options.words()[..] {
+        ["eth0"] => ethernet,
+        [] => format!("{ethernet}\n\n{loopback}"),
+        _ => return Err(options.refuse(shell)),
     };
     shell.print_line(&text).map(|()| 0)
 }
