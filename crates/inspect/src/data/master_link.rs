@@ -19,7 +19,7 @@ use crate::context::Context;
 const PING: &[u8] = b"*1\r\n$4\r\nPING\r\n";
 
 /// Parts of the log lines that explain why a replica closes its link.
-const LOGGED_CAUSES: [(&str, ReplicationDown); 10] = [
+const LOGGED_CAUSES: [(&str, ReplicationDown); 11] = [
     ("Timeout connecting to the", ReplicationDown::Timeout),
     ("timeout: no data nor PING received", ReplicationDown::Timeout),
     ("Timeout receiving bulk data", ReplicationDown::Timeout),
@@ -30,6 +30,7 @@ const LOGGED_CAUSES: [(&str, ReplicationDown); 10] = [
     ("Can't handle RDB format version", ReplicationDown::Unreadable),
     ("Wrong signature trying to load DB", ReplicationDown::Unreadable),
     ("Bad protocol from", ReplicationDown::Refused),
+    ("aborted replication with an error", ReplicationDown::Refused),
 ];
 
 #[derive(Clone, Debug, Default)]
@@ -229,7 +230,7 @@ impl MainConnection {
         }
     }
 
-    /// Looks for PSYNC among the replica's commands.
+    /// Looks for PSYNC and SYNC among the replica's commands.
     fn note_requests(&mut self, bytes: &[u8]) {
         if self.stage != Stage::Handshake {
             return;
@@ -237,6 +238,10 @@ impl MainConnection {
         self.requests.feed(bytes);
         while let Ok(Some(command)) = self.requests.decode(&CommandLimits::default()) {
             self.start = super::replicas::requested_offset(&command).or(self.start);
+            // After most error replies to PSYNC a replica asks for a full sync the old way (RP-10).
+            if command.is(0, "sync") {
+                self.stage = Stage::FullSync;
+            }
         }
     }
 }

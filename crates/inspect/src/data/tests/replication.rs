@@ -71,6 +71,17 @@ fn a_broken_transfer_counts_the_bytes_of_the_snapshot_that_were_read() {
 }
 
 #[test]
+fn a_refused_sync_is_an_aborted_one_rp_10() {
+    let mut bench = replica();
+    let read = bench.receive(LINK, b"-NOAUTH\r\n");
+    bench.run(&[read, send(LINK, b"SYNC\r\n".to_vec())]);
+    let read = bench.receive(LINK, b"-NOAUTH\r\n");
+    let events =
+        bench.run(&[read, log("MASTER aborted replication with an error: NOAUTH"), Output::Close(LINK)]);
+    assert_eq!(events, [Event::SyncAborted { why: ReplicationDown::Refused, received: 0 }]);
+}
+
+#[test]
 fn a_link_that_is_up_for_less_than_one_run_is_reported() {
     let mut bench = replica();
     let read = bench.receive(LINK, b"+FULLRESYNC id 500\r\n$1\r\nx");
