@@ -55,6 +55,12 @@ impl Invariant for Coherence {
         let none = MovedSlots(SlotSet::empty());
         let (concerned, slots) = match record.event {
             Event::SlotsMoved { from, to, ref slots, .. } => ([from, to], slots),
+            // The view is that after the whole turn. If the node was demoted again, that event follows.
+            Event::RoleSeen { node: promoted, is_master: true, .. }
+                if node.peer(promoted).is_some_and(|seen| seen.flags.any(NodeFlags::SLAVE)) =>
+            {
+                return;
+            }
             Event::RoleSeen { node, .. } => ([Some(node), None], &none),
             Event::Reconfigured { master, .. } => ([Some(node.me()), Some(master)], &none),
             Event::Promoted { old_master, .. } => ([Some(node.me()), old_master], &none),
@@ -193,6 +199,17 @@ mod tests {
         seen.flags = NodeFlags::SLAVE;
         bench.event(2, role_seen(0, Some(3)));
         assert_eq!(bench.broken("S7"), 1);
+    }
+
+    #[test]
+    fn sl_10_a_node_that_is_promoted_and_demoted_in_one_turn_keeps_its_slots() {
+        let mut bench = CheckBench::of_version(3, 3, rcsim_protocol::Version::Valkey90);
+        bench.world.places[2].node.move_slots(0, 3, rcsim_protocol::Epoch(7));
+        bench.world.places[2].node.follow(node(3), node(0));
+        for (master, is_master) in [(None, true), (Some(node(0)), false)] {
+            bench.event(2, Event::RoleSeen { node: node(3), master, is_master, was_master: !is_master });
+        }
+        assert_eq!(bench.known("S7"), [Some(known::SLOTS_STAY_BEHIND)]);
     }
 
     #[test]

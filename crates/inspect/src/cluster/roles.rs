@@ -19,7 +19,17 @@ pub(super) fn emit_seen_roles(evidence: &Evidence<'_>, sink: &mut EventSink) {
         // A new node has a role from the start, but its master is only learned from its own heartbeat.
         let was_master = before.map_or(is_master, |before| before.is_master());
         let has_new_master = master.is_some() && master != before.and_then(|before| before.master);
-        if was_master != is_master || has_new_master {
+        // A run can read a node's claim as a master, and then an older packet that it had sent as a replica.
+        let has_spoken_as_master = || {
+            evidence
+                .heartbeats()
+                .any(|packet| packet.sender() == node && packet.message.header.master.is_none())
+        };
+        let has_gained_slots = before.is_some_and(|before| !entry.slots.without(&before.slots).is_empty());
+        if !was_master && !is_master && has_gained_slots && has_spoken_as_master() {
+            sink.emit(Event::RoleSeen { node, master: None, is_master: true, was_master: false });
+            sink.emit(Event::RoleSeen { node, master, is_master: false, was_master: true });
+        } else if was_master != is_master || has_new_master {
             sink.emit(Event::RoleSeen { node, master, is_master, was_master });
         }
     }

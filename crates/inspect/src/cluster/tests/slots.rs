@@ -28,6 +28,18 @@ fn a_lower_own_epoch_is_traced_to_the_message_of_a_follower_ep_9() {
 }
 
 #[test]
+fn a_replica_that_has_gained_slots_was_a_master_in_between_sl_10() {
+    let mut bench = Bench::member(B);
+    let mut claim = bench.heartbeat(D, &[]);
+    claim.header.master = None;
+    bench.read(D, &claim).read_heartbeat(D, &[]);
+    let events = bench.set(&["A master - 1", "D slave A 4 0-99"]).run();
+    let seen =
+        |master, is_master: bool| Event::RoleSeen { node: D, master, is_master, was_master: !is_master };
+    assert_eq!(events[..2], [seen(None, true), seen(Some(A), false)]);
+}
+
+#[test]
 fn a_master_that_loses_its_slots_follows_the_claimant() {
     let mut bench = Bench::member(A);
     let events = bench.set(&["A slave D 4", "D master - 4 0-99"]).read_heartbeat(D, &[]).run();
