@@ -77,8 +77,8 @@ struct Suspicions {
 struct Reporter {
     /// Whether it was a master. Reports of other nodes do not count (FD-5).
     was_master: bool,
-    /// Whether it has lost slots, so it had some.
-    has_lost_slots: bool,
+    /// Whether it has had slots.
+    had_slots: bool,
 }
 
 /// Evidence for every FAIL.
@@ -143,8 +143,9 @@ impl Invariant for FoundedFail {
             }
             Event::FailureReport { subject, reporter } => {
                 let seen = scene.world.node(place).and_then(|node| node.peer(reporter));
-                let was_master = seen.is_some_and(|seen| seen.flags.any(NodeFlags::MASTER));
-                let role = Reporter { was_master, has_lost_slots: false };
+                let was_master = seen.as_ref().is_some_and(|seen| seen.flags.any(NodeFlags::MASTER));
+                let role =
+                    Reporter { was_master, had_slots: seen.is_some_and(|seen| !seen.slots.is_empty()) };
                 view.reports.entry(subject).or_default().insert(reporter, role);
             }
             // The view is that after the whole turn, in which a master may have reported and then become a replica.
@@ -167,7 +168,7 @@ impl Invariant for FoundedFail {
             Event::SlotsMoved { from, .. } => {
                 view.bound_ns = Some(record.at_ns);
                 if let Some(from) = from {
-                    view.roles_of(from).for_each(|role| role.has_lost_slots = true);
+                    view.roles_of(from).for_each(|role| role.had_slots = true);
                 }
             }
             Event::NodeRemoved { node, .. } => view.forget(node),
@@ -292,7 +293,7 @@ impl Suspicions {
             strict: own * u32::from(has_own_slots) + strict.min(reports),
             demoted: count(&|node, _| !is_master(node)),
             slotless: own * u32::from(!has_own_slots) + count(&|node, _| is_slotless(node)),
-            emptied: count(&|node, role| is_slotless(node) && role.has_lost_slots),
+            emptied: count(&|node, role| is_slotless(node) && role.had_slots),
             is_stale: needed_there < needed && own + reports < needed,
         }
     }
@@ -416,6 +417,16 @@ mod tests {
             bench.event(1, Event::Fail { subject: node(0), reports: 1, own_vote: true, needed: 2 });
             assert_eq!(bench.known("S19"), [expected], "{version}, had slots: {had_slots}");
         }
+    }
+
+    #[test]
+    fn x_8_a_reporter_may_lose_its_slots_in_the_turn_of_the_fail() {
+        let mut bench = CheckBench::of_version(3, 2, Version::Valkey91);
+        bench.event(1, Event::Pfail { subject: node(0) });
+        bench.event(1, Event::FailureReport { subject: node(0), reporter: node(2) });
+        bench.world.places[1].node.move_slots(2, 4, rcsim_protocol::Epoch(7));
+        bench.event(1, Event::Fail { subject: node(0), reports: 1, own_vote: true, needed: 2 });
+        assert_eq!(bench.known("S19"), [Some(known::DEMOTED_REPORTER)]);
     }
 
     #[test]

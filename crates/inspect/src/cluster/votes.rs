@@ -134,7 +134,14 @@ impl Votes {
             .packets()
             .rev()
             .take_while(|packet| packet.message.body != Body::AuthRequest || packet.sender() != candidate);
-        let is_overtaken = later.any(|packet| packet.message.header.current_epoch > voter_epoch)
+        let has_new_claim = |entry: &Entry| {
+            evidence.before.get(entry.node).is_some_and(|before| {
+                (before.is_master(), before.config_epoch) != (entry.is_master(), entry.config_epoch)
+            })
+        };
+        let have_claims_changed = evidence.after.peers().any(has_new_claim);
+        let is_overtaken = later
+            .any(|packet| have_claims_changed || packet.message.header.current_epoch > voter_epoch)
             || master_failed != evidence.after.is_flagged(master, NodeFlags::FAIL)
             || evidence.before.myself().is_voter() != evidence.after.myself().is_voter();
         let event = Event::VoteGranted { candidate, master, epoch, forced, master_failed, answered };

@@ -87,6 +87,18 @@ fn every_vote_on_the_bus_counts_even_without_a_log_line() {
 }
 
 #[test]
+fn a_vote_is_uncertain_if_a_later_packet_of_the_run_changes_a_role() {
+    let is_guessed = |table: &[&str]| {
+        let mut bench = Bench::member(B);
+        let request = bench.message(D, 4, Body::AuthRequest);
+        bench.read(D, &request).log("Failover auth granted to <D> for epoch 4");
+        bench.read_heartbeat(D, &[]).set(table).run();
+        bench.server.has_guessed(EventKind::VoteGranted)
+    };
+    assert_eq!([is_guessed(&[]), is_guessed(&PROMOTED)], [false, true]);
+}
+
+#[test]
 fn only_an_unsaved_vote_after_another_packet_is_the_known_exception_lp_10() {
     let is_excused = |saved_vote| {
         let mut bench = voter();
