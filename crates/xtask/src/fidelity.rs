@@ -40,6 +40,9 @@ use traffic::Size;
 /// Runs of one size and node timeout for the traffic: its rates hardly differ between seeds.
 const TRAFFIC_SEEDS: u64 = 4;
 
+/// The most runs of fifteen server binaries: each takes seconds, and no more than 14 were measured.
+const LARGE_CLUSTER_SEEDS: u64 = 20;
+
 /// Options of the comparison.
 #[derive(Debug, Args)]
 pub(crate) struct FidelityArguments {
@@ -294,7 +297,13 @@ struct CaseRunner<'a> {
 
 impl CaseRunner<'_> {
     fn run_all_seeds(&self, case: FaultCase) -> Result<Vec<Figures>, String> {
-        let runs = on_threads(self.arguments, self.arguments.seeds, |seed| case.run(seed, &self.servers));
+        let seeds = match case.fault {
+            MeasuredFault::Kill9Twice if !self.servers.is_empty() => {
+                self.arguments.seeds.min(LARGE_CLUSTER_SEEDS)
+            }
+            _ => self.arguments.seeds,
+        };
+        let runs = on_threads(self.arguments, seeds, |seed| case.run(seed, &self.servers));
         runs.into_iter().collect::<Result<_, _>>().map_err(|error| error.to_string())
     }
 }
