@@ -117,6 +117,15 @@ impl Project<'_> {
                     start.image
                 ));
             }
+            if let Some(version) = start.version.filter(|_| image::kind(&start.image).1.starts_with("sha256"))
+            {
+                import.assume(format!(
+                    "an image that is named only by its digest is taken for {version}; --set cluster.version=... chooses another version"
+                ));
+            }
+            if start.mounts.iter().any(mounts::Mount::is_on_windows) {
+                import.assume("a mount begins with a drive letter, so your machine is taken for Windows; Docker on Linux refuses such a path".to_owned());
+            }
             let is_root = |user: &String| ["root", "0"].contains(&user.split(':').next().unwrap_or_default());
             let is_unprivileged = service.user.as_ref().map_or(is_bitnami, |user| !is_root(user));
             let (data, log) = (data_folder(node), &node.configured.settings.logfile);

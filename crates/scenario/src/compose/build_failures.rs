@@ -58,6 +58,10 @@ fn outdated_step(built: &BuiltImage) -> Option<String> {
     if has_archived_debian(base) && has(&["apt-get ", "apt "]) && has(&["install"]) && !has(&["sources.list"])
     {
         Some(format!("the Debian of {base} has moved to the archive"))
+    } else if let Some(release) = ARCHIVED.iter().find(|release| steps.contains(&format!(" {release} main")))
+        && !has(&["archive.debian", "debian-archive", "snapshot."])
+    {
+        Some(format!("its package sources name Debian {release}, which has moved to the archive"))
     } else if is_based_on(&ENDED_CENTOS) && has(&["yum ", "dnf "]) && !has(&["yum.repos.d"]) {
         Some(format!("the mirrors of {base} are gone"))
     } else if is_based_on(&OLD_RUBY) && steps.split(['\n', '&', ';']).any(installs_newest_gem) {

@@ -151,6 +151,7 @@ fn play_scripts(containers: &mut [Container<'_>], file: &File, host_lines: &str,
             );
         }
         start.servers.extend(rehearsal.servers.iter().cloned());
+        start.notice_compiled_server();
     }
 }
 

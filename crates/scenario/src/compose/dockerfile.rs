@@ -6,7 +6,7 @@ use super::mounts::{self, Mount};
 use super::rehearsal::{Stage, StageNetwork, rehearse};
 use super::service::{Build, Service};
 use super::system::ImageSystem;
-use super::{Import, script};
+use super::{Import, compiled_server, script};
 use crate::code;
 use crate::model::absolute;
 
@@ -142,22 +142,8 @@ impl BuiltImage {
 
     /// The name of the official image with the server that this image builds from source, such as `redis:4.0.9`.
     pub(super) fn compiled_server(&self) -> Option<String> {
-        let step = self
-            .steps
-            .iter()
-            .find(|step| step.text.contains(".tar.gz") || step.text.contains("DOWNLOAD_URL"))?;
-        let variables = step.variables.iter().cloned().collect();
-        let text = filled(&step.text, &variables);
-        ["redis", "valkey"].into_iter().find_map(|server| {
-            let mut versions = text
-                .split(&format!("{server}-"))
-                .skip(1)
-                .filter_map(|rest| Some(rest.split_once(".tar")?.0.to_owned()))
-                .collect::<Vec<_>>();
-            versions.retain(|version| {
-                !version.is_empty() && version.chars().all(|it| it.is_ascii_digit() || it == '.')
-            });
-            Some(format!("{server}:{}", versions.first()?))
+        self.steps.iter().find_map(|step| {
+            compiled_server::fetched_by(&filled(&step.text, &step.variables.iter().cloned().collect()))
         })
     }
 

@@ -23,6 +23,8 @@ pub(super) struct ContainerStart {
     pub(super) environment: Vec<(String, String)>,
     /// The name of the image, with its tag.
     pub(super) image: String,
+    /// The official image with the version that the Dockerfile compiles beside the server of its base image.
+    pub(super) compiled_server: Option<String>,
     /// The server that the image contains, if its name and tag say so.
     pub(super) version: Option<Version>,
     /// Whether its server is older than 7.0, where any `bind` ends the protected mode.
@@ -37,6 +39,22 @@ pub(super) struct ContainerStart {
 }
 
 impl ContainerStart {
+    /// Takes the version from the compiled server, if a server is started from its source folder.
+    pub(super) fn notice_compiled_server(&mut self) {
+        let is_compiled = self.servers.iter().any(|server| server.argv[0].contains("src/"));
+        if let Some(image) = self.compiled_server.take_if(|_| is_compiled) {
+            self.set_server(image);
+        }
+    }
+
+    fn set_server(&mut self, image: String) {
+        let (kind, tag) = kind(&image);
+        self.is_old =
+            kind != ImageKind::Unknown && tag.starts_with(['3', '4', '5', '6']) && !image.contains("valkey");
+        self.version = version(&image);
+        self.image = image;
+    }
+
     pub(super) fn variable(&self, name: &str) -> Option<&str> {
         self.environment.iter().find(|(other, _)| other == name).map(|(_, value)| value.as_str())
     }
@@ -153,9 +171,9 @@ fn built_image(service: &Service, import: &mut Import<'_>) -> Option<BuiltImage>
             build_failures::check(&BuiltImage { files: Vec::new(), ..built.clone() }, service, import)?;
             let name =
                 if built.base.contains("valkey") { "mix3/valkey-cluster" } else { "grokzen/redis-cluster" };
-            let tag = Some(kind(&built.base))
-                .filter(|(kind, _)| *kind == ImageKind::Server)
-                .map_or("", |(_, tag)| tag);
+            let server = built.compiled_server().unwrap_or_else(|| built.base.clone());
+            let tag =
+                Some(kind(&server)).filter(|(kind, _)| *kind == ImageKind::Server).map_or("", |(_, tag)| tag);
             built.base = if tag.is_empty() { name.to_owned() } else { format!("{name}:{tag}") };
             import.notes.push(format!(
                 "the image of {} is built from the sources of {name}, and is simulated as that image",
@@ -296,22 +314,25 @@ fn as_grokzen_fork(image: &str, service: &Service, import: &mut Import<'_>) -> O
 fn container(service: &Service, image: &str, built: &BuiltImage) -> ContainerStart {
     let kind = kind(image).0;
     let usual_folder = if kind == ImageKind::Unknown { "/" } else { DATA };
-    let server =
-        built.compiled_server().filter(|_| kind == ImageKind::Unknown).unwrap_or_else(|| image.to_owned());
-    let (server_kind, tag) = self::kind(&server);
+    let (compiled_server, steps) = (built.compiled_server(), built.commands());
     let mut start = ContainerStart {
         mounts: service.mounts.iter().chain(&built.files).cloned().collect(),
         folder: service.folder.as_deref().or(built.folder.as_deref()).unwrap_or(usual_folder).to_owned(),
         environment: built.environment.clone(),
-        image: server.clone(),
-        version: version(&server),
-        is_old: server_kind != ImageKind::Unknown
-            && tag.starts_with(['3', '4', '5', '6'])
-            && !server.contains("valkey"),
         system: ImageSystem::of(image),
         ..ContainerStart::default()
     };
-    start.system.may_have_trib_stub = !is_before_redis_5(&server) || built.commands().contains("stable");
+    start.system.may_have_trib_stub =
+        !is_before_redis_5(compiled_server.as_deref().unwrap_or(image)) || steps.contains("stable");
+    match compiled_server {
+        Some(server) if kind == ImageKind::Unknown || steps.contains("make install") => {
+            start.set_server(server)
+        }
+        beside => {
+            start.set_server(image.to_owned());
+            start.compiled_server = beside;
+        }
+    }
     start.system.folders.extend(built.folders.iter().cloned().chain([start.folder.clone()]));
     start.environment.retain(|(name, _)| service.environment.iter().all(|(other, _)| other != name));
     start.environment.extend(service.environment.iter().cloned());

@@ -224,7 +224,7 @@ pub(super) fn mount_target(volume: &TreeNode) -> Option<String> {
 /// Removes a `/` at the end of the target in `source:target:mode`.
 fn normalize_short_target(volume: &mut TreeNode) {
     let TreeData::Text(text) = &mut volume.data else { return };
-    let mut parts: Vec<&str> = text.split(':').collect();
+    let mut parts = paths::volume_parts(text);
     let index = usize::from(parts.len() > 1);
     if let Some(target) = parts[index].strip_suffix('/').filter(|target| !target.is_empty()) {
         parts[index] = target;
@@ -233,7 +233,7 @@ fn normalize_short_target(volume: &mut TreeNode) {
 }
 
 fn written_target(volume: &TreeNode) -> Option<&str> {
-    let short = volume.text().and_then(|text| text.split(':').take(2).last());
+    let short = volume.text().and_then(|text| paths::volume_parts(text).into_iter().take(2).next_back());
     volume.get("target").and_then(TreeNode::text).or(short)
 }
 

@@ -11,7 +11,7 @@
 //! | `spec`, `shapes`, `consistency`, `file` | the keys of the specification, Docker's checks, the whole file |
 //! | `command` | the words of a command that is written as one text |
 //! | `service`, `environment`, `mounts`, `ports` | a service as it is written |
-//! | `image`, `launch`, `bitnami`, `ready_made`, `dockerfile`, `build_failures`, `system` | what images contain and start |
+//! | `image`, `launch`, `bitnami`, `ready_made`, `dockerfile`, `compiled_server`, `build_failures`, `system` | what images contain and start |
 //! | `script`, `rehearsal`, `cli_call`, `trial` | the script of a service, and what it does |
 //! | `container`, `startup`, `clusters` | the containers with their servers; whether these start; the chosen cluster |
 //! | `outsiders`, `absent`, `possible_node` | services and servers outside the chosen cluster, or not simulated |
@@ -36,6 +36,7 @@ mod command;
 #[cfg(test)]
 #[path = "../../tests/comparison/mod.rs"]
 mod comparison;
+mod compiled_server;
 mod conf;
 mod consistency;
 mod container;

@@ -4,7 +4,7 @@
 //! link leads out of a mount.
 
 use super::file::{Declared, FileSource};
-use super::{Import, Surroundings, plain};
+use super::{Import, Surroundings, paths, plain};
 use crate::code;
 use crate::source::{TextRange, TreeData, TreeNode};
 
@@ -20,6 +20,13 @@ pub(super) struct Mount {
     /// Where it is seen, without a `/` at the end.
     target: String,
     what: Mounted,
+}
+
+impl Mount {
+    /// Whether its source is a path with a drive of Windows.
+    pub(super) fn is_on_windows(&self) -> bool {
+        matches!(&self.what, Mounted::Host(path) if paths::has_drive(path))
+    }
 }
 
 /// What is mounted.
@@ -128,10 +135,12 @@ fn short(node: &TreeNode, import: &mut Import<'_>) -> Option<Mount> {
         );
         return None;
     };
-    let parts: Vec<&str> = text.split(':').collect();
+    let parts = paths::volume_parts(&text);
     let (target, what) = match parts.as_slice() {
         [target] => (*target, Mounted::Lost),
-        [source, target] | [source, target, _] if source.starts_with(['.', '/', '~']) => {
+        [source, target] | [source, target, _]
+            if source.starts_with(['.', '/', '~']) || paths::has_drive(source) =>
+        {
             (*target, Mounted::Host((*source).to_owned()))
         }
         [source, target] | [source, target, _] => (*target, Mounted::Volume((*source).to_owned())),

@@ -27,6 +27,21 @@ pub(super) fn normalized(path: &str) -> String {
     format!("{}{}", if path.starts_with('/') { "/" } else { "" }, names.join("/"))
 }
 
+/// Whether a path begins with a drive of Windows, as `C:/data` does.
+pub(super) fn has_drive(path: &str) -> bool {
+    matches!(path.as_bytes(), [letter, b':', b'/' | b'\\', ..] if letter.is_ascii_alphabetic())
+}
+
+/// The parts of a volume such as `source:target:mode`. The colon of a drive is a part of the source.
+pub(super) fn volume_parts(text: &str) -> Vec<&str> {
+    let mut parts: Vec<&str> = text.split(':').collect();
+    if has_drive(text) && parts.get(2).is_some_and(|target| target.starts_with('/')) {
+        parts[1] = &text[.."C:".len() + parts[1].len()];
+        parts.remove(0);
+    }
+    parts
+}
+
 /// The folder at which the relative paths of a file begin.
 pub(super) struct Base<'a> {
     pub(super) folder: &'a str,

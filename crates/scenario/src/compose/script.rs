@@ -107,7 +107,8 @@ pub(super) fn with_late_lookup(text: &str) -> String {
 pub(super) fn stray_word(text: &str) -> Option<String> {
     let word = text.get(Script::new(text).err()?.at)?;
     let is_stray = rcsim_shell::parse(text).is_ok()
-        && !word.contains(['"', '\'', '\u{a0}'])
+        // `[-z` is a test that lacks a blank, not a part of the line before.
+        && !word.contains(['"', '\'', '[', '\u{a0}'])
         && !rcsim_shell::is_program_name(word);
     is_stray.then(|| word.to_owned())
 }

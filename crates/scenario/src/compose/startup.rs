@@ -377,7 +377,7 @@ fn is_closed(container: &Container<'_>, folder: &str, import: &Import<'_>) -> bo
 
 /// Before 7.0 redis-cli passes the first host to CLUSTER MEET as it was typed.
 fn check_old_tool(container: &Container<'_>, import: &mut Import<'_>) {
-    let (image, place) = (&container.start.system.name, container.service.argv_place);
+    let (image, place) = (&container.start.image, container.service.argv_place);
     for call in container.calls() {
         let met = match call.managed() {
             Some(_) if image::is_before_redis_5(image) && !call.is_trib() => {

@@ -45,12 +45,12 @@ impl Surroundings for Folder<'_> {
 }
 
 /// A file with the node `a`, whose `masteruser` is this text.
-fn node(user: &str) -> String {
+pub(crate) fn node(user: &str) -> String {
     let command = format!("[redis-server, --cluster-enabled, 'yes', --masteruser, \"{user}\"]");
     format!("services:\n  a:\n    image: redis:7.0\n    command: {command}\n")
 }
 
-fn user_of(imported: Result<Imported, String>) -> String {
+pub(crate) fn user_of(imported: Result<Imported, String>) -> String {
     let settings = imported.unwrap_or_else(|said| panic!("{said}")).scenario.cluster.settings;
     settings.into_iter().find(|(name, _)| name == "masteruser").map(|(_, user)| user).unwrap_or_default()
 }
@@ -59,7 +59,7 @@ fn user(files: &[(&str, &str)]) -> String {
     user_of(Folder(files).import(&ComposeProject::default()))
 }
 
-fn refusal(files: &[(&str, &str)]) -> String {
+pub(crate) fn refusal(files: &[(&str, &str)]) -> String {
     Folder(files).import(&ComposeProject::default()).map(|_| ()).expect_err(files[0].1)
 }
 
@@ -234,100 +234,6 @@ fn the_format_of_an_env_file_counts_only_in_a_service_that_starts() {
         |keys: &str| format!("{}  b: {{image: x, {keys} env_file: [{{path: e, format: other}}]}}", node("u"));
     assert_eq!(user(&[("compose.yaml", &with("profiles: [idle],")), ("e", "")]), "u");
     assert!(refusal(&[("compose.yaml", &with("")), ("e", "")]).contains("the only format"));
-}
-
-#[test]
-fn the_sources_of_a_ready_made_cluster_give_their_own_settings() {
-    let template = "port ${PORT}\ncluster-enabled yes\nmasteruser u\nmaxmemory ${LIMIT}\nrequirepass secret";
-    let files = [
-        ("compose.yaml", "services: {a: {build: .}}"),
-        ("Dockerfile", "FROM valkey/valkey:8"),
-        ("valkey-cluster.tmpl", template),
-    ];
-    let imported = Folder(&files).import(&ComposeProject::default()).expect("the project is imported");
-    assert!(imported.notes.iter().any(|note| note.contains("\"maxmemory\"")), "{:?}", imported.notes);
-    let scenario = format!("{:?}", imported.scenario);
-    assert!(scenario.contains("REDISCLI_AUTH=password-1") && !scenario.contains("appendonly"), "{scenario}");
-    assert_eq!(user_of(Ok(imported)), "u");
-}
-
-#[test]
-fn a_missing_dockerfile_is_named() {
-    let said = refusal(&[("compose.yaml", "services: {redis: {build: {context: ., dockerfile: Gone}}}")]);
-    assert!(said.contains("redis is built from Gone, which cannot be read: there is no such file"), "{said}");
-    assert!(said.contains("docker compose up starts nothing"), "{said}");
-    let said = refusal(&[("compose.yaml", "services: {redis: {image: me/pulled, build: gone}}")]);
-    assert!(said.contains("cannot tell"), "{said}");
-}
-
-#[test]
-fn the_error_for_an_unknown_image_names_a_dockerfile_of_the_project() {
-    let main = ("compose.yaml", "services: {a: {image: 'me/redis-cluster:1'}}");
-    let said = refusal(&[main, ("Dockerfile", "FROM redis"), ("redis-cluster/Dockerfile", "FROM redis")]);
-    assert!(said.contains("add \"build: redis-cluster\""), "{said}");
-    let said = refusal(&[main, ("Dockerfile", "FROM python")]);
-    assert!(said.contains("add build: with the folder"), "{said}");
-}
-
-/// The import of one container that starts three servers, and then runs `creation`.
-fn built_cluster(dockerfile: &str, creation: &str) -> Result<Imported, String> {
-    let script = format!(
-        "#!/bin/sh\nfor port in 1 2 3; do\nredis-server --port 700$port --cluster-enabled yes \
-         --cluster-config-file $port.conf --daemonize yes\ndone\n\
-         echo yes | {creation} 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003 && tail -f /dev/null"
-    );
-    let dockerfile = format!("{dockerfile}\nWORKDIR /app\nCOPY start.sh /\nCMD [\"/start.sh\"]");
-    let files =
-        [("compose.yaml", "services: {a: {build: .}}"), ("Dockerfile", &dockerfile), ("start.sh", &script)];
-    Folder(&files).import(&ComposeProject::default())
-}
-
-#[test]
-fn redis_trib_creates_a_cluster_only_before_redis_5() {
-    let creation = "ruby /redis/src/redis-trib.rb create --replicas 0";
-    let imported = built_cluster("FROM redis:4-alpine\nRUN apk add ruby", creation).expect("it is imported");
-    assert_eq!((imported.scenario.cluster.names.len(), imported.creation), (3, None));
-    for (dockerfile, reason) in [
-        ("FROM redis:5-alpine\nRUN apk add ruby", "only prints a hint"),
-        ("FROM redis:4-alpine\nRUN apk add ruby && wget example.org/redis-stable.tgz", "only prints a hint"),
-        ("FROM redis:4-alpine", "needs ruby"),
-    ] {
-        let said = built_cluster(dockerfile, creation).map(|_| ()).expect_err(dockerfile);
-        assert!(said.contains(reason), "{dockerfile}: {said}");
-    }
-}
-
-#[test]
-fn a_file_that_a_build_may_download_is_not_called_missing() {
-    for (dockerfile, reason) in [
-        ("FROM redis:7-alpine\nRUN wget example.org/tool", "may download"),
-        ("FROM redis:7-alpine", "fails before"),
-    ] {
-        let said = built_cluster(dockerfile, "./tool --cluster create").map(|_| ()).expect_err(dockerfile);
-        assert!(said.contains(reason), "{dockerfile}: {said}");
-    }
-}
-
-#[test]
-fn an_address_in_a_comment_is_no_condition() {
-    let creation = "redis-cli --cluster create $(hostname -i):7001 $(hostname -i):7002 $(hostname -i):7003\n";
-    for (line, conditions) in [("# 172.18.0.2", 0), ("echo 172.18.0.20", 0), ("echo 172.18.0.2", 1)] {
-        let imported = built_cluster("FROM redis:7", &format!("{creation}{line}\necho"));
-        assert_eq!(imported.expect("it is imported").conditions.len(), conditions, "{line}");
-    }
-}
-
-#[test]
-fn a_health_check_that_may_give_up_before_the_cluster_is_up_is_a_condition() {
-    for (retries, conditions) in [(3, 1), (30, 0)] {
-        let main = format!(
-            "{}    healthcheck: {{test: 'redis-cli cluster info | grep cluster_state:ok', interval: 1s, retries: {retries}}}
-  app: {{image: x, depends_on: {{a: {{condition: service_healthy}}}}}}",
-            node("u")
-        );
-        let imported = Folder(&[("compose.yaml", &main)]).import(&ComposeProject::default());
-        assert_eq!(imported.expect("it is imported").conditions.len(), conditions, "{retries} retries");
-    }
 }
 
 #[test]

@@ -1,0 +1,142 @@
+//! Tests of images that a project builds, and of the conditions that a result depends on.
+
+use rcsim_scenario::compose::{ComposeProject, Imported};
+
+use crate::compose_model::{Folder, node, refusal, user_of};
+
+#[test]
+fn the_sources_of_a_ready_made_cluster_give_their_own_settings() {
+    let template = "port ${PORT}\ncluster-enabled yes\nmasteruser u\nmaxmemory ${LIMIT}\nrequirepass secret";
+    let files = [
+        ("compose.yaml", "services: {a: {build: .}}"),
+        ("Dockerfile", "FROM valkey/valkey:8"),
+        ("valkey-cluster.tmpl", template),
+    ];
+    let imported = Folder(&files).import(&ComposeProject::default()).expect("the project is imported");
+    assert!(imported.notes.iter().any(|note| note.contains("\"maxmemory\"")), "{:?}", imported.notes);
+    let scenario = format!("{:?}", imported.scenario);
+    assert!(scenario.contains("REDISCLI_AUTH=password-1") && !scenario.contains("appendonly"), "{scenario}");
+    assert_eq!(user_of(Ok(imported)), "u");
+}
+
+#[test]
+fn a_missing_dockerfile_is_named() {
+    let said = refusal(&[("compose.yaml", "services: {redis: {build: {context: ., dockerfile: Gone}}}")]);
+    assert!(said.contains("redis is built from Gone, which cannot be read: there is no such file"), "{said}");
+    assert!(said.contains("docker compose up starts nothing"), "{said}");
+    let said = refusal(&[("compose.yaml", "services: {redis: {image: me/pulled, build: gone}}")]);
+    assert!(said.contains("cannot tell"), "{said}");
+}
+
+#[test]
+fn the_error_for_an_unknown_image_names_a_dockerfile_of_the_project() {
+    let main = ("compose.yaml", "services: {a: {image: 'me/redis-cluster:1'}}");
+    let said = refusal(&[main, ("Dockerfile", "FROM redis"), ("redis-cluster/Dockerfile", "FROM redis")]);
+    assert!(said.contains("add \"build: redis-cluster\""), "{said}");
+    let said = refusal(&[main, ("Dockerfile", "FROM python")]);
+    assert!(said.contains("add build: with the folder"), "{said}");
+}
+
+/// The import of one container that starts three servers, and then runs `creation`.
+fn built_cluster(dockerfile: &str, creation: &str) -> Result<Imported, String> {
+    let script = format!(
+        "#!/bin/sh\nfor port in 1 2 3; do\nredis-server --port 700$port --cluster-enabled yes \
+         --cluster-config-file $port.conf --daemonize yes\ndone\n\
+         echo yes | {creation} 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003 && tail -f /dev/null"
+    );
+    let dockerfile = format!("{dockerfile}\nWORKDIR /app\nCOPY start.sh /\nCMD [\"/start.sh\"]");
+    let files =
+        [("compose.yaml", "services: {a: {build: .}}"), ("Dockerfile", &dockerfile), ("start.sh", &script)];
+    Folder(&files).import(&ComposeProject::default())
+}
+
+#[test]
+fn redis_trib_creates_a_cluster_only_before_redis_5() {
+    let creation = "ruby /redis/src/redis-trib.rb create --replicas 0";
+    let imported = built_cluster("FROM redis:4-alpine\nRUN apk add ruby", creation).expect("it is imported");
+    assert_eq!((imported.scenario.cluster.names.len(), imported.creation), (3, None));
+    for (dockerfile, reason) in [
+        ("FROM redis:5-alpine\nRUN apk add ruby", "only prints a hint"),
+        ("FROM redis:4-alpine\nRUN apk add ruby && wget example.org/redis-stable.tgz", "only prints a hint"),
+        ("FROM redis:4-alpine", "needs ruby"),
+    ] {
+        let said = built_cluster(dockerfile, creation).map(|_| ()).expect_err(dockerfile);
+        assert!(said.contains(reason), "{dockerfile}: {said}");
+    }
+}
+
+#[test]
+fn a_file_that_a_build_may_download_is_not_called_missing() {
+    for (dockerfile, reason) in [
+        ("FROM redis:7-alpine\nRUN wget example.org/tool", "may download"),
+        ("FROM redis:7-alpine", "fails before"),
+    ] {
+        let said = built_cluster(dockerfile, "./tool --cluster create").map(|_| ()).expect_err(dockerfile);
+        assert!(said.contains(reason), "{dockerfile}: {said}");
+    }
+}
+
+#[test]
+fn an_address_in_a_comment_is_no_condition() {
+    let creation = "redis-cli --cluster create $(hostname -i):7001 $(hostname -i):7002 $(hostname -i):7003\n";
+    for (line, conditions) in [("# 172.18.0.2", 0), ("echo 172.18.0.20", 0), ("echo 172.18.0.2", 1)] {
+        let imported = built_cluster("FROM redis:7", &format!("{creation}{line}\necho"));
+        assert_eq!(imported.expect("it is imported").conditions.len(), conditions, "{line}");
+    }
+}
+
+#[test]
+fn the_version_is_that_of_the_server_that_runs() {
+    let compile = "ARG version=7.0.10\nRUN wget example.org/redis/redis/archive/${version}.tar.gz && make";
+    let options = "--cluster-enabled yes";
+    for (more, expected) in [
+        (format!("\nCMD /redis/src/redis-server {options}"), "redis-7.0"),
+        (format!(" install\nCMD redis-server {options}"), "redis-7.0"),
+        (format!("\nCMD redis-server {options}"), "redis-7.4"),
+        ("\nCOPY redis-cluster.tmpl /".to_owned(), "redis-7.0"),
+    ] {
+        let dockerfile = format!("FROM redis:7.4\n{compile}{more}");
+        let template = if more.contains("tmpl") { "redis-cluster.tmpl" } else { "unused" };
+        let files =
+            [("compose.yaml", "services: {a: {build: .}}"), ("Dockerfile", &dockerfile), (template, "")];
+        let imported = Folder(&files).import(&ComposeProject::default()).expect(&more);
+        assert_eq!(imported.scenario.cluster.version.to_string(), expected, "{more}");
+    }
+}
+
+#[test]
+fn a_digest_a_drive_and_archived_packages_are_conditions() {
+    let dockerfile = "FROM redis:7\nRUN echo deb http://example.org/debian stretch main > /tmp/sources.list";
+    for (main, condition) in [
+        (node("u").replace("redis:7.0", "redis@sha256:0123"), "only by its digest"),
+        (node("u") + "    volumes: ['C:/Users/me/data:/data', 'C:/Users/me/data:/logs:ro']", "drive letter"),
+        (node("u").replace("image: redis:7.0", "build: ."), "Debian stretch"),
+    ] {
+        let files = [("compose.yaml", &*main), ("Dockerfile", dockerfile)];
+        let conditions = Folder(&files).import(&ComposeProject::default()).expect(&main).conditions;
+        assert!(matches!(&conditions[..], [only] if only.contains(condition)), "{conditions:?}");
+    }
+}
+
+#[test]
+fn a_test_without_its_blank_is_not_blamed_on_the_line_before() {
+    let imported = built_cluster(
+        "FROM redis:7",
+        "redis-cli ping; false && [-z a ]; echo yes | redis-cli --cluster create",
+    );
+    let notes = imported.expect("it is imported").notes;
+    assert!(notes.iter().all(|note| !note.contains("for a program")), "{notes:?}");
+}
+
+#[test]
+fn a_health_check_that_may_give_up_before_the_cluster_is_up_is_a_condition() {
+    for (retries, conditions) in [(3, 1), (30, 0)] {
+        let main = format!(
+            "{}    healthcheck: {{test: 'redis-cli cluster info | grep cluster_state:ok', interval: 1s, retries: {retries}}}
+  app: {{image: x, depends_on: {{a: {{condition: service_healthy}}}}}}",
+            node("u")
+        );
+        let imported = Folder(&[("compose.yaml", &main)]).import(&ComposeProject::default());
+        assert_eq!(imported.expect("it is imported").conditions.len(), conditions, "{retries} retries");
+    }
+}
