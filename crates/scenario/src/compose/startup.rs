@@ -305,7 +305,7 @@ impl Project<'_> {
             if let Some(place) = place_of(node, directive) {
                 let message = format!(
                     "the server of {} does not start with \"{directive}\", which came with Redis 7",
-                    start.system.name
+                    start.image
                 );
                 refuse(place, message, "leave it out, or use an image of 7.0 or later", import);
             }
@@ -314,7 +314,7 @@ impl Project<'_> {
             "{} is older than 7.0 and is simulated as 7.0.15. The real server lacks host names, CLUSTER SHARDS, CLUSTER \
              ADDSLOTSRANGE, functions and sharded Pub/Sub; it keeps one AOF file, syncs replicas through the disk, and does \
              not wait for them at shutdown",
-            start.system.name
+            start.image
         );
         import.note(note);
         for container in &self.containers {

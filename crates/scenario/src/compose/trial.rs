@@ -4,6 +4,8 @@
 //! A terminal has neither the files nor the gaps of a container. So the script is rehearsed in both, and is accepted
 //! only if it starts the same servers and makes the same calls there.
 
+use rcsim_shell::Dialect;
+
 use super::cli_call::CliCall;
 use super::container::Container;
 use super::image::StartScript;
@@ -148,6 +150,14 @@ fn failure(
             });
         }
     }
+    if lacks_host_for_old_ifconfig(whole, rehearsal) && stage.system.sh != Some(Dialect::Ash) {
+        return Some(Objection {
+            code: code::NOT_SIMULATED,
+            message: "looks for \"inet addr\", which only old versions of ifconfig print, and the version in its image is not known"
+                .to_owned(),
+            help: Some("take the address from hostname -i"),
+        });
+    }
     // The run shows the end of a script that depends on the cluster's answers.
     if rehearsal.has_guessed {
         return None;
@@ -169,6 +179,14 @@ fn failure(
     }
     let message = format!("fails before it has done its work: {error}");
     Some(Objection { code: code::NOT_COMPOSE, message, help: None })
+}
+
+/// Whether the script creates its cluster without a host, and expects the address in the old format of `ifconfig`.
+fn lacks_host_for_old_ifconfig(whole: &str, rehearsal: &Rehearsal) -> bool {
+    let mut addresses = rehearsal.calls.iter().filter_map(CliCall::created).flatten();
+    whole.contains("ifconfig")
+        && whole.contains("inet addr")
+        && addresses.any(|address| address.starts_with(':'))
 }
 
 /// Whether an error of the shell is about a missing file. A `\r` in the name comes from the line ends of Windows instead.

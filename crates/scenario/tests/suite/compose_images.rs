@@ -129,6 +129,16 @@ fn a_test_without_its_blank_is_not_blamed_on_the_line_before() {
 }
 
 #[test]
+fn the_old_format_of_ifconfig_is_known_only_for_alpine() {
+    let creation = "cat; IP=$(ifconfig eth0 | grep 'inet addr:' | cut -d: -f2 | cut -d' ' -f1)
+        redis-cli --cluster create $IP:7001 $IP:7002 $IP:7003 --cluster-yes; echo";
+    assert_eq!(built_cluster("FROM redis:7-alpine", creation).map(|imported| imported.creation), Ok(None));
+    let said =
+        built_cluster("FROM redis:7\nRUN apt-get install net-tools", creation).expect_err("it is refused");
+    assert!(said.contains("only old versions of ifconfig"), "{said}");
+}
+
+#[test]
 fn a_health_check_that_may_give_up_before_the_cluster_is_up_is_a_condition() {
     for (retries, conditions) in [(3, 1), (30, 0)] {
         let main = format!(
