@@ -139,6 +139,17 @@ fn binary_crash_at_an_unsaved_vote_loses_the_vote_x_20() {
 
 #[test]
 #[ignore = "needs server binaries"]
+fn binary_handshake_is_seen_to_expire_in_time_hs_8() {
+    let keys = r#""cluster": { "settings": { "cluster-node-timeout": "1s" } }, "until": "2300ms",
+        "timeline": [ { "at": "1s", "command": { "node": "n1", "argv": ["CLUSTER", "MEET", "10.9.9.9", "6379"] } } ],
+        "expect": [ { "event": "node-removed", "reason": "handshake-timeout", "count": 1 } ]"#;
+    for run in runs(keys) {
+        assert_eq!((run.summary.verdict, finding_ids(&run)), (Verdict::Passed, vec![]));
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
 fn binary_gossip_in_a_meet_is_no_finding() {
     let meet = |node| {
         format!(

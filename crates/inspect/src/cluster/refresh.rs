@@ -39,7 +39,9 @@ impl Refresh {
         clock: Clock,
         registry: &Registry,
     ) -> bool {
-        let has_sign = clock.monotonic_ns >= self.due_ns
+        // A handshake expires without a trace in the server's outputs, and the query for flags leaves it out.
+        let has_sign = self.has_handshakes
+            || clock.monotonic_ns >= self.due_ns
             || observations.iter().any(|observation| is_sign(observation, table, registry));
         if has_sign {
             self.flags = None;
@@ -47,8 +49,8 @@ impl Refresh {
         has_sign
     }
 
-    /// Whether a timer of the server may have changed the table: a handshake expires and PFAIL is set without a trace in
-    /// the server's outputs. The server is only asked while a node has not answered for half the node timeout.
+    /// Whether a timer of the server may have set PFAIL, which leaves no trace in the server's outputs.
+    /// The server is only asked while a node has not answered for half the node timeout.
     pub(super) fn have_flags_changed(
         &mut self,
         table: &NodeTable,
@@ -57,7 +59,7 @@ impl Refresh {
         process: &dyn BinaryProcess,
     ) -> bool {
         let is_overdue = |(node, since_ms)| since_ms < overdue_before_ms && !table.is_flagged(node, SILENT);
-        if !self.has_handshakes && !links.unanswered().any(is_overdue) {
+        if !links.unanswered().any(is_overdue) {
             return false;
         }
         let previous = std::mem::replace(&mut self.flags, process.query(Query::NodeFlags));
