@@ -214,6 +214,8 @@ impl CommandSides {
         for (connection, command) in sequence.opening() {
             self.say(connection, &command)?;
         }
+        // HELLO is compared loosely, and would excuse any later message to its connection.
+        self.before.iter_mut().for_each(Vec::clear);
         for _ in 0..length {
             let (connection, command) = sequence.next();
             self.say(connection, &command)?;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use rcsim_protocol::settings::RenamedCommands;
+use rcsim_protocol::settings::{Releases, RenamedCommands};
 use rcsim_protocol::{Change, Command, Reply, Version, key_hash};
 
 use crate::command_table::flags::Flags;
@@ -235,6 +235,12 @@ fn unknown_command(command: &Command, version: Version) -> Reply {
     let name = shown(command.name(), LONGEST_SHOWN);
     if version.has(Change::ModulesAreBundled) && is_module_command(&name) {
         return not_simulated(format_args!("the module command {}", name.to_ascii_uppercase()));
+    }
+    if Releases::of(version).iter().any(|release| release.has_command(command.name()))
+        && CommandTable::of(version).find(command.name()).is_none()
+    {
+        // Only a newer release of this version has the command.
+        return not_simulated(name.to_ascii_uppercase());
     }
     if command.len() == 1 {
         return Reply::err(format_args!("unknown command '{name}'{}", NO_ARGUMENTS.of(version)));

@@ -7,7 +7,8 @@ use rcsim_protocol::Change::{
 };
 
 use crate::command_table::key_places::{COUNTED_PAIRS, KeyPlaces, one};
-use crate::command_table::{Declaration, container, data, not_simulated, session, subcommands};
+use crate::command_table::{Declaration, container, data, not_simulated, server, session, subcommands};
+use crate::commands::scan;
 use crate::data::Data;
 
 const READ: KeyPlaces = one("RO access");
@@ -18,7 +19,7 @@ const UPDATE: KeyPlaces = one("RW update");
 pub(super) const LATER_COMMANDS: &[(Change, Declaration)] = &[
     (
         ClustersAreScanned,
-        not_simulated("clusterscan", -2, "readonly @keyspace")
+        server("clusterscan", -2, "readonly @keyspace", scan::clusterscan_command)
             .keys(one("not_key"))
             .tips("nondeterministic_output request_policy:special response_policy:special"),
     ),
@@ -56,7 +57,7 @@ pub(super) const LATER_COMMANDS: &[(Change, Declaration)] = &[
         StreamsHaveDeletePolicies,
         data("xackdel", -6, "write fast @stream", one("RW update delete"), Data::xackdel_command),
     ),
-    (StreamsHaveProducers, not_simulated("xcfgset", -2, "write fast @stream").keys(UPDATE)),
+    (StreamsHaveProducers, data("xcfgset", -2, "write fast @stream", UPDATE, Data::xcfgset_command)),
     (StreamsHaveDeletePolicies, data("xdelex", -5, "write fast @stream", one("RW delete"), Data::xdelex_command)),
-    (StreamsHaveProducers, not_simulated("xidmprecord", 5, "write denyoom fast @stream").keys(UPDATE)),
+    (StreamsHaveProducers, data("xidmprecord", 5, "write denyoom fast @stream", UPDATE, Data::xidmprecord_command)),
 ];

@@ -117,7 +117,12 @@ pub(super) const LATER: &[(Change, Declaration)] = &[
             node.server.client_capa(client, command)
         }),
     ),
-    (Change::ImportMode, not_simulated("client|import-source", 3, "noscript loading stale @connection")),
+    (
+        Change::ImportMode,
+        server("client|import-source", 3, "noscript loading stale @connection", |node, command, _| {
+            node.server.client_import_source(command)
+        }),
+    ),
     (
         Change::ScriptsAreShown,
         server("script|show", 3, "noscript @scripting", |node, command, _| node.server.script_show(command)),

@@ -42,6 +42,7 @@ pub use self::stream::{
     ConsumerGroup, DeletePolicy, EntryId, NodeLimits, PendingEntry, StreamConsumer, StreamNode, StreamRecord,
     StreamTrim, StreamValue, TrimTo,
 };
+pub(crate) use self::stream::{ProducerLimits, Producers};
 pub(crate) use self::usage::FrequencyRules;
 use self::usage::UseClock;
 pub(crate) use self::value::Collection;

@@ -1,11 +1,15 @@
-//! COMMAND: what the node tells of its commands is what Redis 7.0.15 tells of them.
+//! COMMAND: what the node tells of its commands is what the server of its version tells of them.
 
-use rcsim_protocol::Reply;
+use std::collections::{BTreeMap, BTreeSet};
+
+use rcsim_protocol::{Reply, Version};
 
 use super::support::Bench;
 
 /// What a server told: a line for each command and each subcommand.
 const CAPTURED: &str = include_str!("../data/commands-7.0.15.txt");
+/// The lines that later versions add or replace, each after its versions.
+const CAPTURED_LATER: &str = include_str!("../data/commands-later.txt");
 
 /// The lines of what COMMAND tells of one command and its subcommands, in the form of the captured ones.
 fn lines(reply: &Reply, lines: &mut Vec<String>) {
@@ -28,15 +32,25 @@ fn lines(reply: &Reply, lines: &mut Vec<String>) {
     }
 }
 
+/// The captured line of each command and subcommand of a version, by its name, such as `config get`.
+pub(super) fn captured(version: Version) -> BTreeMap<&'static str, &'static str> {
+    let later = CAPTURED_LATER.lines().filter_map(|line| line.split_once(": "));
+    let later = later.filter(|(versions, _)| versions.split(' ').any(|name| name == version.name()));
+    let lines = CAPTURED.lines().filter(|line| !line.starts_with('#')).chain(later.map(|(_, line)| line));
+    lines.map(|line| (line.split('|').next().expect("a name"), line)).collect()
+}
+
 #[test]
-fn every_command_is_declared_as_in_redis() {
-    let Reply::Array(all) = Bench::formed(0).ask("COMMAND") else { panic!("an array") };
-    let mut declared = Vec::new();
-    all.iter().for_each(|command| lines(command, &mut declared));
-    assert!(declared.len() > 100, "{}", declared.len());
-    let captured: Vec<&str> = CAPTURED.lines().filter(|line| !line.starts_with('#')).collect();
-    let differing: Vec<&String> = declared.iter().filter(|line| !captured.contains(&line.as_str())).collect();
-    assert!(differing.is_empty(), "{differing:#?}");
+fn dv_90_every_command_is_declared_as_in_the_server_of_the_version() {
+    for (version, ..) in Version::ALL {
+        let Reply::Array(all) = Bench::formed_as(0, *version).ask("COMMAND") else { panic!("an array") };
+        let mut declared = Vec::new();
+        all.iter().for_each(|command| lines(command, &mut declared));
+        let declared: BTreeSet<&str> = declared.iter().map(String::as_str).collect();
+        let captured: BTreeSet<&str> = captured(*version).into_values().collect();
+        let differing: Vec<_> = declared.symmetric_difference(&captured).collect();
+        assert!(differing.is_empty(), "{version}: {differing:#?}");
+    }
 }
 
 #[test]
@@ -69,14 +83,17 @@ fn cm_1_command_answers_what_libraries_ask() {
 
 #[test]
 fn cm_1_every_command_is_found_in_any_case_and_documented() {
-    let mut node = Bench::formed(0);
-    let Reply::Array(all) = node.ask("COMMAND LIST") else { panic!("an array") };
-    for name in all.iter().map(ToString::to_string) {
-        let info = node.ask(&format!("COMMAND INFO {}", name.to_ascii_uppercase())).to_string();
-        assert!(info.starts_with(&format!("[[{name} ")), "{info}");
-        let docs = node.ask(&format!("COMMAND DOCS {name}")).to_string();
-        assert!(docs.contains("summary="), "{docs}");
+    for (version, ..) in Version::ALL {
+        let mut node = Bench::formed_as(0, *version);
+        let Reply::Array(all) = node.ask("COMMAND LIST") else { panic!("an array") };
+        for name in all.iter().map(ToString::to_string) {
+            let info = node.ask(&format!("COMMAND INFO {}", name.to_ascii_uppercase())).to_string();
+            assert!(info.starts_with(&format!("[[{name} ")), "{info}");
+            let docs = node.ask(&format!("COMMAND DOCS {name}")).to_string();
+            assert!(docs.contains("summary="), "{docs}");
+        }
     }
+    let mut node = Bench::formed(0);
     for unknown in ["ge", "gett", "an-overlong-name-that-no-command-has"] {
         assert_eq!(node.ask(&format!("COMMAND INFO {unknown}")).to_string(), "[(nil)]");
     }

@@ -4,8 +4,9 @@ use rcsim_node::keyspace::{HashValue, KeyEntry, Keyspace, PackLimits};
 use rcsim_node::{DiskStep, rdb};
 use rcsim_protocol::{Command, Reply, RespVersion, Version};
 
-use super::data::{attach_replica, master_as, stream};
+use super::data::master_as;
 use super::following::{self, from_master};
+use super::recorded::assert_replies_stream_and_events;
 use super::support::Bench;
 
 const RECORDED: &str = include_str!("../data/fields-later.txt");
@@ -15,52 +16,10 @@ fn told(node: &mut Bench, command: &str) -> String {
     node.ask(command).as_received(RespVersion::Resp2).to_string()
 }
 
-/// With TIME in the place of a time near the present.
-fn without_times(text: &str, now_ms: i64) -> String {
-    let is_near = |word: &str| word.parse::<i64>().is_ok_and(|ms| ms.abs_diff(now_ms) < 1_000_000);
-    text.split(' ').map(|word| if is_near(word) { "TIME" } else { word }).collect::<Vec<_>>().join(" ")
-}
-
 #[test]
 fn dv_82_replies_stream_and_events_are_those_of_the_servers() {
     for version in VERSIONS {
-        let mut node = master_as(version);
-        let (replica, subscriber) = (attach_replica(&mut node), node.connect(5));
-        node.ask("CONFIG SET notify-keyspace-events EA repl-ping-replica-period 1000");
-        if version >= Version::Valkey90 {
-            node.ask("CONFIG SET lazyfree-lazy-expire yes");
-        }
-        node.ask_as(subscriber, "PSUBSCRIBE __keyevent*");
-        let (mut command, mut compared) = ("", 0);
-        for line in RECORDED.lines().filter(|line| !line.starts_with('#')) {
-            let Some((versions, expected)) = line.strip_prefix("  ").and_then(|line| line.split_once(':'))
-            else {
-                command = line;
-                continue;
-            };
-            if versions != "all" && !versions.split(' ').any(|name| name == version.name()) {
-                continue;
-            }
-            let reply = if command == "sleep" {
-                node.tick_after(600);
-                String::new()
-            } else {
-                told(&mut node, command)
-            };
-            let streamed = stream(&node, replica)
-                .into_iter()
-                .filter(|it| it != "SELECT 0" && !it.eq_ignore_ascii_case("ping"));
-            let streamed: Vec<String> = streamed.map(|it| without_times(&it, node.now_ms)).collect();
-            let event = |message: &Reply| match message {
-                Reply::Push(parts) => parts[2].to_string().replace("__keyevent@0__:", ""),
-                other => panic!("{other} is no message"),
-            };
-            let events: Vec<String> = node.replies_to(subscriber).iter().map(event).collect();
-            let all = format!(" {} | {} | {}", reply.trim_end(), streamed.join(", "), events.join(" "));
-            assert_eq!(all.trim_end_matches([' ', '|']), expected, "{version}, number {compared}: {command}");
-            compared += 1;
-        }
-        assert!(compared > 80, "{compared}");
+        assert_replies_stream_and_events(RECORDED, version);
     }
 }
 

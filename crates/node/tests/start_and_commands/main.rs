@@ -21,6 +21,7 @@ mod key_events;
 mod keys;
 mod later;
 mod later_bus;
+mod later_commands;
 mod later_files;
 mod loading;
 mod log;

@@ -1,27 +1,36 @@
-//! `docs/commands.md`: which commands and fields of Redis 7.0.15 are missing or differ. The page is written from what the
+//! `docs/commands.md`: which commands and fields are missing or differ. The page is written from what the
 //! node itself tells, and held by a test.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use rcsim_protocol::{Reply, RespVersion};
+use rcsim_protocol::{Settings, Version};
 
+use super::data::master_as;
+use super::declared::captured;
 use super::support::Bench;
 
-/// What a server told of its commands.
-const CAPTURED: &str = include_str!("../data/commands-7.0.15.txt");
 /// The fields that a server told of itself.
 const CAPTURED_INFO: &str = include_str!("../data/info-7.0.15.txt");
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md");
 
-/// What differs from 7.0.15.
+/// The commands that differ from those of real servers.
 const DIFFERENCES: &[(&str, &str)] = &[
     ("acl", "an `aclfile` that is not there is an empty one; see [rule CM-36](rules/17-commands.md#CM-36)"),
+    (
+        "auth",
+        "a failed AUTH is always answered; Redis 7.4 and 8 leave the error out if earlier replies are still unsent",
+    ),
     (
         "blpop",
         "and all that wait for a key: when it has changed, those that wait try again in the order in which they began, as in Redis 7.2 and later; 7.0 serves the key first that was filled first",
     ),
+    ("clusterscan", "other hash tags and fingerprints in cursors; keys come in the order of SCAN"),
     ("command", "summaries of COMMAND DOCS are our own, and arguments are not described"),
+    (
+        "commandlog",
+        "the reply of a command that blocked is not measured; inside EXEC each reply is measured alone; HELP has our own wording",
+    ),
     (
         "debug",
         "CLUSTERLINK, DIGEST, DIGEST-VALUE, DROP-CLUSTER-PACKET-FILTER, POPULATE, SET-ACTIVE-EXPIRE, SLEEP and HELP only; any other subcommand is answered as one that is unknown",
@@ -29,6 +38,10 @@ const DIFFERENCES: &[(&str, &str)] = &[
     (
         "dump",
         "how lists and HyperLogLogs are cut into parts does not depend on their history ([formats](host-data.md#formats))",
+    ),
+    (
+        "flushall",
+        "a tracking client gets the invalidation for its own flush after the reply; Redis 7.4 and 8 send it first",
     ),
     (
         "function",
@@ -48,48 +61,50 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ("lcs", "strings with more than 268 million pairs of bytes are refused"),
     ("lolwut", "only the version, no picture"),
     ("memory", "rough figures, the same as `used_memory`"),
-    ("restore", "no values of modules"),
+    ("module", "MODULE LIST is empty; Redis 8 lists `vectorset` and Valkey 9.1 `lua`"),
+    ("restore", "no values of modules, and no arrays or released stream entries of Redis 8.8"),
     ("scan", "another order than that of a hash table"),
     (
         "script",
         "no debugger; a script has limits, and its duration is computed: see [rule CM-32](rules/17-commands.md#CM-32)",
     ),
+    ("set", "with GET and a malformed digest there is one reply, the error; Redis 8.6 sends two"),
     (
         "slowlog",
         "commands take no time but DEBUG SLEEP and scripts; with `slowlog-log-slower-than 0` all are logged",
     ),
+    ("sort", "ALPHA compares bytes, as a server in the C locale does"),
     ("srandmember", "and its like: more than 10 million draws with a negative count are refused"),
 ];
 
-/// Groups of commands, as in COMMAND INFO; the first that fits is taken.
-const GROUPS: [&str; 12] = [
-    "hyperloglog",
-    "bitmap",
-    "geo",
-    "stream",
-    "sortedset",
-    "set",
-    "hash",
-    "list",
-    "string",
-    "scripting",
-    "pubsub",
-    "keyspace",
+/// The options and modules that are not simulated: their name on the page, a version that has them, and commands whose
+/// last one uses them.
+const OTHER_GAPS: &[(&str, Version, &[&str])] = &[
+    ("`SCRIPT DEBUG YES` and `SYNC`", Version::Redis70, &["SCRIPT DEBUG YES"]),
+    (
+        "`CLIENT IMPORT-SOURCE ON` with `import-mode yes`",
+        Version::Valkey81,
+        &["CONFIG SET import-mode yes", "CLIENT IMPORT-SOURCE ON"],
+    ),
+    (
+        "`SELECT`, `MOVE` and `COPY` with another database than 0, in Valkey 9 with `cluster-databases`",
+        Version::Valkey90,
+        &["SELECT 1"],
+    ),
+    ("the vector sets of Redis 8: `VADD` and its family", Version::Redis8, &["VADD k VALUES 1 1 a"]),
+    (
+        "the modules in the image of Redis 8: `JSON.*`, `FT.*`, `TS.*`, `BF.*`, `CF.*`, `CMS.*`, `TOPK.*`, `TDIGEST.*`",
+        Version::Redis8,
+        &["json.get k"],
+    ),
+    (
+        "the commands that Redis 8.8 adds: `INCREX`, `XNACK`, `ARSET` and its family",
+        Version::Redis8,
+        &["INCREX k"],
+    ),
 ];
 
-/// One line of what was captured.
-struct Line {
-    name: &'static str,
-    groups: &'static str,
-}
-
-fn captured() -> Vec<Line> {
-    let line = |line: &'static str| {
-        let fields: Vec<&str> = line.split('|').collect();
-        Line { name: fields[0], groups: fields[6] }
-    };
-    CAPTURED.lines().filter(|line| !line.starts_with('#')).map(line).collect()
-}
+const REFUSAL: &str = "is not simulated: start a real server for it";
 
 /// The fields of INFO that a node does not tell, by section; or those that it does, if they are fewer.
 fn missing_fields(node: &mut Bench) -> Vec<(&'static str, String)> {
@@ -127,97 +142,75 @@ fn info(node: &mut Bench) -> String {
             | `loading_loaded_bytes` | 0 while a node loads its data; `loading_total_bytes` is right |\n"
 }
 
-/// The names of all commands and subcommands that the node has: `config get`.
-fn declared(node: &mut Bench) -> Vec<String> {
-    fn names(command: &Reply, all: &mut Vec<String>) {
-        let Reply::Array(parts) = command else { panic!("{command} is no description of a command") };
-        all.push(parts[0].to_string().replace('|', " "));
-        if let Reply::Array(subcommands) = &parts[9] {
-            subcommands.iter().for_each(|subcommand| names(subcommand, all));
+/// The commands of the real servers that a node cannot run, each with the versions that have it.
+fn missing_commands() -> BTreeMap<&'static str, Vec<Version>> {
+    let mut missing = BTreeMap::<_, Vec<_>>::new();
+    for (version, ..) in Version::ALL {
+        let simulated: Vec<String> =
+            rcsim_node::command_names(*version).map(|it| it.replace('|', " ")).collect();
+        for name in captured(*version).into_keys().filter(|name| !simulated.iter().any(|it| it == name)) {
+            missing.entry(name).or_default().push(*version);
         }
     }
-    let told = node.ask("COMMAND").as_received(RespVersion::Resp2);
-    let Reply::Array(commands) = told else { panic!("COMMAND tells a list") };
-    let mut all = Vec::new();
-    commands.iter().for_each(|command| names(command, &mut all));
-    all
+    missing
 }
 
-fn page(captured: &[Line], declared: &[String]) -> String {
-    let is_live_key = |line: &&Line| declared.iter().any(|name| name == line.name);
-    let (there, missing): (Vec<&Line>, Vec<&Line>) = captured.iter().partition(is_live_key);
-    let mut text =
-        "# Commands\n\n<!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-node page -->\n\n"
-            .to_owned();
-    text += "A simulated node has the commands of Redis 7.0.15 (`rcsim cli lessons/hello -- -h n1 COMMAND LIST`) except those\n\
-             listed here as missing, which get `ERR unknown command`. Replies are compared with real servers word for word\n\
-             ([transcripts](../tests/data/golden/README.md)), the table of commands with that of such a server. Later\n\
-             versions add [expiring hash fields](rules/20-later-versions.md#DV-82).\n\n";
-    text += "## Different\n\n| Command | What differs |\n|---|---|\n";
-    for line in &there {
-        if let Some((_, differs)) = DIFFERENCES.iter().find(|(name, _)| *name == line.name) {
-            let _ = writeln!(text, "| `{}` | {differs} |", line.name.to_uppercase());
-        }
+fn page() -> String {
+    let mut text = "# Commands\n\n<!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-node page -->\n\n\
+        A simulated node has the commands and options of its version (`rcsim cli lessons/hello -- -h n1 COMMAND LIST`), with\n\
+        the flags, key specifications and ACL categories of the real server. The versions follow Redis 7.0.15, 7.4.7 and 8.6\n\
+        and Valkey 8.1, 9.0 and 9.1; the rule book lists [their additions](rules/20-later-versions.md#commands). Replies are\n\
+        compared with real servers word for word ([transcripts](../tests/data/golden/README.md),\n\
+        [random commands](fidelity-figures.md)).\n\n\
+        ## Different\n\n| Command | What differs |\n|---|---|\n"
+        .to_owned();
+    for (name, differs) in DIFFERENCES {
+        let _ = writeln!(text, "| `{}` | {differs} |", name.to_uppercase());
     }
-    let (mut whole, mut groups) = (BTreeSet::new(), BTreeMap::<String, Vec<String>>::new());
-    for line in &missing {
-        let group = match line.name.split_once(' ') {
-            Some((container, _)) if there.iter().any(|line| line.name == container) => {
-                format!("subcommands of {}", container.to_uppercase())
-            }
-            // With the container its subcommands are missing, too.
-            Some(_) => continue,
-            None if group(line) != "server" && there.iter().all(|there| group(there) != group(line)) => {
-                whole.insert(format!("`@{}`", group(line)));
-                continue;
-            }
-            None => group(line).to_owned(),
-        };
-        groups.entry(group).or_default().push(format!("`{}`", line.name.to_uppercase()));
+    let _ =
+        writeln!(text, "\n## Missing\n\nThese get `ERR … {REFUSAL}`.\n\n| Command | Versions |\n|---|---|");
+    for (name, versions) in missing_commands() {
+        let names: Vec<&str> = versions.iter().map(|version| version.name()).collect();
+        let versions = if names.len() == Version::ALL.len() { "all".to_owned() } else { names.join(", ") };
+        let _ = writeln!(text, "| `{}` | {versions} |", name.to_uppercase());
     }
-    let whole: Vec<String> = whole.into_iter().collect();
-    text += "\n## Missing\n\n";
-    if !whole.is_empty() {
-        let _ = writeln!(text, "All commands of the categories {}, and:\n", whole.join(", "));
+    text += "\nSo do:\n\n";
+    for (name, ..) in OTHER_GAPS {
+        let _ = writeln!(text, "* {name}");
     }
-    text += "| Group | Commands |\n|---|---|\n";
-    for (group, names) in groups {
-        let _ = writeln!(text, "| {group} | {} |", names.join(" "));
-    }
-    text
-}
-
-/// The first group of a command that has a name here.
-fn group(line: &Line) -> &'static str {
-    let has = |group: &&&str| line.groups.split(' ').any(|it| it.strip_prefix('@') == Some(**group));
-    GROUPS.iter().find(has).map_or("server", |group| *group)
+    text + "\nA Redis 8 node accepts the classes `o` and `c` in `notify-keyspace-events`, but sends no `overwritten` and\n\
+            `type_changed` events. The HELP texts of most commands are those of Redis 7.0.\n"
 }
 
 #[test]
 fn the_page_of_commands_says_what_there_is() {
-    let mut node = Bench::formed(0);
-    let text = page(&captured(), &declared(&mut node)) + &info(&mut node);
-    crate::golden_file::assert_golden(PAGE, &text);
+    crate::golden_file::assert_golden(PAGE, &(page() + &info(&mut Bench::formed(0))));
 }
 
 #[test]
-fn cm_1_what_is_not_there_is_refused_as_unknown() {
-    let (mut node, captured) = (Bench::formed(0), captured());
-    let declared = declared(&mut node);
-    assert_eq!(captured.len(), 366, "every command of a server and every subcommand");
-    let is_live_key = |name: &str| declared.iter().any(|declared| declared == name);
-    for line in captured.iter().filter(|line| !is_live_key(line.name)) {
-        let (container, subcommand) = line.name.split_once(' ').unwrap_or((line.name, ""));
-        let expected = match is_live_key(container) {
-            true => format!("ERR unknown subcommand '{subcommand}'. Try {} HELP.", container.to_uppercase()),
-            false if subcommand.is_empty() => {
-                format!("ERR unknown command '{container}', with args beginning with: ")
+fn dv_90_what_is_not_simulated_is_refused_by_name() {
+    for (name, versions) in missing_commands() {
+        for version in versions {
+            let lines = captured(version);
+            if lines.keys().any(|other| other.starts_with(&format!("{name} "))) {
+                continue;
             }
-            false => format!("ERR unknown command '{container}', with args beginning with: '{subcommand}' "),
-        };
-        assert_eq!(node.ask(line.name), Reply::error(expected), "{}", line.name);
+            let arity: i32 = lines[name].split('|').nth(1).and_then(|it| it.parse().ok()).expect("an arity");
+            let arguments = " x".repeat(arity.unsigned_abs() as usize - name.split(' ').count());
+            let reply = master_as(version).ask(&format!("{name}{arguments}"));
+            assert_eq!(reply.to_string(), format!("-ERR {} {REFUSAL}", name.to_uppercase()), "{version}");
+        }
     }
+    for (name, version, commands) in OTHER_GAPS {
+        let mut node = Bench::boot_as(*version, Settings { cluster_databases: 2, ..Settings::default() });
+        let replies: Vec<String> = commands.iter().map(|command| node.ask(command).to_string()).collect();
+        assert!(replies[commands.len() - 1].ends_with(REFUSAL), "{name}: {replies:?}");
+    }
+}
+
+#[test]
+fn only_commands_that_exist_are_said_to_differ() {
     for (name, _) in DIFFERENCES {
-        assert!(is_live_key(name), "{name} differs, so it is there");
+        assert!(Version::ALL.iter().any(|(version, ..)| captured(*version).contains_key(name)), "{name}");
     }
 }

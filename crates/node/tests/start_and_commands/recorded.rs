@@ -1,6 +1,8 @@
 //! Replies of real servers: those of 7.0.15, and what later versions answer to the same commands.
 
-use rcsim_protocol::Version;
+use rcsim_protocol::{Reply, RespVersion, Version};
+
+use super::data::{attach_replica, master_as, stream};
 
 /// The commands of a recording, each with the reply of a server of this version. `later` has, behind a line with each
 /// version, the replies that are not those of 7.0.15.
@@ -29,4 +31,50 @@ fn pairs(text: &'static str) -> Vec<(&'static str, &'static str)> {
     let (pairs, rest) = lines.as_chunks::<2>();
     assert!(rest.is_empty(), "each command has a reply");
     pairs.iter().map(|[command, reply]| (command.strip_prefix("> ").expect("a command"), *reply)).collect()
+}
+
+/// With TIME in the place of a time near the present.
+fn without_times(text: &str, now_ms: i64) -> String {
+    let is_near = |word: &str| word.parse::<i64>().is_ok_and(|ms| ms.abs_diff(now_ms) < 1_000_000);
+    text.split(' ').map(|word| if is_near(word) { "TIME" } else { word }).collect::<Vec<_>>().join(" ")
+}
+
+/// Plays a recording in which each command is followed by lines `versions: reply | replication stream | keyspace events`.
+pub(super) fn assert_replies_stream_and_events(recording: &str, version: Version) {
+    let mut node = master_as(version);
+    let (replica, subscriber) = (attach_replica(&mut node), node.connect(5));
+    node.ask("CONFIG SET notify-keyspace-events EA repl-ping-replica-period 1000");
+    if version >= Version::Valkey90 {
+        node.ask("CONFIG SET lazyfree-lazy-expire yes");
+    }
+    node.ask_as(subscriber, "PSUBSCRIBE __keyevent*");
+    let (mut command, mut compared) = ("", 0);
+    for line in recording.lines().filter(|line| !line.starts_with('#')) {
+        let Some((versions, expected)) = line.strip_prefix("  ").and_then(|line| line.split_once(':')) else {
+            command = line;
+            continue;
+        };
+        if versions != "all" && !versions.split(' ').any(|name| name == version.name()) {
+            continue;
+        }
+        let reply = if command == "sleep" {
+            node.tick_after(600);
+            String::new()
+        } else {
+            node.ask(command).as_received(RespVersion::Resp2).to_string()
+        };
+        let streamed = stream(&node, replica)
+            .into_iter()
+            .filter(|it| it != "SELECT 0" && !it.eq_ignore_ascii_case("ping"));
+        let streamed: Vec<String> = streamed.map(|it| without_times(&it, node.now_ms)).collect();
+        let event = |message: &Reply| match message {
+            Reply::Push(parts) => parts[2].to_string().replace("__keyevent@0__:", ""),
+            other => panic!("{other} is no message"),
+        };
+        let events: Vec<String> = node.replies_to(subscriber).iter().map(event).collect();
+        let all = format!(" {} | {} | {}", reply.trim_end(), streamed.join(", "), events.join(" "));
+        assert_eq!(all.trim_end_matches([' ', '|']), expected, "{version}, number {compared}: {command}");
+        compared += 1;
+    }
+    assert!(compared > 80, "{compared}");
 }

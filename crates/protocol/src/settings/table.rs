@@ -372,6 +372,10 @@ directives! {
     "zset-max-listpack-value" or "zset-max-ziplist-value" =>
         zset_max_listpack_value: i64 = "64", Bytes(0, I64), AtRunTime, Live,
         "a sorted set with a longer member is kept as a skip list";
+    "stream-idmp-duration" => stream_idmp_duration: i64 = "100", Seconds(1, 86400), AtRunTime, Live,
+        "how long a stream remembers the idempotency IDs of a producer" since Redis86 -;
+    "stream-idmp-maxsize" => stream_idmp_maxsize: i64 = "100", Count(1, 10000), AtRunTime, Live,
+        "how many idempotency IDs of a producer a stream remembers" since Redis86 -;
     "stream-node-max-bytes" => stream_node_max_bytes: i64 = "4096", Bytes(0, I64), AtRunTime, Live,
         "how many bytes a node of a stream has; 0 means any number";
     "stream-node-max-entries" => stream_node_max_entries: i64 = "100", Count(0, I64), AtRunTime, Live,

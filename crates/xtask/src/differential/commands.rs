@@ -155,6 +155,9 @@ pub(super) struct Sequence {
     entries: u32,
     /// Whether the last connection only listens to keyspace notifications.
     has_listener: bool,
+    /// The connections that may have an open transaction.
+    in_multi: [bool; CONNECTIONS as usize],
+    version: Version,
 }
 
 impl Sequence {
@@ -176,13 +179,20 @@ impl Sequence {
         let random_topic = dice.pick(Topic::value_variants()).copied().filter(|_| dice.chance(1, share));
         if let Some(topic) = topic.or(random_topic) {
             groups.fill(lines(topic.forms()));
-            return Sequence { dice, groups, entries: 0, has_listener: true };
+            return Sequence {
+                dice,
+                groups,
+                entries: 0,
+                has_listener: true,
+                in_multi: Default::default(),
+                version,
+            };
         }
         // Half of the sequences are about one type, so that their commands meet the same keys more often.
         if let Some(theme) = dice.pick(THEMES).filter(|theme| !theme.is_empty()) {
             groups[4].retain(|form: &&str| form.split(' ').any(|word| word == *theme));
         }
-        Sequence { dice, groups, entries: 0, has_listener: false }
+        Sequence { dice, groups, entries: 0, has_listener: false, in_multi: Default::default(), version }
     }
 
     /// The first commands of each connection.
@@ -220,10 +230,20 @@ impl Sequence {
                 && !pops_by_chance(&command)
                 && !has_stray_key(&command)
                 && !names_a_client(&command)
+                && !self.may_go_unanswered(connection, &command)
             {
+                let in_multi = &mut self.in_multi[connection as usize];
+                *in_multi =
+                    command.is(0, "multi") || *in_multi && !(command.is(0, "exec") && command.len() == 1);
                 return (connection, command);
             }
         }
+    }
+
+    /// Whether it is a login inside a transaction, whose failure later versions of Redis leave out of the reply to EXEC.
+    fn may_go_unanswered(&self, connection: u32, command: &Command) -> bool {
+        let logs_in = command.is(0, "auth") || command.is(0, "hello") && command.len() > 2;
+        logs_in && self.in_multi[connection as usize] && self.version != Version::Redis70
     }
 
     /// The commands at the end, which read all data.
@@ -347,12 +367,16 @@ fn is_container(name: &[u8]) -> bool {
     .contains(&name)
 }
 
-/// Whether it may end a key while the two sides are compared.
+/// Whether its effect depends on the time: it may end a key while the two sides are compared, or generate an ID.
 fn is_hasty(command: &Command) -> bool {
     let number = |word: &[u8]| std::str::from_utf8(word).ok().and_then(|text| text.parse::<i64>().ok());
     let any = |range: std::ops::RangeInclusive<i64>| {
         command.words().skip(2).filter_map(number).any(|number| range.contains(&number))
     };
+    // The two sides would generate different IDs, except in `{t}f`, whose IDs are in the future.
+    if command.is(0, "xadd") && command.words().any(|word| word == b"*") {
+        return !(command.is(1, "{t}f") && command.is(2, "nomkstream"));
+    }
     let in_ms = ["pexpire", "psetex", "restore", "restore-asking"].iter().any(|name| command.is(0, name));
     let in_seconds = ["expire", "setex"].iter().any(|name| command.is(0, name));
     let optional = ["set", "getex"].iter().any(|name| command.is(0, name));
@@ -438,5 +462,8 @@ fn is_harmful(command: &Command) -> bool {
     let limits = command.is(0, "config") && command.is(1, "set") && command.is(2, "maxmemory");
     // It takes a real server seconds.
     let tests_itself = command.is(0, "pfselftest") && command.len() == 1;
-    waits || tests_itself || kills || pauses || limits || saves || changes_cluster(command)
+    // Redis 8.6 sends two replies to a SET with GET and a malformed digest.
+    let says = |option| (3..command.len()).any(|at| command.is(at, option));
+    let replies_twice = command.is(0, "set") && says("get") && (says("ifdeq") || says("ifdne"));
+    replies_twice || waits || tests_itself || kills || pauses || limits || saves || changes_cluster(command)
 }

@@ -10,6 +10,7 @@ const LATE_MS: i64 = 5_000;
 /// Replies whose values are those of the process: only their types have to be equal. All subcommands are meant.
 const OWN: &[&str] = &[
     "acl genpass",
+    "acl help",
     "client help",
     "client id",
     "client info",
@@ -22,6 +23,8 @@ const OWN: &[&str] = &[
     "cluster shards",
     "cluster slots",
     "command count",
+    "commandlog help",
+    "commandlog len",
     "hello",
     "info",
     "lastsave",
@@ -32,6 +35,7 @@ const OWN: &[&str] = &[
     "memory malloc-stats",
     "memory stats",
     "memory usage",
+    "module list",
     "slowlog len",
     "object idletime",
     "object freq",
@@ -45,6 +49,7 @@ const UNORDERED: &[&str] = &[
     "acl cat",
     "keys",
     "scan",
+    "clusterscan",
     "pubsub",
     "config get",
     "function list",
@@ -103,9 +108,9 @@ pub(super) fn alike(command: &Command, queued: &[Command], ours: &Reply, theirs:
             ours.len() == theirs.len() && mine.is_ok() && mine == other
         }
         _ if is_one_of(command, OWN) || draws(command) => kind(ours) == kind(theirs),
-        _ if is_one_of(command, &["xpending", "xinfo"]) => is_same_but_times(ours, theirs),
+        _ if is_one_of(command, &["xpending", "xinfo", "xreadgroup"]) => is_same_but_times(ours, theirs),
         _ if is_one_of(command, LEAVING) => without_name(ours) == without_name(theirs),
-        _ if is_one_of(command, UNORDERED) => sorted(ours) == sorted(theirs),
+        _ if is_one_of(command, UNORDERED) || may_list_a_table(command) => sorted(ours) == sorted(theirs),
         (Reply::Integer(ours), Reply::Integer(theirs)) => {
             let late = TIMES.iter().find(|(name, _)| command.is(0, name)).map(|(_, late)| *late);
             late.is_some_and(|late| *ours.min(theirs) >= 0 && ours.abs_diff(*theirs) <= late.unsigned_abs())
@@ -126,18 +131,26 @@ pub(super) fn alike(command: &Command, queued: &[Command], ours: &Reply, theirs:
 
 /// Whether it asks for some elements of a hash table; with a great count it asks for all.
 fn draws(command: &Command) -> bool {
-    let is_scan = is_one_of(command, &["scan", "hscan", "sscan", "zscan"]);
+    let is_scan = is_one_of(command, &["scan", "clusterscan", "hscan", "sscan", "zscan"]);
     let count = (2..command.len()).rev().find(|index| command.is(*index, "count")).map(|index| index + 1);
     let is_small = count.is_some_and(|count| !command.is(count, "100") && !command.is(count, "1000"));
     is_scan && is_small
         || is_one_of(command, &["hrandfield", "srandmember", "zrandmember"]) && !command.is(2, "100")
 }
 
+/// Whether it is a SORT that does not sort, on a key that may hold a set: any but the lists `{t}q` and `{t}r`.
+fn may_list_a_table(command: &Command) -> bool {
+    let is_constant =
+        |index| command.is(index, "by") && command.word(index + 1).is_some_and(|it| !it.contains(&b'*'));
+    let is_list = command.is(1, "{t}q") || command.is(1, "{t}r");
+    is_one_of(command, &["sort", "sort_ro"]) && !is_list && (2..command.len()).any(is_constant)
+}
+
 /// Whether two payloads have the same elements in the order of a hash table.
 fn is_same_table(ours: &[u8], theirs: &[u8]) -> bool {
     const FOOTER: usize = 10;
     const TABLES: [u8; 2] = [2, 4];
-    const STREAMS: [u8; 3] = [15, 19, 21];
+    const STREAMS: [u8; 4] = [15, 19, 21, 26];
     let restore = |payload| {
         rdb::restore(payload, Version::Valkey91).or_else(|_| rdb::restore(payload, Version::Redis8))
     };

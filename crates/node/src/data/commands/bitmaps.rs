@@ -76,6 +76,14 @@ fn parse_bounds(command: &Command, first: usize) -> Result<Bounds, Reply> {
     ))
 }
 
+/// Like [`parse_bounds`], but an invalid unit is reported before an invalid end.
+fn parse_bounds_unit_first(command: &Command, first: usize) -> Result<Bounds, Reply> {
+    if command.len() == first + 3 && integer(command, first).is_some() {
+        parse_bit_or_byte(command, first + 2)?;
+    }
+    parse_bounds(command, first)
+}
+
 /// Computes one byte of the result of BITOP from the byte of the first source and the bytes of the other sources.
 type BitOperator = fn(u8, &[u8]) -> u8;
 
@@ -141,6 +149,7 @@ impl Data {
     pub(crate) fn bitcount_command(&mut self, command: &Command) -> ReplyResult {
         let bounds = match command.len() {
             3 if !self.behaviour.has(Change::BitcountEndIsOptional) => Err(syntax_error()),
+            5 if self.behaviour.has(Change::BitcountEndIsOptional) => parse_bounds_unit_first(command, 2),
             _ => parse_bounds(command, 2),
         };
         let Some((bytes, (start, end, in_bits))) = self.read_bitmap(word(command, 1), bounds)? else {
@@ -158,11 +167,7 @@ impl Data {
         if !matches!(wanted, 0 | 1) {
             return Err(Reply::err("The bit argument must be 1 or 0."));
         }
-        // BITPOS checks the unit before the end.
-        let bounds = match command.len() {
-            6 if integer(command, 3).is_some() => parse_bit_or_byte(command, 5).and(parse_bounds(command, 3)),
-            _ => parse_bounds(command, 3),
-        };
+        let bounds = parse_bounds_unit_first(command, 3);
         let Some((bytes, (start, end, in_bits))) = self.read_bitmap(word(command, 1), bounds)? else {
             return Ok(Reply::Integer(-wanted));
         };
@@ -206,7 +211,7 @@ impl Data {
         self.end_reading_sources();
         let (key, len) = (word(command, 2), sources.iter().map(|bytes| bytes.len()).max().unwrap_or(0));
         if len == 0 {
-            let was_there = self.look_up(key).is_some() && self.keyspace.remove(key).is_some();
+            let was_there = self.keyspace.remove(key).is_some();
             self.add_dirty(usize::from(was_there));
             return Ok(Reply::Integer(0));
         }

@@ -184,7 +184,12 @@ impl Data {
     pub(crate) fn hgetex_command(&mut self, command: &Command) -> ReplyResult {
         let (key, version) = (word(command, 1), self.behaviour.version);
         let parsed = FieldAccess::Get.read(command, self.clock.cached_ms, version);
+        if version.has(Change::OwnFieldTtlPropagation) {
+            // In Valkey the lookup counts as a keyspace hit or miss.
+            self.begin_reading_sources();
+        }
         let ((options, fields), exists) = self.check_arguments_and_key_type(key, parsed)?;
+        self.end_reading_sources();
         let (at_ms, named) =
             (self.parse_optional_expiry(command, &options)?, words(command, &fields).collect::<Vec<_>>());
         if exists && (at_ms.is_some() || options.persists_or_keeps) {

@@ -1,20 +1,22 @@
-//! GEOSEARCH and the older GEORADIUS: finding the members within a circle or a rectangle.
+//! GEOSEARCH and the older GEORADIUS: finding the members within a circle, a rectangle or a polygon.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply};
 
 use super::access::as_collection;
 use super::geo::{coordinates, distance_reply, parse_coordinates, parse_unit};
-use super::geohash::{Cell, Coordinates};
+use super::geohash::{Cell, Coordinates, MapArea};
+use super::polygon::Polygon;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, SortedSetValue};
-use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word};
+use crate::text::arguments::{ReplyResult, argument_for_error, required_integer, syntax_error, word};
 use crate::text::numbers::float;
 
 /// The area to search; all lengths are in meters.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 enum Shape {
     Circle { radius: f64 },
     Box { width: f64, height: f64 },
+    Polygon(Polygon),
 }
 
 /// The search command, which decides the syntax of the arguments.
@@ -60,20 +62,22 @@ struct Found {
 }
 
 impl Shape {
-    /// The half width, the half height, and the largest distance from the center, in meters.
-    fn half_extents(self) -> (f64, f64, f64) {
-        match self {
-            Shape::Circle { radius } => (radius, radius, radius),
+    /// The bounding box, and the largest distance from the center in meters.
+    fn bounds(&self, middle: Coordinates) -> (MapArea, f64) {
+        match *self {
+            Shape::Circle { radius } => (middle.bounding_box(radius, radius), radius),
             Shape::Box { width, height } => {
                 let (aside, up) = (width / 2.0, height / 2.0);
-                (aside, up, (aside * aside + up * up).sqrt())
+                (middle.bounding_box(aside, up), (aside * aside + up * up).sqrt())
             }
+            Shape::Polygon(ref polygon) => polygon.bounds(middle),
         }
     }
 
     /// The distance of a position from the center, or `None` if it lies outside the area.
-    fn distance(self, middle: Coordinates, place: Coordinates) -> Option<f64> {
-        match self {
+    fn distance(&self, middle: Coordinates, place: Coordinates) -> Option<f64> {
+        match *self {
+            Shape::Polygon(ref polygon) => polygon.contains(place).then(|| middle.distance(place)),
             Shape::Circle { radius } => Some(middle.distance(place)).filter(|meters| *meters <= radius),
             Shape::Box { width, height } => {
                 let beside = Coordinates { latitude: place.latitude, ..middle };
@@ -140,7 +144,8 @@ impl Data {
         self.begin_reading_sources();
         let options = self.parse_search_options(command, source, form, stores)?;
         let set = as_collection::<SortedSetValue>(self.look_up_untracked(word(command, source)))?;
-        let Some((middle, (shape, unit))) = options.middle.zip(options.shape).filter(|_| set.is_some())
+        let Some((middle, (shape, unit))) =
+            options.middle.zip(options.shape.clone()).filter(|_| set.is_some())
         else {
             return Ok(match &options.store {
                 Some(key) => {
@@ -151,7 +156,7 @@ impl Data {
             });
         };
         let most = if options.any { options.count } else { 0 };
-        let mut found = set.map(|set| find_members_in_shape(set, middle, shape, most)).unwrap_or_default();
+        let mut found = set.map(|set| find_members_in_shape(set, middle, &shape, most)).unwrap_or_default();
         let by_distance = |one: &Found, other: &Found| one.meters.total_cmp(&other.meters);
         match options.order {
             Some(DistanceOrder::NearestFirst) => found.sort_by(by_distance),
@@ -185,12 +190,17 @@ impl Data {
         form: Form,
         stores: bool,
     ) -> Result<SearchOptions, Reply> {
+        let has_polygons = self.behaviour.has(Change::SearchesTakePolygons);
         let set = self.collection::<SortedSetValue>(word(command, source))?;
         let member = |index: usize| match set {
             // If the key does not exist, the other options are still validated.
             None => Ok(None),
             Some(set) => match set.score(word(command, index)) {
                 Some(score) => Ok(Some(Coordinates::of_score(score))),
+                None if has_polygons => Err(Reply::err(format_args!(
+                    "member {} does not exist",
+                    argument_for_error(command, index)
+                ))),
                 None => Err(Reply::err("could not decode requested zset member")),
             },
         };
@@ -238,6 +248,15 @@ impl Data {
                 (shape, has_shape, index) = (Some(parse_radius(command, index + 1)?), true, index + 2);
             } else if is_search && !has_shape && command.is(index, "bybox") && behind >= 3 {
                 (shape, has_shape, index) = (Some(parse_box(command, index + 1)?), true, index + 3);
+            } else if has_polygons
+                && !has_middle
+                && !has_shape
+                && command.is(index, "bypolygon")
+                && behind >= 2
+            {
+                let polygon = Polygon::parse(command, index + 1)?;
+                (has_middle, has_shape, index) = (true, true, index + polygon.argument_count());
+                (middle, shape) = (Some(polygon.center()), Some((Shape::Polygon(polygon), 1.0)));
             } else {
                 return Err(syntax_error());
             }
@@ -255,8 +274,8 @@ impl Data {
             return Err(Reply::err(text));
         }
         if !has_shape {
-            let text = format_args!("exactly one of BYRADIUS and BYBOX can be specified for {name}");
-            return Err(Reply::err(text));
+            let shapes = if has_polygons { "BYRADIUS, BYBOX and BYPOLYGON" } else { "BYRADIUS and BYBOX" };
+            return Err(Reply::err(format_args!("exactly one of {shapes} can be specified for {name}")));
         }
         if options.any && options.count == 0 {
             return Err(Reply::err("the ANY argument requires COUNT argument"));
@@ -316,9 +335,14 @@ impl SearchOptions {
 }
 
 /// Finds the members within an area, cell by cell; at most `most`, unless that is 0.
-fn find_members_in_shape(set: &SortedSetValue, middle: Coordinates, shape: Shape, most: usize) -> Vec<Found> {
-    let (aside, up, reach) = shape.half_extents();
-    let cells = Cell::covering(middle, reach, middle.bounding_box(aside, up)).into_iter();
+fn find_members_in_shape(
+    set: &SortedSetValue,
+    middle: Coordinates,
+    shape: &Shape,
+    most: usize,
+) -> Vec<Found> {
+    let (area, reach) = shape.bounds(middle);
+    let cells = Cell::covering(middle, reach, area).into_iter();
     let members = cells.flat_map(|cell| {
         let scores = cell.scores();
         let ranks = set.count_before(|score, _| score < scores.start)

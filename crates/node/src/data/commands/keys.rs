@@ -7,7 +7,7 @@ use rcsim_protocol::{Change, Command, Reply};
 use crate::data::Data;
 use crate::data::keyspace::KeyEntry;
 use crate::text::arguments::{
-    ReplyResult, parse_slot_argument, required_int, required_integer, subcommand_syntax_error, syntax_error,
+    ReplyResult, not_simulated, parse_slot_argument, required_int, subcommand_syntax_error, syntax_error,
     word,
 };
 use crate::text::pattern::matches;
@@ -87,7 +87,9 @@ impl Data {
             }
             index += 1;
         }
-        if elsewhere {
+        if elsewhere && self.behaviour.has(Change::DatabasesAreCounted) {
+            return Err(not_simulated("a database other than 0"));
+        } else if elsewhere {
             return Err(Reply::err("Copying to another database is not allowed in cluster mode"));
         }
         let (source, destination) = (word(command, 1), word(command, 2));
@@ -110,9 +112,11 @@ impl Data {
 
     /// The configured number of databases; only database 0 is simulated.
     fn database_count(&self) -> i64 {
-        let settings = &self.settings;
-        let counted = self.behaviour.has(Change::DatabasesAreCounted);
-        i64::from(if counted { settings.cluster_databases } else { settings.databases })
+        match () {
+            () if self.behaviour.has(Change::DatabasesAreCounted) => self.settings.cluster_databases.into(),
+            () if self.behaviour.has(Change::ClustersHaveOneDatabase) => 1,
+            () => self.settings.databases.into(),
+        }
     }
 
     pub(crate) fn type_command(&mut self, command: &Command) -> ReplyResult {
@@ -138,8 +142,11 @@ impl Data {
         if !self.behaviour.has(Change::DatabasesAreCounted) {
             return Err(Reply::err("MOVE is not allowed in cluster mode"));
         }
-        Err(Reply::err(match required_integer(command, 2)? {
+        Err(Reply::err(match required_int(command, 2)? {
             0 => "source and destination objects are the same",
+            number if (1..self.database_count()).contains(&number) => {
+                return Err(not_simulated("a database other than 0"));
+            }
             _ => "DB index is out of range",
         }))
     }

@@ -5,11 +5,11 @@
 //! access frequency only under LFU (EV-5).
 
 use rcsim_protocol::settings::MaxmemoryPolicy;
-use rcsim_protocol::{Change, Command, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use crate::command_table::key_places::{KeyPlaces, NONE, one_at};
 use crate::command_table::{Declaration, data};
-use crate::data::keyspace::{ListValue, SetForm, StringForm, Value};
+use crate::data::keyspace::{KeyEntry, ListValue, SetForm, StringForm, Value};
 use crate::data::limits::ListLimits;
 use crate::data::{Data, listpack};
 use crate::text::arguments::{ReplyResult, word};
@@ -47,10 +47,18 @@ const HELP: &[&str] = &[
     "    <key>.",
 ];
 
-/// The longest string with the encoding `embstr`, in bytes.
-const LONGEST_EMBEDDED: usize = 44;
 /// The integers that Redis stores once and shares between all keys.
 const SHARED: std::ops::Range<i64> = 0..10_000;
+
+/// The longest string that a key can hold with the encoding `embstr`, in bytes.
+fn longest_embedded(key: &[u8], entry: &KeyEntry, version: Version) -> usize {
+    if !version.has(Change::LongerStringsAreEmbedded) {
+        return 44;
+    }
+    // 128 bytes hold the header, the TTL, and the key and the value with their own headers.
+    let key_bytes = key.len() + if key.len() < 32 { 3 } else { 5 };
+    (128_usize - 8 - 4).saturating_sub(key_bytes + 8 * usize::from(entry.expires_at_ms.is_some()))
+}
 
 /// Whether a list fits into a single listpack. Unlike here, a real list that has shrunk becomes a listpack again only at
 /// half the limit.
@@ -71,6 +79,7 @@ impl Data {
         let edited = self.keyspace.string_form(key) == StringForm::Edited;
         let packs_lists = self.behaviour.has(Change::SetsArePacked);
         let limits = ListLimits::new(self.settings.list_max_listpack_size, self.behaviour.version);
+        let version = self.behaviour.version;
         let encoding = self.peek(key).map(|entry| match &entry.value {
             Value::List(list) if packs_lists && fits_listpack(list, limits) => "listpack",
             Value::List(_) => "quicklist",
@@ -86,7 +95,9 @@ impl Data {
             Value::SortedSet(_) => "skiplist",
             Value::Stream(_) => "stream",
             Value::String(_) if number.is_some() => "int",
-            Value::String(bytes) if bytes.len() <= LONGEST_EMBEDDED && !edited => "embstr",
+            Value::String(bytes) if bytes.len() <= longest_embedded(key, entry, version) && !edited => {
+                "embstr"
+            }
             Value::String(_) => "raw",
         });
         Ok(encoding.map_or(Reply::Null, Reply::bulk))

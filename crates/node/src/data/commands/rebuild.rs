@@ -2,7 +2,9 @@
 
 use rcsim_protocol::{Change, Command, Version};
 
-use crate::data::keyspace::{Bytes, ConsumerGroup, EntryId, HashValue, KeyEntry, StreamValue, Value};
+use crate::data::keyspace::{
+    Bytes, ConsumerGroup, EntryId, HashValue, KeyEntry, ProducerLimits, StreamValue, Value,
+};
 use crate::text::numbers::format_17g;
 
 /// The maximum number of elements per generated command.
@@ -25,7 +27,7 @@ pub(in crate::data) fn commands_to_recreate_key(
             };
             batch_commands("ZADD", key, set.iter().map(pair))
         }
-        Value::Stream(stream) => commands_for_stream(key, stream),
+        Value::Stream(stream) => commands_for_stream(key, stream, version),
     };
     commands.extend(entry.expires_at_ms.map(|at_ms| {
         let at_ms = at_ms.to_string();
@@ -79,7 +81,7 @@ fn batch_commands<const N: usize>(
     elements.chunks(ELEMENTS).map(command).collect()
 }
 
-fn commands_for_stream(key: &[u8], stream: &StreamValue) -> Vec<Command> {
+fn commands_for_stream(key: &[u8], stream: &StreamValue, version: Version) -> Vec<Command> {
     let text = |id: EntryId| id.to_string().into_bytes();
     let mut commands: Vec<Command> = stream
         .range(EntryId::MIN, EntryId::MAX)
@@ -106,7 +108,36 @@ fn commands_for_stream(key: &[u8], stream: &StreamValue) -> Vec<Command> {
         &deleted,
     ]));
     stream.groups().iter().for_each(|(name, group)| rebuild_group(key, name, group, &mut commands));
+    if version.has(Change::StreamsHaveProducers) {
+        rebuild_producers(key, stream, &mut commands);
+    }
     commands
+}
+
+fn rebuild_producers(key: &[u8], stream: &StreamValue, commands: &mut Vec<Command>) {
+    let limits = stream.producers.limits();
+    if limits != ProducerLimits::DEFAULT {
+        let [duration, capacity] = [limits.duration_s, limits.capacity].map(|it| it.to_string().into_bytes());
+        commands.push(Command::new([
+            &b"XCFGSET"[..],
+            key,
+            b"IDMP-DURATION",
+            &duration,
+            b"IDMP-MAXSIZE",
+            &capacity,
+        ]));
+    }
+    for (producer, ids) in stream.producers.recent() {
+        for (id, entry) in ids.iter().filter(|(_, entry)| stream.get(*entry).is_some()) {
+            commands.push(Command::new([
+                &b"XIDMPRECORD"[..],
+                key,
+                producer,
+                id,
+                entry.to_string().as_bytes(),
+            ]));
+        }
+    }
 }
 
 fn rebuild_group(key: &[u8], name: &[u8], group: &ConsumerGroup, commands: &mut Vec<Command>) {

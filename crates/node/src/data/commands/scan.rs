@@ -3,16 +3,19 @@
 //! Keys come in the [iteration order of the keyspace](crate::data::keyspace). COUNT limits the keys examined, before
 //! MATCH and TYPE filter them. Cursors are parsed as leniently as by `strtoul`.
 
-use rcsim_protocol::{Change, Command, Reply, Version};
+use rcsim_protocol::slot::hash_tag;
+use rcsim_protocol::{Change, Command, Reply, Slot, Version, key_slot};
 
 use crate::context::Context;
 use crate::data::Data;
-use crate::data::keyspace::Bytes;
-use crate::text::arguments::{ReplyResult, required_integer, shown, syntax_error, word};
+use crate::data::keyspace::{Bytes, Keyspace};
+use crate::text::arguments::{ReplyResult, parse_slot_argument, required_integer, shown, syntax_error, word};
 use crate::text::pattern::matches;
 
 /// The number of keys that RANDOMKEY tries before it returns an expired one, if all keys have a TTL.
 const TRIES: usize = 100;
+
+const TYPES: [&str; 6] = ["string", "list", "set", "zset", "hash", "stream"];
 
 /// The options that leave values out of the reply, each with the change that adds it and the command that takes it.
 const OMISSIONS: [(Change, &str, &str); 2] =
@@ -21,20 +24,22 @@ const OMISSIONS: [(Change, &str, &str); 2] =
 /// The options COUNT, MATCH and TYPE of the SCAN commands.
 pub(super) struct ScanFilter<'a> {
     pub(super) count: usize,
-    pattern: Option<&'a [u8]>,
+    pub(super) pattern: Option<&'a [u8]>,
+    /// The option SLOT of CLUSTERSCAN.
+    pub(super) slot: Option<Slot>,
     kind: Option<&'a [u8]>,
     /// NOVALUES or NOSCORES: only the names of the elements are returned (DV-92).
     pub(super) omits_values: bool,
 }
 
 impl<'a> ScanFilter<'a> {
-    /// Parses the options after the cursor, which is the argument at index `cursor`. Only SCAN itself accepts TYPE.
+    /// Parses the options after the cursor, which is the argument at index `cursor`. Only scans of keys accept TYPE.
     pub(super) fn parse(
         command: &'a Command,
         cursor: usize,
         version: Version,
     ) -> Result<ScanFilter<'a>, Reply> {
-        let mut wanted = ScanFilter { count: 10, pattern: None, kind: None, omits_values: false };
+        let mut wanted = ScanFilter { count: 10, pattern: None, slot: None, kind: None, omits_values: false };
         let mut indexes = cursor + 1..command.len();
         while let Some(index) = indexes.next() {
             let is_given = |(change, option, _): &&(Change, &str, &str)| {
@@ -55,7 +60,17 @@ impl<'a> ScanFilter<'a> {
             } else if command.is(index, "match") {
                 wanted.pattern = Some(value);
             } else if cursor == 1 && command.is(index, "type") {
+                if version.has(Change::TypesAreChecked)
+                    && !TYPES.iter().any(|name| command.is(index + 1, name))
+                {
+                    return Err(Reply::err(format_args!("unknown type name '{}'", shown(value, usize::MAX))));
+                }
                 wanted.kind = Some(value);
+            } else if command.is(0, "clusterscan") && command.is(index, "slot") {
+                if wanted.slot.is_some() {
+                    return Err(Reply::err("SLOT option can only be specified once"));
+                }
+                wanted.slot = Some(parse_slot_argument(command, index + 1)?);
             } else {
                 return Err(syntax_error());
             }
@@ -67,6 +82,12 @@ impl<'a> ScanFilter<'a> {
     pub(super) fn fits(&self, name: &[u8]) -> bool {
         self.pattern.is_none_or(|pattern| pattern == b"*" || matches(pattern, name))
     }
+}
+
+/// The slot of all keys that match a pattern; `None` if a wildcard comes before the end of its hash tag.
+pub(super) fn pattern_slot(pattern: &[u8]) -> Option<Slot> {
+    let literal = pattern.split(|byte| b"*?[\\".contains(byte)).next().unwrap_or_default();
+    (literal == pattern || hash_tag(literal) != literal).then(|| key_slot(literal))
 }
 
 /// Parses a cursor like `strtoul`: it may have a sign or be empty, and a NUL byte ends it.
@@ -113,13 +134,20 @@ impl Data {
     pub(crate) fn scan_command(&mut self, command: &Command) -> ReplyResult {
         let cursor = parse_cursor(word(command, 1)).ok_or_else(|| Reply::err("invalid cursor"))?;
         let wanted = ScanFilter::parse(command, 1, self.behaviour.version)?;
-        if let Some(kind) = wanted.kind.filter(|_| self.behaviour.has(Change::TypesAreChecked)) {
-            let known = ["string", "list", "set", "zset", "hash", "stream"];
-            if !known.iter().any(|known| known.as_bytes().eq_ignore_ascii_case(kind)) {
-                return Err(Reply::err(format_args!("unknown type name '{}'", shown(kind, usize::MAX))));
-            }
-        }
-        let mut keys = self.keyspace.keys_from(cursor);
+        let (next, found) = self.scan_keys(cursor, None, &wanted);
+        Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
+    }
+
+    /// Scans from a cursor on, at most to the end of the slot `last`. Returns the next cursor, 0 at the end, and the keys.
+    pub(super) fn scan_keys(
+        &mut self,
+        cursor: u64,
+        last: Option<Slot>,
+        wanted: &ScanFilter<'_>,
+    ) -> (u64, Vec<Reply>) {
+        let is_in_range =
+            |(cursor, _): &(u64, &Bytes)| last.is_none() || Keyspace::slot_of_cursor(*cursor) <= last;
+        let mut keys = self.keyspace.keys_from(cursor).take_while(is_in_range).fuse();
         let looked_at: Vec<Bytes> = keys.by_ref().take(wanted.count).map(|(_, key)| key.clone()).collect();
         let next = keys.next().map_or(0, |(cursor, _)| cursor);
         drop(keys);
@@ -134,7 +162,7 @@ impl Data {
                 found.push(Reply::bulk(key));
             }
         }
-        Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
+        (next, found)
     }
 }
 

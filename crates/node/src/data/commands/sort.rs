@@ -5,9 +5,9 @@
 
 use std::cmp::Ordering;
 
-use rcsim_protocol::slot::hash_tag;
 use rcsim_protocol::{Change, Command, Reply, key_slot};
 
+use super::scan::pattern_slot;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, ListValue, SortedSetValue, Value};
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word, wrong_type};
@@ -31,17 +31,10 @@ struct SortOptions<'a> {
     store: Option<&'a [u8]>,
 }
 
-/// Whether all keys that a pattern can name are in the slot of `key`: no wildcard comes before the end of its hash tag.
-fn stays_in_slot(pattern: &[u8], key: &[u8]) -> bool {
-    let literal = pattern.split(|byte| b"*?[\\".contains(byte)).next().unwrap_or_default();
-    let is_fixed = literal == pattern || hash_tag(literal) != literal;
-    is_fixed && key_slot(literal) == key_slot(key)
-}
-
-/// Parses a weight like `strtod`: a NUL byte ends the number, leading blanks are skipped, and an empty string is 0.
-fn parse_weight(text: &[u8]) -> Result<f64, Reply> {
+/// Parses a weight like `strtod`: a NUL byte ends the number, leading blanks are skipped, and an empty string may be 0.
+fn parse_weight(text: &[u8], accepts_empty: bool) -> Result<f64, Reply> {
     let digits = text.split(|byte| *byte == 0).next().unwrap_or_default().trim_ascii_start();
-    let number = if digits.is_empty() { Some(0.0) } else { float(digits) };
+    let number = if digits.is_empty() { accepts_empty.then_some(0.0) } else { float(digits) };
     number.ok_or_else(|| Reply::err("One or more scores can't be converted into double"))
 }
 
@@ -145,7 +138,7 @@ impl Data {
     fn check_pattern(&self, option: &str, pattern: &[u8], key: &[u8]) -> Result<(), Reply> {
         let reason = match () {
             () if !self.behaviour.has(Change::SortPatternsStayInSlot) => "in Cluster mode",
-            () if pattern != ELEMENT && !stays_in_slot(pattern, key) => {
+            () if pattern != ELEMENT && pattern_slot(pattern) != Some(key_slot(key)) => {
                 "in Cluster mode when keys formed by the pattern may be in different slots"
             }
             () if !self.may_read_all_keys() => "due to insufficient ACL permissions",
@@ -168,8 +161,9 @@ impl Data {
             weighed.sort_by(|(one, _), (other, _)| directed(one.cmp(other)));
             return Ok(weighed.into_iter().map(|(_, element)| element).collect());
         }
+        let accepts_empty = !self.behaviour.has(Change::EmptyWeightsAreRefused);
         let parse = |(weight, element): (Option<Bytes>, Bytes)| {
-            Ok((parse_weight(weight.as_deref().unwrap_or_default())?, element))
+            Ok((weight.map_or(Ok(0.0), |weight| parse_weight(&weight, accepts_empty))?, element))
         };
         let mut numbers = weighed.into_iter().map(parse).collect::<Result<Vec<(f64, Bytes)>, Reply>>()?;
         numbers.sort_by(|one, other| directed(one.partial_cmp(other).unwrap_or(Ordering::Equal)));

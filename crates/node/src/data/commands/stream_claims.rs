@@ -118,11 +118,11 @@ impl Data {
                 };
                 is_new |= stream.create_consumer(group, consumer, now_ms);
                 stream.note_consumer(group, consumer, now_ms, true);
-                let delivery = PendingEntry {
-                    consumer: consumer.into(),
-                    delivered_ms: options.delivered_ms.unwrap_or(now_ms),
-                    count: options.count.unwrap_or(count + u64::from(!options.ids_only)),
-                };
+                let delivery = PendingEntry::new(
+                    consumer.into(),
+                    options.delivered_ms.unwrap_or(now_ms),
+                    options.count.unwrap_or(count + u64::from(!options.ids_only)),
+                );
                 told.push(xclaim_for_delivery(key, group, id, &delivery, last_id));
                 stream.deliver(group, id, delivery);
                 replies.push(if options.ids_only { id_reply(id) } else { entry });
@@ -142,6 +142,10 @@ impl Data {
         /// The number of pending entries to examine for each one requested by COUNT.
         const ATTEMPTS: usize = 10;
         let (key, group, consumer) = (word(command, 1), word(command, 2), word(command, 3));
+        // The lookup comes before the arguments are checked, but its error after.
+        self.begin_reading_sources();
+        let has_group =
+            self.collection::<StreamValue>(key).map(|it| it.is_some_and(|it| it.group(group).is_some()));
         let (min_idle, start) =
             (parse_min_idle_time(command, "XAUTOCLAIM")?, parse_range_start(word(command, 5))?);
         let (mut most, mut ids_only, mut index) = (100, false, 6);
@@ -158,8 +162,7 @@ impl Data {
             index += 1;
         }
         let now_ms = self.clock.cached_ms;
-        self.begin_reading_sources();
-        if self.collection::<StreamValue>(key)?.and_then(|stream| stream.group(group)).is_none() {
+        if !has_group? {
             return Err(no_key_or_group_error(key, group));
         }
         let (mut replies, mut deleted, mut told) = (Vec::new(), Vec::new(), Vec::new());
@@ -192,7 +195,7 @@ impl Data {
                 is_new |= stream.create_consumer(group, consumer, now_ms);
                 stream.note_consumer(group, consumer, now_ms, true);
                 let count = before.count + u64::from(!ids_only);
-                let delivery = PendingEntry { consumer: consumer.into(), delivered_ms: now_ms, count };
+                let delivery = PendingEntry::new(consumer.into(), now_ms, count);
                 told.push(xclaim_for_delivery(key, group, *id, &delivery, last_id));
                 stream.deliver(group, *id, delivery);
                 replies.push(if ids_only { id_reply(*id) } else { entry });

@@ -109,8 +109,11 @@ impl Data {
             b"$" => stream.map_or(EntryId::MIN, StreamValue::last_id),
             _ => parse_id_argument(command, 4)?,
         };
-        let created = self
-            .edit(key, |stream: &mut StreamValue| usize::from(stream.create_group(name, id, entries_read)));
+        let limits = self.default_producer_limits();
+        let created = self.edit(key, |stream: &mut StreamValue| {
+            stream.producers.initialize_limits(limits);
+            usize::from(stream.create_group(name, id, entries_read))
+        });
         if created == 0 {
             return Err(Reply::error("BUSYGROUP Consumer Group name already exists"));
         }

@@ -1,13 +1,13 @@
 //! XINFO: information about a stream, its groups and their consumers.
 
-use rcsim_protocol::{Change, Command, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::stream_groups::no_such_group_error;
 use super::stream_ids::{entry_reply, id_reply};
 use crate::command_table::key_places::{KeyPlaces, NONE, one_at};
 use crate::command_table::{Declaration, data};
 use crate::data::Data;
-use crate::data::keyspace::{ConsumerGroup, EntryId, StreamValue};
+use crate::data::keyspace::{ConsumerGroup, EntryId, Producers, StreamValue};
 use crate::text::arguments::{ReplyResult, required_integer, subcommand_syntax_error, word};
 use crate::text::wording::help;
 
@@ -69,8 +69,9 @@ impl Data {
 
     /// `XINFO STREAM key [FULL [COUNT n]]`
     fn xinfo_stream(&mut self, command: &Command) -> ReplyResult {
-        let knows_activity = self.behaviour.has(Change::ConsumersAreActive);
-        let stream = self.look_up_xinfo_stream(command)?.clone();
+        let version = self.behaviour.version;
+        let mut stream = self.look_up_xinfo_stream(command)?.clone();
+        stream.producers.forget_expired(self.clock.cached_ms as u64);
         let most = match command.len() {
             3 => None,
             4 if command.is(3, "full") => Some(10),
@@ -92,6 +93,9 @@ impl Data {
             ("entries-added", Reply::Integer(stream.entries_added() as i64)),
             ("recorded-first-entry-id", id_reply(stream.first_id())),
         ];
+        if version.has(Change::StreamsHaveProducers) {
+            told.extend(describe_producers(&stream.producers));
+        }
         let mut entries = stream.range(EntryId::MIN, EntryId::MAX);
         let Some(most) = most else {
             let entry = |entry| entry_reply_or_null(entry);
@@ -103,7 +107,7 @@ impl Data {
         let most = if most == 0 { usize::MAX } else { most };
         told.push(("entries", Reply::Array(entries.take(most).map(entry_reply).collect())));
         let groups = stream.groups().iter().map(|(name, group)| {
-            let described = describe_group_in_full(group, &stream, most, knows_activity);
+            let described = describe_group_in_full(group, &stream, most, version);
             map_reply([("name", Reply::bulk(name))].into_iter().chain(described).collect())
         });
         told.push(("groups", Reply::Array(groups.collect())));
@@ -111,6 +115,7 @@ impl Data {
     }
 
     fn xinfo_groups(&mut self, command: &Command) -> ReplyResult {
+        let version = self.behaviour.version;
         let stream = self.look_up_xinfo_stream(command)?;
         let groups = stream.groups().iter().map(|(name, group)| {
             map_reply(vec![
@@ -119,7 +124,7 @@ impl Data {
                 ("pending", integer_reply(group.pending().len())),
                 ("last-delivered-id", id_reply(group.last_id)),
                 ("entries-read", integer_or_null(group.entries_read)),
-                ("lag", integer_or_null(stream.lag(group))),
+                ("lag", integer_or_null(stream.lag(group, version))),
             ])
         });
         Ok(Reply::Array(groups.collect()))
@@ -151,13 +156,26 @@ fn entry_reply_or_null(entry: Option<&crate::data::keyspace::StreamRecord>) -> R
     entry.map_or(Reply::Null, entry_reply)
 }
 
+fn describe_producers(producers: &Producers) -> [(&'static str, Reply); 6] {
+    let fields = [
+        ("idmp-duration", producers.limits().duration_s),
+        ("idmp-maxsize", producers.limits().capacity),
+        ("pids-tracked", producers.recent().len() as u64),
+        ("iids-tracked", producers.recent().values().map(|ids| ids.len() as u64).sum()),
+        ("iids-added", producers.added),
+        ("iids-duplicates", producers.duplicates),
+    ];
+    fields.map(|(name, number)| (name, Reply::Integer(number as i64)))
+}
+
 /// Describes a group with its pending entries and consumers, for XINFO STREAM FULL.
 fn describe_group_in_full(
     group: &ConsumerGroup,
     stream: &StreamValue,
     most: usize,
-    knows_activity: bool,
+    version: Version,
 ) -> Vec<(&'static str, Reply)> {
+    let knows_activity = version.has(Change::ConsumersAreActive);
     let pending = group.pending().iter().take(most).map(|(id, delivery)| {
         Reply::Array(vec![
             id_reply(*id),
@@ -183,7 +201,7 @@ fn describe_group_in_full(
     vec![
         ("last-delivered-id", id_reply(group.last_id)),
         ("entries-read", integer_or_null(group.entries_read)),
-        ("lag", integer_or_null(stream.lag(group))),
+        ("lag", integer_or_null(stream.lag(group, version))),
         ("pel-count", integer_reply(group.pending().len())),
         ("pending", Reply::Array(pending.collect())),
         ("consumers", Reply::Array(consumers.collect())),

@@ -1,15 +1,18 @@
 //! XREAD and XREADGROUP: reading the entries after an ID from several streams.
 //!
 //! XREADGROUP is propagated as one XCLAIM per entry, which also carries the group's last delivered ID; with NOACK as
-//! XGROUP CREATECONSUMER and SETID (RP-3). Reading pending entries again increases their delivery count, but is not
+//! XGROUP CREATECONSUMER and SETID (RP-3); later versions always send SETID (DV-93). Reading pending entries again increases their delivery count, but is not
 //! propagated.
 
-use rcsim_protocol::{Change, Command, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
+use super::access::as_collection;
 use super::stream_ids::{entry_reply, id_reply, parse_id_argument};
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, Collection, EntryId, PendingEntry, StreamValue};
-use crate::text::arguments::{ReplyResult, parse_deadline, required_integer, shown, syntax_error, word};
+use crate::text::arguments::{
+    ReplyResult, integer, parse_deadline, required_integer, shown, syntax_error, word,
+};
 
 /// The parsed arguments of XREAD or XREADGROUP.
 struct ReadQuery<'a> {
@@ -18,6 +21,8 @@ struct ReadQuery<'a> {
     needs_no_ack: bool,
     /// COUNT: the maximum number of entries per stream; 0 means no limit.
     count: usize,
+    /// CLAIM: pending entries that have been idle for this many ms are delivered before new ones.
+    min_idle_ms: Option<i64>,
     /// Each stream's key with the ID to read after; `None` stands for `>`, the entries not yet delivered to the group.
     streams: Vec<(&'a [u8], Option<EntryId>)>,
 }
@@ -32,6 +37,9 @@ struct StreamReader<'a> {
     needs_no_ack: bool,
     /// The maximum number of entries to read.
     most: usize,
+    min_idle_ms: Option<i64>,
+    now_ms: i64,
+    version: Version,
 }
 
 /// The index of the first key after STREAMS, and the number of keys. As many IDs follow the keys.
@@ -49,6 +57,39 @@ pub(crate) fn parse_block_deadline(command: &Command, now_ms: i64) -> Result<Opt
     }
 }
 
+/// Parses the argument of CLAIM.
+fn parse_min_idle(command: &Command, index: usize, by_group: bool) -> Result<i64, Reply> {
+    match integer(command, index) {
+        _ if !by_group => {
+            Err(Reply::err("The CLAIM option is only supported by XREADGROUP. You called XREAD instead."))
+        }
+        None => Err(Reply::err("min-idle-time is not an integer or out of range")),
+        Some(..0) => Err(Reply::err("min-idle-time must be a positive integer")),
+        Some(ms) => Ok(ms),
+    }
+}
+
+/// The error for more keys than IDs.
+fn unbalanced_error(by_group: bool, version: Version) -> Reply {
+    let (name, ids) = match () {
+        () if !version.has(Change::TextsAreRevised) => ("XREAD", "ID or '$'"),
+        () if by_group => ("'xreadgroup'", "ID or '>'"),
+        () if version.has(Change::GroupReadsClaim) => ("'xread'", "ID, '+', or '$'"),
+        () => ("'xread'", "ID or '$'"),
+    };
+    Reply::err(format_args!(
+        "Unbalanced {name} list of streams: for each stream key an {ids} must be specified."
+    ))
+}
+
+/// The error for an ID that only XREAD takes.
+fn meaningless_id_error(id: char) -> Reply {
+    Reply::err(format_args!(
+        "The {id} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by \
+         specifying a proper ID, or use the > ID to get new messages. The {id} ID would just return an empty result set."
+    ))
+}
+
 impl Data {
     pub(crate) fn xread_command(&mut self, command: &Command) -> ReplyResult {
         self.read_streams(command, false)
@@ -59,7 +100,8 @@ impl Data {
     }
 
     fn parse_read_query<'a>(&mut self, command: &'a Command, by_group: bool) -> Result<ReadQuery<'a>, Reply> {
-        let mut query = ReadQuery { group: None, needs_no_ack: false, count: 0, streams: Vec::new() };
+        let mut query =
+            ReadQuery { group: None, needs_no_ack: false, count: 0, min_idle_ms: None, streams: Vec::new() };
         let (mut index, mut streams) = (1, None);
         while index < command.len() {
             let behind = command.len() - index - 1;
@@ -71,9 +113,7 @@ impl Data {
                 }
                 () if command.is(index, "streams") && behind >= 1 => {
                     if !behind.is_multiple_of(2) {
-                        return Err(Reply::err(
-                            "Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
-                        ));
+                        return Err(unbalanced_error(by_group, self.behaviour.version));
                     }
                     streams = Some((index + 1, behind / 2));
                     break;
@@ -86,6 +126,13 @@ impl Data {
                     }
                     query.group = Some((word(command, index + 1), word(command, index + 2)));
                     index += 2;
+                }
+                () if command.is(index, "claim")
+                    && behind >= 1
+                    && self.behaviour.has(Change::GroupReadsClaim) =>
+                {
+                    index += 1;
+                    query.min_idle_ms = Some(parse_min_idle(command, index, by_group)?);
                 }
                 () if command.is(index, "noack") => {
                     if !by_group {
@@ -131,14 +178,13 @@ impl Data {
         }
         if group.is_none() && word(command, index) != b"$" {
             // Redis looks up the key at this point already, which counts as a keyspace hit or miss.
-            self.peek(key);
+            as_collection::<StreamValue>(self.peek(key))?;
         }
+        let takes_last = self.behaviour.has(Change::XreadTakesLastEntry);
         match word(command, index) {
-            b"$" if group.is_some() => Err(Reply::err(
-                "The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by \
-                 specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result \
-                 set.",
-            )),
+            b"$" if group.is_some() => Err(meaningless_id_error('$')),
+            b"+" if takes_last && group.is_some() => Err(meaningless_id_error('+')),
+            b"+" if takes_last => self.find_id_before_last_entry(key).map(Some),
             b"$" => Ok(Some(self.collection::<StreamValue>(key)?.map_or(EntryId::MIN, StreamValue::last_id))),
             b">" if group.is_none() => Err(Reply::err(
                 "The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
@@ -146,6 +192,38 @@ impl Data {
             b">" => Ok(None),
             _ => parse_id_argument(command, index).map(Some),
         }
+    }
+
+    /// The ID after which XREAD with `+` reads. Valkey goes by the last generated ID, and so finds nothing if that entry
+    /// was deleted (DV-93).
+    fn find_id_before_last_entry(&self, key: &[u8]) -> Result<EntryId, Reply> {
+        let stream = self.keyspace.get(key).and_then(|entry| StreamValue::of(&entry.value));
+        let last = stream.and_then(|stream| match self.behaviour.has(Change::LastEntrySkipsDeleted) {
+            true => stream.range(EntryId::MIN, EntryId::MAX).next_back().map(|entry| entry.id),
+            false if stream.is_empty() && self.behaviour.has(Change::EmptyStreamsHaveNoLastEntry) => None,
+            false => Some(stream.last_id()),
+        });
+        last.map_or(Some(EntryId::MIN), EntryId::previous)
+            .ok_or_else(|| Reply::err("the stream last element ID is 0-0"))
+    }
+
+    /// Whether a blocked XREADGROUP with CLAIM could claim an entry now, although none of its keys has changed.
+    pub(crate) fn has_claimable_entry(&self, command: &Command) -> bool {
+        let Some((first, count)) = stream_key_range(command) else { return false };
+        let value_index = |option| (1..first).find(|index| command.is(*index, option)).map(|index| index + 1);
+        let Some(min_idle_ms) = value_index("claim").and_then(|index| integer(command, index)) else {
+            return false;
+        };
+        (first..first + count).any(|index| {
+            let stream =
+                self.keyspace.get(word(command, index)).and_then(|entry| StreamValue::of(&entry.value));
+            let group = stream
+                .zip(value_index("group"))
+                .and_then(|(stream, index)| stream.group(word(command, index)));
+            let idle =
+                group.map(|group| group.pending_since(self.clock.cached_ms.saturating_sub(min_idle_ms)));
+            idle.into_iter().flatten().any(|(id, _)| stream.is_some_and(|stream| stream.get(id).is_some()))
+        })
     }
 
     fn read_streams(&mut self, command: &Command, by_group: bool) -> ReplyResult {
@@ -161,6 +239,9 @@ impl Data {
                 consumer,
                 needs_no_ack,
                 most,
+                min_idle_ms: query.min_idle_ms,
+                now_ms: self.clock.cached_ms,
+                version: self.behaviour.version,
             });
             let entries = match (reader, from) {
                 (Some(reader), Some(from)) => Some(self.read_pending(reader, *from, &mut told)),
@@ -216,10 +297,10 @@ impl Data {
         from: EntryId,
         told: &mut Vec<Command>,
     ) -> Vec<Reply> {
-        let (now_ms, StreamReader { key, group, consumer, most, .. }) = (self.clock.cached_ms, reader);
+        let StreamReader { key, group, consumer, most, now_ms, .. } = reader;
         let (mut replies, mut is_new) = (Vec::new(), false);
         self.edit(key, |stream: &mut StreamValue| {
-            is_new = reader.register_consumer(stream, now_ms, false, told);
+            is_new = reader.register_consumer(stream, told);
             let Some(known) = stream.group(group) else { return 0 };
             let pending = known.pending_of(consumer).filter(|(id, _)| *id > from).take(most);
             let pending: Vec<(EntryId, u64)> = pending.map(|(id, delivery)| (id, delivery.count)).collect();
@@ -229,8 +310,7 @@ impl Data {
                     continue;
                 };
                 replies.push(entry);
-                let delivery =
-                    PendingEntry { consumer: consumer.into(), delivered_ms: now_ms, count: count + 1 };
+                let delivery = PendingEntry::new(consumer.into(), now_ms, count + 1);
                 stream.deliver(group, id, delivery);
             }
             1
@@ -239,39 +319,28 @@ impl Data {
         replies
     }
 
-    /// Delivers the entries that the group has not read yet; `None` if there are none.
+    /// Delivers the entries that the group has not read yet, after those that CLAIM takes over; `None` if there are none.
     fn deliver_new_entries(
         &mut self,
         reader: StreamReader<'_>,
         told: &mut Vec<Command>,
     ) -> Option<Vec<Reply>> {
-        let (now_ms, StreamReader { key, group, consumer, needs_no_ack, most }) =
-            (self.clock.cached_ms, reader);
         let comes_always = self.behaviour.has(Change::ConsumersAreActive);
         let (mut replies, mut is_new) = (Vec::new(), false);
-        self.edit(key, |stream: &mut StreamValue| {
-            let from = stream.group(group).and_then(|group| group.last_id.next());
-            let entries = from.into_iter().flat_map(|from| stream.range(from, EntryId::MAX)).take(most);
-            let entries: Vec<(EntryId, Reply)> =
-                entries.map(|entry| (entry.id, entry_reply(entry))).collect();
+        self.edit(reader.key, |stream: &mut StreamValue| {
+            let entries = reader.select_entries(stream);
             if comes_always || !entries.is_empty() {
-                is_new = reader.register_consumer(stream, now_ms, !entries.is_empty(), told);
+                is_new = reader.register_consumer(stream, told);
             }
-            for (id, entry) in entries {
-                replies.push(entry);
-                stream.advance_group(group, id);
-                if !needs_no_ack {
-                    let delivery = PendingEntry { consumer: consumer.into(), delivered_ms: now_ms, count: 1 };
-                    told.push(xclaim_for_delivery(key, group, id, &delivery, id));
-                    stream.deliver(group, id, delivery);
-                }
-            }
-            if let Some(known) = stream.group(group).filter(|_| needs_no_ack && !replies.is_empty()) {
-                told.push(setid_command(key, group, known.last_id, known.entries_read));
-            }
+            replies.extend(
+                entries.iter().map(|(id, earlier)| reader.describe_entry(stream, *id, earlier.as_ref())),
+            );
+            reader.deliver(stream, &entries, told);
             usize::from(!replies.is_empty())
         });
-        self.note_consumer(key, is_new);
+        self.note_consumer(reader.key, is_new);
+        // A new consumer is a change even without entries, so that its creation is propagated after NOACK.
+        self.add_dirty(usize::from(is_new && replies.is_empty()));
         (!replies.is_empty()).then_some(replies)
     }
 
@@ -294,20 +363,63 @@ impl Data {
 
 impl StreamReader<'_> {
     /// Records that the consumer was seen, and creates it if needed. Returns whether it is new.
-    fn register_consumer(
-        self,
-        stream: &mut StreamValue,
-        now_ms: i64,
-        is_active: bool,
-        told: &mut Vec<Command>,
-    ) -> bool {
-        let StreamReader { key, group, consumer, needs_no_ack, .. } = self;
+    fn register_consumer(self, stream: &mut StreamValue, told: &mut Vec<Command>) -> bool {
+        let StreamReader { key, group, consumer, needs_no_ack, now_ms, .. } = self;
         let is_new = stream.create_consumer(group, consumer, now_ms);
         if is_new && needs_no_ack {
             told.push(Command::new([&b"XGROUP"[..], b"CREATECONSUMER", key, group, consumer]));
         }
-        stream.note_consumer(group, consumer, now_ms, is_active);
+        stream.note_consumer(group, consumer, now_ms, false);
         is_new
+    }
+
+    /// The entries that CLAIM takes over, then the new entries, each with its earlier delivery if it has one.
+    fn select_entries(self, stream: &StreamValue) -> Vec<(EntryId, Option<PendingEntry>)> {
+        let Some(group) = stream.group(self.group) else { return Vec::new() };
+        let idle =
+            self.min_idle_ms.into_iter().flat_map(|ms| group.pending_since(self.now_ms.saturating_sub(ms)));
+        let claimed = idle.filter(|(id, _)| stream.get(*id).is_some()).map(|(id, it)| (id, Some(it.clone())));
+        let new = group.last_id.next().into_iter().flat_map(|from| stream.range(from, EntryId::MAX));
+        claimed.chain(new.map(|entry| (entry.id, None))).take(self.most).collect()
+    }
+
+    /// The reply for a selected entry. With CLAIM it also has the idle time and the number of earlier deliveries.
+    fn describe_entry(self, stream: &StreamValue, id: EntryId, earlier: Option<&PendingEntry>) -> Reply {
+        let mut reply = stream.get(id).map(entry_reply).expect("only existing entries are selected");
+        if let (Reply::Array(parts), Some(_)) = (&mut reply, self.min_idle_ms) {
+            let history = earlier.map_or([0, 0], |it| [self.now_ms - it.delivered_ms, it.count as i64]);
+            parts.extend(history.map(Reply::Integer));
+        }
+        reply
+    }
+
+    /// Delivers the selected entries to the consumer, and adds the commands that propagate this to `told`.
+    fn deliver(
+        self,
+        stream: &mut StreamValue,
+        entries: &[(EntryId, Option<PendingEntry>)],
+        told: &mut Vec<Command>,
+    ) {
+        let StreamReader { key, group, consumer, needs_no_ack, now_ms, version, .. } = self;
+        let previous_id = stream.group(group).map_or(EntryId::MIN, |group| group.last_id);
+        for (id, earlier) in entries {
+            if earlier.is_none() {
+                stream.advance_group(group, *id, version);
+            }
+            if earlier.is_some() || !needs_no_ack {
+                let delivery =
+                    PendingEntry::new(consumer.into(), now_ms, earlier.as_ref().map_or(0, |it| it.count) + 1);
+                let last_id = if version.has(Change::GroupReadsClaim) { previous_id } else { *id };
+                told.push(xclaim_for_delivery(key, group, *id, &delivery, last_id));
+                stream.deliver(group, *id, delivery);
+                stream.note_consumer(group, consumer, now_ms, true);
+            }
+        }
+        if let Some(known) = stream.group(group).filter(|known| known.last_id != previous_id)
+            && (needs_no_ack || version.has(Change::GroupReadsPropagateId))
+        {
+            told.push(setid_command(key, group, known.last_id, known.entries_read));
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use super::stream_deletions::parse_policy;
 use super::stream_ids::{
     entry_reply, id_reply, invalid_id, parse_id, parse_id_argument, parse_range_end, parse_range_start,
 };
+use super::stream_producers::Idempotency;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, DeletePolicy, EntryId, KeyChange, StreamTrim, StreamValue, TrimTo};
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word, wrong_arity};
@@ -21,20 +22,27 @@ enum NewId {
 }
 
 /// The options of XADD and XTRIM.
-struct EditOptions {
+struct EditOptions<'a> {
     trim: Option<StreamTrim>,
     /// The index of the argument with the MAXLEN or MINID threshold.
     trim_index: usize,
     creates: bool,
     id: NewId,
+    idempotency: Option<Idempotency<'a>>,
     /// The index of the first argument after the options, which in XADD is the ID.
     end: usize,
 }
 
-impl EditOptions {
-    fn parse(command: &Command, adds: bool, version: Version) -> Result<EditOptions, Reply> {
-        let mut options =
-            EditOptions { trim: None, trim_index: 0, creates: true, id: NewId::Any, end: command.len() };
+impl<'a> EditOptions<'a> {
+    fn parse(command: &'a Command, adds: bool, version: Version) -> Result<EditOptions<'a>, Reply> {
+        let mut options = EditOptions {
+            trim: None,
+            trim_index: 0,
+            creates: true,
+            id: NewId::Any,
+            idempotency: None,
+            end: command.len(),
+        };
         let (mut limit, mut policy, mut index) = (None, None, 2);
         while index < command.len() {
             let behind = command.len() - index - 1;
@@ -70,11 +78,14 @@ impl EditOptions {
                 && version.has(Change::StreamsHaveDeletePolicies)
             {
                 policy = Some(given);
-            } else if adds
+            } else if let Some(option) = Idempotency::parse(command, index)
+                && adds
                 && version.has(Change::StreamsHaveProducers)
-                && (command.is(index, "idmp") || command.is(index, "idmpauto"))
             {
-                return Err(crate::text::arguments::not_simulated("XADD IDMP"));
+                if options.idempotency.replace(option).is_some() {
+                    return Err(Reply::err("syntax error, IDMP/IDMPAUTO specified multiple times"));
+                }
+                index += option.count_arguments()?;
             } else if adds {
                 (options.id, options.end) = (NewId::parse(word(command, index))?, index);
                 break;
@@ -87,7 +98,7 @@ impl EditOptions {
         options.apply_limit_option(limit, adds)
     }
 
-    fn apply_limit_option(mut self, limit: Option<usize>, adds: bool) -> Result<EditOptions, Reply> {
+    fn apply_limit_option(mut self, limit: Option<usize>, adds: bool) -> Result<EditOptions<'a>, Reply> {
         match &mut self.trim {
             None if limit.is_some_and(|limit| limit > 0) => {
                 Err(Reply::err("syntax error, LIMIT cannot be used without specifying a trimming strategy"))
@@ -146,6 +157,9 @@ impl Data {
 
     pub(crate) fn xadd_command(&mut self, command: &Command) -> ReplyResult {
         let mut options = EditOptions::parse(command, true, self.behaviour.version)?;
+        if options.idempotency.is_some() && !matches!(options.id, NewId::Any) && !self.is_replayed() {
+            return Err(Reply::err("syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"));
+        }
         options.trim = options.trim.map(|trim| self.with_trim_limit(trim, command)).transpose()?;
         let fields: Vec<Bytes> = command.words().skip(options.end + 1).map(Bytes::from).collect();
         if fields.is_empty() || fields.len() % 2 == 1 {
@@ -160,6 +174,15 @@ impl Data {
             return Ok(Reply::Null);
         }
         let last = known.map_or(EntryId::MIN, StreamValue::last_id);
+        let idempotency = options.idempotency.map(|option| (option.producer, option.id_for(&fields)));
+        let given = if let NewId::Given(id) = options.id { Some(id) } else { None };
+        if let Some((producer, id)) = idempotency.as_ref().filter(|_| known.is_some())
+            && let Some(entry) = self.find_repeated_entry(key, (producer, id), given)
+        {
+            // The repetition is propagated as it was sent, so that replicas count it too.
+            self.add_dirty(1);
+            return Ok(id_reply(entry));
+        }
         if last == EntryId::MAX {
             return Err(Reply::err(
                 "The stream has exhausted the last possible ID, unable to add more items",
@@ -168,20 +191,20 @@ impl Data {
         let id = options.id.resolve(last, self.clock.cached_ms).ok_or_else(|| {
             Reply::err("The ID specified in XADD is equal or smaller than the target stream top item")
         })?;
-        let mut trimmed = 0;
+        let (mut trimmed, producer_limits) = (0, self.default_producer_limits());
         self.edit(key, |stream: &mut StreamValue| {
             stream.append(id, fields, limits);
+            stream.producers.initialize_limits(producer_limits);
+            if let Some((producer, idempotency_id)) = &idempotency {
+                stream.producers.remember(producer, idempotency_id, id);
+            }
             trimmed = options.trim.map_or(0, |trim| stream.trim(trim));
             1
         });
         if trimmed > 0 {
             self.keyspace.note(KeyChange::Trimmed, key);
         }
-        self.propagate_xadd_or_xtrim(
-            command,
-            &options,
-            (!matches!(options.id, NewId::Given(_))).then_some(id),
-        );
+        self.propagate_xadd_or_xtrim(command, &options, given.is_none().then_some(id));
         Ok(id_reply(id))
     }
 
@@ -200,7 +223,7 @@ impl Data {
     }
 
     /// Propagates XADD or XTRIM with the generated ID, and with an approximate trim rewritten as an exact one.
-    fn propagate_xadd_or_xtrim(&mut self, command: &Command, options: &EditOptions, id: Option<EntryId>) {
+    fn propagate_xadd_or_xtrim(&mut self, command: &Command, options: &EditOptions<'_>, id: Option<EntryId>) {
         let mut words: Vec<Vec<u8>> = command.words().map(<[u8]>::to_vec).collect();
         if let Some(id) = id {
             words[options.end] = id.to_string().into_bytes();
@@ -212,7 +235,8 @@ impl Data {
                 words[options.trim_index - 1] = b"=".to_vec();
                 words[options.trim_index] = match trim.to {
                     TrimTo::Length(_) => stream.len().to_string(),
-                    TrimTo::Id(_) => stream.first_id().to_string(),
+                    // Redis takes the first ID that is still stored, even if its entry is deleted.
+                    TrimTo::Id(_) => stream.nodes().next().map_or(EntryId::MAX, |(id, _)| id).to_string(),
                 }
                 .into_bytes();
             }
@@ -294,8 +318,13 @@ impl Data {
             }
             index += 2;
         }
-        let key = word(command, 1);
+        let (key, checks_deleted) = (word(command, 1), self.behaviour.has(Change::XsetidChecksDeletedId));
         let stream = self.collection::<StreamValue>(key)?.ok_or_else(|| Reply::err("no such key"))?;
+        if checks_deleted && id < stream.max_deleted_id() {
+            return Err(Reply::err(
+                "The ID specified in XSETID is smaller than current max_deleted_entry_id",
+            ));
+        }
         let top = stream.range(EntryId::MIN, EntryId::MAX).next_back().map(|entry| entry.id);
         if top.is_some_and(|top| id < top) {
             return Err(Reply::err("The ID specified in XSETID is smaller than the target stream top item"));

@@ -147,6 +147,9 @@ impl Data {
         if command.len() > 2 && !persist && expiry.is_none() {
             return Err(syntax_error());
         }
+        if let Some(expiry) = expiry.filter(|_| self.behaviour.has(Change::GetexChecksExpiryFirst)) {
+            expiry.time(command, self.clock.cached_ms)?;
+        }
         let Some(value) = self.read_old_string(key)? else { return Ok(Reply::Null) };
         if let Some(expiry) = expiry {
             let until = expiry.time(command, self.clock.cached_ms)?;
@@ -217,13 +220,13 @@ impl Data {
         for index in places {
             let (key, value) = (word(command, index), Value::String(word(command, index + 1).into()));
             let kept = self.look_up(key).and_then(|entry| entry.expires_at_ms).filter(|_| options.keep_ttl);
-            // Redis sends the `expire` keyspace event before `set`; Valkey sends it after.
-            if until.is_some() && !own_propagation {
-                self.keyspace.note(KeyChange::Expires, key);
-            }
             self.keyspace.insert(key, KeyEntry { value, expires_at_ms: until.or(kept) });
             if until.is_some() && own_propagation {
                 self.keyspace.note(KeyChange::Expires, key);
+            } else if until.is_some() {
+                // Redis sends the keyspace event `expire` after `new`, but before `set`.
+                self.keyspace.explain(KeyChange::Expires);
+                self.keyspace.note(KeyChange::Written, key);
             }
             self.add_dirty(1);
         }

@@ -58,8 +58,8 @@ mod tests {
         stream.create_group(b"g", EntryId::MIN, None);
         stream.create_consumer(b"g", b"c", 0);
         for id in &ids[..2] {
-            stream.advance_group(b"g", *id);
-            stream.deliver(b"g", *id, PendingEntry { consumer: bytes("c"), delivered_ms: 0, count: 1 });
+            stream.advance_group(b"g", *id, rcsim_protocol::Version::default());
+            stream.deliver(b"g", *id, PendingEntry::new(bytes("c"), 0, 1));
         }
         stream.acknowledge(b"g", ids[0]);
         let StoredValue::Stream(stored) = StoredValue::from(&Value::from(stream)) else { panic!("a stream") };

@@ -5,6 +5,7 @@
 //! | `id` | the id of an entry |
 //! | `node` | entries in one piece of memory |
 //! | `trim` | the removal of the oldest entries, and the policies for entries that groups refer to |
+//! | `producers` | the idempotency IDs of recent entries |
 //! | `group` | consumer groups, their consumers, and what was delivered and not acknowledged |
 //!
 //! As in Redis, entries are stored in nodes of up to a hundred: an approximate trim removes whole nodes, and DUMP shows
@@ -13,6 +14,7 @@
 mod group;
 mod id;
 mod node;
+mod producers;
 mod trim;
 
 use std::collections::BTreeMap;
@@ -20,7 +22,10 @@ use std::collections::BTreeMap;
 pub use group::{ConsumerGroup, PendingEntry, StreamConsumer};
 pub use id::EntryId;
 pub use node::{NodeLimits, StreamNode, StreamRecord};
+pub(crate) use producers::{ProducerLimits, Producers};
 pub use trim::{DeletePolicy, StreamTrim, TrimTo};
+
+use rcsim_protocol::{Change, Version};
 
 use super::Bytes;
 use super::digest::Totals;
@@ -41,6 +46,7 @@ pub struct StreamValue {
     /// The number of entries ever added.
     entries_added: u64,
     groups: BTreeMap<Bytes, ConsumerGroup>,
+    pub(crate) producers: Producers,
     pub(super) totals: Totals,
 }
 
@@ -172,11 +178,17 @@ impl StreamValue {
     }
 
     /// The number of entries ever added up to this ID; `None` if that cannot be derived.
-    pub fn entries_added_up_to(&self, id: EntryId) -> Option<u64> {
+    pub fn entries_added_up_to(&self, id: EntryId, version: Version) -> Option<u64> {
         if self.entries_added == 0 {
             return Some(0);
         }
-        if id == self.last_id || self.len == 0 && id <= self.last_id {
+        if self.len == 0 && id <= self.last_id {
+            return Some(self.entries_added);
+        }
+        if version.has(Change::ReadCountsSeeDeletions) && id != EntryId::MIN && id < self.max_deleted_id {
+            return None;
+        }
+        if id == self.last_id {
             return Some(self.entries_added);
         }
         let has_gap = self.max_deleted_id != EntryId::MIN && self.max_deleted_id >= self.first_id;

@@ -13,10 +13,20 @@ const NUMBER_BITS: u32 = 48;
 const NUMBERS: u64 = (1 << NUMBER_BITS) - 1;
 
 impl Keyspace {
+    /// The cursor for the beginning of a slot.
+    pub(crate) fn cursor_of_slot(slot: Slot) -> u64 {
+        u64::from(slot.number()) << NUMBER_BITS | NUMBERS
+    }
+
+    /// The slot that a cursor is in; `None` if no scan returns this cursor.
+    pub(crate) fn slot_of_cursor(cursor: u64) -> Option<Slot> {
+        u16::try_from(cursor >> NUMBER_BITS).ok().and_then(Slot::new)
+    }
+
     /// Iterates over the keys from a cursor on, each with its own cursor; cursor 0 starts at the beginning.
     pub fn keys_from(&self, cursor: u64) -> impl Iterator<Item = (u64, &Bytes)> {
         let number = if cursor == 0 { NUMBERS } else { cursor & NUMBERS };
-        let first = u16::try_from(cursor >> NUMBER_BITS).ok().and_then(Slot::new);
+        let first = Keyspace::slot_of_cursor(cursor);
         let slots = first.into_iter().flat_map(|first| self.by_slot.range(first..));
         slots.flat_map(move |(slot, keys)| {
             let begun = Some(*slot) == first;

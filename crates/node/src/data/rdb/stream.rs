@@ -1,11 +1,15 @@
 //! The RDB encoding of streams: their nodes, IDs, and consumer groups with pending entries.
 
+use rcsim_protocol::{Change, Version};
+
 use super::error::{RdbError, RdbFault};
 use super::list::read_packed;
 use super::opcode;
 use super::reader::RdbReader;
 use super::writer::RdbWriter;
-use crate::data::keyspace::{ConsumerGroup, EntryId, PendingEntry, StreamConsumer, StreamNode, StreamValue};
+use crate::data::keyspace::{
+    ConsumerGroup, EntryId, PendingEntry, ProducerLimits, Producers, StreamConsumer, StreamNode, StreamValue,
+};
 use crate::data::listpack;
 
 /// The stored form of an unknown `entries_read`.
@@ -36,6 +40,38 @@ pub(super) fn write(writer: &mut RdbWriter, stream: &StreamValue) {
         writer.string(name);
         write_group(writer, group);
     }
+    if writer.server.has(Change::StreamsHaveProducers) {
+        write_producers(writer, &stream.producers);
+    }
+}
+
+fn write_producers(writer: &mut RdbWriter, producers: &Producers) {
+    writer.length(producers.limits().duration_s);
+    writer.length(producers.limits().capacity);
+    writer.length(producers.recent().len() as u64);
+    for (producer, ids) in producers.recent() {
+        writer.string(producer);
+        writer.length(ids.len() as u64);
+        for (id, entry) in ids {
+            writer.string(id);
+            write_id(writer, *entry);
+        }
+    }
+    writer.length(producers.added);
+    writer.length(producers.duplicates);
+}
+
+fn read_producers(reader: &mut RdbReader<'_>) -> Result<Producers, RdbError> {
+    let mut producers = Producers::default();
+    producers.set_limits(ProducerLimits { duration_s: reader.length()?, capacity: reader.length()? });
+    for _ in 0..reader.length()? {
+        let producer = reader.string()?;
+        for _ in 0..reader.length()? {
+            producers.remember(&producer, &reader.string()?, read_id(reader)?);
+        }
+    }
+    (producers.added, producers.duplicates) = (reader.length()?, reader.length()?);
+    Ok(producers)
 }
 
 fn write_group(writer: &mut RdbWriter, group: &ConsumerGroup) {
@@ -51,7 +87,7 @@ fn write_group(writer: &mut RdbWriter, group: &ConsumerGroup) {
     for (name, consumer) in group.consumers() {
         writer.string(name);
         writer.out.extend(consumer.seen_ms.to_le_bytes());
-        if writer.server.has(rcsim_protocol::Change::ConsumersAreActive) {
+        if writer.server.has(Change::ConsumersAreActive) {
             writer.out.extend(consumer.active_ms.to_le_bytes());
         }
         let pending: Vec<EntryId> = group.pending_of(name).map(|(id, _)| id).collect();
@@ -94,9 +130,7 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<StreamValue, 
         read_group(reader, kind, &mut stream)?;
     }
     if kind >= opcode::STREAM_4 {
-        let (_duration, _capacity) = (reader.length()?, reader.length()?);
-        expect_empty_list(reader, kind)?;
-        let (_added, _duplicates) = (reader.length()?, reader.length()?);
+        stream.producers = read_producers(reader)?;
     }
     Ok(stream)
 }
@@ -104,7 +138,7 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<StreamValue, 
 fn read_group(reader: &mut RdbReader<'_>, kind: u8, stream: &mut StreamValue) -> Result<(), RdbError> {
     let (name, last_id) = (reader.string()?, read_id(reader)?);
     let entries_read = match kind {
-        opcode::STREAM => stream.entries_added_up_to(last_id),
+        opcode::STREAM => stream.entries_added_up_to(last_id, Version::default()),
         _ => Some(reader.length()?).filter(|read| *read != UNKNOWN),
     };
     if !stream.create_group(&name, last_id, entries_read) {
@@ -123,13 +157,13 @@ fn read_group(reader: &mut RdbReader<'_>, kind: u8, stream: &mut StreamValue) ->
             let id = read_raw_id(reader)?;
             let place = pending.binary_search_by_key(&id, |(id, ..)| *id);
             let (_, delivered_ms, count) = pending[place.map_err(|_| reader.fault(RdbFault::Inside))?];
-            stream.deliver(&name, id, PendingEntry { consumer: consumer.clone(), delivered_ms, count });
+            stream.deliver(&name, id, PendingEntry::new(consumer.clone(), delivered_ms, count));
         }
     }
     if kind >= opcode::STREAM_5 { expect_empty_list(reader, kind) } else { Ok(()) }
 }
 
-/// Reads the length of a list that is not modelled: idempotent producers, or released entries.
+/// Reads the length of the list of released entries (XNACK of Redis 8.8), which is not modelled.
 fn expect_empty_list(reader: &mut RdbReader<'_>, kind: u8) -> Result<(), RdbError> {
     match reader.length()? {
         0 => Ok(()),

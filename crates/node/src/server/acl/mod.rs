@@ -208,7 +208,8 @@ impl Acl {
                 ("channels", Reply::bulk(selector.channel_rules().join(" "))),
             ];
             if self.version.has(Change::AclHasDatabases) {
-                fields.push(("databases", Reply::bulk(selector.databases.to_string())));
+                fields
+                    .push(("databases", Reply::bulk(selector.databases.to_string().replace("resetdbs", ""))));
             }
             fields
         };

@@ -1,6 +1,8 @@
 //! Delivers pub/sub messages to the subscribers of this node.
+//!
+//! In later versions a client gets the messages that its own command causes after the reply (DV-97).
 
-use rcsim_protocol::Reply;
+use rcsim_protocol::{Change, Reply};
 
 use super::SubscriptionKind;
 use crate::context::Context;
@@ -9,7 +11,32 @@ use crate::input::ConnectionId;
 use crate::server::{LowerParts, Server};
 use crate::text::pattern::matches;
 
+/// The messages that wait for the reply to the running command.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OwnMessages {
+    /// The client whose command is running.
+    caller: Option<ConnectionId>,
+    waiting: Vec<(ConnectionId, Reply)>,
+}
+
 impl Server {
+    /// Holds back the messages for this client until [`Server::release_own_messages`].
+    #[inline]
+    pub(crate) fn hold_own_messages(&mut self, connection: ConnectionId) {
+        self.clients.own_messages.caller = Some(connection);
+    }
+
+    /// Sends the messages that were held back.
+    #[inline]
+    pub(crate) fn release_own_messages(&mut self, parts: &mut LowerParts<'_>, cx: &mut Context<'_>) {
+        self.clients.own_messages.caller = None;
+        if !self.clients.own_messages.waiting.is_empty() {
+            for (connection, message) in std::mem::take(&mut self.clients.own_messages.waiting) {
+                self.answer(connection, message, parts, cx);
+            }
+        }
+    }
+
     /// Delivers a PUBLISH message to the local channel and pattern subscribers; returns the number of deliveries.
     pub(crate) fn deliver_to_subscribers(
         &mut self,
@@ -52,7 +79,13 @@ impl Server {
         cx: &mut Context<'_>,
     ) -> i64 {
         for connection in listeners {
-            self.answer(*connection, message.clone(), parts, cx);
+            if self.clients.own_messages.caller == Some(*connection)
+                && self.has(Change::OwnMessagesFollowReply)
+            {
+                self.clients.own_messages.waiting.push((*connection, message.clone()));
+            } else {
+                self.answer(*connection, message.clone(), parts, cx);
+            }
         }
         listeners.len() as i64
     }

@@ -52,6 +52,7 @@ pub(crate) struct Clients {
     /// The number of clients accepted so far, which is also the last client ID.
     opened: u64,
     pub(crate) subscriptions: Subscriptions,
+    own_messages: delivery::OwnMessages,
     pause: Pause,
     /// The clients whose command waits for the end of a client pause, in order.
     postponed: VecDeque<ConnectionId>,

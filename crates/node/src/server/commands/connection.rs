@@ -10,7 +10,7 @@ use crate::data::Data;
 use crate::input::ConnectionId;
 use crate::server::Server;
 use crate::server::clients::Session;
-use crate::text::arguments::{ReplyResult, required_integer, wrong_arity};
+use crate::text::arguments::{ReplyResult, not_simulated, required_integer, wrong_arity};
 
 impl Server {
     /// LOLWUT: only the line with the version, which is all that 7.0 prints. Other versions draw a picture above it.
@@ -39,6 +39,12 @@ impl Server {
     pub(crate) fn select_command(&self, command: &Command) -> ReplyResult {
         match i32::try_from(required_integer(command, 1)?) {
             Ok(0) => Ok(Reply::ok()),
+            Ok(number)
+                if self.has(Change::DatabasesAreCounted)
+                    && (1..self.settings.cluster_databases).contains(&number) =>
+            {
+                Err(not_simulated("a database other than 0"))
+            }
             Ok(_) if self.has(Change::DatabasesAreCounted) => Err(Reply::err("DB index is out of range")),
             Ok(_) => Err(Reply::err("SELECT is not allowed in cluster mode")),
             Err(_) => Err(Reply::err(format_args!(

@@ -4,7 +4,7 @@
 //! later versions work; 7.0 serves the keys in the order in which they became ready. A pop is propagated after
 //! the push that fed it. Nothing blocks inside EXEC or a script.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply};
 
 use crate::command_table::flags::Flags;
 use crate::command_table::{DataHandler, Declaration, WaitLimit};
@@ -125,6 +125,7 @@ impl Server {
             *seen = keyspace.changes(key);
         }
         let reply = match reply {
+            Reply::Error(_) if declaration.name == "xreadgroup" && self.has(Change::WaitsRunAgain) => reply,
             Reply::Error(_) if declaration.name == "xreadgroup" => {
                 self.lost_group_error(&command, parts.data)
             }
@@ -187,10 +188,25 @@ impl Server {
 
     /// Sends a null reply to the blocked clients whose timeout has passed.
     pub(crate) fn time_out_key_waits(&mut self, parts: &mut LowerParts<'_>, cx: &mut Context<'_>) {
+        if self.has(Change::GroupReadsClaim) {
+            self.serve_claiming_readers(parts, cx);
+        }
         let is_late = |wait: &&KeyWait| wait.until_ms.is_some_and(|until_ms| until_ms < cx.now_ms);
         let waits = self.clients.key_waits.all();
         for connection in waits.iter().filter(is_late).map(|wait| wait.connection).collect::<Vec<_>>() {
             self.abort_key_wait(connection, None, parts, cx);
+        }
+    }
+
+    /// Serves the clients in XREADGROUP with CLAIM for which a pending entry has now been idle long enough (DV-93).
+    fn serve_claiming_readers(&mut self, parts: &mut LowerParts<'_>, cx: &mut Context<'_>) {
+        let mut index = 0;
+        while let Some(wait) = self.clients.key_waits.all().get(index) {
+            let can_claim =
+                wait.declaration.name == "xreadgroup" && parts.data.has_claimable_entry(&wait.command);
+            if !(can_claim && self.retry_blocked_command(index, parts, cx)) {
+                index += 1;
+            }
         }
     }
 

@@ -102,6 +102,7 @@ impl Server {
             Admission::Evict => panic!("keys were evicted, and it is known whether that is enough"),
             Admission::Run => {
                 self.clients.session_mut(connection)?.last_command = declaration.name;
+                self.hold_own_messages(connection);
                 return Some((declaration, command));
             }
             Admission::Queue => self.queue_command(connection, declaration, command, parts, cx),
@@ -225,6 +226,7 @@ impl Server {
             self.answer(connection, reply, parts, cx);
         }
         self.send_own_invalidations(connection, parts, cx);
+        self.release_own_messages(parts, cx);
         parts.data.evict_if_over_maxmemory(cx);
         self.serve_key_waits(parts, cx);
     }

@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply};
 
 use crate::cluster::Cluster;
 use crate::command_table::{CommandTable, Declaration};
@@ -180,9 +180,7 @@ impl Server {
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        if let Some(transaction) = self.transaction_mut(connection) {
-            transaction.aborted = true;
-        }
+        self.abort_transaction(connection);
         let reply = match error {
             Reply::Error(text) if is_exec => {
                 self.end_transaction(connection, parts.data);
@@ -194,6 +192,17 @@ impl Server {
             error => error,
         };
         self.answer(connection, reply, parts, cx);
+    }
+
+    /// Makes the client's open transaction, if any, fail at EXEC (RD-13, DV-97).
+    fn abort_transaction(&mut self, connection: ConnectionId) {
+        let frees_queue = self.has(Change::AbortedQueuesAreFreed);
+        if let Some(transaction) = self.transaction_mut(connection) {
+            if frees_queue {
+                *transaction = Transaction::default();
+            }
+            transaction.aborted = true;
+        }
     }
 
     /// Rejects an unknown command, or one with the wrong number of arguments.
@@ -222,8 +231,8 @@ impl Server {
     ) {
         if declaration.name == "exec" {
             self.end_transaction(connection, parts.data);
-        } else if let Some(transaction) = self.transaction_mut(connection) {
-            transaction.aborted = true;
+        } else {
+            self.abort_transaction(connection);
         }
         self.answer(connection, reply, parts, cx);
     }

@@ -104,7 +104,9 @@ use crate::context::Context;
 use crate::data::Data;
 use crate::input::ConnectionId;
 use crate::server::Server;
-use crate::text::arguments::{ReplyResult, required_integer, word};
+use crate::text::arguments::{
+    ReplyResult, argument_for_error, required_integer, subcommand_syntax_error, word,
+};
 pub(crate) use calls::RequestStep;
 use functions::KnownFunctions;
 pub(crate) use requests::{Answer, Request};
@@ -284,6 +286,17 @@ impl Server {
     }
 
     pub(crate) fn script_debug(&self, command: &Command) -> ReplyResult {
+        // Only the arity of Valkey 9.1 allows more arguments.
+        match command.len() {
+            5.. => return Err(subcommand_syntax_error(command, "SCRIPT")),
+            4 if !command.is(3, "lua") => {
+                let name = argument_for_error(command, 3);
+                return Err(Reply::err(format_args!(
+                    "No scripting engine found with name '{name}' to enable debug"
+                )));
+            }
+            _ => {}
+        }
         match () {
             () if self.is_in_exec_or_script() => {
                 Err(Reply::err("SCRIPT DEBUG must be called outside a pipeline"))

@@ -42,10 +42,6 @@ stored! {
         "the locale in which SORT and scripts compare strings" since Redis72 Valkey80;
     "hash-seed" = "", Text by hash_seed, AtStart, DataPath,
         "a fixed seed for hash tables, which gives nodes the same order in SCAN" since - Valkey91;
-    "stream-idmp-duration" = "100", Seconds(1, 86400), AtRunTime, DataPath,
-        "how long a stream remembers the idempotency IDs of a producer" since Redis86 -;
-    "stream-idmp-maxsize" = "100", Count(1, 10000), AtRunTime, DataPath,
-        "how many idempotency IDs of a producer a stream remembers" since Redis86 -;
     "array-slice-size" = "4096", Count(256, 65536) by power_of_two, AtRunTime, DataPath,
         "how many elements a slice of an array has" since Redis88 -;
     "array-sparse-kmax" = "10", Count(0, 256), AtRunTime, DataPath,

@@ -48,6 +48,15 @@ SET key word condition comparison word
 ";
 
 pub(in crate::differential) const COLLECTIONS: &str = "
+CLUSTERSCAN 0
+CLUSTERSCAN 0 SLOT 0 MATCH pattern
+CLUSTERSCAN 0-{t}-0 COUNT 1000
+CLUSTERSCAN 0-{t}-0 COUNT 1000 MATCH {t}w* TYPE string
+CLUSTERSCAN x-{u}-5 COUNT 1000 SLOT index
+GEOADD places geo-place field geo-place field
+GEOSEARCH places BYPOLYGON 3 geo-place geo-place geo-place
+GEOSEARCH places BYPOLYGON 4 10 30 20 30 20 40 -5 60 ASC WITHDIST
+GEOSEARCHSTORE {t}o places BYPOLYGON 4 -170 -80 170 -80 170 85 -170 85 COUNT 2
 HSCAN hash 0 NOVALUES
 HSCAN hash 0 NOVALUES MATCH [a-c] COUNT 100
 HSCAN hash 0 NOSCORES
@@ -89,6 +98,17 @@ XADD stream new-entry a 1
 XADD stream new-entry a 1
 XADD stream policy MAXLEN 3 new-entry a 1
 XADD stream MAXLEN ~ 2 policy new-entry a 1
+XCFGSET stream IDMP-MAXSIZE index
+XCFGSET stream IDMP-DURATION 1000 IDMP-MAXSIZE integer
+XADD stream IDMP field word new-entry a 1
+XIDMPRECORD stream \"\" word entry
+DUMP {t}f
+XADD {t}f 4102444800000-* a 1
+XADD {t}f NOMKSTREAM IDMP group word * a 1
+XADD {t}f NOMKSTREAM IDMPAUTO group * field word field word
+XCFGSET {t}f IDMP-MAXSIZE index
+XIDMPRECORD {t}f group word 4102444800000-1
+XINFO STREAM {t}f
 XAUTOCLAIM stream group consumer 0 0 COUNT 2
 XCLAIM stream group consumer 0 entry entry
 XDEL stream entry
@@ -103,6 +123,8 @@ XINFO STREAM stream FULL
 XPENDING stream group - + 10
 XREAD COUNT 2 STREAMS stream +
 XREAD BLOCK 0 STREAMS stream +
+XREADGROUP GROUP group consumer CLAIM 0 COUNT 2 STREAMS stream >
+XREADGROUP GROUP group consumer CLAIM 100000 NOACK STREAMS stream >
 XREADGROUP GROUP group consumer COUNT 2 STREAMS stream >
 XREADGROUP GROUP group consumer NOACK COUNT 1 STREAMS stream >
 XREADGROUP GROUP group consumer STREAMS stream +

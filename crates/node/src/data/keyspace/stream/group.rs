@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::{Change, Version};
+
 use super::{EntryId, StreamValue, id_bytes};
 use crate::data::keyspace::Bytes;
 use crate::data::keyspace::digest::Totals;
@@ -9,6 +11,8 @@ use crate::data::keyspace::digest::Totals;
 /// A group of consumers.
 #[derive(Clone, Debug, Default)]
 pub struct ConsumerGroup {
+    /// The number of deliveries so far.
+    deliveries: u64,
     /// The ID of the last delivered entry.
     pub last_id: EntryId,
     /// The number of entries that the group has read; `None` if that is unknown.
@@ -26,6 +30,15 @@ pub struct PendingEntry {
     pub delivered_ms: i64,
     /// The number of deliveries.
     pub count: u64,
+    /// The group's running number of the last delivery, which orders deliveries of the same millisecond.
+    number: u64,
+}
+
+impl PendingEntry {
+    /// An entry that was delivered `count` times, last to this consumer at this Unix time.
+    pub fn new(consumer: Bytes, delivered_ms: i64, count: u64) -> PendingEntry {
+        PendingEntry { consumer, delivered_ms, count, number: 0 }
+    }
 }
 
 /// A consumer of a group.
@@ -42,6 +55,14 @@ impl ConsumerGroup {
     /// The entries that are not acknowledged.
     pub fn pending(&self) -> &BTreeMap<EntryId, PendingEntry> {
         &self.pending
+    }
+
+    /// The pending entries whose last delivery was at or before this Unix time, in the order of delivery.
+    pub fn pending_since(&self, latest_ms: i64) -> Vec<(EntryId, &PendingEntry)> {
+        let old = self.pending.iter().filter(|(_, delivery)| delivery.delivered_ms <= latest_ms);
+        let mut old: Vec<_> = old.map(|(id, delivery)| (*id, delivery)).collect();
+        old.sort_by_key(|(_, delivery)| (delivery.delivered_ms, delivery.number));
+        old
     }
 
     /// Its consumers, by name.
@@ -105,13 +126,17 @@ impl StreamValue {
     }
 
     /// The number of entries that a group has not read yet; `None` if deletions make it unknown.
-    pub fn lag(&self, group: &ConsumerGroup) -> Option<u64> {
+    pub fn lag(&self, group: &ConsumerGroup, version: Version) -> Option<u64> {
         if self.entries_added == 0 {
             return Some(0);
         }
+        let has_read_nothing = group.last_id.max(self.max_deleted_id) < self.first_id;
+        if version.has(Change::LagCountsOnlyLiveEntries) && (self.len == 0 || has_read_nothing) {
+            return Some(self.len as u64);
+        }
         let read = match group.entries_read {
             Some(read) if !self.has_deletions_after(group.last_id) => Some(read),
-            _ => self.entries_added_up_to(group.last_id),
+            _ => self.entries_added_up_to(group.last_id, version),
         };
         read.map(|read| self.entries_added.wrapping_sub(read))
     }
@@ -150,12 +175,16 @@ impl StreamValue {
     }
 
     /// Advances a group's last delivered ID to a newly delivered entry.
-    pub fn advance_group(&mut self, name: &[u8], id: EntryId) {
+    pub fn advance_group(&mut self, name: &[u8], id: EntryId, version: Version) {
         let Some(group) = self.groups.get(name) else { return };
+        let is_count_valid = match version.has(Change::ReadCountsSeeDeletions) {
+            true => group.last_id >= self.first_id && !self.has_deletions_after(group.last_id),
+            false => !self.has_deletions_after(id),
+        };
         let read = match group.entries_read {
-            Some(read) if !self.has_deletions_after(id) => Some(read + 1),
+            Some(read) if is_count_valid => Some(read + 1),
             before if self.entries_added == 0 => before,
-            _ => self.entries_added_up_to(id),
+            _ => self.entries_added_up_to(id, version),
         };
         self.set_group_id(name, id, read);
     }
@@ -201,8 +230,10 @@ impl StreamValue {
     }
 
     /// Makes an entry pending for a consumer, replacing any earlier delivery.
-    pub fn deliver(&mut self, group: &[u8], id: EntryId, delivery: PendingEntry) {
+    pub fn deliver(&mut self, group: &[u8], id: EntryId, mut delivery: PendingEntry) {
         let Some(known) = self.groups.get_mut(group) else { return };
+        known.deliveries += 1;
+        delivery.number = known.deliveries;
         self.totals.add(delivery_totals(group, id, &delivery));
         if let Some(before) = known.pending.insert(id, delivery) {
             self.totals.take(delivery_totals(group, id, &before));

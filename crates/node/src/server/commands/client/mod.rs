@@ -27,7 +27,8 @@ use crate::input::ConnectionId;
 use crate::server::Server;
 use crate::server::clients::{PausePurpose, Paused, ReplyMode};
 use crate::text::arguments::{
-    ReplyResult, argument_for_error, parse_deadline, subcommand_syntax_error, syntax_error, word,
+    ReplyResult, argument_for_error, not_simulated, parse_deadline, subcommand_syntax_error, syntax_error,
+    word,
 };
 
 pub(crate) const HELP: &[&str] = &[
@@ -142,6 +143,18 @@ impl Server {
         }
         self.clients.session_mut(connection)?.leaves_untouched = on;
         Some(Reply::ok())
+    }
+
+    /// CLIENT IMPORT-SOURCE. Only a server with `import-mode yes` accepts ON.
+    pub(crate) fn client_import_source(&self, command: &Command) -> ReplyResult {
+        match () {
+            () if command.is(2, "off") => Ok(Reply::ok()),
+            () if self.settings.get("import-mode").as_deref() != Some("yes") => {
+                Err(Reply::err("Server is not in import mode"))
+            }
+            () if command.is(2, "on") => Err(not_simulated("CLIENT IMPORT-SOURCE ON")),
+            () => Err(syntax_error()),
+        }
     }
 
     pub(crate) fn client_reply(&mut self, connection: ConnectionId, command: &Command) -> Option<Reply> {
