@@ -31,6 +31,7 @@
 //! | `histories` | do clients see whole transactions, and only what was written? |
 //! | `transcripts` | does one node do, packet by packet, what its stories in `tests/transcripts` tell? |
 //! | `versions`, `versions_replay` | do nodes of later versions do, and answer, what these do? |
+//! | `releases` | do small scenarios print with each version what they printed with the real releases? |
 //! | `long` | the same questions a thousand times; ignored unless asked for with `--ignored` |
 //! | `recorded_state` | does a cluster go on from what its nodes said of it? |
 //! | `repository`, `committed`, `outline`, `recorded`, `bench` | helpers: the tree, its scenarios, their runs in brief, its transcripts, nodes without a world |
@@ -78,6 +79,7 @@ mod recorded;
 mod recorded_state;
 #[path = "../compatibility/surface/mod.rs"]
 mod released_api;
+mod releases;
 mod repository;
 mod scenarios;
 mod slot_migrations;

@@ -133,6 +133,12 @@ pub const EMPTY_HANDOVER: &str = "X-26";
 pub const LYING_DISK: &str = "X-27";
 /// A PING whose PONG was dropped is not repeated while the other node keeps sending, so its FAIL flag stays.
 pub const PING_NOT_REPEATED: &str = "X-28";
+/// A master fails an assertion if it loses a slot with keys while its writes are paused (DV-105).
+pub const CRASH_WHILE_PAUSED: &str = "X-29";
+/// A master with a replica fails an assertion at CLUSTER SETSLOT in a transaction (DV-23).
+pub const SETSLOT_IN_TRANSACTION: &str = "X-30";
+/// The target of an atomic slot migration fails an assertion if it has a key in one of the slots (DV-59).
+pub const IMPORT_INTO_USED_SLOT: &str = "X-31";
 
 /// All names, in the order of [`CONDITIONS`].
 pub const NAMES: &[&str] = &names();

@@ -160,6 +160,13 @@ impl ParsedReport {
             Some(ExitCause::ReplicaWithSlots) // RP-27
         } else if condition.contains("deny_blocking") && self.has_frame("execCommand") {
             Some(ExitCause::WaitInTransaction) // DV-23
+        } else if condition.contains("PAUSE_ACTION_REPLICA") && self.has_frame("clusterUpdateSlotsConfigWith")
+        {
+            Some(ExitCause::DeletionWhilePaused) // DV-105
+        } else if self.has_frame("kvstoreSetIsImporting")
+            && self.has_frame("clusterCommandSyncSlotsEstablish")
+        {
+            Some(ExitCause::ImportIntoUsedSlot) // DV-59
         } else {
             None
         }

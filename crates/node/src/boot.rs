@@ -193,6 +193,7 @@ fn parse_nodes_conf(text: &[u8], behaviour: Behaviour) -> Result<SavedConfig, Co
 
 /// Returns the settings with cluster mode enabled and the given ports.
 fn effective_settings(settings: Settings, port: u16, cport: u16) -> Settings {
-    let cluster_port = if cport == port.wrapping_add(BUS_PORT_DISTANCE) { 0 } else { cport };
+    let is_derived = settings.cluster_port == 0 && cport == port.wrapping_add(BUS_PORT_DISTANCE);
+    let cluster_port = if is_derived { 0 } else { cport };
     Settings { cluster_enabled: true, port, cluster_port, ..settings }
 }

@@ -85,6 +85,13 @@ pub enum Effect {
     },
     /// CONFIG REWRITE: redis.conf has these settings now, and the next process starts with them.
     ConfigRewritten(Box<Settings>),
+    /// CONFIG SET port: the process accepts clients at another port. Its connections and its bus port stay (DV-107).
+    MoveClientPort {
+        /// The port to close.
+        from: u16,
+        /// The port to open.
+        to: u16,
+    },
     /// An event that records a decision or a refusal, for checkers and reports.
     Event(Event),
     /// The process ends.

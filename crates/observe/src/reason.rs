@@ -488,4 +488,8 @@ pub enum ExitCause {
     DebugCommand,
     /// A server binary exited with an error status that has no cause of its own above.
     ErrorStatus,
+    /// Redis stops on an assertion here: the keys of a lost slot are deleted while writes are paused (DV-105).
+    DeletionWhilePaused,
+    /// Valkey stops on an assertion here: the target of an atomic slot migration has a key in one of the slots (DV-59).
+    ImportIntoUsedSlot,
 }

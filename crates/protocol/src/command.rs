@@ -91,10 +91,12 @@ impl Command {
         (0..self.len()).map(|index| self.slice(index))
     }
 
-    /// Whether the word at this index is `text`, letters compared without case.
+    /// Whether the word at this index is `text`, letters compared without case. As in Redis, the word ends at its first
+    /// zero byte.
     #[inline]
     pub fn is(&self, index: usize, text: &str) -> bool {
-        self.word(index).is_some_and(|word| word.len() == text.len() && are_alike(word, text.as_bytes()))
+        let has_length = |word: &[u8]| word.len() == text.len() || word.get(text.len()) == Some(&0);
+        self.word(index).is_some_and(|word| has_length(word) && are_alike(word, text.as_bytes()))
     }
 
     /// Writes it as a RESP array of bulk strings, as replication streams and append-only files hold it.
@@ -173,7 +175,7 @@ impl CommandBuilder {
     }
 }
 
-/// Whether two words of one length have the same letters, in any case.
+/// Whether two words have the same letters, in any case, up to the end of the shorter word.
 #[inline(never)]
 fn are_alike(one: &[u8], other: &[u8]) -> bool {
     one.iter().zip(other).all(|(one, other)| one == other || (one ^ other == 32 && one.is_ascii_alphabetic()))

@@ -270,6 +270,12 @@ pub fn exit(why: ExitCause) -> &'static str {
         ExitCause::WaitInTransaction => {
             "Valkey stops on an assertion here: a command in a transaction has to wait for replicas"
         }
+        ExitCause::DeletionWhilePaused => {
+            "it lost a slot with keys while writes were paused: Redis stops on an assertion"
+        }
+        ExitCause::ImportIntoUsedSlot => {
+            "it was to import a slot in which it has a key: Valkey stops on an assertion"
+        }
         ExitCause::Assertion => "an assertion failed",
         ExitCause::Signal => "it died of a signal",
         ExitCause::Watchdog => "the watchdog ended it, because it computed without ever blocking",

@@ -104,6 +104,7 @@ impl NodeBench {
 
     fn table(&self) -> Vec<FormedMember> {
         let member = |party: &Party| FormedMember {
+            names: None,
             id: party.header.sender,
             address: party.address,
             master: party.header.master,

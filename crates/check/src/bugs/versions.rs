@@ -46,6 +46,9 @@ impl Bug {
             // It takes a later version to write the file.
             "X-23" => only_if(version.snapshots() > Version::default().snapshots()),
             "X-24" => only_if(version.has(Change::ClientsHaveAddress)),
+            "X-29" => only_if(version.has(Change::PausedDeletionCrashes)),
+            "X-30" => only_if(version.has(Change::SetslotReplicatesFirst)),
+            "X-31" => only_if(version.has(Change::SlotsMoveWhole)),
             _ => self.presence,
         }
     }

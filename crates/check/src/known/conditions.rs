@@ -343,6 +343,21 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         lasts: Lasts::Until("the link is opened anew"),
     },
     WeaknessConditions {
+        name: CRASH_WHILE_PAUSED,
+        happened: "the master died while it deleted the keys of a lost slot, and its writes were paused",
+        lasts: Lasts::Until("the node is restarted"),
+    },
+    WeaknessConditions {
+        name: SETSLOT_IN_TRANSACTION,
+        happened: "the master died in EXEC, at a command that has to wait for replicas",
+        lasts: Lasts::Until("the node is restarted"),
+    },
+    WeaknessConditions {
+        name: IMPORT_INTO_USED_SLOT,
+        happened: "the target died at the start of an atomic slot migration, and had a key in one of the slots",
+        lasts: Lasts::Until("the node is restarted"),
+    },
+    WeaknessConditions {
         name: SUB_REPLICA,
         happened: "the replica's master became a replica, and no change of the slot map has reached the replica \
                    since",

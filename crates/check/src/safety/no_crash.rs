@@ -1,29 +1,31 @@
-//! S21: no server binary crashes.
+//! S21: no server crashes.
 //!
 //! The world has a crash report for each binary that died of an assertion or a signal, or that the watchdog ended. It has
-//! none for a crash that a DEBUG command ordered, or for a server that gives up on its disk on purpose. The model ends
-//! with an event where a real server is known to crash, and has no report either.
+//! none for a crash that a DEBUG command ordered, or for a server that gives up on its disk on purpose. The model has no
+//! reports: where a real server is known to crash, it ends with an event. That is a finding if the crash is a known weakness.
 
-use rcsim_observe::{EventKind, FindingKind, Record};
+use rcsim_observe::reason::ExitCause;
+use rcsim_observe::{Event, EventKind, FindingKind, Record};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
+use crate::known;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S21",
     name: "no crash",
     kind: FindingKind::Safety,
-    sentence: "A server binary does not die of an assertion or a signal, and does not compute without end, unless a DEBUG \
+    sentence: "A server does not die of an assertion or a signal, and does not compute without end, unless a DEBUG \
                command tells it to.",
     rules: &["IV-6"],
-    weaknesses: &[],
+    weaknesses: &[known::CRASH_WHILE_PAUSED, known::SETSLOT_IN_TRANSACTION, known::IMPORT_INTO_USED_SLOT],
     cost: Cost::PerEvent,
     needs: &[],
     events: &[EventKind::Exited],
 };
 
-/// Reports each crash report.
+/// Reports each crash.
 #[derive(Clone, Default)]
 pub(crate) struct NoCrash;
 
@@ -34,10 +36,32 @@ impl Invariant for NoCrash {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
         let Some(place) = record.place else { return };
-        let Some(report) = scene.world.crash_report(place) else { return };
-        let text = format!("{} crashed: {}.", scene.place_name(place), report.signature);
-        let violation = Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None };
+        let known = find_known_crash(&record.event);
+        let signature = scene.world.crash_report(place).map(|report| report.signature.as_str());
+        let Some(cause) = signature.or(known.map(|(_, cause)| cause)) else { return };
+        let text = format!("{} crashed: {cause}.", scene.place_name(place));
+        let known_as = known.and_then(|(weakness, _)| scene.weakness_at(place, weakness));
+        let violation = Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as };
         findings.report_each_text(scene, violation);
+    }
+}
+
+/// The known weakness behind an exit, and a description of the crash for nodes without a crash report.
+fn find_known_crash(event: &Event) -> Option<(&'static str, &'static str)> {
+    match event {
+        Event::Exited { why: ExitCause::DeletionWhilePaused } => Some((
+            known::CRASH_WHILE_PAUSED,
+            "an assertion failed, because it lost a slot with keys while writes were paused",
+        )),
+        Event::Exited { why: ExitCause::WaitInTransaction } => Some((
+            known::SETSLOT_IN_TRANSACTION,
+            "an assertion failed, because CLUSTER SETSLOT cannot wait for replicas in a transaction",
+        )),
+        Event::Exited { why: ExitCause::ImportIntoUsedSlot } => Some((
+            known::IMPORT_INTO_USED_SLOT,
+            "an assertion failed, because it was to import a slot in which it has a key",
+        )),
+        _ => None,
     }
 }
 

@@ -129,7 +129,7 @@ impl Cluster {
                 && self.has_failed(**node)
                 && self.view.has_slots(**node)
                 && !rest.replicas.is_empty()
-                && rest.fail_time > oldest
+                && (factor == 0 || rest.fail_time >= oldest)
                 && self.shards.of(**node).is_some_and(|shard| shard < mine)
         };
         self.view.order().iter().filter(goes_first).count() as u32

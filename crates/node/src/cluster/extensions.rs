@@ -1,9 +1,12 @@
-//! Heartbeat extensions of versions after Redis 7.0: the sender's shard ID, forgotten nodes, and the cluster secret.
+//! Heartbeat extensions of versions after Redis 7.0: the sender's shard ID and names, forgotten nodes, and the cluster
+//! secret.
 //!
-//! Rules: DV-1 … DV-3. Extensions are sent only to nodes that have announced support for them.
+//! Rules: DV-1 … DV-3, DV-109. Extensions are sent only to nodes that have announced support for them.
+
+use std::sync::Arc;
 
 use rcsim_observe::reason::Departure;
-use rcsim_protocol::bus::{Extensions, Header, Heartbeat};
+use rcsim_protocol::bus::{AnnouncedNames, Extensions, Header, Heartbeat};
 use rcsim_protocol::{Change, NodeFlags, NodeId, NodeIx, Registry, Version};
 
 use super::link::LinkId;
@@ -19,7 +22,8 @@ impl Cluster {
         let now = self.clock.cached_s();
         let banned = self.banned.iter().filter(|(_, until)| **until > now);
         let forgotten = banned.map(|(id, until)| (*id, (until - now) as u64)).collect();
-        Some(Box::new(Extensions { shard: self.shards.of(self.me()), forgotten, secret: self.secret }))
+        let (shard, names) = (self.shards.of(self.me()), self.names.clone());
+        Some(Box::new(Extensions { shard, forgotten, secret: self.secret, names }))
     }
 
     /// Whether extensions may be sent on a link: its node has announced support, or in some versions any message on the
@@ -99,13 +103,36 @@ impl Cluster {
 
     /// The IP that clients are given for a node. In a mixed cluster Valkey may return a Redis node's secret here.
     pub(crate) fn client_ip(&self, node: NodeIx, registry: &Registry) -> String {
-        match self.view.peer(node).details().client_ip {
-            Some(told) => told.to_string(),
-            None => registry.address_of(self.view.address(node)).ip_text(),
+        match (self.view.peer(node).details().client_ip, self.names_of(node).client_ipv4) {
+            (Some(secret), _) => secret.to_string(),
+            (None, announced) if !announced.is_empty() => announced,
+            (None, _) => registry.address_of(self.view.address(node)).ip_text(),
         }
     }
 
-    /// Applies a heartbeat's extensions: forgotten nodes, the secret and the shard ID.
+    /// The port that clients are given for a node.
+    pub(crate) fn client_port(&self, node: NodeIx, registry: &Registry) -> u16 {
+        match self.names_of(node).client_port {
+            0 => registry.address_of(self.view.address(node)).port,
+            announced => announced,
+        }
+    }
+
+    /// The announced names of a node, as far as my version knows them. Works for myself too.
+    pub(super) fn names_of(&self, node: NodeIx) -> AnnouncedNames {
+        let names = if node == self.me() { &self.names } else { &self.view.peer(node).details().names };
+        names.as_ref().map(|names| names.known_to(self.behaviour.version)).unwrap_or_default()
+    }
+
+    /// Stores the names that a node announces; `None` clears them (DV-109).
+    pub(super) fn learn_names(&mut self, node: NodeIx, names: Option<&Arc<AnnouncedNames>>) {
+        if self.view.peer(node).details().names.as_ref() != names {
+            self.view.peer_mut(node).details_mut().names = names.cloned();
+            self.deferred.save();
+        }
+    }
+
+    /// Applies a heartbeat's extensions: forgotten nodes, the secret, the names and the shard ID.
     #[inline(never)]
     pub(super) fn learn_extensions(&mut self, sender: NodeIx, heartbeat: &Heartbeat, cx: &mut Context<'_>) {
         if !self.view.knows(sender) {
@@ -123,6 +150,7 @@ impl Cluster {
         }
         if self.view.knows(sender) {
             self.learn_secret(sender, extensions.and_then(|extensions| extensions.secret));
+            self.learn_names(sender, extensions.and_then(|extensions| extensions.names.as_ref()));
             self.learn_shard(sender, extensions.and_then(|extensions| extensions.shard));
         }
     }

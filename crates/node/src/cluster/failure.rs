@@ -99,8 +99,11 @@ impl Cluster {
         cx: &mut Context<'_>,
     ) {
         let is_voter = self.am_master() && self.slot_count(self.me()) > 0;
-        let is_only_voter = self.size == 1 && self.has(Change::OnlyVoterFailsAlone);
-        if is_voter && (is_only_voter || self.has(Change::EveryVoterCountsAtOnce)) {
+        // In Redis a master without slots does this too, and its own report is the quorum (FD-7).
+        let is_quorum_alone = self.size == 1 && self.counts_as_reporter(self.me());
+        if (is_quorum_alone && self.has(Change::OnlyVoterFailsAlone))
+            || (is_voter && self.has(Change::EveryVoterCountsAtOnce))
+        {
             self.mark_failing_if_needed(subject, data, cx);
         }
     }

@@ -115,6 +115,10 @@ impl ClusterHost for FakeHost {
         }
     }
 
+    fn would_propagate_while_paused(&self) -> bool {
+        false
+    }
+
     fn delete_all_keys(&mut self, _: &mut Context<'_>) {
         self.actions.push(Action::DeleteAllKeys);
     }
@@ -418,6 +422,7 @@ pub(crate) fn formed_table(version: Version, registry: &mut Registry) -> FormedT
             id: registry.node(id(1 + node.0)),
             address: NodeAddress::new(ip(node), 6379),
             master: (!is_master).then_some(NodeIx(shard)),
+            names: None,
             version,
             shard: id(10 + shard),
             config_epoch: Epoch(1 + u64::from(shard)),

@@ -5,6 +5,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use rcsim_protocol::bus::AnnouncedNames;
 use rcsim_protocol::{Change, Epoch, NodeAddress, NodeFlags, NodeId, NodeIx, Offset, SlotSet, Version};
 
 use super::link::LinkId;
@@ -41,6 +42,8 @@ pub struct FormedMember {
     pub slots: SlotSet,
     /// The time since the node last answered a PING, in ms.
     pub pong_age_ms: i64,
+    /// The node name, client address and availability zone that the node announces (DV-109).
+    pub names: Option<Arc<AnnouncedNames>>,
 }
 
 /// The cluster state that all members of a formed cluster share. A thousand nodes use one slot table, which is copied
@@ -131,6 +134,9 @@ impl Cluster {
         }
         for member in members.iter().filter(|member| member.version.has(Change::ClustersShareSecret)) {
             self.learn_secret(member.id, table.secret);
+        }
+        for member in members.iter().filter(|member| member.names.is_some()) {
+            self.learn_names(member.id, member.names.as_ref());
         }
         self.set_roles_and_slots(members, offset);
         self.current_epoch = current_epoch;

@@ -200,8 +200,10 @@ impl Cluster {
                 self.remove_failure_report(node, reporter, cx);
             }
         }
-        // Only live failure reports keep a gossiped PONG time from being adopted (FD-4).
+        // Live failure reports keep a gossiped PONG time from being adopted (FD-4), and in some versions my own flags
+        // do (DV-101).
         if !silent
+            && !(self.has(Change::SilentNodesNeedOwnPong) && self.view.flags(node).any(SILENT))
             && self.view.peer(node).ping_sent() == 0
             && (self.count_failure_reports(node) == 0 || !self.keeps(Rule::NoPongOfTheReported))
         {

@@ -49,6 +49,8 @@ pub(crate) trait ClusterHost {
 
     /// Deletes all keys in these slots.
     fn delete_slots(&mut self, slots: &[Slot], cx: &mut Context<'_>);
+    /// Whether writes are paused, and a deletion would have to go to the AOF or the replication stream (DV-105).
+    fn would_propagate_while_paused(&self) -> bool;
     /// Deletes all keys without propagating the deletion (AO-19).
     fn delete_all_keys(&mut self, cx: &mut Context<'_>);
 

@@ -62,7 +62,7 @@ use std::sync::Arc;
 use litemap::LiteMap;
 use rcsim_observe::reason::{CannotFailover, NoMigration, StateHold};
 use rcsim_observe::{CandidacyView, PeerView};
-use rcsim_protocol::bus::MessageKind;
+use rcsim_protocol::bus::{AnnouncedNames, MessageKind};
 use rcsim_protocol::{
     AddressIx, Behaviour, Change, Epoch, NodeFlags, NodeId, NodeIx, Rule, RuleSet, Settings, Slot, SlotSet,
 };
@@ -134,6 +134,8 @@ pub(crate) struct Cluster {
     shards: Shards,
     /// The secret of the cluster, for versions that have one (DV-2).
     secret: Option<NodeId>,
+    /// My node name, client address and availability zone, if the settings have any (DV-109).
+    names: Option<Arc<AnnouncedNames>>,
     /// Nodes without an inbound link, each with the time since when I have waited for one, in Unix ms. A repeated MEET
     /// restarts the wait (DV-9).
     unmet_since: LiteMap<NodeIx, i64>,
@@ -152,6 +154,7 @@ impl Cluster {
     ) -> Cluster {
         Cluster {
             heartbeats: HeartbeatSettings::of(&settings),
+            names: AnnouncedNames::from_settings(&settings, behaviour.version),
             settings,
             behaviour,
             clock,
@@ -161,7 +164,7 @@ impl Cluster {
             current_epoch: Epoch::ZERO,
             last_vote_epoch: Epoch::ZERO,
             state_ok: false,
-            size: 1,
+            size: u32::from(!behaviour.has(Change::SizeStartsAtZero)),
             banned: LiteMap::new(),
             pfail_count: 0,
             candidacy: Candidacy::default(),
@@ -189,6 +192,7 @@ impl Cluster {
     pub(crate) fn set_settings(&mut self, settings: &Arc<Settings>) {
         self.settings = Arc::clone(settings);
         self.heartbeats = HeartbeatSettings::of(settings);
+        self.names = AnnouncedNames::from_settings(settings, self.behaviour.version);
     }
 
     /// Replaces this part's copy of the clock.
@@ -342,6 +346,13 @@ impl Cluster {
     /// Sets the kind of bus message that is dropped on arrival; `None` drops nothing (PK-5).
     pub(crate) fn drop_messages(&mut self, kind: Option<MessageKind>) {
         self.dropped_kind = kind;
+    }
+
+    /// Resets the counters of CLUSTER INFO, in versions whose CONFIG RESETSTAT does so (DV-118).
+    pub(crate) fn reset_statistics(&mut self) {
+        if self.has(Change::BusStatisticsAreReset) {
+            self.counts = MessageCounts::default();
+        }
     }
 
     /// Shuffles the node table, so that each node iterates over its peers in a different order (ND-23).

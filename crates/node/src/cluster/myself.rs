@@ -1,10 +1,11 @@
 //! Keeps my own record's address and flags in line with the settings.
 //!
-//! Rules: NC-14, CF-13, HS-10, FL-10, BS-6.
+//! Rules: NC-14, CF-13, HS-10, FL-10, BS-6, DV-107.
 
 use std::net::SocketAddr;
 
-use rcsim_protocol::{NodeAddress, NodeFlags, NodeHost, NodeIx, Settings};
+use rcsim_protocol::bus::AnnouncedNames;
+use rcsim_protocol::{Change, NodeAddress, NodeFlags, NodeHost, NodeIx, Settings};
 
 use crate::cluster::Cluster;
 use crate::context::Context;
@@ -14,11 +15,16 @@ impl Cluster {
     pub(crate) fn apply_settings(&mut self, before: &Settings, cx: &mut Context<'_>) {
         self.announced = None;
         self.apply_configured_no_failover();
-        self.apply_configured_ports(cx);
+        let announced_ports = |it: &Settings| (it.cluster_announce_port, it.cluster_announce_bus_port);
+        let follows_port = self.settings.port != before.port && self.has(Change::OwnPortFollowsConfig);
+        if follows_port || announced_ports(&self.settings) != announced_ports(before) {
+            self.apply_configured_ports(cx);
+        }
         if self.settings.cluster_announce_ip != before.cluster_announce_ip {
             self.apply_configured_ip(cx);
         }
-        if self.settings.cluster_announce_hostname != before.cluster_announce_hostname {
+        let has_new_names = self.names != AnnouncedNames::from_settings(before, self.behaviour.version);
+        if has_new_names || self.settings.cluster_announce_hostname != before.cluster_announce_hostname {
             self.deferred.save();
         }
     }

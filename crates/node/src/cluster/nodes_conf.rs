@@ -129,17 +129,13 @@ impl fmt::Display for NodesConfLine<'_> {
             true => address.ip.iter().try_for_each(|ip| ip.fmt(f))?,
             false => f.write_str(&self.cluster.client_ip(subject, self.registry))?,
         }
-        write!(f, ":{}@{}", address.port, address.cport)?;
+        let port =
+            if self.is_saved { address.port } else { self.cluster.client_port(subject, self.registry) };
+        write!(f, ":{port}@{}", address.cport)?;
         let hostname = self.cluster.hostname_of(subject);
         if self.is_saved && self.cluster.has(Change::ShardIds) {
             write!(f, ",{}", hostname.unwrap_or_default())?;
-            if let Some(told) = peer.details().client_ip {
-                write!(f, ",client-ipv4={told}")?;
-            }
-            write!(f, ",tls-port=0")?;
-            if let Some(shard) = self.cluster.shards.of(subject) {
-                write!(f, ",shard-id={shard}")?;
-            }
+            self.write_fields(f)?;
         } else if let Some(hostname) = hostname {
             write!(f, ",{hostname}")?;
         }
@@ -158,6 +154,29 @@ impl fmt::Display for NodesConfLine<'_> {
 }
 
 impl NodesConfLine<'_> {
+    /// Writes the `name=value` fields after the hostname, without those that have no value (DV-63).
+    fn write_fields(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (cluster, subject) = (self.cluster, self.subject);
+        let names = cluster.names_of(subject);
+        let port = |port: u16| if port == 0 { String::new() } else { port.to_string() };
+        let secret = cluster.view.peer(subject).details().client_ip;
+        let addresses = [
+            ("availability-zone", names.zone),
+            ("client-tls-port", port(names.client_tls_port)),
+            ("client-tcp-port", port(names.client_port)),
+            ("client-ipv6", names.client_ipv6),
+            ("client-ipv4", secret.map_or(names.client_ipv4, |secret| secret.to_string())),
+        ];
+        for (name, value) in addresses.iter().filter(|(_, value)| !value.is_empty()) {
+            write!(f, ",{name}={value}")?;
+        }
+        f.write_str(",tls-port=0")?;
+        if !names.node_name.is_empty() {
+            write!(f, ",nodename={}", names.node_name)?;
+        }
+        cluster.shards.of(subject).map_or(Ok(()), |shard| write!(f, ",shard-id={shard}"))
+    }
+
     /// Writes the migrating and importing slots in ascending order. A slot in both states is shown as migrating (NC-3).
     fn open_slots(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (migrating, importing) = (&self.cluster.slots.migrating, &self.cluster.slots.importing);

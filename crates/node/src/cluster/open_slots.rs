@@ -1,6 +1,6 @@
 //! Open slots: slots in the migrating or importing state. Each change emits an event.
 //!
-//! Rules: MIG-2 … MIG-10, SO-5, SO-6, ND-22, CM-13, DV-12. In Redis only the master knows that a slot is open, so a
+//! Rules: MIG-2 … MIG-10, SO-5, SO-6, ND-22, CM-13, DV-12, DV-104. In Redis only the master knows that a slot is open, so a
 //! failover at either end loses the state (MIG-10). In later Valkey versions the replicas know it too, and it follows a
 //! failover at the other end.
 
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::{BindCause, CloseCause, OpenCause, SlotMark};
-use rcsim_protocol::{Change, Epoch, NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Change, Epoch, NodeId, NodeIx, Registry, Slot, SlotSet};
 
 use super::slots::SlotTable;
 use crate::cluster::{Cluster, DataView};
@@ -53,6 +53,30 @@ impl Cluster {
             self.save_config(true, cx);
         }
         foreign
+    }
+
+    /// My open slots as a full sync carries them, such as `7<SOURCE,12>TARGET,`; empty in versions without that field
+    /// (DV-104).
+    pub(crate) fn encode_open_slots(&self, registry: &Registry) -> String {
+        if !self.has(Change::SnapshotsHaveOpenSlots) {
+            return String::new();
+        }
+        let importing = self.slots.importing.iter().map(|(slot, source)| (slot, '<', source));
+        let migrating = self.slots.migrating.iter().map(|(slot, target)| (slot, '>', target));
+        let entries = importing.chain(migrating);
+        entries.map(|(slot, arrow, other)| format!("{slot}{arrow}{},", registry.id(*other))).collect()
+    }
+
+    /// Opens the slots that my master's snapshot lists (DV-104). An entry that names an unknown node is skipped.
+    pub(crate) fn restore_open_slots(&mut self, encoded: &str, cx: &mut Context<'_>) {
+        if !self.has(Change::SnapshotsHaveOpenSlots) {
+            return;
+        }
+        for (slot, mark, id) in encoded.split(',').filter_map(parse_open_slot) {
+            if let Some(other) = cx.registry.find(&id).filter(|other| self.view.knows(*other)) {
+                self.open_slot(slot, mark, other, OpenCause::Command, cx);
+            }
+        }
     }
 
     /// Marks a slot as migrating to or importing from `other`, replacing any earlier peer.
@@ -185,4 +209,11 @@ impl Cluster {
         released.retain(|slot| self.slots.owner(*slot) != Some(self.me()));
         released
     }
+}
+
+/// Parses one entry of [`Cluster::encode_open_slots`].
+fn parse_open_slot(entry: &str) -> Option<(Slot, SlotMark, NodeId)> {
+    let (slot, id) = entry.split_once(['<', '>'])?;
+    let mark = if entry.contains('<') { SlotMark::Importing } else { SlotMark::Migrating };
+    Some((Slot::new(slot.parse().ok()?)?, mark, id.parse().ok()?))
 }

@@ -294,6 +294,7 @@ impl Cluster {
             self.view.set_flags(sender, NodeFlags::MASTER | NodeFlags::MIGRATE_TO, false);
             self.view.set_flags(sender, NodeFlags::SLAVE, true);
             self.deferred.save();
+            self.deferred.fsync |= self.has(Change::DemotionIsSynced);
             self.deferred.update_state = true;
         }
         let recorded = self.view.peer(sender).master;

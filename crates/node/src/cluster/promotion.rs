@@ -102,6 +102,9 @@ impl Cluster {
         let leaves_shard = cause == ReconfigureCause::Command || !self.shards.are_in_same_shard(me, master);
         self.attach_replica(me, master);
         self.join_shard_of(master);
+        if self.has(Change::NewShardUnsubscribes) {
+            self.mark_foreign_slots_as_lost(master);
+        }
         if cause != ReconfigureCause::SubReplica || self.has(Change::SubReplicasAnnounce) {
             self.schedule_announcement();
         }

@@ -145,6 +145,12 @@ impl Cluster {
         } else if self.keeps(Rule::LostSlotsAreEmptied) {
             // End finished migrations first, so that the deletion of the keys is not forwarded to their target.
             host.review_slot_migrations(self, cx);
+            if !dirty.is_empty()
+                && self.has(Change::PausedDeletionCrashes)
+                && host.would_propagate_while_paused()
+            {
+                return host.exit(ExitCause::DeletionWhilePaused, cx);
+            }
             host.delete_slots(&dirty, cx);
         }
     }
@@ -174,6 +180,12 @@ impl Cluster {
         if let Some(to) = to.filter(|_| first_slots && self.any_master_has_replicas()) {
             self.view.set_flags(to, NodeFlags::MIGRATE_TO, true);
         }
+    }
+
+    /// Counts all slots that my new master does not own as lost, which ends the subscriptions in them (DV-111).
+    pub(super) fn mark_foreign_slots_as_lost(&mut self, master: NodeIx) {
+        let foreign = SlotSet::range(Slot::FIRST, Slot::LAST).without(&self.view.peer(master).slots);
+        self.lost_slots = Some(self.lost_slots.take().unwrap_or_default().union(&foreign));
     }
 
     /// Returns and clears the slots that my shard has lost since the last call.

@@ -10,6 +10,7 @@ use crate::command_table::key_places::{
 use crate::command_table::{
     Declaration, container, data, not_simulated, server, session, subcommands, waiting,
 };
+use crate::commands::replication::replication_command;
 use crate::commands::{cluster, dispatch, publish, scripts, shutdown};
 use crate::data::Data;
 use crate::data::commands::stream_reads::parse_block_deadline;
@@ -330,9 +331,7 @@ pub(super) const COMMANDS: &[Declaration] = &[
             server.subscribe(client, SubscriptionKind::Pattern, command, parts, cx)
         })
     }),
-    session("psync", -3, "admin noscript no_async_loading no_multi", |node, client, command, cx| {
-        node.server.replication_command(client, command, &mut node.data, cx)
-    }),
+    session("psync", -3, "admin noscript no_async_loading no_multi", replication_command),
     data("pttl", 2, "readonly fast @keyspace", one("RO access"), Data::pttl_command)
         .tips("nondeterministic_output"),
     server("publish", 3, "pubsub loading stale fast may_replicate", publish::publish_command),
@@ -358,9 +357,7 @@ pub(super) const COMMANDS: &[Declaration] = &[
     }),
     data("rename", 3, "write @keyspace", two("RW access delete", "OW update"), Data::rename_command),
     data("renamenx", 3, "write fast @keyspace", two("RW access delete", "OW insert"), Data::renamenx_command),
-    session("replconf", -1, "admin noscript loading stale allow_busy", |node, client, command, cx| {
-        node.server.replication_command(client, command, &mut node.data, cx)
-    }),
+    session("replconf", -1, "admin noscript loading stale allow_busy", replication_command),
     server("replicaof", 3, "admin noscript stale no_async_loading", |_, _, _| Err(Reply::err(NO_REPLICAOF))),
     session(
         "reset",
@@ -457,9 +454,7 @@ pub(super) const COMMANDS: &[Declaration] = &[
     })
     .keys(all("not_key")),
     data("swapdb", 3, "write fast @keyspace @dangerous", NONE, Data::swapdb_command),
-    session("sync", 1, "admin noscript no_async_loading no_multi", |node, client, command, cx| {
-        node.server.replication_command(client, command, &mut node.data, cx)
-    }),
+    session("sync", 1, "admin noscript no_async_loading no_multi", replication_command),
     server("time", 1, "loading stale fast", |_, _, cx| Ok(time_reply(cx.now_ms)))
         .tips("nondeterministic_output"),
     data("touch", -2, "readonly fast @keyspace", all("RO"), Data::touch_command)

@@ -158,6 +158,7 @@ pub(super) const CONFIG: &[Declaration] = &[
     }),
     server("config|help", 2, "loading stale", |node, _, _| Ok(help(config::HELP, node.version()))),
     server("config|resetstat", 2, "admin noscript loading stale", |node, _, _| {
+        node.cluster.reset_statistics();
         node.server.config_resetstat(&mut node.data)
     }),
     server("config|rewrite", 2, "admin noscript loading stale", |node, _, cx| node.server.config_rewrite(cx)),

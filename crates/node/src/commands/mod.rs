@@ -8,6 +8,7 @@ pub(crate) mod config;
 pub(crate) mod dispatch;
 pub(crate) mod migrate;
 pub(crate) mod publish;
+pub(crate) mod replication;
 pub(crate) mod scan;
 pub(crate) mod scripts;
 pub(crate) mod shutdown;

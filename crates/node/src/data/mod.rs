@@ -59,8 +59,10 @@ use slot_export::Exports;
 pub(crate) trait DataHost {
     /// Closes a client connection and frees its state.
     fn drop_client(&mut self, connection: ConnectionId, data: &mut Data, cx: &mut Context<'_>);
-    /// Disconnects the clients that are blocked on keys or in WAIT, because this node becomes a replica (RD-19).
+    /// Disconnects or redirects the blocked clients, because this node gets a new master (RD-19, DV-110).
     fn disconnect_blocked_clients(&mut self, data: &mut Data, cx: &mut Context<'_>);
+    /// This node's migrating and importing slots, encoded for a full sync (DV-104).
+    fn encode_open_slots(&self, registry: &Registry) -> String;
 }
 
 /// The further calls that `Data` makes while it handles input from its master.
@@ -73,6 +75,8 @@ pub(crate) trait ReplicaHost: DataHost {
     fn count_command(&mut self, command: &Command);
     /// Runs a CLUSTER command that the master has replicated (DV-23, DV-50, DV-58).
     fn apply_cluster_command(&mut self, command: &Command, data: &mut Data, cx: &mut Context<'_>);
+    /// Opens the slots that the master's snapshot lists as migrating or importing (DV-104).
+    fn restore_open_slots(&mut self, encoded: &str, cx: &mut Context<'_>);
     /// Ends the process, where a real server would crash.
     fn exit(&mut self, why: ExitCause, cx: &mut Context<'_>);
     /// Whether the process has ended.

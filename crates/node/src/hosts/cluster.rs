@@ -96,6 +96,10 @@ impl ClusterHost for ClusterHostParts<'_> {
         data.delete_slots(slots, cx);
     }
 
+    fn would_propagate_while_paused(&self) -> bool {
+        self.data.would_propagate_while_paused()
+    }
+
     fn delete_all_keys(&mut self, cx: &mut Context<'_>) {
         let (data, ..) = self.wake();
         data.delete_all(cx);

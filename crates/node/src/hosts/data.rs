@@ -1,5 +1,7 @@
 //! The host of `Data`.
 
+use rcsim_protocol::Registry;
+
 use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::{Data, DataHost};
@@ -23,5 +25,9 @@ impl DataHost for DataHostParts<'_> {
     fn disconnect_blocked_clients(&mut self, data: &mut Data, cx: &mut Context<'_>) {
         let DataHostParts { server, cluster, migrations } = self;
         server.disconnect_blocked_clients(&mut LowerParts { data, cluster, migrations }, cx);
+    }
+
+    fn encode_open_slots(&self, registry: &Registry) -> String {
+        self.cluster.encode_open_slots(registry)
     }
 }

@@ -35,6 +35,10 @@ impl DataHost for ReplicaHostParts<'_> {
     fn disconnect_blocked_clients(&mut self, data: &mut Data, cx: &mut Context<'_>) {
         self.as_data_host().disconnect_blocked_clients(data, cx);
     }
+
+    fn encode_open_slots(&self, registry: &Registry) -> String {
+        self.cluster.encode_open_slots(registry)
+    }
 }
 
 impl ReplicaHost for ReplicaHostParts<'_> {
@@ -63,6 +67,10 @@ impl ReplicaHost for ReplicaHostParts<'_> {
                 cx,
             );
         }
+    }
+
+    fn restore_open_slots(&mut self, encoded: &str, cx: &mut Context<'_>) {
+        self.cluster.restore_open_slots(encoded, cx);
     }
 
     fn exit(&mut self, why: ExitCause, cx: &mut Context<'_>) {

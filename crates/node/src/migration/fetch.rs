@@ -4,7 +4,7 @@
 //! target becomes a replica. The real server's retry delay is not known.
 
 use rcsim_observe::reason::{SlotMigrationFailure, SlotMigrationStage};
-use rcsim_protocol::{NodeId, NodeIx};
+use rcsim_protocol::{NodeId, NodeIx, Slot};
 
 use super::{AskedSlots, Job, JobEnd, JobStage, MigrationParts, SlotMigrations};
 use crate::context::Context;
@@ -38,6 +38,10 @@ impl SlotMigrations {
         parts: &mut MigrationParts<'_>,
         cx: &mut Context<'_>,
     ) {
+        // Keys that an earlier migration left in these slots are deleted first (DV-60).
+        let stale: Vec<Slot> =
+            parts.data.keyspace().slots_with_keys().filter(|slot| job.slots.contains(*slot)).collect();
+        parts.data.delete_slots(&stale, cx);
         parts.data.begin_import(&job.slots);
         let command = self.build_establish_command(job, parts.cluster, cx);
         parts.data.replicate_command(command);

@@ -26,6 +26,8 @@ pub(crate) struct CommandTraits {
     pub(crate) is_migrate: bool,
     /// The keys are channels of sharded pub/sub (RD-4, RD-6, RD-10).
     pub(crate) is_shard_channel: bool,
+    /// Whether it matters in an open slot that the keys exist; in some versions not while a command is queued (DV-113).
+    pub(crate) needs_keys: bool,
 }
 
 impl Server {
@@ -41,13 +43,17 @@ impl Server {
     ) -> Option<Reply> {
         let first = keys.clone().next()?;
         let slot = key_slot(first);
-        let Some(owner) = cluster.owner_of(slot) else {
-            return Some(Reply::error("CLUSTERDOWN Hash slot not served"));
-        };
+        let owner = cluster.owner_of(slot);
         let crosses = keys.clone().skip(1).any(|key| key_slot(key) != slot);
-        if crosses && self.keeps(Rule::OneSlotPerCommand) {
+        if crosses
+            && self.keeps(Rule::OneSlotPerCommand)
+            && (owner.is_some() || self.has(Change::CrossSlotComesFirst))
+        {
             return Some(Reply::error("CROSSSLOT Keys in request don't hash to the same slot"));
         }
+        let Some(owner) = owner else {
+            return Some(Reply::error("CLUSTERDOWN Hash slot not served"));
+        };
         self.refuse_if_cluster_down(command, cluster)
             .or_else(|| self.redirect_for_slot(keys, command, (slot, owner), data, cluster, cx))
     }
@@ -60,13 +66,13 @@ impl Server {
         cluster: &Cluster,
         cx: &Context<'_>,
     ) -> Option<Reply> {
+        if !cluster.is_up() && self.keeps(Rule::DownMeansDown) {
+            return Some(Reply::error("CLUSTERDOWN The cluster is down"));
+        }
         let slot = key_slot(key);
         let Some(owner) = cluster.owner_of(slot) else {
             return Some(Reply::error("CLUSTERDOWN Hash slot not served"));
         };
-        if !cluster.is_up() && self.keeps(Rule::DownMeansDown) {
-            return Some(Reply::error("CLUSTERDOWN The cluster is down"));
-        }
         let stays = owner == cluster.me()
             || cluster.importing().contains_key(&slot)
             || read_only && cluster.my_master() == Some(owner);
@@ -143,7 +149,7 @@ impl Server {
         command: CommandTraits,
         data: &Data,
     ) -> (usize, usize) {
-        if command.is_shard_channel {
+        if command.is_shard_channel || !command.needs_keys {
             return (0, 0);
         }
         keys.fold(
@@ -163,13 +169,12 @@ impl Server {
         cluster: &Cluster,
         cx: &Context<'_>,
     ) -> Reply {
-        let address = cx.registry.address_of(cluster.address(node));
         let endpoint = match self.settings.cluster_preferred_endpoint_type {
             EndpointType::Ip => cluster.client_ip(node, cx.registry),
             EndpointType::Hostname => cluster.hostname_of(node).unwrap_or("?").to_owned(),
             EndpointType::UnknownEndpoint => String::new(),
         };
-        Reply::error(format!("{word} {slot} {endpoint}:{}", address.port))
+        Reply::error(format!("{word} {slot} {endpoint}:{}", cluster.client_port(node, cx.registry)))
     }
 }
 

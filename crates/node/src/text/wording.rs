@@ -44,3 +44,10 @@ pub(crate) const WRONG_BUS_PORT: Wording =
 /// The text after the name in the error about an unknown command without arguments.
 pub(crate) const NO_ARGUMENTS: Wording =
     Wording::new(", with args beginning with: ", Change::UnknownCommandIsShort, "");
+
+/// The error for a command that may not run while the node loads its data.
+pub(crate) const LOADING: Wording = Wording::new(
+    "LOADING Redis is loading the dataset in memory",
+    Change::TextsSayValkey,
+    "LOADING Valkey is loading the dataset in memory",
+);

@@ -179,7 +179,7 @@ proptest! {
 
     #[test]
     fn what_is_saved_is_loaded_again(records in any_records(), compression in any::<bool>()) {
-        let aux = Aux { made_by: Version::Redis70, created_s: 1_700_000_000, used_memory: 1 << 20, stream: None, aof_base: true };
+        let aux = Aux { made_by: Version::Redis70, created_s: 1_700_000_000, used_memory: 1 << 20, aof_base: true, ..Aux::default() };
         let functions = Functions::default();
         let file = save(&aux, &functions, refs(&records), compression);
         prop_assert_eq!(encoded_len(&aux, &functions, refs(&records), compression), file.len() as u64);

@@ -171,9 +171,11 @@ fn no_part_hands_out_its_state_to_be_changed() {
 #[test]
 fn each_setting_that_claims_an_effect_is_read() {
     let sources = [files(&source()), files_of_world()].concat();
-    // These are read by methods of `Settings`.
-    let is_read_elsewhere =
-        |name: &str| ["cluster-port", "cluster-ping-interval", "enable-protected-configs"].contains(&name);
+    // These are read by methods of `Settings` and of `AnnouncedNames`.
+    let is_read_elsewhere = |name: &str| {
+        ["cluster-port", "cluster-ping-interval", "enable-protected-configs"].contains(&name)
+            || name.starts_with("cluster-announce-client-")
+    };
     let is_read = |name: &str| {
         let field = format!(".{}", name.replace('-', "_"));
         sources.iter().any(|(_, text)| code(text).any(|(_, line)| behind(line, &field).any(str::is_empty)))

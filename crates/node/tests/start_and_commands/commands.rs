@@ -359,7 +359,7 @@ fn cf_13_config_set_takes_effect_at_once() {
     assert!(node.config().contains(" :22170@32170,foo myself"), "HS-10: to be found out again");
     let why = "Unable to listen on this port. Check server logs.";
     let refused = format!("ERR CONFIG SET failed (possibly related to argument 'port') - {why}");
-    assert_eq!(node.ask("CONFIG SET port 7000 hz 20"), error(&refused));
+    assert_eq!(node.ask("CONFIG SET port 32170 hz 20"), error(&refused));
     assert_eq!(node.ask("CONFIG GET port H[a-z]").to_string(), "port=22170 hz=10 ");
     assert_eq!(node.ask("CONFIG GET CLUSTER-Port").to_string(), "CLUSTER-Port=0 ", "as it was asked for");
 }

@@ -25,6 +25,7 @@ fn snapshot(streamed: bool, offset: i64) -> Arc<Snapshot> {
         keys: 1,
         streamed,
         created_s: 0,
+        open_slots: String::new(),
     })
 }
 

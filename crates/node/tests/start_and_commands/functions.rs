@@ -96,6 +96,7 @@ fn cm_33_a_replica_has_the_libraries_of_its_master() {
         keys: 0,
         streamed: true,
         created_s: 0,
+        open_slots: String::new(),
     });
     let mut replica = in_transfer();
     from_master(&mut replica, Feed::Bulk(Arc::new(BulkPiece { snapshot, bytes: 1000, received: 1000 })));

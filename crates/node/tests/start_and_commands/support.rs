@@ -383,6 +383,7 @@ fn members(registry: &mut Registry, version: Version) -> Vec<FormedMember> {
             id: ids[index],
             address: NodeAddress::new(LOCALHOST, 22170 + index as u16),
             master: masters[index],
+            names: None,
             version,
             shard: NodeId::from_random([SHARDS[index]; 3]),
             config_epoch: Epoch(index as u64 + 1),

@@ -226,5 +226,7 @@ words! {
         Watchdog = "watchdog",
         DebugCommand = "debug-command",
         ErrorStatus = "error-status",
+        DeletionWhilePaused = "deletion-while-paused",
+        ImportIntoUsedSlot = "import-into-used-slot",
     }
 }

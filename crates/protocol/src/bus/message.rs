@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::gossip::Gossip;
+use super::names::AnnouncedNames;
 use crate::epoch::Epoch;
 use crate::flags::NodeFlags;
 use crate::node_id::NodeId;
@@ -241,6 +242,8 @@ pub struct Extensions {
     /// The secret that the nodes of a cluster of Redis 8 share. Valkey takes it for the address at which clients reach
     /// the sender (DV-2).
     pub secret: Option<NodeId>,
+    /// The sender's node name, client address and availability zone (DV-109).
+    pub names: Option<Arc<AnnouncedNames>>,
 }
 
 impl Extensions {
@@ -249,6 +252,7 @@ impl Extensions {
         self.shard.map_or(0, |_| SHARD_LEN)
             + self.forgotten.len() as u32 * FORGOTTEN_LEN
             + self.secret.map_or(0, |_| SECRET_LEN)
+            + self.names.as_ref().map_or(0, |names| names.wire_len())
     }
 }
 

@@ -3,6 +3,8 @@
 pub mod codec;
 mod gossip;
 pub mod message;
+mod names;
 
 pub use gossip::{Gossip, GossipEntries, GossipEntry, Origin, ShortEntry};
 pub use message::{Body, Extensions, Header, Heartbeat, Message, MessageKind, Update};
+pub use names::AnnouncedNames;

@@ -158,6 +158,16 @@ pub(super) fn new_defaults() -> impl Iterator<Item = (&'static str, Releases, &'
     })
 }
 
+/// Refuses an announced IP or node name that would corrupt nodes.conf. The simulated Redis 8 is newer in this than the
+/// release whose settings it has (DV-108).
+pub(super) fn validate_announced_name(directive: &str, value: &str) -> Result<(), Reason> {
+    match directive {
+        "cluster-announce-ip" => address_or_hostname(value),
+        "cluster-announce-human-nodename" => strict_node_name(value),
+        _ => Ok(()),
+    }
+}
+
 fn require(condition: bool, refusal: &'static str) -> Result<(), Reason> {
     if condition { Ok(()) } else { Err(Reason::Invalid(refusal)) }
 }

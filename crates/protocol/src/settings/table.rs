@@ -177,12 +177,14 @@ directives! {
         "how long the source of a slot migration pauses writes at most (DV-60)" since Redis86 -;
     "cluster-databases" => cluster_databases: i32 = "1", Count(1, I32), AtStart, DataPath,
         "how many databases a cluster has (DV-57)" since - Valkey90;
-    "cluster-announce-client-ipv4" => cluster_announce_client_ipv4: String = "", Text, AtRunTime, DataPath,
+    "availability-zone" => availability_zone: String = "", Text, AtRunTime, Live,
+        "the zone that the node reports to clients (DV-109)" since - Valkey80;
+    "cluster-announce-client-ipv4" => cluster_announce_client_ipv4: String = "", Text, AtRunTime, Live,
         "the IPv4 address that clients are told" since - Valkey80;
     "cluster-announce-client-ipv6" => cluster_announce_client_ipv6: String = "", Text, AtRunTime, DataPath,
         "the IPv6 address that clients are told" since - Valkey80;
     "cluster-announce-client-port" =>
-        cluster_announce_client_port: u16 = "0", Count(0, 65535), AtRunTime, DataPath,
+        cluster_announce_client_port: u16 = "0", Count(0, 65535), AtRunTime, Live,
         "the port that clients are told" since - Valkey90;
     "cluster-announce-client-tls-port" =>
         cluster_announce_client_tls_port: u16 = "0", Count(0, 65535), AtRunTime, DataPath,

@@ -61,6 +61,8 @@ fn exited(why: ExitCause, past: &Past<'_>) -> Vec<usize> {
         ExitCause::ReplicaWithSlots => {
             last(|event| matches!(event, Event::SlotsMoved { .. } | Event::RoleSeen { .. }))
         }
+        ExitCause::DeletionWhilePaused => last(|event| matches!(event, Event::SlotsMoved { .. })),
+        ExitCause::ImportIntoUsedSlot => last(|event| matches!(event, Event::SlotMigration { .. })),
         ExitCause::ReplicaWithoutMaster => {
             last(|event| matches!(event, Event::NodeRemoved { .. } | Event::RoleSeen { .. }))
         }

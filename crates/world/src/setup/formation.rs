@@ -12,6 +12,7 @@ use rcsim_node::boot::{FormedMember, FormedTable};
 use rcsim_node::nodes_conf::FormedLines;
 use rcsim_node::{Context, Formed, LongRunning, Node};
 use rcsim_observe::Place;
+use rcsim_protocol::bus::AnnouncedNames;
 use rcsim_protocol::{Epoch, NodeId, NodeIx, Slot, SlotSet};
 use rcsim_scenario::{Member, MemberRole, SlotRange};
 
@@ -61,6 +62,7 @@ fn build_node_table(members: &[Member], cx: &mut ClusterContext<'_>) -> Vec<(Pla
             address: announced_address(place, cx),
             master,
             version: machine.behaviour().version,
+            names: AnnouncedNames::from_settings(machine.settings(), machine.behaviour().version),
             shard: NodeId::from_random(random_id_bits("shard id", shard_name, cx.io)),
             // A replica also gets a config epoch of its own, although it shows its master's (EP-8).
             config_epoch: Epoch(table.len() as u64 + 1),

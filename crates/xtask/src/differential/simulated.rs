@@ -88,6 +88,7 @@ impl Simulated {
             id: me,
             address,
             master: None,
+            names: None,
             version,
             shard: NodeId::from_random([8; 3]),
             config_epoch: Epoch(0),

@@ -23,13 +23,7 @@ impl Cluster {
         if !self.has(Change::MasterHandsOver) {
             check_max_arguments(command, 3)?;
         }
-        let kind = match command.len() {
-            2 => ManualFailoverKind::Default,
-            4.. => return Err(syntax_error()),
-            _ if command.is(2, "force") => ManualFailoverKind::Force,
-            _ if command.is(2, "takeover") => ManualFailoverKind::Takeover,
-            _ => return Err(syntax_error()),
-        };
+        let kind = parse_failover_kind(command)?;
         let master = self.master_to_replace(kind)?;
         self.begin_manual_failover(kind == ManualFailoverKind::Force, host, cx);
         cx.emit(Event::ManualFailoverRequested { kind });
@@ -61,5 +55,16 @@ impl Cluster {
             return Err(Reply::err("Master is down or failed, please use CLUSTER FAILOVER FORCE"));
         }
         Ok(master)
+    }
+}
+
+/// Parses the options of CLUSTER FAILOVER. In versions that take several, TAKEOVER wins over FORCE (DV-48).
+fn parse_failover_kind(command: &Command) -> Result<ManualFailoverKind, Reply> {
+    let count = |option| (2..command.len()).filter(|index| command.is(*index, option)).count();
+    match (count("force"), count("takeover")) {
+        (force, takeover) if 2 + force + takeover != command.len() => Err(syntax_error()),
+        (0, 0) => Ok(ManualFailoverKind::Default),
+        (_, 0) => Ok(ManualFailoverKind::Force),
+        _ => Ok(ManualFailoverKind::Takeover),
     }
 }

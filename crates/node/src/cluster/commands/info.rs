@@ -10,7 +10,8 @@ use crate::context::Context;
 use crate::text::arguments::{ReplyResult, required_integer};
 
 impl Cluster {
-    pub(super) fn info_command(&self, slot_migrations: usize) -> ReplyResult {
+    /// The fields of CLUSTER INFO, one per line (CM-4).
+    pub(crate) fn format_info(&self, slot_migrations: usize) -> String {
         let assigned = self.slots.assigned();
         let (failed, suspected) = self.count_fail_and_pfail_slots();
         let counted = self.has(Change::FailedNodesAreCounted).then(|| self.failed_node_info_fields());
@@ -41,7 +42,7 @@ impl Cluster {
         } else {
             String::new()
         };
-        Ok(Reply::verbatim(state + &sent + &received + &bytes + &links + &tasks))
+        state + &sent + &received + &bytes + &links + &tasks
     }
 
     pub(super) fn myid_command(&self, cx: &Context<'_>) -> ReplyResult {
@@ -70,7 +71,8 @@ impl Cluster {
 
     pub(super) fn countkeysinslot_command(&self, command: &Command, data: &impl DataView) -> ReplyResult {
         let slot = slot_number(required_integer(command, 2)?).ok_or_else(|| Reply::err("Invalid slot"))?;
-        Ok(Reply::Integer(data.keyspace().count_in_slot(slot) as i64))
+        let count = if self.looks_empty(slot) { 0 } else { data.keyspace().count_in_slot(slot) };
+        Ok(Reply::Integer(count as i64))
     }
 
     pub(super) fn getkeysinslot_command(&self, command: &Command, data: &impl DataView) -> ReplyResult {
@@ -78,7 +80,14 @@ impl Cluster {
         let invalid = || Reply::err("Invalid slot or number of keys");
         let slot = slot_number(slot).ok_or_else(invalid)?;
         let count = usize::try_from(count).map_err(|_| invalid())?;
+        let count = if self.looks_empty(slot) { 0 } else { count };
         Ok(Reply::Array(data.keyspace().keys_in_slot(slot).take(count).map(Reply::bulk).collect()))
+    }
+
+    /// Whether this version hides the keys of a slot, because my shard neither owns nor imports it (DV-120).
+    fn looks_empty(&self, slot: Slot) -> bool {
+        let is_mine = self.slots.owner(slot).is_some_and(|owner| self.shard_master() == Some(owner));
+        self.has(Change::ForeignSlotsLookEmpty) && !is_mine && !self.slots.importing.contains_key(&slot)
     }
 
     /// The CLUSTER INFO fields that count PFAIL and FAIL nodes, in total and among the voting masters (DV-65).

@@ -108,6 +108,7 @@ impl Cluster {
         }
         if !self.am_master() {
             self.become_empty_master(PromotionCause::LeftMaster, host, cx);
+            self.close_slots(|_| true, CloseCause::Reset, cx);
             self.reset_manual_failover(host, cx);
             self.reset_election_time();
             self.start_new_shard(cx);

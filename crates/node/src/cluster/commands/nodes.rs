@@ -2,7 +2,7 @@
 //!
 //! Rules: CM-6, CM-9, CM-11.
 
-use rcsim_protocol::{Change, Command, NodeFlags, NodeIx, Reply};
+use rcsim_protocol::{Change, Command, NodeFlags, NodeIx, Registry, Reply};
 
 use crate::cluster::Cluster;
 use crate::cluster::link::Link;
@@ -22,10 +22,19 @@ impl Cluster {
         if self.view.flags(master).any(NodeFlags::SLAVE) {
             return Err(Reply::err("The specified node is not a master"));
         }
-        let replicas = self.view.peer(master).details().replicas.iter();
+        let replicas = self.list_replicas(master, cx.registry).into_iter();
         Ok(Reply::Array(
-            replicas.map(|node| Reply::bulk(self.cluster_nodes_line(*node, cx.registry))).collect(),
+            replicas.map(|node| Reply::bulk(self.cluster_nodes_line(node, cx.registry))).collect(),
         ))
+    }
+
+    /// The replicas of a master in the order of the replies: as I learned of them, or by node ID (DV-103).
+    pub(super) fn list_replicas(&self, master: NodeIx, registry: &Registry) -> Vec<NodeIx> {
+        let mut replicas = self.view.peer(master).details().replicas.clone();
+        if self.has(Change::ReplicasAreSorted) {
+            replicas.sort_by_key(|replica| registry.id(*replica));
+        }
+        replicas
     }
 
     /// CLUSTER LINKS: lists the outbound and then the inbound link of each node.

@@ -1,13 +1,13 @@
 //! CLUSTER SLOT-STATS: how many keys each slot of my shard has.
 //!
 //! Rules: DV-30. The replies were compared with Valkey 8.1.1 and 9.1.2. The CPU and network metrics of
-//! `cluster-slot-stats-enabled` are not modelled.
+//! `cluster-slot-stats-enabled` are not modelled, so the command is refused while that is on.
 
 use rcsim_protocol::{Command, Reply, SLOT_COUNT, Slot};
 
 use crate::cluster::{Cluster, DataView};
 use crate::text::arguments::{
-    ReplyResult, integer, parse_slot_argument, subcommand_syntax_error, syntax_error,
+    ReplyResult, integer, not_simulated, parse_slot_argument, subcommand_syntax_error, syntax_error,
 };
 
 /// The LIMIT and the sort order of SLOT-STATS ORDERBY.
@@ -19,6 +19,9 @@ struct ListOptions {
 
 impl Cluster {
     pub(super) fn slot_stats_command(&self, command: &Command, data: &impl DataView) -> ReplyResult {
+        if self.settings.get("cluster-slot-stats-enabled").is_some_and(|counters| counters != "no") {
+            return Err(not_simulated("CLUSTER SLOT-STATS with cluster-slot-stats-enabled"));
+        }
         let is_mine =
             |slot: &Slot| self.slots.owner(*slot).is_some_and(|owner| self.shard_master() == Some(owner));
         let count = |slot: &Slot| data.keyspace().count_in_slot(*slot);

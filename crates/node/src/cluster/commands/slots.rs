@@ -14,14 +14,9 @@ impl Cluster {
     pub(super) fn slots_command(&self, data: &impl DataView, cx: &Context<'_>) -> ReplyResult {
         let entry = |(first, last, owner): &(Slot, Slot, NodeIx)| {
             let bounds = [first, last].map(|slot| Reply::Integer(slot.number().into()));
-            let replicas = self
-                .view
-                .peer(*owner)
-                .details()
-                .replicas
-                .iter()
-                .filter(|node| self.is_usable_replica(**node, data));
-            let nodes = [owner].into_iter().chain(replicas).map(|node| self.slots_reply_node(*node, cx));
+            let replicas = self.list_replicas(*owner, cx.registry).into_iter();
+            let replicas = replicas.filter(|node| self.is_usable_replica(*node, data));
+            let nodes = [*owner].into_iter().chain(replicas).map(|node| self.slots_reply_node(node, cx));
             Reply::Array(bounds.into_iter().chain(nodes).collect())
         };
         Ok(Reply::Array(self.assigned_slot_ranges().iter().map(entry).collect()))
@@ -104,7 +99,6 @@ impl Cluster {
             EndpointType::UnknownEndpoint => Reply::Null,
             EndpointType::Ip | EndpointType::Hostname => Reply::bulk(self.endpoint(node, cx)),
         };
-        let address = cx.registry.address_of(self.view.address(node));
         let mut other_names = Vec::new();
         if preferred != EndpointType::Ip {
             other_names.push((Reply::bulk("ip"), Reply::bulk(self.client_ip(node, cx.registry))));
@@ -112,8 +106,14 @@ impl Cluster {
         if let Some(hostname) = self.hostname_of(node).filter(|_| preferred != EndpointType::Hostname) {
             other_names.push((Reply::bulk("hostname"), Reply::bulk(hostname)));
         }
+        other_names.extend(self.zone_reply(node).map(|zone| (Reply::bulk("availability-zone"), zone)));
         let id = Reply::bulk(cx.registry.id(node).as_bytes());
-        Reply::Array(vec![endpoint, Reply::Integer(address.port.into()), id, Reply::Map(other_names)])
+        Reply::Array(vec![
+            endpoint,
+            Reply::Integer(self.client_port(node, cx.registry).into()),
+            id,
+            Reply::Map(other_names),
+        ])
     }
 
     /// The IP or hostname that clients should use for a node, by `cluster-preferred-endpoint-type` (CF-15).
@@ -125,8 +125,13 @@ impl Cluster {
         }
     }
 
+    /// The availability zone of a node, if it announces one (DV-109).
+    fn zone_reply(&self, node: NodeIx) -> Option<Reply> {
+        Some(self.names_of(node).zone).filter(|zone| !zone.is_empty()).map(Reply::bulk)
+    }
+
     fn shards_reply_node(&self, node: NodeIx, data: &impl DataView, cx: &Context<'_>) -> Reply {
-        let address = cx.registry.address_of(self.view.address(node));
+        let port = self.client_port(node, cx.registry);
         let (is_master, offset) = (self.is_master(node), self.offset_of(node, data));
         let health = if self.view.flags(node).any(NodeFlags::FAIL) {
             "fail"
@@ -137,13 +142,14 @@ impl Cluster {
         };
         let entries = [
             ("id", Some(Reply::bulk(cx.registry.id(node).as_bytes()))),
-            ("port", (address.port != 0).then(|| Reply::Integer(address.port.into()))),
+            ("port", (port != 0).then(|| Reply::Integer(port.into()))),
             ("ip", Some(Reply::bulk(self.client_ip(node, cx.registry)))),
             ("endpoint", Some(Reply::bulk(self.endpoint(node, cx)))),
             ("hostname", self.hostname_of(node).map(Reply::bulk)),
             ("role", Some(Reply::bulk(if is_master { "master" } else { "replica" }))),
             ("replication-offset", Some(Reply::Integer(offset.0))),
             ("health", Some(Reply::bulk(health))),
+            ("availability-zone", self.zone_reply(node)),
         ];
         let present = entries.into_iter().filter_map(|(name, value)| Some((Reply::bulk(name), value?)));
         Reply::Map(present.collect())

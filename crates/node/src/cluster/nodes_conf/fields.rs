@@ -8,6 +8,12 @@ use rcsim_protocol::{Change, Version};
 
 use super::{CorruptConfig, Damage};
 
+/// The characters that a value may not have. CONFIG SET does not check an availability zone for them (DV-83).
+const RESERVED: [char; 22] = [
+    '!', '#', '$', '%', '&', '(', ')', '*', '+', ';', '<', '=', '>', '?', '@', '[', ']', '^', '{', '|', '}',
+    '~',
+];
+
 /// Checks that this version accepts all `name=value` fields in a nodes.conf.
 ///
 /// # Errors
@@ -32,8 +38,10 @@ fn is_accepted(field: &str, version: Version) -> bool {
     match field.split_once('=') {
         Some(("shard-id" | "nodename" | "tcp-port" | "tls-port", _)) => true,
         Some(("client-ipv4", ip)) => has_client_addresses && ip.parse::<Ipv4Addr>().is_ok(),
-        Some(("client-ipv6" | "client-tcp-port" | "client-tls-port" | "availability-zone", _)) => {
-            has_client_addresses
+        Some(("client-ipv6", _)) => has_client_addresses,
+        Some(("client-tcp-port" | "client-tls-port", _)) => version.has(Change::ClientsHavePort),
+        Some(("availability-zone", zone)) => {
+            version.has(Change::ZonesAreGossiped) && !zone.contains(RESERVED)
         }
         _ => false,
     }

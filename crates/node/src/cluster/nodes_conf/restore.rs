@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use rcsim_protocol::bus::AnnouncedNames;
 use rcsim_protocol::{
     AddressIx, Change, Epoch, NodeAddress, NodeFlags, NodeHost, NodeId, NodeIx, Rule, SlotSet,
 };
@@ -17,6 +18,9 @@ impl Cluster {
     pub(crate) fn restore_from_config(&mut self, saved: &SavedConfig, cx: &mut Context<'_>) {
         for line in &saved.nodes {
             self.restore_node(line, cx);
+        }
+        if self.has(Change::ReplicaShardIsRepaired) {
+            self.repair_shard_ids_of_replicas();
         }
         // A file written by Redis 7.0 has no shard IDs.
         for node in self.view.others() {
@@ -44,6 +48,15 @@ impl Cluster {
         }
     }
 
+    /// Gives each replica the shard ID that nodes.conf has for its master, if it has one (DV-121).
+    fn repair_shard_ids_of_replicas(&mut self) {
+        for &node in self.view.order() {
+            if let Some(shard) = self.view.peer(node).master.and_then(|master| self.shards.of(master)) {
+                self.shards.set(node, shard);
+            }
+        }
+    }
+
     /// Applies one line of nodes.conf to the node table (NC-10 … NC-14).
     fn restore_node(&mut self, line: &SavedNode, cx: &mut Context<'_>) {
         let (node, now) = (self.find_or_add_blank_node(line.id, cx), cx.now_ms);
@@ -59,7 +72,11 @@ impl Cluster {
         if line.flags.any(NodeFlags::HANDSHAKE) {
             self.view.peer_mut(node).details_mut().ctime = now;
         }
-        if line.flags.any(NodeFlags::FAIL) {
+        // A node without an address counts as failed, even if an older version wrote the file (DV-34).
+        if line.flags.any(NodeFlags::NOADDR) && self.has(Change::ResetNodeHasFailed) {
+            self.view.set_flags(node, NodeFlags::FAIL, true);
+        }
+        if self.has_failed(node) {
             self.view.peer_mut(node).details_mut().fail_time = now;
         }
         if let Some(master) = line.master {
@@ -89,13 +106,27 @@ impl Cluster {
         }
     }
 
-    /// Restores the shard ID from the fields after the address, and returns the hostname. Redis 7.0 instead takes all
+    /// Restores the shard ID and the names from the fields after the address, and returns the hostname. Redis 7.0 instead takes all
     /// fields as the hostname (DV-63).
     fn restore_fields<'a>(&mut self, node: NodeIx, text: &'a str) -> Option<&'a str> {
         let (hostname, fields) = text.split_once(',').unwrap_or((text, ""));
-        let shard = fields.split(',').find_map(|field| field.strip_prefix("shard-id="));
-        if let Some(shard) = shard.and_then(|shard| shard.parse().ok()) {
+        let field = |name: &str| {
+            let value = fields.split(',').find_map(|field| field.strip_prefix(name)?.strip_prefix('='));
+            value.unwrap_or_default()
+        };
+        if let Ok(shard) = field("shard-id").parse() {
             self.shards.set(node, shard);
+        }
+        let names = AnnouncedNames {
+            node_name: field("nodename").to_owned(),
+            client_ipv4: field("client-ipv4").to_owned(),
+            client_ipv6: field("client-ipv6").to_owned(),
+            client_port: field("client-tcp-port").parse().unwrap_or_default(),
+            client_tls_port: field("client-tls-port").parse().unwrap_or_default(),
+            zone: field("availability-zone").to_owned(),
+        };
+        if let Some(names) = names.into_shared() {
+            self.view.peer_mut(node).details_mut().names = Some(names);
         }
         Some(hostname).filter(|hostname| !hostname.is_empty())
     }

@@ -39,7 +39,8 @@ const DEVIATIONS: &[Deviation] = &[
     |message, network, _| {
         let (id, forgotten) =
             (Some(NodeId::from_random([0, 0, 9])), vec![(network.registry.id(REPLICAS[2]), 60)]);
-        body(message).extensions = Some(Box::new(Extensions { shard: id, forgotten, secret: id }));
+        body(message).extensions =
+            Some(Box::new(Extensions { shard: id, forgotten, secret: id, names: None }));
     },
     |message, network, to| network[to].cluster.drop_messages(Some(message.kind())),
     |message, network, to| network[to].cluster.view.set_flags(message.header.sender, NodeFlags::PFAIL, true),

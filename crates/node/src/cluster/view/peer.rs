@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use rcsim_protocol::bus::AnnouncedNames;
 use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, SlotSet};
 
 use crate::cluster::link::LinkId;
@@ -48,6 +49,8 @@ pub struct PeerDetails {
     pub(crate) hostname: Option<Arc<str>>,
     /// The node's client IP as Valkey reads it from a Redis 8 peer: in fact that peer's cluster secret (DV-2).
     pub(crate) client_ip: Option<NodeId>,
+    /// The names that the node has announced, also those that my version ignores (DV-109).
+    pub(crate) names: Option<Arc<AnnouncedNames>>,
     pub(super) reports: Vec<Report>,
 }
 
@@ -60,6 +63,7 @@ static NEW: PeerDetails = PeerDetails {
     replicas: Vec::new(),
     hostname: None,
     client_ip: None,
+    names: None,
     reports: Vec::new(),
 };
 

@@ -22,6 +22,9 @@ pub struct Exchange {
     pub commands: Vec<Command>,
     /// The timeout for connecting and for each reply, in ms (MG-1).
     pub timeout_ms: u64,
+    /// Whether a connection attempt that times out ends the exchange. Otherwise the first write waits for the connection
+    /// for another timeout, and then fails (DV-116).
+    pub ends_at_connect_timeout: bool,
 }
 
 /// The result of an exchange.

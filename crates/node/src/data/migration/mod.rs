@@ -8,7 +8,7 @@ mod request;
 
 use litemap::LiteMap;
 use rcsim_observe::Event;
-use rcsim_protocol::{Command, Reply, Rule, key_slot};
+use rcsim_protocol::{Change, Command, Reply, Rule, key_slot};
 
 use super::keyspace::Bytes;
 use super::rdb;
@@ -116,7 +116,9 @@ impl Data {
             self.delete_migrated_keys(&keys.iter().collect::<Vec<_>>());
         }
         let timeout_ms = request.timeout_ms.unsigned_abs();
-        cx.effects.push(Effect::Exchange(Exchange { target: target.id, open, commands, timeout_ms }));
+        let ends_at_connect_timeout = self.behaviour.has(Change::MigrateSeesConnectTimeout);
+        let exchange = Exchange { target: target.id, open, commands, timeout_ms, ends_at_connect_timeout };
+        cx.effects.push(Effect::Exchange(exchange));
         self.migration.running = Some(RunningMigrate { connection, request, keys, before, may_retry });
     }
 

@@ -4,13 +4,13 @@
 //! (RB-2).
 
 use rcsim_observe::Event;
-use rcsim_protocol::Version;
 
 use super::into_shared_bytes;
 use crate::context::Context;
 use crate::data::disk::{DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
 use crate::data::keyspace::{Bytes, Keyspace};
 use crate::data::rdb::{self, Aux, RecordRef, StreamPosition};
+use crate::data::replication::Snapshot;
 use crate::data::{Data, DataHost};
 use crate::effect::Effect;
 use crate::input::ConnectionId;
@@ -178,7 +178,14 @@ impl Data {
     ) -> Bytes {
         let used_memory = estimate_process_memory(keyspace);
         let made_by = self.behaviour.version;
-        let aux = Aux { made_by, created_s: self.clock.now_s(), used_memory, stream, aof_base };
+        let aux = Aux {
+            made_by,
+            created_s: self.clock.now_s(),
+            used_memory,
+            stream,
+            aof_base,
+            open_slots: String::new(),
+        };
         into_shared_bytes(save_keyspace(keyspace, &aux, (&*self.settings).into()))
     }
 
@@ -317,15 +324,16 @@ fn save_keyspace(keyspace: &Keyspace, aux: &Aux, options: rdb::RdbOptions) -> Ve
 }
 
 /// Serialises the RDB file that a master sends in a full sync.
-pub(in crate::data) fn serialise_rdb_for_replica(
-    keyspace: &Keyspace,
-    (made_by, created_s): (Version, i64),
-    stream: StreamPosition,
-    compresses: bool,
-) -> Vec<u8> {
-    let used_memory = estimate_process_memory(keyspace);
-    let aux = Aux { made_by, created_s, used_memory, stream: Some(stream), aof_base: false };
-    save_keyspace(keyspace, &aux, compresses.into())
+pub(in crate::data) fn serialise_rdb_for_replica(snapshot: &Snapshot, compresses: bool) -> Vec<u8> {
+    let aux = Aux {
+        made_by: snapshot.written_as,
+        created_s: snapshot.created_s,
+        used_memory: estimate_process_memory(&snapshot.keyspace),
+        stream: Some(StreamPosition { id: snapshot.id, offset: snapshot.offset }),
+        aof_base: false,
+        open_slots: snapshot.open_slots.clone(),
+    };
+    save_keyspace(&snapshot.keyspace, &aux, compresses.into())
 }
 
 /// The approximate memory use of a process that holds this keyspace, in bytes.

@@ -15,6 +15,8 @@ pub struct Aux {
     pub stream: Option<StreamPosition>,
     /// Whether it is the base of an append-only file (AO-1).
     pub aof_base: bool,
+    /// The master's migrating and importing slots (`cluster-slot-states`); empty except in a full sync (DV-104).
+    pub open_slots: String,
 }
 
 /// A position in a replication stream.
@@ -42,6 +44,9 @@ impl Aux {
             fields.push(("repl-offset", stream.offset.to_string()));
         }
         fields.push(("aof-base", u8::from(self.aof_base).to_string()));
+        if !self.open_slots.is_empty() {
+            fields.push(("cluster-slot-states", self.open_slots.clone()));
+        }
         fields
     }
 }
@@ -67,6 +72,7 @@ impl AuxReader {
             b"ctime" => self.aux.created_s = text.parse().unwrap_or_default(),
             b"used-mem" => self.aux.used_memory = text.parse().unwrap_or_default(),
             b"aof-base" => self.aux.aof_base = text == "1",
+            b"cluster-slot-states" => text.clone_into(&mut self.aux.open_slots),
             b"repl-stream-db" => self.database = text.parse().ok(),
             b"repl-id" => self.id = ReplicationId::parse(text),
             b"repl-offset" => self.offset = text.parse().ok(),

@@ -14,6 +14,8 @@ impl Data {
     /// Starts with the replication link already up; `address` is the master's client address.
     pub(crate) fn start_with_master_link_up(&mut self, address: SocketAddr) {
         self.replication.link = MasterLink::Up(address);
+        self.replication.link_statistics.count_attempt();
+        self.replication.link_statistics.record_link_up(self.clock.cached_s());
     }
 
     /// Starts as a replica whose link has been down for the given time, and that knows its replication offset.

@@ -67,7 +67,12 @@ impl Data {
 
     /// Handles a replica that needs a full sync: it joins a running snapshot, starts a new one, or waits (RP-18,
     /// RP-19).
-    pub(super) fn handle_full_resync_request(&mut self, connection: ConnectionId, cx: &mut Context<'_>) {
+    pub(super) fn handle_full_resync_request(
+        &mut self,
+        connection: ConnectionId,
+        host: &impl DataHost,
+        cx: &mut Context<'_>,
+    ) {
         if let Some(sync) = &self.replication.full_sync {
             // RP-19: a running RDB save can be shared if another replica already waits for it, because then all writes
             // since the fork are buffered.
@@ -81,12 +86,12 @@ impl Data {
         }
         let delayed = self.can_sync_diskless() && self.settings.repl_diskless_sync_delay > 0;
         if !delayed && !self.has_child() {
-            self.start_full_sync(cx);
+            self.start_full_sync(host, cx);
         }
     }
 
     /// Starts a snapshot for waiting replicas once the diskless sync delay has passed, or enough replicas wait (RP-18).
-    pub(super) fn start_full_sync_if_due(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn start_full_sync_if_due(&mut self, host: &impl DataHost, cx: &mut Context<'_>) {
         if self.has_child() {
             return;
         }
@@ -102,7 +107,7 @@ impl Data {
             || (enough > 0 && count >= enough)
             || longest >= self.settings.repl_diskless_sync_delay;
         if count > 0 && is_due {
-            self.start_full_sync(cx);
+            self.start_full_sync(host, cx);
         }
     }
 
@@ -118,7 +123,7 @@ impl Data {
     }
 
     /// Forks the snapshot child, and assigns its snapshot to all waiting replicas.
-    fn start_full_sync(&mut self, cx: &mut Context<'_>) {
+    fn start_full_sync(&mut self, host: &impl DataHost, cx: &mut Context<'_>) {
         let (length, keys) = (FRAME + self.keyspace.snapshot_len(), self.keyspace.len() as u64);
         let snapshot = Arc::new(Snapshot {
             made_by: self.behaviour.version,
@@ -130,6 +135,7 @@ impl Data {
             keys,
             streamed: self.can_sync_diskless(),
             created_s: self.clock.now_s(),
+            open_slots: host.encode_open_slots(cx.registry),
         });
         self.emit_data_digest(cx);
         self.replication.children += 1;

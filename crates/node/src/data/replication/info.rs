@@ -1,11 +1,11 @@
 //! INFO replication and ROLE, in every state of a sync.
 //!
-//! Rules: CM-27, CM-28, RP-15; compared with a running pair of 7.0.15. As in Redis, a restarted replica that does not
+//! Rules: CM-27, CM-28, RP-15, DV-119; compared with a running pair of 7.0.15. As in Redis, a restarted replica that does not
 //! replicate yet reports itself as a master.
 
 use std::net::SocketAddr;
 
-use rcsim_protocol::{Offset, ReplicationId, Reply};
+use rcsim_protocol::{Change, Offset, ReplicationId, Reply};
 
 use super::{AttachedReplica, MasterLink};
 use crate::data::Data;
@@ -53,16 +53,49 @@ impl Data {
         format!(
             "role:slave\r\nmaster_host:{}\r\nmaster_port:{}\r\nmaster_link_status:{status}\r\n\
              master_last_io_seconds_ago:{last_io}\r\nmaster_sync_in_progress:{}\r\n\
-             slave_read_repl_offset:{offset}\r\nslave_repl_offset:{offset}\r\n{}{down_line}\
+             slave_read_repl_offset:{offset}\r\nslave_repl_offset:{offset}\r\n{}{}{down_line}{}\
              slave_priority:{}\r\nslave_read_only:{}\r\nreplica_announced:{}\r\n",
             master.ip(),
             master.port(),
             u8::from(replication.link.is_in_transfer()),
+            self.format_sync_buffer_lines(),
             self.format_sync_progress_lines(),
+            self.format_link_time_lines(),
             self.settings.replica_priority,
             u8::from(self.settings.replica_read_only),
             u8::from(self.settings.replica_announced),
         )
+    }
+
+    /// Formats the lines of later versions about the full sync buffer and the connection attempts. The buffer is empty,
+    /// because a simulated full sync uses one connection (DV-29).
+    fn format_sync_buffer_lines(&self) -> String {
+        let statistics = &self.replication.link_statistics;
+        if self.behaviour.has(Change::InfoShowsDualChannel) {
+            "replicas_repl_buffer_size:0\r\nreplicas_repl_buffer_peak:0\r\n".to_owned()
+        } else if self.behaviour.has(Change::InfoCountsSyncAttempts) {
+            format!(
+                "replica_full_sync_buffer_size:0\r\nreplica_full_sync_buffer_peak:0\r\n\
+                 master_current_sync_attempts:{}\r\nmaster_total_sync_attempts:{}\r\n",
+                statistics.current_attempts, statistics.total_attempts,
+            )
+        } else {
+            String::new()
+        }
+    }
+
+    /// Formats the lines of later versions about the times with and without a replication link.
+    fn format_link_time_lines(&self) -> String {
+        if !self.behaviour.has(Change::InfoCountsSyncAttempts) {
+            return String::new();
+        }
+        let (statistics, now_s) = (&self.replication.link_statistics, self.clock.cached_s());
+        let down = format!("total_disconnect_time_sec:{}\r\n", statistics.total_down_s(now_s));
+        if !self.replication.link.is_up() {
+            return down;
+        }
+        let up_for = now_s - statistics.up_since_s;
+        format!("master_link_up_since_seconds:{up_for}\r\nmaster_client_io_thread:0\r\n{down}")
     }
 
     /// Formats the `master_sync_*` lines of INFO. The total size is -1 until the first byte arrives, and 0 in a
@@ -102,10 +135,21 @@ impl Data {
         if self.settings.min_replicas_to_write > 0 && self.settings.min_replicas_max_lag > 0 {
             lines += &format!("min_slaves_good_slaves:{}\r\n", self.replication.good_replicas);
         }
+        let has_dual_channel = self.behaviour.has(Change::InfoShowsDualChannel);
+        let last_field = match (has_dual_channel, self.behaviour.has(Change::InfoCountsSyncAttempts)) {
+            (true, _) => ",type=replica",
+            (false, true) => ",io-thread=0",
+            (false, false) => "",
+        };
         for (index, (replica, state)) in attached.into_iter().enumerate() {
             let lag = if replica.is_online() { self.clock.cached_s() - replica.ack_s } else { 0 };
             let (ip, port, offset) = (&replica.ip, replica.port, replica.ack);
-            lines += &format!("slave{index}:ip={ip},port={port},state={state},offset={offset},lag={lag}\r\n");
+            lines += &format!(
+                "slave{index}:ip={ip},port={port},state={state},offset={offset},lag={lag}{last_field}\r\n"
+            );
+        }
+        if has_dual_channel {
+            lines += "replicas_waiting_psync:0\r\n";
         }
         lines
     }

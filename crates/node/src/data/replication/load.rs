@@ -10,7 +10,7 @@ use std::sync::Arc;
 use rcsim_observe::Event;
 use rcsim_observe::reason::ReplicationDown;
 use rcsim_protocol::settings::DisklessLoad;
-use rcsim_protocol::{Offset, ReplicationId, Rule};
+use rcsim_protocol::{Change, Offset, ReplicationId, Rule};
 
 use super::{BulkPiece, Snapshot, StreamChunk};
 use crate::context::Context;
@@ -83,7 +83,7 @@ impl Data {
         }
         let direct = incoming.direct;
         if is_first && direct {
-            self.begin_loading(host, cx);
+            self.begin_loading(&piece.snapshot, host, cx);
         }
         if !piece.is_last() {
             return;
@@ -105,10 +105,10 @@ impl Data {
         let old_keys = self.keyspace.len() as u64;
         let direct = self.replication.incoming.as_ref().is_some_and(|incoming| incoming.direct);
         if !direct {
-            self.begin_loading(host, cx);
+            self.begin_loading(snapshot, host, cx);
         }
         if !self.behaviour.version.syncs_from(snapshot.made_by) {
-            // The old data have already been flushed, except with `swapdb`.
+            // The old data have already been flushed, except with `swapdb` or in versions that check first (DV-117).
             return self.close_master_link(ReplicationDown::Unreadable, cx);
         }
         let Some(incoming) = &mut self.replication.incoming else { return };
@@ -119,7 +119,12 @@ impl Data {
 
     /// Prepares to load the master's snapshot: stops the AOF, kills a background save and, except with `swapdb`,
     /// flushes the old data for good (RP-21).
-    pub(super) fn begin_loading(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    pub(super) fn begin_loading(
+        &mut self,
+        snapshot: &Snapshot,
+        host: &mut impl DataHost,
+        cx: &mut Context<'_>,
+    ) {
         let load = self.allocate_load_number();
         let Some(incoming) = &mut self.replication.incoming else { return };
         incoming.loading = Some(load);
@@ -129,7 +134,9 @@ impl Data {
         }
         self.stop_aof_if_enabled(cx);
         self.kill_bgsave_child(host, cx);
-        if !beside && self.keeps(Rule::NewDataReplaceOld) {
+        let is_refused = self.behaviour.has(Change::UnreadableRdbKeepsData)
+            && !self.behaviour.version.syncs_from(snapshot.made_by);
+        if !beside && !is_refused && self.keeps(Rule::NewDataReplaceOld) {
             self.keyspace.clear();
             self.keyspace.set_functions(Functions::default());
         }
@@ -206,6 +213,7 @@ impl Data {
             snapshot.keyspace.entries().for_each(|(key, entry)| self.keyspace.insert(key, entry.clone()));
             self.keyspace.set_functions(snapshot.keyspace.functions().clone());
         }
+        host.restore_open_slots(&snapshot.open_slots, cx);
         let place = incoming.announced.unwrap_or((snapshot.id, snapshot.offset));
         (self.replication.id, self.replication.offset) = place;
         (self.replication.previous, self.replication.strayed) = (None, false);

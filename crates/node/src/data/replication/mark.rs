@@ -59,9 +59,17 @@ impl Data {
         self.delete_without_propagating(|keyspace| keyspace.delete_lost_slots(slots, is_propagated), cx);
     }
 
-    /// Deletes all keys without propagating the deletion (AO-19).
+    /// Whether writes are paused, and a write would go to the AOF or the replication stream (DV-105).
+    pub(crate) fn would_propagate_while_paused(&self) -> bool {
+        self.is_paused && (self.settings.appendonly || self.replication.backlog.is_some())
+    }
+
+    /// Deletes all keys without propagating the deletion (AO-19). Some versions overwrite the RDB file too (DV-106).
     pub(crate) fn delete_all(&mut self, cx: &mut Context<'_>) {
         self.delete_without_propagating(Keyspace::clear, cx);
+        if self.behaviour.has(Change::ResetRewritesRdb) {
+            self.note_flush();
+        }
     }
 
     fn delete_without_propagating(&mut self, delete: impl FnOnce(&mut Keyspace), cx: &mut Context<'_>) {

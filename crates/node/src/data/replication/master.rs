@@ -149,7 +149,7 @@ impl Data {
         self.keep_waiting_replicas_alive(cx);
         self.drop_silent_replicas(host, cx);
         self.expire_backlog(cx);
-        self.start_full_sync_if_due(cx);
+        self.start_full_sync_if_due(host, cx);
         self.check_output_limits(host, cx);
         self.refresh_good_replicas();
         self.remove_sync_rdb_when_unused(cx);
@@ -255,6 +255,7 @@ impl Data {
         connection: ConnectionId,
         ip: Option<IpAddr>,
         command: &Command,
+        host: &impl DataHost,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
         let now_s = self.clock.cached_s();
@@ -262,7 +263,7 @@ impl Data {
         if command.is(0, "replconf") {
             self.run_replconf(connection, greeting, command)
         } else {
-            self.run_psync(connection, greeting(), command, cx)
+            self.run_psync(connection, greeting(), command, host, cx)
         }
     }
 
@@ -339,6 +340,7 @@ impl Data {
         connection: ConnectionId,
         greeting: AttachedReplica,
         command: &Command,
+        host: &impl DataHost,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
         let attached = self.replication.replicas.get(&connection);
@@ -376,7 +378,7 @@ impl Data {
         self.counts.full_syncs += 1;
         self.replication.has_output |= self.replication.replicas[&connection].sync_options.only_snapshot;
         self.start_backlog(cx);
-        self.handle_full_resync_request(connection, cx);
+        self.handle_full_resync_request(connection, host, cx);
         None
     }
 

@@ -29,6 +29,7 @@ mod formed;
 mod full_sync;
 mod identity;
 mod info;
+mod link_statistics;
 mod load;
 mod mark;
 mod master;
@@ -52,6 +53,7 @@ pub(crate) use replica::MasterLink;
 
 use crate::input::ConnectionId;
 use full_sync::FullSync;
+use link_statistics::LinkStatistics;
 use load::Incoming;
 
 /// The replication state of a node.
@@ -101,6 +103,7 @@ pub struct Replication {
     /// The number of children forked so far for full syncs and slot exports.
     pub(in crate::data) children: u32,
     loads: u32,
+    link_statistics: LinkStatistics,
 }
 
 impl Replication {
@@ -134,6 +137,7 @@ impl Replication {
             strayed: false,
             children: 0,
             loads: 0,
+            link_statistics: LinkStatistics::default(),
         }
     }
 

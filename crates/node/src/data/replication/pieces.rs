@@ -6,7 +6,6 @@ use rcsim_protocol::{Command, Offset, ReplicationId, Version};
 
 use crate::data::keyspace::Keyspace;
 use crate::data::persistence::serialise_rdb_for_replica;
-use crate::data::rdb::StreamPosition;
 use crate::effect::Work;
 
 /// A master's whole data set at one replication offset, for a full sync (RP-18).
@@ -30,6 +29,8 @@ pub struct Snapshot {
     pub streamed: bool,
     /// The Unix time in seconds at which the snapshot was taken.
     pub created_s: i64,
+    /// The master's migrating and importing slots, as in the RDB field `cluster-slot-states` (DV-104).
+    pub open_slots: String,
 }
 
 impl Snapshot {
@@ -41,9 +42,7 @@ impl Snapshot {
     /// Serialises the transfer as a real replica reads it: the RDB file after its length or, in a diskless sync,
     /// between two EOF marks (RP-20).
     pub fn transfer(&self, compresses: bool) -> Vec<u8> {
-        let stream = StreamPosition { id: self.id, offset: self.offset };
-        let file =
-            serialise_rdb_for_replica(&self.keyspace, (self.written_as, self.created_s), stream, compresses);
+        let file = serialise_rdb_for_replica(self, compresses);
         if !self.streamed {
             return [format!("${}\r\n", file.len()).as_bytes(), &file].concat();
         }

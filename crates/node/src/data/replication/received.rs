@@ -33,7 +33,7 @@ impl Data {
             Ok(()) => self.load_snapshot(&snapshot, host, cx),
             Err(failure) => {
                 if failure.step >= FSYNC_OF_SAVING {
-                    self.begin_loading(host, cx);
+                    self.begin_loading(&snapshot, host, cx);
                 }
                 self.unlink_file(TEMPORARY, cx);
                 self.remove_sync_rdb_if_configured(cx);

@@ -199,6 +199,7 @@ impl Data {
         self.replication.link = MasterLink::Up(address);
         self.replication.cached = None;
         self.replication.down_since_s = 0;
+        self.replication.link_statistics.record_link_up(self.clock.cached_s());
         self.replication.last_io_s = self.clock.cached_s();
         if let Some(master) = host.master() {
             cx.emit(Event::ReplicationUp { master, full, offset: self.replication.offset });
@@ -269,6 +270,7 @@ impl Data {
     /// Opens the connection to the master.
     pub(super) fn connect_master(&mut self, address: SocketAddr, cx: &mut Context<'_>) {
         self.replication.link = MasterLink::Handshake(address, HandshakeStep::Connecting, self.clock.now_s());
+        self.replication.link_statistics.count_attempt();
         cx.effects.connect_master(address);
     }
 
@@ -378,6 +380,7 @@ impl Data {
     pub(super) fn cache_master(&mut self) {
         self.replication.transaction.clear();
         self.replication.cached = Some((self.replication.id, self.replication.offset));
+        self.replication.link_statistics.record_link_down(self.clock.cached_s());
         if self.keeps(Rule::DownSinceIsNoted) {
             self.replication.down_since_s = self.clock.cached_s();
         }

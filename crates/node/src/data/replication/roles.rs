@@ -46,6 +46,7 @@ impl Data {
         cx: &mut Context<'_>,
     ) {
         self.disconnect_from_master(cx);
+        self.replication.link_statistics.reset_attempts();
         host.disconnect_blocked_clients(self, cx);
         if was_master {
             self.synthesise_cached_master();

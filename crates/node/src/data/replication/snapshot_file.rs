@@ -25,10 +25,20 @@ impl Data {
         let length = file.len() as u64;
         // The file was readable, so it counts as made by this node's own version.
         let made_by = self.behaviour.version;
-        let created_s = loaded.aux.created_s;
+        let (created_s, open_slots) = (loaded.aux.created_s, loaded.aux.open_slots);
         let written_as = made_by;
-        let snapshot =
-            Snapshot { made_by, written_as, id, offset, keyspace, length, keys, streamed, created_s };
+        let snapshot = Snapshot {
+            made_by,
+            written_as,
+            id,
+            offset,
+            keyspace,
+            length,
+            keys,
+            streamed,
+            created_s,
+            open_slots,
+        };
         Ok(BulkPiece { snapshot: Arc::new(snapshot), bytes: length, received: length })
     }
 }

@@ -55,7 +55,9 @@ impl SyncOptions {
         if has_functions {
             keyspace.set_functions(piece.snapshot.keyspace.functions().clone());
         }
-        let snapshot = Arc::new(Snapshot { keyspace, keys: 0, streamed: true, ..*piece.snapshot });
+        let open_slots = piece.snapshot.open_slots.clone();
+        let snapshot =
+            Arc::new(Snapshot { keyspace, keys: 0, streamed: true, open_slots, ..*piece.snapshot });
         Feed::Bulk(Arc::new(BulkPiece { snapshot, ..**piece }))
     }
 }

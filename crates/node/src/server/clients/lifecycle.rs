@@ -4,7 +4,7 @@
 
 use std::net::SocketAddr;
 
-use rcsim_protocol::Reply;
+use rcsim_protocol::{Change, Reply};
 
 use super::Session;
 use crate::cluster::Cluster;
@@ -89,6 +89,10 @@ impl Server {
 
     /// Disconnects the clients that are blocked on keys or in WAIT, because this node becomes a replica (RD-19).
     pub(crate) fn disconnect_blocked_clients(&mut self, parts: &mut LowerParts<'_>, cx: &mut Context<'_>) {
+        // Some versions only redirect the clients whose keys are served elsewhere now (DV-110).
+        if self.has(Change::BlockedAreRedirected) {
+            return self.redirect_key_waits(parts, cx);
+        }
         let for_acks = self.clients.waiting_for_acks().into_iter().map(|(connection, _)| connection);
         for connection in for_acks.chain(self.clients.key_waits.connections()).collect::<Vec<_>>() {
             let text = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";

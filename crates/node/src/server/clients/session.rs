@@ -58,6 +58,8 @@ pub(crate) struct Session {
     pub(crate) watched: Vec<Watch>,
     /// The replication offset after the client's last command, which WAIT waits for (RP-24).
     pub(crate) wrote_until: Offset,
+    /// The replication offset before the client's last command ran, which tells whether that command wrote (DV-115).
+    pub(crate) offset_before_command: Offset,
     /// The replicas have acknowledged the client's pending CLUSTER SETSLOT, so it can now run here (DV-23).
     pub(crate) is_replicated: bool,
     /// The reason why the client's last command has no reply yet, if it is blocked.
@@ -169,6 +171,7 @@ impl Session {
             transaction: None,
             watched: Vec::new(),
             wrote_until: Offset::ZERO,
+            offset_before_command: Offset::ZERO,
             is_replicated: false,
             blocked: None,
             waiting: VecDeque::new(),

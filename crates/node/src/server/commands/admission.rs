@@ -17,6 +17,7 @@ use crate::server::acl::denial::Denial;
 use crate::server::clients::{Paused, Session, Transaction};
 use crate::server::redirect::CommandTraits;
 use crate::server::{LowerParts, Server};
+use crate::text::wording::LOADING;
 
 /// The result of the checks before a command.
 pub(super) enum Admission {
@@ -178,8 +179,9 @@ impl Server {
             .or_else(|| self.refuse_if_master_link_down(&request, data))
     }
 
-    /// Returns the redirection that a client would get for the keys of a script's command, if any.
-    pub(in crate::server) fn redirect_in_script(
+    /// Returns the redirection that a client would get for a command of its script, or for a blocked command that is
+    /// retried.
+    pub(in crate::server) fn redirect_for_inner_command(
         &self,
         connection: ConnectionId,
         declaration: &'static Declaration,
@@ -224,7 +226,9 @@ impl Server {
             writes_itself: request.flags.any(Flags::WRITE) && request.declaration.name != "exec",
             writes: request.writes(),
             is_migrate: request.is_one_of(&["migrate"]),
-            is_shard_channel: request.declaration.flags.any(Flags::PUBSUB),
+            is_shard_channel: request.declaration.flags.any(Flags::PUBSUB)
+                || (request.flags.any(Flags::PUBSUB) && self.has(Change::ExecKnowsShardChannels)),
+            needs_keys: !(request.is_queued() && self.has(Change::QueueingIgnoresKeys)),
         };
         match request.transaction {
             Some(transaction) if request.declaration.name == "exec" => {
@@ -283,7 +287,7 @@ impl Server {
         } else {
             data.is_loading() && request.lacking.any(Flags::LOADING)
         };
-        if refused { refuse("LOADING Redis is loading the dataset in memory") } else { None }
+        if refused { refuse(LOADING.of(self.version())) } else { None }
     }
 
     /// Refuses DEBUG and module loading unless `enable-debug-command` or `enable-module-command` allows them (CF-39).

@@ -1,8 +1,8 @@
 //! CONFIG: GET, SET, RESETSTAT, REWRITE.
 //!
 //! Rules: CF-3 … CF-26, CF-38, CF-39, BS-6, FL-10, HS-10. The directives are declared in `settings`. Differences from
-//! Redis: a listening port cannot be changed at run time, an existing replication backlog keeps its size, and CONFIG
-//! REWRITE is durable at once.
+//! Redis: the TLS port cannot be changed and the client port cannot be closed at run time, an existing replication
+//! backlog keeps its size, and CONFIG REWRITE is durable at once.
 
 use rcsim_protocol::settings::{DirectiveEffect, Release, UserLines};
 use rcsim_protocol::{Command, Reply, Settings, Version};
@@ -28,9 +28,6 @@ pub(crate) const HELP: &[&str] = &[
     "REWRITE",
     "    Rewrite the configuration file.",
 ];
-
-/// The listening ports, which CONFIG SET cannot change in the simulation.
-const LISTENING_PORTS: [&str; 2] = ["port", "tls-port"];
 
 impl Server {
     /// CONFIG GET: a plain name is returned as the client spelled it; a glob pattern matches names and aliases.
@@ -71,14 +68,7 @@ impl Server {
             words.as_chunks::<2>().0.iter().map(|[name, value]| (name.as_str(), value.as_str())).collect();
         let mut changed = Settings::clone(&self.settings);
         changed.change(&pairs, self.version(), is_local).map_err(Reply::err)?;
-        for name in LISTENING_PORTS {
-            if changed.get(name) != self.settings.get(name) {
-                let why = "Unable to listen on this port. Check server logs.";
-                return Err(Reply::err(format_args!(
-                    "CONFIG SET failed (possibly related to argument '{name}') - {why}"
-                )));
-            }
-        }
+        self.move_client_port(&changed, cx)?;
         if pairs.iter().any(|(name, _)| name.eq_ignore_ascii_case("requirepass")) {
             self.acl.set_default_password(&changed.requirepass);
         }
@@ -88,6 +78,25 @@ impl Server {
             }
         }
         Ok(changed)
+    }
+
+    /// Listens for clients at the port of the `changed` settings (DV-107). Fails if a new port cannot be opened.
+    fn move_client_port(&self, changed: &Settings, cx: &mut Context<'_>) -> Result<(), Reply> {
+        let refuse = |name: &str| {
+            let why = "Unable to listen on this port. Check server logs.";
+            Err(Reply::err(format_args!("CONFIG SET failed (possibly related to argument '{name}') - {why}")))
+        };
+        let (from, to) = (self.settings.port, changed.port);
+        if changed.tls_port != self.settings.tls_port {
+            return refuse("tls-port");
+        }
+        if to != from {
+            if to == 0 || to == self.settings.bus_port() {
+                return refuse("port");
+            }
+            cx.effects.push(Effect::MoveClientPort { from, to });
+        }
+        Ok(())
     }
 
     pub(crate) fn config_resetstat(&mut self, data: &mut Data) -> ReplyResult {

@@ -3,10 +3,10 @@
 //!
 //! Rules: CM-3, RD-14, RD-20.
 
+use std::net::IpAddr;
+
 use rcsim_protocol::{Change, Command, Reply};
 
-use crate::context::Context;
-use crate::data::Data;
 use crate::input::ConnectionId;
 use crate::server::Server;
 use crate::server::clients::Session;
@@ -67,14 +67,9 @@ impl Server {
         self.update_session(connection, |session| session.asking = true)
     }
 
-    pub(crate) fn replication_command(
-        &self,
-        connection: ConnectionId,
-        command: &Command,
-        data: &mut Data,
-        cx: &mut Context<'_>,
-    ) -> Option<Reply> {
-        data.run_replconf_or_psync(connection, self.clients.ip(connection), command, cx)
+    /// The IP address from which a client has connected.
+    pub(crate) fn ip_of_client(&self, connection: ConnectionId) -> Option<IpAddr> {
+        self.clients.ip(connection)
     }
 
     fn update_session(&mut self, connection: ConnectionId, set: impl FnOnce(&mut Session)) -> Option<Reply> {

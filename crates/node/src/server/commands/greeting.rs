@@ -3,7 +3,7 @@
 //! Replies are values here, so the RESP version only decides how the gateway encodes them. Texts were compared with a
 //! running 7.0.15.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply};
 
 use crate::cluster::Cluster;
 use crate::command_table::Declaration;
@@ -117,7 +117,11 @@ impl Server {
             ("role", Reply::bulk(role)),
             ("modules", Reply::Array(Vec::new())),
         ];
-        Reply::Map(told.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
+        let zone = &self.settings.availability_zone;
+        let has_zone = !zone.is_empty() && self.has(Change::ZoneIsReported);
+        let told =
+            told.into_iter().chain(has_zone.then(|| ("availability_zone", Reply::bulk(zone.as_str()))));
+        Reply::Map(told.map(|(name, value)| (Reply::bulk(name), value)).collect())
     }
 
     fn authenticate(

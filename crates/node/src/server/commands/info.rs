@@ -18,7 +18,7 @@ pub(in crate::server) use server::count_bus_connections;
 
 use std::fmt::{Display, Write};
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply};
 
 use crate::cluster::Cluster;
 use crate::data::Data;
@@ -50,6 +50,9 @@ const fn optional_section(heading: &'static str, text: fn(&Server, &InfoSources<
     Section { heading, is_default: false, text }
 }
 
+/// The heading of the section `cluster_info`, which only some versions have (DV-118).
+const CLUSTER_INFO: &str = "Cluster Info";
+
 /// The sections in the order in which they are shown.
 const SECTIONS: &[Section] = &[
     default_section("Server", Server::format_server_section),
@@ -66,6 +69,7 @@ const SECTIONS: &[Section] = &[
     default_section("Errorstats", |server, _| server.format_error_stats_section()),
     optional_section("Latencystats", |server, _| server.format_latency_stats_section()),
     default_section("Cluster", |_, _| "cluster_enabled:1\r\n".to_owned()),
+    optional_section(CLUSTER_INFO, |_, sources| sources.cluster.format_info(0)),
     default_section("Keyspace", |server, sources| server.format_keyspace_section(sources.data)),
 ];
 
@@ -84,9 +88,12 @@ impl Server {
         let asked = |name: &str| (1..command.len()).any(|index| command.is(index, name));
         let all = asked("all") || asked("everything");
         let default = command.len() == 1 || asked("default");
-        let named = |heading| asked(heading) || (heading == "Modules" && asked("module_list"));
+        let named = |heading: &str| {
+            asked(&heading.replace(' ', "_")) || (heading == "Modules" && asked("module_list"))
+        };
         let shown = SECTIONS
             .iter()
+            .filter(|section| section.heading != CLUSTER_INFO || self.has(Change::InfoHasClusterInfo))
             .filter(|section| all || (default && section.is_default) || named(section.heading));
         let sections: Vec<String> = shown
             .map(|section| format!("# {}\r\n{}", section.heading, (section.text)(self, sources)))

@@ -125,7 +125,12 @@ impl Server {
             *seen = keyspace.changes(key);
         }
         let reply = match reply {
-            Reply::Error(_) if declaration.name == "xreadgroup" && self.has(Change::WaitsRunAgain) => reply,
+            // Later versions run the command again with all its checks, so a migrated stream gives ASK (DV-122).
+            Reply::Error(_) if declaration.name == "xreadgroup" && self.has(Change::WaitsRunAgain) => {
+                let (data, cluster) = (&*parts.data, parts.cluster);
+                self.redirect_for_inner_command(connection, declaration, &command, data, cluster, cx)
+                    .unwrap_or(reply)
+            }
             Reply::Error(_) if declaration.name == "xreadgroup" => {
                 self.lost_group_error(&command, parts.data)
             }
@@ -177,7 +182,8 @@ impl Server {
     pub(crate) fn redirect_key_waits(&mut self, parts: &mut LowerParts<'_>, cx: &mut Context<'_>) {
         let waits = self.clients.key_waits.all();
         let sent = waits.iter().filter_map(|wait| {
-            let read_only = self.clients.session(wait.connection)?.read_only;
+            let is_read = !wait.declaration.flags.any(Flags::WRITE);
+            let read_only = self.clients.session(wait.connection)?.read_only && is_read;
             let (key, _) = wait.keys.first()?;
             Some((wait.connection, self.redirect_for_blocked_client(key, read_only, parts.cluster, cx)?))
         });

@@ -101,7 +101,9 @@ impl Server {
         match admission {
             Admission::Evict => panic!("keys were evicted, and it is known whether that is enough"),
             Admission::Run => {
-                self.clients.session_mut(connection)?.last_command = declaration.name;
+                let session = self.clients.session_mut(connection)?;
+                (session.last_command, session.offset_before_command) =
+                    (declaration.name, parts.data.offset());
                 self.hold_own_messages(connection);
                 return Some((declaration, command));
             }
@@ -218,8 +220,10 @@ impl Server {
         cx: &mut Context<'_>,
     ) {
         parts.data.end_execution(cx);
-        let offset = parts.data.offset();
-        if let Some(session) = self.clients.session_mut(connection) {
+        let (offset, reads_count) = (parts.data.offset(), !self.has(Change::WaitCountsOwnWrites));
+        if let Some(session) = self.clients.session_mut(connection)
+            && (reads_count || offset != session.offset_before_command)
+        {
             session.wrote_until = offset;
         }
         if let Some(reply) = reply {

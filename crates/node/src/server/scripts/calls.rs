@@ -242,7 +242,7 @@ impl Server {
         cx: &Context<'_>,
     ) -> Option<Reply> {
         if let Some(Reply::Error(told)) =
-            self.redirect_in_script(script.connection, declaration, command, data, cluster, cx)
+            self.redirect_for_inner_command(script.connection, declaration, command, data, cluster, cx)
         {
             return Some(Reply::err(match &*told {
                 "CLUSTERDOWN The cluster is down" => {

@@ -15,6 +15,7 @@ use crate::bus::message::{
     Body, Extensions, GOSSIP_LEN, HEADER_LEN, Header, Heartbeat, Message, MessageKind, SHORT_HEADER_LEN,
     Update,
 };
+use crate::bus::names::{self, AnnouncedNames};
 use crate::epoch::Epoch;
 use crate::flags::NodeFlags;
 use crate::node_id::NodeId;
@@ -260,6 +261,7 @@ fn read_extensions(header: &RawHeader, reader: &mut PacketReader<'_>) -> Result<
         return Err(DecodeError::UnflaggedExtensions(header.extensions));
     }
     let (mut hostname, mut later) = (None, Extensions::default());
+    let mut announced = AnnouncedNames::default();
     for _ in 0..header.extensions {
         let length = reader.u32()?;
         let kind = reader.u16()?;
@@ -276,14 +278,26 @@ fn read_extensions(header: &RawHeader, reader: &mut PacketReader<'_>) -> Result<
         match kind {
             EXTENSION_FORGOTTEN => later.forgotten.push((payload.id()?, payload.u64()?)),
             EXTENSION_SHARD => later.shard = Some(payload.id()?),
-            // Valkey has a client's address of any length here.
+            // Valkey sends its IPv4 address for clients with the same type, but that is shorter.
             EXTENSION_SECRET if payload.rest.len() == 40 => later.secret = Some(payload.id()?),
+            names::NODE_NAME => announced.node_name = read_name(payload.rest),
+            names::CLIENT_IPV4 => announced.client_ipv4 = read_name(payload.rest),
+            names::CLIENT_IPV6 => announced.client_ipv6 = read_name(payload.rest),
+            names::CLIENT_PORT => announced.client_port = payload.u16()?,
+            names::CLIENT_TLS_PORT => announced.client_tls_port = payload.u16()?,
+            names::ZONE => announced.zone = read_name(payload.rest),
             _ => {}
         }
     }
+    later.names = announced.into_shared();
     let says_more = later != Extensions::default();
     let hostname = hostname.filter(|name| !name.is_empty()).map(Arc::from);
     Ok((hostname, says_more.then(|| Box::new(later))))
+}
+
+/// The text of an extension. A text without a final NUL, or that is not UTF-8, counts as not announced.
+fn read_name(payload: &[u8]) -> String {
+    until_nul(payload).and_then(|name| str::from_utf8(name).ok()).unwrap_or_default().to_owned()
 }
 
 /// The bytes before the first NUL, if there is one.

@@ -7,6 +7,7 @@ use super::{
 use crate::address::NodeAddress;
 use crate::bus::gossip::GossipEntry;
 use crate::bus::message::{Body, Heartbeat, Message, Update};
+use crate::bus::names::NameValue;
 use crate::node_id::NodeId;
 use crate::registry::Registry;
 
@@ -56,6 +57,7 @@ impl PacketWriter<'_> {
                 u16::from(later.shard.is_some())
                     + later.forgotten.len() as u16
                     + u16::from(later.secret.is_some())
+                    + later.names.as_ref().map_or(0, |names| names.extensions().count() as u16)
             });
         self.bytes(&SIGNATURE);
         self.u32(message.wire_len());
@@ -104,6 +106,14 @@ impl PacketWriter<'_> {
             self.padded(name.as_bytes(), padded as usize);
         }
         let Some(extensions) = &heartbeat.extensions else { return };
+        for (kind, value) in extensions.names.iter().flat_map(|names| names.extensions()) {
+            let length = value.padded_len();
+            self.extension(kind, length);
+            match value {
+                NameValue::Text(text) => self.padded(text.as_bytes(), length as usize),
+                NameValue::Port(port) => self.padded(&port.to_be_bytes(), length as usize),
+            }
+        }
         for (node, seconds) in &extensions.forgotten {
             self.extension(EXTENSION_FORGOTTEN, 48);
             self.bytes(node.as_bytes());

@@ -17,8 +17,6 @@ stored! {
         "how long the destination of a slot migration may take to catch up" since Redis86 - (hidden);
     "slot-migration-max-failover-repl-bytes" = "0", Text by memory_or_unlimited, AtRunTime, DataPath,
         "the unsent bytes with which the source of a slot migration may pause writes; -1 means any" since - Valkey90;
-    "availability-zone" = "", Text, AtRunTime, DataPath,
-        "the zone that the node reports to clients" since - Valkey80;
 
     "dual-channel-replication-enabled" = "no", YesNo, AtRunTime, DataPath,
         "a full sync sends snapshot and replication stream on two connections" since - Valkey80;

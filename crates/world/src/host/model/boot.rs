@@ -102,6 +102,7 @@ impl ModelProcess {
             hold: Hold::None,
             backlog: VecDeque::new(),
             node,
+            bus_port: cx.machine.settings.bus_port(),
             blocked_at: Nanos::ZERO,
             block_number: 0,
             is_cron_due: false,

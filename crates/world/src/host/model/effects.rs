@@ -157,6 +157,10 @@ impl ModelProcess {
             Effect::SettingWithoutEffect(name) if cx.io.journal.settings_without_effect.contains(&name) => {}
             Effect::SettingWithoutEffect(name) => cx.io.journal.settings_without_effect.push(name),
             Effect::ConfigRewritten(settings) => cx.set_settings(*settings),
+            Effect::MoveClientPort { from, to } => {
+                cx.set_listening(from, false);
+                cx.set_listening(to, true);
+            }
             Effect::Child { child, work } => {
                 cx.wake_after(
                     self.snapshot_duration(work, cx),

@@ -1,6 +1,6 @@
 //! An *exchange*: a process sends commands to another node and blocks until all are answered, as MIGRATE does.
 //!
-//! Rules: MG-1, MG-8. All other input waits in the inbox meanwhile. The timeout restarts with each reply.
+//! Rules: MG-1, MG-8, DV-116. All other input waits in the inbox meanwhile. The timeout restarts with each reply.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -23,7 +23,8 @@ pub(super) struct ExchangeWait {
     /// The connection to the target node; `None` if no host has its address, so that MIGRATE times out.
     conn: Option<ConnId>,
     commands: Vec<Command>,
-    is_sent: bool,
+    /// The step that fails if the timeout passes now.
+    stage: ExchangeStage,
     replies: Vec<Reply>,
     timeout: Span,
     /// The effects to apply when the process is unblocked.
@@ -38,7 +39,7 @@ impl ModelProcess {
         deferred: VecDeque<Effect>,
         cx: &mut HostContext<'_>,
     ) {
-        let Exchange { target, open, commands, timeout_ms } = exchange;
+        let Exchange { target, open, commands, timeout_ms, ends_at_connect_timeout } = exchange;
         let reuses_connection = open.is_none();
         let address =
             open.and_then(|(host, port)| Some(SocketAddr::new(cx.io.registry.ip_of_name(&host)?, port?)));
@@ -50,11 +51,14 @@ impl ModelProcess {
             self.sockets.targets.insert(target, conn);
         }
         let timeout = Span::from_millis(timeout_ms);
-        let wait =
-            ExchangeWait { target, conn, commands, is_sent: false, replies: Vec::new(), timeout, deferred };
+        let (stage, connect_timeout) = match ends_at_connect_timeout {
+            true => (ExchangeStage::Connect, timeout),
+            false => (ExchangeStage::Write, Span::from_millis(timeout_ms.saturating_mul(2))),
+        };
+        let wait = ExchangeWait { target, conn, commands, stage, replies: Vec::new(), timeout, deferred };
         self.block_process(Hold::Exchange(Box::new(wait)), cx.now());
         match (address, conn) {
-            (Some(_), _) => self.schedule_unblock(timeout, cx),
+            (Some(_), _) => self.schedule_unblock(connect_timeout, cx),
             (None, Some(_)) => self.send_migrate_commands(cx),
             (None, None) if reuses_connection => {
                 return self.end_blocking_migrate(Some(ExchangeStage::Read), cx);
@@ -116,7 +120,7 @@ impl ModelProcess {
 
     fn send_migrate_commands(&mut self, cx: &mut HostContext<'_>) {
         let Hold::Exchange(wait) = &mut self.hold else { return };
-        wait.is_sent = true;
+        wait.stage = ExchangeStage::Read;
         if let Some(conn) = wait.conn {
             wait.commands
                 .iter()
@@ -134,7 +138,7 @@ impl ModelProcess {
 
     /// Tells the node that the target node of its MIGRATE did not connect or reply in time.
     pub(super) fn fail_migrate_with_timeout(&mut self, wait: ExchangeWait, cx: &mut HostContext<'_>) {
-        let stage = if wait.is_sent { ExchangeStage::Read } else { ExchangeStage::Connect };
+        let stage = wait.stage;
         self.pass_migrate_result_to_node(wait, Some(ExchangeFailure { stage, timed_out: true }), cx);
     }
 

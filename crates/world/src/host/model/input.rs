@@ -54,7 +54,7 @@ impl ModelProcess {
         what: What<Payload>,
         cx: &mut HostContext<'_>,
     ) {
-        if self.must_wait_for_loading(conn, &what, cx) || self.must_wait_for_script(purpose, &what) {
+        if self.must_wait_for_loading(conn, &what) || self.must_wait_for_script(purpose, &what) {
             let label = purpose.map(SocketUse::to_label).unwrap_or_default();
             return self.backlog.push_back(InboxItem { socket: Socket { conn, end, label }, what });
         }
@@ -111,9 +111,9 @@ impl ModelProcess {
 
     /// While a node loads its data it accepts no cluster bus connections: they wait in the kernel's backlog, with all
     /// their input (BT-3).
-    fn must_wait_for_loading(&self, conn: ConnId, what: &What<Payload>, cx: &HostContext<'_>) -> bool {
+    fn must_wait_for_loading(&self, conn: ConnId, what: &What<Payload>) -> bool {
         self.node.defers_bus_connections()
-            && (matches!(what, What::Accepted { port, .. } if *port == cx.machine.settings.bus_port())
+            && (matches!(what, What::Accepted { port, .. } if *port == self.bus_port)
                 || self.backlog.iter().any(|other| other.socket.conn == conn))
     }
 
@@ -146,7 +146,7 @@ impl ModelProcess {
         cx: &mut HostContext<'_>,
     ) {
         let remote = cx.io.addresses.ip(from);
-        if port == cx.machine.settings.bus_port() {
+        if port == self.bus_port {
             let link = self.node.accept_link(remote, cx.own_ip(), cx.machine.clock.wall_ms(cx.now()));
             self.sockets.set_link(link, conn, end);
             return cx.io.network.set_label(conn, end, SocketUse::Link(link).to_label());

@@ -65,6 +65,8 @@ pub(crate) struct ModelProcess {
     /// wait for a Lua script to end (CM-39).
     backlog: VecDeque<InboxItem>,
     node: Node,
+    /// The bus port that the process opened at its start; CONFIG REWRITE may since have saved another one.
+    bus_port: u16,
     blocked_at: Nanos,
     /// Counts the times that the process was blocked, so that an outdated wakeup does not unblock it.
     block_number: u32,

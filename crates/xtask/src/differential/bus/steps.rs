@@ -264,7 +264,7 @@ impl Steps {
         let forgotten = forgotten.filter(|node| !self.spoken_as.contains(&(sender, *node)));
         let says_any = shard.is_some() || forgotten.is_some();
         let forgotten = forgotten.map(|node| (node, 60)).into_iter().collect();
-        says_any.then(|| Box::new(Extensions { shard, forgotten, secret: None }))
+        says_any.then(|| Box::new(Extensions { shard, forgotten, ..Extensions::default() }))
     }
 
     fn kind(&mut self, members: &Members) -> MessageKind {

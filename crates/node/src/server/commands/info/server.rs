@@ -48,6 +48,9 @@ impl Server {
             ("config_file", &""),
             ("io_threads_active", &0),
         ]);
+        if self.has(Change::ZoneIsReported) {
+            names += &format_fields(&[("availability_zone", &self.settings.availability_zone)]);
+        }
         names
     }
 
