@@ -267,7 +267,7 @@ impl PlainClient {
         }
         self.follow_transaction(command, &reply);
         self.terminal.print(&self.shown(command, &reply));
-        // MONITOR would also stay subscribed, but simulated nodes do not support it.
+        // The real program also keeps printing after MONITOR; that is not simulated.
         if listens && !reply.is_error() {
             self.listen(command).await?;
         }
