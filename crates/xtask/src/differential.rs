@@ -286,7 +286,8 @@ impl CommandSides {
     /// What one side has closed the other one has closed, and both are opened anew.
     fn renew_closed(&mut self, command: &Command) -> Result<(), ReplyDifference> {
         for connection in self.simulated.closed() {
-            let real = &mut self.real[connection as usize];
+            // The node may drop the replica, which sends no ACKs, while `repl-timeout` is being compared.
+            let Some(real) = self.real.get_mut(connection as usize) else { continue };
             // One that does not want the reply to QUIT stays open in 7.0.15, and is not listened to any more.
             if !real.is_closed() && !command.is(0, "quit") {
                 let text = self.with_trail(&format!("only the node has closed connection {connection}"));
