@@ -158,7 +158,7 @@ impl ParsedReport {
         let Some(Failure::Assertion { condition, .. }) = &self.failure else { return None };
         if condition == "myself->numslots == 0" {
             Some(ExitCause::ReplicaWithSlots) // RP-27
-        } else if condition.contains("deny_blocking") && self.has_frame("execCommand") {
+        } else if condition.contains("blocked == 0") && self.has_frame("execCommand") {
             Some(ExitCause::WaitInTransaction) // DV-23
         } else if condition.contains("PAUSE_ACTION_REPLICA") && self.has_frame("clusterUpdateSlotsConfigWith")
         {
