@@ -202,8 +202,9 @@ impl Cluster {
         }
         // Live failure reports keep a gossiped PONG time from being adopted (FD-4), and in some versions my own flags
         // do (DV-101).
+        let needs_own_pong = self.has(Change::SilentNodesNeedOwnPong) && self.view.flags(node).any(SILENT);
         if !silent
-            && !(self.has(Change::SilentNodesNeedOwnPong) && self.view.flags(node).any(SILENT))
+            && !needs_own_pong
             && self.view.peer(node).ping_sent() == 0
             && (self.count_failure_reports(node) == 0 || !self.keeps(Rule::NoPongOfTheReported))
         {
