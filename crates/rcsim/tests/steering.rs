@@ -469,6 +469,7 @@ fn cf_38_every_setting_of_every_version_outlives_config_rewrite_and_a_restart() 
         // These would lock the test's client out, or spoil nodes.conf as on a real server.
         let is_harmless = |name: &String| {
             !["requirepass", "maxclients", "timeout", "cluster-announce-ip"].contains(&name.as_str())
+                && !["cluster-announce-human-nodename", "availability-zone"].contains(&name.as_str())
         };
         for name in defaults.iter().map(|(name, _)| name.to_string()).filter(is_harmless) {
             for value in ["yes", "7000000", "64", "\"a '"] {

@@ -6,7 +6,6 @@
 //! | `refusals` | the scenarios that cannot run with these binaries |
 //! | `configuration` | turns the settings of a scenario into a command line or a redis.conf |
 //! | `binaries` | [`Binaries`], the binaries during one run: starts, logs and the fatal error |
-//! | `view` | [`BinariesView`], read access for the world's callers |
 //! | `error` | [`ServerError`] |
 
 mod binaries;
@@ -16,10 +15,8 @@ mod refusals;
 mod selection;
 #[cfg(test)]
 mod tests;
-mod view;
 
 pub(crate) use binaries::Binaries;
 pub(crate) use configuration::CONFIG_FILE;
 pub use error::ServerError;
 pub use selection::{RunningBinary, Servers, closest_version};
-pub use view::BinariesView;

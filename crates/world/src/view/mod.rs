@@ -6,7 +6,9 @@
 //! | `targets` | resolves the targets of timeline entries to hosts |
 //! | `states` | evaluates cluster states such as `cluster-ok` |
 //! | `summaries` | the state of each node, for reports |
+//! | `binaries` | the logs, processes and errors of server binaries |
 
+mod binaries;
 mod members;
 mod states;
 mod summaries;
@@ -18,6 +20,7 @@ use rcsim_engine::Nanos;
 use rcsim_observe::{CrashReport, NodeView, Operation, Place, Process, StoredData, StoredValue, WorldView};
 use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx};
 
+pub use self::binaries::BinariesView;
 use crate::clients::Clients;
 use crate::host::{Hosts, Machine};
 use crate::io::{Io, host_of};

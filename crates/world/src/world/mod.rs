@@ -25,10 +25,9 @@ use crate::faults::Faults;
 use crate::host::{DiskTrap, Hosts};
 use crate::io::{CommandResult, EntryEdge, Io, RealServer, WireEncoder, host_of};
 use crate::real_servers::{RealServers, RealServersHandle};
-use crate::servers::BinariesView;
 use crate::terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle, Terminals};
 use crate::timeline::{ClusterContext, Ledger, Triggers};
-use crate::view::At;
+use crate::view::{At, BinariesView};
 pub use start::{start, start_at, start_with_servers};
 
 /// A running simulation of a scenario.

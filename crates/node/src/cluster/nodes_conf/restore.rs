@@ -72,11 +72,7 @@ impl Cluster {
         if line.flags.any(NodeFlags::HANDSHAKE) {
             self.view.peer_mut(node).details_mut().ctime = now;
         }
-        // A node without an address counts as failed, even if an older version wrote the file (DV-34).
-        if line.flags.any(NodeFlags::NOADDR) && self.has(Change::ResetNodeHasFailed) {
-            self.view.set_flags(node, NodeFlags::FAIL, true);
-        }
-        if self.has_failed(node) {
+        if line.flags.any(NodeFlags::FAIL) {
             self.view.peer_mut(node).details_mut().fail_time = now;
         }
         if let Some(master) = line.master {

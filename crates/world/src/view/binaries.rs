@@ -3,9 +3,9 @@
 use rcsim_observe::Place;
 use rcsim_observe::binaries::BinaryReport;
 
-use super::{RunningBinary, ServerError};
 use crate::host::Hosts;
 use crate::io::{Io, host_of};
+use crate::servers::{RunningBinary, ServerError};
 
 /// The server binaries of a run, as they are now.
 #[derive(Clone, Copy, Debug)]
