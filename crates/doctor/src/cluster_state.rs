@@ -292,7 +292,7 @@ impl ClusterState {
     }
 
     /// Whether the nodes may hide keys in slots that they do not own, so that `--cluster fix` gives these slots to other
-    /// masters. Redis 8.8 does; the simulated versions do not.
+    /// masters (DV-120).
     pub(crate) fn may_hide_keys(&self) -> bool {
         let mut versions = self.views.iter().filter_map(|view| view.info.version);
         self.version().is_none() || versions.any(|version| version.has(Change::ForeignKeysMayBeHidden))

@@ -260,7 +260,7 @@ impl Sequence {
         lines.iter().map(|line| Command::new(line.split(' '))).collect()
     }
 
-    /// What stands in the place of a word: one word, or for a place or a filter two.
+    /// The arguments that replace a word of a form: one, or two for a geographic position or a filter.
     fn words(&mut self, word: &str) -> Vec<Vec<u8>> {
         let phrases = if word == "geo-place" { Some(GEO_PLACES) } else { forms::later::replacements(word) };
         let Some(phrases) = phrases else { return vec![self.word(word)] };
