@@ -14,6 +14,8 @@ mod socket;
 
 pub use error::BinaryError;
 pub use file::{DATA_DIRECTORY, FileAnswer, FileError, FileId, FileRequest, OpenMode, RequestId};
-pub use process::{Binary, BinaryProcess, Clock, Exit, Identity, Input, Launch, Output, Task, Wait};
+pub use process::{
+    Binary, BinaryProcess, Clock, Exit, Identity, Input, Launch, LoopStep, Output, Task, Wait,
+};
 pub use query::Query;
 pub use socket::{SocketError, SocketId};

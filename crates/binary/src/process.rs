@@ -43,6 +43,8 @@ pub struct Launch {
     pub seed: u64,
     /// Whether to keep all inputs, which [`BinaryProcess::replay`] needs.
     pub keeps_inputs: bool,
+    /// Whether the outputs include [`Output::Step`]. This does not change the run.
+    pub reports_steps: bool,
 }
 
 /// A server process with its threads and forked children. It only runs inside [`BinaryProcess::run`], and dropping it
@@ -177,8 +179,29 @@ pub enum Output {
     },
     /// Writes to standard output or standard error; not always whole lines.
     Log(Vec<u8>),
+    /// A step of the event loop that has no other output; only with [`Launch::reports_steps`].
+    Step(LoopStep),
     /// The server has ended, and its children with it. This is the last output.
     Exit(Exit),
+}
+
+/// A step of a server's event loop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LoopStep {
+    /// The server has accepted a connection.
+    Accepted(SocketId),
+    /// The server has learned that a connection that it opened is established.
+    Connected(SocketId),
+    /// The server has learned that a connection has ended or failed.
+    Lost(SocketId),
+    /// The server has closed a connection. [`Output::Close`] follows when no forked child holds it either.
+    Closed(SocketId),
+    /// The server has read its memory use, as it does once in each cron tick that runs the cluster cron, and at
+    /// intervals while it loads data.
+    MemoryRead,
+    /// The server has ended an iteration. [`BinaryProcess::run`] returns after this step, so that queries see the state
+    /// between two iterations; the caller must run the process again at the same time.
+    Polls,
 }
 
 /// The way in which a server ended.

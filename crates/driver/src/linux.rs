@@ -65,6 +65,7 @@ fn print_version(executable: &Arc<Executable>) -> Result<String, BinaryError> {
         arguments: vec!["--version".to_owned()],
         seed: 0,
         keeps_inputs: false,
+        reports_steps: false,
     };
     let mut server = Server::start(executable, "redis-server", launch)?;
     let (mut text, mut outputs) = (Vec::new(), Vec::new());

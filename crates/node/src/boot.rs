@@ -7,12 +7,12 @@
 mod formed;
 mod recorded;
 
-use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
-use rcsim_protocol::{Behaviour, NodeFlags, NodeId, Offset, ReplicationId, Rule, Settings};
+use rcsim_protocol::{Behaviour, Offset, ReplicationId, Settings};
 
-use crate::cluster::nodes_conf::{CorruptConfig, Damage, SavedConfig, check_fields, parse};
+use crate::cluster::Cluster;
+use crate::cluster::nodes_conf::{self, CorruptConfig, SavedConfig};
 use crate::context::Context;
 use crate::data::persistence::{DataDamage, Files, Source};
 use crate::node::Node;
@@ -85,23 +85,10 @@ impl Node {
     ///
     /// nodes.conf is corrupt.
     pub fn boot(boot: Boot, cx: &mut Context<'_>) -> Result<Node, BootError> {
-        let (settings, behaviour) =
-            (effective_settings(boot.settings, boot.port, boot.cport), boot.behaviour);
-        let saved = boot.config.filter(|text| !text.is_empty());
-        let saved = saved.map(|text| parse_nodes_conf(&text, behaviour)).transpose()?;
-        let fresh = saved.is_none();
-        let mut node = Node::from_config(settings, behaviour, saved.as_ref(), cx);
-        if fresh {
-            // The file is saved before the ports are set, so its first version has the address `:0@0` (HS-10).
-            node.cluster.save_config(true, cx);
-        }
-        node.cluster.apply_configured_ports(cx);
-        if node.cluster.announces_ip() {
-            node.cluster.apply_configured_ip(cx);
-        }
-        node.cluster.apply_configured_no_failover();
-        node.cluster.shuffle(cx.chance);
-        cx.emit(Event::Started { node: node.me(), fresh });
+        let settings = effective_settings(boot.settings, boot.port, boot.cport);
+        let saved = nodes_conf::load(boot.config.as_deref(), boot.behaviour)?;
+        let mut node = Node::from_config(settings, boot.behaviour, saved.as_ref(), cx);
+        node.cluster.start(saved.is_none(), cx);
         node.server.load_acl_file_at_startup(boot.files.get(&node.settings.aclfile));
         if let Some(found) = node.data.start_loading(&boot.files, node.cluster.am_master(), cx).transpose() {
             node.install_loaded_data(found, cx);
@@ -159,36 +146,12 @@ impl Node {
         saved: Option<&SavedConfig>,
         cx: &mut Context<'_>,
     ) -> Node {
-        let (id, flags) = match saved {
-            Some(saved) => {
-                let myself = saved.nodes.iter().find(|node| node.flags.any(NodeFlags::MYSELF));
-                (myself.expect("the file was checked for the flag myself").id, NodeFlags::NONE)
-            }
-            None => (NodeId::from_random(cx.chance.id_bits()), NodeFlags::MYSELF | NodeFlags::MASTER),
-        };
-        let me = cx.registry.node(id);
+        let (me, flags) = Cluster::find_or_pick_identity(saved, cx);
         let replication_id = ReplicationId::from_random(cx.chance.id_bits());
         let mut node = Node::new(settings, behaviour, me, flags, replication_id, cx.now_ms);
-        match saved {
-            Some(saved) => node.cluster.restore_from_config(saved, cx),
-            None => node.cluster.start_new_shard(cx),
-        }
-        node.cluster.generate_secret(cx);
+        node.cluster.fill_table(saved, cx);
         node
     }
-}
-
-/// Checks and parses a nodes.conf. Empty lines and trailing zero bytes are allowed (NC-5).
-fn parse_nodes_conf(text: &[u8], behaviour: Behaviour) -> Result<SavedConfig, CorruptConfig> {
-    if !behaviour.keeps(Rule::BlankLinesAreSkipped) {
-        let body = text.strip_suffix(b"\n").unwrap_or(text);
-        let blank = body.split(|byte| *byte == b'\n').position(|line| line.is_empty() || line.contains(&0));
-        if let Some(index) = blank {
-            return Err(CorruptConfig { line: Some(index as u32 + 1), damage: Damage::Blanks });
-        }
-    }
-    check_fields(text, behaviour.version)?;
-    parse(text)
 }
 
 /// Returns the settings with cluster mode enabled and the given ports.

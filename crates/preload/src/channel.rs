@@ -67,6 +67,8 @@ pub struct Mailbox {
     pub setup: Setup,
     /// Not 0 if the main thread is to answer [`query::NODE_FLAGS`] before each `epoll_wait`.
     pub wants_node_flags: u64,
+    /// Not 0 if the process makes the calls [`request::MEMORY_READ`] and [`request::POLLS`].
+    pub reports_steps: u64,
     /// The epoll descriptor to which [`Shortcut::WATCHED`] refers.
     pub poller: u64,
     /// The number of valid entries in `shortcuts`.
@@ -304,6 +306,10 @@ pub mod request {
     pub const NODE_FLAGS: i64 = -8;
     /// The C library runs code of the vDSO that the library cannot emulate.
     pub const REAL_CLOCK: i64 = -9;
+    /// The server opens `/proc/self/stat`.
+    pub const MEMORY_READ: i64 = -10;
+    /// The main thread is about to call `epoll_wait` with the descriptor in argument 0.
+    pub const POLLS: i64 = -11;
 }
 
 /// The values of [`Order::query`].

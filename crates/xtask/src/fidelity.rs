@@ -23,12 +23,12 @@ mod traffic;
 mod versions;
 
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::{Args, ValueEnum};
 use rcsim_protocol::Version;
 use rcsim_runner::Servers;
+
+use crate::threads::map_on_threads;
 use rcsim_scenario::Span;
 
 use case::{FaultCase, Figures, MeasuredFault};
@@ -310,27 +310,7 @@ impl CaseRunner<'_> {
 
 /// Calls a function with the seeds from 1 on, on several threads, and returns the results in the order of the seeds.
 fn on_threads<T: Send>(arguments: &FidelityArguments, seeds: u64, work: impl Fn(u64) -> T + Sync) -> Vec<T> {
-    let processors = std::thread::available_parallelism().map_or(1, |count| count.get() as u64);
-    let jobs = arguments.jobs.map_or(processors, u64::from).min(seeds);
-    let next = AtomicU64::new(1);
-    let done = Mutex::new(Vec::new());
-    std::thread::scope(|scope| {
-        for _ in 0..jobs {
-            scope.spawn(|| {
-                loop {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed > seeds {
-                        return;
-                    }
-                    let result = work(seed);
-                    done.lock().expect("no thread panicked").push((seed, result));
-                }
-            });
-        }
-    });
-    let mut done = done.into_inner().expect("no thread panicked");
-    done.sort_by_key(|(seed, _)| *seed);
-    done.into_iter().map(|(_, result)| result).collect()
+    map_on_threads(arguments.jobs, &(1..=seeds).collect::<Vec<_>>(), |seed| work(*seed))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `fidelity` | compares simulated failovers, partitions and traffic with the measurements of real servers |
 //! | `differential` | compares replies of a node with those of a real server, command by command |
+//! | `lockstep` | compares the cluster protocol with a server binary, turn by turn |
 //! | `lab` | the lab as one file that needs no server |
 //! | `rules` | prints which rule is cited where |
 //! | `bench` | runs the benchmark of the command |
@@ -14,7 +15,9 @@ mod bench;
 mod differential;
 mod fidelity;
 mod lab;
+mod lockstep;
 mod rules;
+mod threads;
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -36,6 +39,8 @@ enum Chore {
     Fidelity(fidelity::FidelityArguments),
     /// Send random commands to a real redis-server 7.0.15 and to a simulated node; fails if a reply differs
     Differential(differential::DifferentialArguments),
+    /// Give the model's cluster protocol the inputs of a server binary, turn by turn; fails if they differ
+    Lockstep(lockstep::LockstepArguments),
     /// Write the lab as one file, with the simulator inside: it needs no server
     Lab(lab::LabBuildArguments),
     /// Print which rule of docs/rules is cited where
@@ -56,6 +61,7 @@ fn main() -> ExitCode {
     let done = match XtaskArguments::parse().chore {
         Chore::Fidelity(arguments) => fidelity::fidelity(&arguments),
         Chore::Differential(arguments) => differential::differential(&arguments),
+        Chore::Lockstep(arguments) => lockstep::lockstep(&arguments),
         Chore::Lab(arguments) => lab::lab(&arguments),
         Chore::Rules { check: true } => rules::check(),
         Chore::Rules { check: false } => {

@@ -20,7 +20,7 @@ mod signals;
 mod sockets;
 mod waits;
 
-use rcsim_binary::{Clock, Input, Launch, Output, SocketId};
+use rcsim_binary::{Clock, Input, Launch, LoopStep, Output, SocketId};
 
 use call::Stores;
 pub(super) use call::{Call, Calls};
@@ -42,6 +42,7 @@ pub(super) struct Kernel {
     /// The memory writes of the call that returns next.
     stores: Stores,
     outputs: Vec<Output>,
+    reports_steps: bool,
 }
 
 impl Kernel {
@@ -59,6 +60,7 @@ impl Kernel {
             event_loop: EventLoop::default(),
             stores: Stores::default(),
             outputs: Vec::new(),
+            reports_steps: launch.reports_steps,
         }
     }
 
@@ -93,6 +95,17 @@ impl Kernel {
             Input::IterationDuration(ns) => self.event_loop.set_iteration_duration(ns),
             Input::Terminate => self.signal_from_outside(libc::SIGTERM),
             Input::Continue => self.threads.interrupt_polling(),
+        }
+    }
+
+    /// Whether the last output is [`LoopStep::Polls`].
+    pub(super) fn has_just_reported_polling(&self) -> bool {
+        matches!(self.outputs.last(), Some(Output::Step(LoopStep::Polls)))
+    }
+
+    fn report(&mut self, step: LoopStep) {
+        if self.reports_steps {
+            self.outputs.push(Output::Step(step));
         }
     }
 

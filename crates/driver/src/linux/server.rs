@@ -163,6 +163,9 @@ impl State {
             self.kernel.fill_mailbox(&turn, self.processes.mailbox());
             let outcome = self.processes.resume(turn.slot);
             self.receive(turn.slot, outcome)?;
+            if self.kernel.has_just_reported_polling() {
+                return Ok(());
+            }
         }
     }
 

@@ -10,6 +10,8 @@ use rcsim_protocol::{Change, NodeFlags, NodeIx, Rule};
 use crate::cluster::{Cluster, ClusterHost, DataView};
 use crate::context::Context;
 
+/// The period of the cluster cron, in ms.
+const PERIOD_MS: i64 = 100;
 /// A random node is pinged in every tenth run of the cluster cron: once a second, unless `hz` is below 10 (CR-5, LP-8).
 const PASSES_PER_RANDOM_PING: u64 = 10;
 /// The number of nodes sampled for the random PING (CR-5).
@@ -25,13 +27,10 @@ impl Cluster {
     #[inline(always)]
     pub(crate) fn cron(&mut self, host: &mut impl ClusterHost, cx: &mut Context<'_>) {
         self.cron_iteration += 1;
-        self.maintain_links(cx);
+        self.maintain_links(host.data(), cx);
         let pings_any = self.cron_iteration.is_multiple_of(PASSES_PER_RANDOM_PING);
         if pings_any && self.keeps(Rule::RandomPing) {
             self.ping_random_node(host.data(), cx);
-        }
-        if self.has(Change::MeetIsRepeated) {
-            self.resend_meet_where_needed(host.data(), cx);
         }
         let newly_silent = self.ping_and_detect_timeouts(host.data(), cx);
         if !host.data().is_replicating() && !self.am_master() {
@@ -57,22 +56,30 @@ impl Cluster {
         }
     }
 
-    /// Counts PFAIL nodes, removes timed-out handshakes, and opens missing links (CR-2 … CR-4).
-    fn maintain_links(&mut self, cx: &mut Context<'_>) {
+    /// Counts PFAIL nodes, removes timed-out handshakes, repeats MEETs, and opens missing links (CR-2 … CR-4, DV-9).
+    fn maintain_links(&mut self, data: &impl DataView, cx: &mut Context<'_>) {
         self.pfail_count = 0;
         if self.settings.cluster_link_sendbuf_limit > 0 {
             self.drop_overfull_links(cx);
         }
-        if self.view.has_nodes_needing_cron() || !self.dialled.is_empty() {
-            self.connect_or_expire_nodes(cx);
+        let unmet = if self.has(Change::MeetIsRepeated) {
+            self.view.nodes_without_inbound_link()
+        } else {
+            Vec::new()
+        };
+        if self.view.has_nodes_needing_cron() || !unmet.is_empty() {
+            self.connect_or_expire_nodes(&unmet, data, cx);
         }
     }
 
     #[inline(never)]
-    fn connect_or_expire_nodes(&mut self, cx: &mut Context<'_>) {
-        let pause = self.node_timeout() / DIALS_PER_TIMEOUT;
-        self.dialled.retain(|_, at| cx.now_ms - *at < pause);
-        for node in self.view.nodes_needing_cron() {
+    fn connect_or_expire_nodes(&mut self, unmet: &[NodeIx], data: &impl DataView, cx: &mut Context<'_>) {
+        let mut attempts_left = self.connection_attempts_per_run();
+        let mut nodes = self.view.nodes_needing_cron();
+        // A healthy node without any link is in the list already.
+        nodes.extend(unmet.iter().filter(|node| self.view.has_link(**node)));
+        cx.chance.order_nodes(&mut nodes);
+        for node in nodes {
             let flags = self.view.flags(node);
             if flags.any(NodeFlags::MYSELF | NodeFlags::NOADDR) {
                 continue;
@@ -83,18 +90,31 @@ impl Cluster {
             if flags.any(NodeFlags::HANDSHAKE) && too_old {
                 self.delete_node(node, Departure::HandshakeTimeout, cx);
             } else if self.view.peer(node).link().is_none() {
-                self.connect_to_node(node, cx);
+                self.connect_to_node(node, &mut attempts_left, cx);
+            } else if unmet.binary_search(&node).is_ok() {
+                self.resend_meet_if_due(node, data, cx);
             }
         }
     }
 
+    /// The connection attempts that one cron run makes before it starts to skip recently dialled nodes. The number is 0 in
+    /// a cluster with fewer nodes than the node timeout has fifths of a second (DV-52).
+    fn connection_attempts_per_run(&self) -> i64 {
+        let nodes_per_run = (i64::from(self.view.len()) * PERIOD_MS).checked_div(self.node_timeout() / 2);
+        nodes_per_run.unwrap_or(0) * DIALS_PER_TIMEOUT / 2
+    }
+
     /// Opens the outbound link to a node. Some versions limit the retry rate, unless the node has a link to me (DV-52).
-    fn connect_to_node(&mut self, node: NodeIx, cx: &mut Context<'_>) {
+    fn connect_to_node(&mut self, node: NodeIx, attempts_left: &mut i64, cx: &mut Context<'_>) {
         if self.has(Change::ReconnectsArePaced) {
-            if self.dialled.contains_key(&node) && self.view.inbound_link(node).is_none() {
+            let is_recent = cx.now_ms - self.view.peer(node).details().dial_time
+                < self.node_timeout() / DIALS_PER_TIMEOUT;
+            // An attempt that goes beyond the limit ends the limit for this run, as in Valkey.
+            if *attempts_left == 0 && is_recent && self.view.inbound_link(node).is_none() {
                 return;
             }
-            self.dialled.insert(node, cx.now_ms);
+            *attempts_left -= 1;
+            self.view.peer_mut(node).details_mut().dial_time = cx.now_ms;
         }
         self.open_link(node, cx);
     }
@@ -119,7 +139,7 @@ impl Cluster {
     fn ping_random_node(&mut self, data: &impl DataView, cx: &mut Context<'_>) {
         let mut oldest: Option<(i64, NodeIx)> = None;
         for _ in 0..PING_CANDIDATES {
-            let node = self.view.pick_random_node(cx.chance);
+            let node = cx.chance.pick_ping_candidate(&self.view);
             let flags = self.view.flags(node);
             if flags.any(NodeFlags::MYSELF | NodeFlags::HANDSHAKE) || !self.view.has_link(node) {
                 continue;
@@ -148,6 +168,9 @@ impl Cluster {
         self.view.find_due_nodes(stale_before, &mut nodes);
         if let Some(replica) = self.manual_failover.replica.filter(|replica| !nodes.contains(replica)) {
             nodes.push(replica);
+        }
+        if nodes.len() > 1 {
+            cx.chance.order_nodes(&mut nodes);
         }
         if nodes.len() > 2 {
             self.view.prefetch_records(&nodes);

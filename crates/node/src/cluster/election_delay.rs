@@ -27,12 +27,13 @@ impl Cluster {
     pub(super) fn schedule_election(&mut self, master: NodeIx, data: &impl DataView, cx: &mut Context<'_>) {
         let unit = self.base_election_delay_ms();
         let fixed = if self.keeps(Rule::FixedDelay) { unit } else { 0 };
-        let random = if self.keeps(Rule::RandomDelay) { cx.chance.below(unit.max(1) as u32) } else { 0 };
         let offset = data.replica_offset();
         let no_data = self.has(Change::NoDataWaits) && offset == Offset::ZERO;
         let mut ranks = self.compute_ranks(master, data, cx.registry);
-        let mut delay_ms =
-            fixed + i64::from(random) + self.rank_delay_ms(ranks) + if no_data { NO_DATA_MS } else { 0 };
+        let mut delay_ms = fixed + self.rank_delay_ms(ranks) + if no_data { NO_DATA_MS } else { 0 };
+        if self.keeps(Rule::RandomDelay) {
+            delay_ms += i64::from(cx.chance.pick_election_jitter_ms(delay_ms, unit.max(1) as u32));
+        }
         let at_once = self.may_start_election_at_once(master, ranks, data);
         if self.manual_failover.in_progress() {
             (ranks, delay_ms) = (Ranks { own: 0, failed_masters: 0 }, 0);

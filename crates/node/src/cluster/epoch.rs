@@ -68,7 +68,7 @@ impl Cluster {
         };
         self.current_epoch = self.current_epoch.max(next);
         self.set_config_epoch(next, EpochCause::Collision, cx);
-        if self.has(Change::RolesAreAnnounced) {
+        if self.has(Change::SavesWaitForTurnEnd) {
             self.deferred.save_durably();
         } else {
             self.save_config(true, cx);

@@ -11,7 +11,7 @@ use rcsim_protocol::{Change, NodeFlags, NodeId, NodeIx, Registry, Version};
 
 use super::link::LinkId;
 use crate::cluster::Cluster;
-use crate::context::Context;
+use crate::context::{Context, IdPurpose};
 
 impl Cluster {
     /// Builds the extensions for an outgoing heartbeat; `None` in Redis 7.0.
@@ -19,7 +19,7 @@ impl Cluster {
         if !self.has(Change::ShardIds) {
             return None;
         }
-        let now = self.clock.cached_s();
+        let now = self.cached_clock().cached_s();
         let banned = self.banned.iter().filter(|(_, until)| **until > now);
         let forgotten = banned.map(|(id, until)| (*id, (until - now) as u64)).collect();
         let (shard, names) = (self.shards.of(self.me()), self.names.clone());
@@ -85,7 +85,7 @@ impl Cluster {
     /// (DV-2).
     pub(crate) fn generate_secret(&mut self, cx: &mut Context<'_>) {
         if self.has(Change::ClustersShareSecret) {
-            self.secret = Some(NodeId::from_random(cx.chance.id_bits()));
+            self.secret = Some(cx.chance.pick_id(IdPurpose::Secret));
         }
     }
 

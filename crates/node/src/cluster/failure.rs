@@ -30,7 +30,7 @@ impl Cluster {
             return;
         }
         let time = match self.has(Change::ReportsEndOnSeconds) {
-            true => (cx.now_ms + 999) / 1000 * 1000,
+            true => (cx.now_ms / 1000 + 1) * 1000,
             false => cx.now_ms,
         };
         if self.has(Change::ReportsComeFromVoters)
@@ -70,7 +70,9 @@ impl Cluster {
     /// Counts the failure reports about a node. First drops expired reports (FD-4), and in Valkey 8.1 also reports from
     /// nodes that no longer vote (DV-5).
     pub(super) fn count_failure_reports(&mut self, subject: NodeIx) -> u32 {
-        let oldest = self.clock.now_ms - VALIDITY * self.node_timeout();
+        // Versions that round the time of a report drop it already when it has exactly the maximum age (DV-33).
+        let max_age = VALIDITY * self.node_timeout() - i64::from(self.has(Change::ReportsEndOnSeconds));
+        let oldest = self.clock.now_ms - max_age;
         let (expire, only_voters) = (
             self.keeps(Rule::ReportsExpire),
             self.has(Change::DemotedReportersAreDropped) && self.keeps(Rule::MastersReport),
@@ -177,6 +179,10 @@ impl Cluster {
             return;
         };
         self.view.set_flags(node, NodeFlags::FAIL, false);
+        if self.has(Change::BestReplicaStandsNow) && self.my_master() == Some(node) {
+            // Valkey clears this flag on the master's record instead of its own (DV-18).
+            self.view.set_flags(node, NodeFlags::MASTER_FAILED, false);
+        }
         self.deferred.save();
         self.deferred.update_state = true;
         cx.emit(Event::FailCleared { subject: node, why });

@@ -1,25 +1,24 @@
-//! The cluster protocol without nodes: a fake host, and a network of members that tests can steer.
+//! The cluster protocol without nodes: a network of members that tests can steer.
 //!
 //! Messages arrive in order and without delay, and every disk write succeeds. Cloning the network forks the run.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use rcsim_observe::Event;
-use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::{Body, Message};
 use rcsim_protocol::{
     Behaviour, Command, Epoch, NodeAddress, NodeFlags, NodeId, NodeIx, Offset, Registry, Settings, Slot,
     SlotSet, Version,
 };
 
+use super::Cluster;
+pub(crate) use super::bare_host::{Action, BareHost};
 use super::formed::{FORMED_FOR_MS, FormedMember, FormedTable};
 use super::link::LinkId;
-use super::{Cluster, ClusterHost, DataView, Resync};
 use crate::clock::Clock;
 use crate::context::{Chance, Context};
-use crate::data::keyspace::{Bytes, Keyspace};
 use crate::effect::{Effect, Effects};
 use crate::text::arguments::ReplyResult;
 
@@ -35,132 +34,6 @@ pub(crate) const MASTERS: [NodeIx; 3] = [NodeIx(0), NodeIx(1), NodeIx(2)];
 pub(crate) const REPLICAS: [NodeIx; 3] = [NodeIx(3), NodeIx(4), NodeIx(5)];
 /// The second replica of the first master.
 pub(crate) const SIBLING: NodeIx = NodeIx(6);
-
-/// A call of the protocol to its host.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Action {
-    StartReplication(SocketAddr),
-    SwitchMaster(Option<SocketAddr>, Resync),
-    StopReplication,
-    DeleteSlots(Vec<Slot>),
-    DeleteAllKeys,
-    PauseWrites { until_ms: i64 },
-    ResumeWrites,
-    Publish { channel: Bytes, message: Bytes },
-    Exit(ExitCause),
-}
-
-/// A host without keys, clients or slot migrations. It records the calls that it gets.
-#[derive(Clone, Debug)]
-pub(crate) struct FakeHost {
-    pub(crate) offset: Offset,
-    pub(crate) master_silence_s: i64,
-    pub(crate) actions: Vec<Action>,
-    is_replicating: bool,
-    keyspace: Keyspace,
-}
-
-impl DataView for FakeHost {
-    fn keyspace(&self) -> &Keyspace {
-        &self.keyspace
-    }
-
-    fn master_offset(&self) -> Offset {
-        self.offset
-    }
-
-    fn replica_offset(&self) -> Offset {
-        self.offset
-    }
-
-    fn is_replicating(&self) -> bool {
-        self.is_replicating
-    }
-
-    fn master_silence_s(&self) -> i64 {
-        self.master_silence_s
-    }
-}
-
-impl ClusterHost for FakeHost {
-    fn data(&self) -> &impl DataView {
-        self
-    }
-
-    fn start_replication(&mut self, master: SocketAddr, _: &mut Context<'_>) {
-        self.is_replicating = true;
-        self.actions.push(Action::StartReplication(master));
-    }
-
-    fn switch_master(
-        &mut self,
-        master: Option<SocketAddr>,
-        resync: Resync,
-        _: &Cluster,
-        _: &mut Context<'_>,
-    ) {
-        self.is_replicating = master.is_some();
-        self.actions.push(Action::SwitchMaster(master, resync));
-    }
-
-    fn stop_replication(&mut self, _: &Cluster, _: &mut Context<'_>) {
-        if std::mem::take(&mut self.is_replicating) {
-            self.actions.push(Action::StopReplication);
-        }
-    }
-
-    fn delete_slots(&mut self, slots: &[Slot], _: &mut Context<'_>) {
-        if !slots.is_empty() {
-            self.actions.push(Action::DeleteSlots(slots.to_vec()));
-        }
-    }
-
-    fn would_propagate_while_paused(&self) -> bool {
-        false
-    }
-
-    fn delete_all_keys(&mut self, _: &mut Context<'_>) {
-        self.actions.push(Action::DeleteAllKeys);
-    }
-
-    fn pause_writes(&mut self, until_ms: i64) {
-        self.actions.push(Action::PauseWrites { until_ms });
-    }
-
-    fn resume_writes(&mut self) {
-        self.actions.push(Action::ResumeWrites);
-    }
-
-    fn publish(&mut self, channel: &Bytes, message: &Bytes, _: &Cluster, _: &mut Context<'_>) {
-        self.actions.push(Action::Publish { channel: channel.clone(), message: message.clone() });
-    }
-
-    fn publish_in_shard(
-        &mut self,
-        channel: &Bytes,
-        message: &Bytes,
-        cluster: &Cluster,
-        cx: &mut Context<'_>,
-    ) {
-        self.publish(channel, message, cluster, cx);
-    }
-
-    fn count_slot_migrations(&self) -> usize {
-        0
-    }
-
-    fn slots_granted_to(&self, _: NodeIx) -> SlotSet {
-        SlotSet::empty()
-    }
-
-    fn review_slot_migrations(&mut self, _: &Cluster, _: &mut Context<'_>) {}
-
-    fn tick_slot_migrations(&mut self, _: bool, _: &Cluster, _: &mut Context<'_>) {}
-
-    fn exit(&mut self, why: ExitCause, _: &mut Context<'_>) {
-        self.actions.push(Action::Exit(why));
-    }
-}
 
 /// Random numbers that repeat in every clone.
 #[derive(Clone, Debug, Default)]
@@ -181,7 +54,7 @@ impl Chance for Counter {
 #[derive(Clone, Debug)]
 pub(crate) struct Member {
     pub(crate) cluster: Cluster,
-    pub(crate) host: FakeHost,
+    pub(crate) host: BareHost,
     /// A stopped member runs no cron and refuses connections. Messages to it are lost.
     pub(crate) is_stopped: bool,
     /// All effects of the member so far.
@@ -230,14 +103,8 @@ impl Network {
             let mut cluster = Cluster::new(Arc::clone(&settings), behaviour, clock, me, NodeFlags::MYSELF);
             cluster.add_members_of_running_cluster(&table, Epoch(3), OFFSET, cx);
             cluster.mark_long_running(START_MS - FORMED_FOR_MS, 0, cx);
-            let (is_replicating, keyspace) = (!cluster.am_master(), Keyspace::default());
-            let host = FakeHost {
-                offset: OFFSET,
-                master_silence_s: 0,
-                actions: Vec::new(),
-                is_replicating,
-                keyspace,
-            };
+            let host =
+                BareHost { offset: OFFSET, is_replicating: !cluster.am_master(), ..BareHost::default() };
             Member { cluster, host, is_stopped: false, effects: Vec::new() }
         };
         let mut members: Vec<Member> = all_members().map(member).collect();
@@ -268,7 +135,7 @@ impl Network {
     pub(crate) fn turn(
         &mut self,
         node: NodeIx,
-        step: impl FnOnce(&mut Cluster, &mut FakeHost, &mut Context<'_>),
+        step: impl FnOnce(&mut Cluster, &mut BareHost, &mut Context<'_>),
     ) -> Vec<Event> {
         let Network { members, registry, chance, now_ms, in_flight, .. } = self;
         let Member { cluster, host, effects, .. } = &mut members[node.index()];

@@ -8,6 +8,7 @@ use rcsim_observe::reason::{AddressSource, Arrival, LinkDown};
 use rcsim_protocol::bus::{Gossip, GossipEntries};
 use rcsim_protocol::{Card, Change, NodeFlags, NodeIx, Registry, Rule};
 
+use super::link::LinkId;
 use crate::cluster::{Cluster, DataView};
 use crate::context::Context;
 use crate::drafts::{Drafts, Mentions};
@@ -20,10 +21,10 @@ const UNSPEAKABLE: NodeFlags = NodeFlags(NodeFlags::HANDSHAKE.0 | NodeFlags::NOA
 pub(super) const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
 
 impl Cluster {
-    /// Writes a heartbeat's gossip section: randomly picked nodes, then all PFAIL nodes (GS-1 … GS-7). `to` is the
-    /// receiver, in versions that leave it out.
+    /// Writes the gossip section of a heartbeat for `link`: randomly picked nodes, then all PFAIL nodes (GS-1 … GS-7).
     #[inline(never)]
-    pub(super) fn write_gossip(&mut self, gossip: &mut Gossip, to: Option<NodeIx>, cx: &mut Context<'_>) {
+    pub(super) fn write_gossip(&mut self, gossip: &mut Gossip, link: LinkId, cx: &mut Context<'_>) {
+        let to = self.has(Change::NoGossipAboutReceiver).then(|| self.links.get(link)?.node).flatten();
         let Drafts { mentions, drawn, .. } = &mut cx.effects.drafts;
         self.view.begin_gossip_section(gossip, mentions);
         if let Some(to) = to.filter(|to| self.view.knows(*to)) {
@@ -42,8 +43,8 @@ impl Cluster {
         }
         while draws > 0 && fresh > 0 && gossip.len() < wanted {
             let batch = &mut drawn[..draws.min(wanted - gossip.len())];
+            cx.chance.pick_gossip_candidates(&self.view, link, draws == 3 * wanted, batch);
             draws -= batch.len();
-            self.view.pick_random_nodes(batch, cx.chance);
             let mut left = &*batch;
             while fresh > 0 && !left.is_empty() {
                 // Each pick uses up at most one candidate, so taking `fresh` picks at once cannot overshoot.
@@ -160,7 +161,7 @@ impl Cluster {
     /// The latest gossiped PONG time that is believed, in Unix ms; later times lie too far in the future (GS-9).
     fn max_credible_pong_ms(&self) -> i64 {
         if self.keeps(Rule::NoPongOfTheFuture) {
-            self.clock.cached_ms + FUTURE_TOLERANCE_MS
+            self.cached_clock().cached_ms + FUTURE_TOLERANCE_MS
         } else {
             i64::MAX
         }
@@ -202,7 +203,8 @@ impl Cluster {
         }
         // Live failure reports keep a gossiped PONG time from being adopted (FD-4), and in some versions my own flags
         // do (DV-101).
-        let needs_own_pong = self.has(Change::SilentNodesNeedOwnPong) && self.view.flags(node).any(SILENT);
+        let needs_own_pong = self.has(Change::SilentNodesNeedOwnPong)
+            && self.view.flags(node).any(SILENT | NodeFlags::MEET | NodeFlags::HANDSHAKE);
         if !silent
             && !needs_own_pong
             && self.view.peer(node).ping_sent() == 0
@@ -247,6 +249,7 @@ impl Cluster {
             return self.start_handshake(address, cx);
         }
         self.view.insert(card.node, card.flags, card.address, cx.now_ms);
+        self.note_creation_time(card.node, cx.now_ms);
         self.assign_provisional_shard(card.node, cx.registry);
         cx.emit(Event::NodeAdded { node: card.node, how: Arrival::Gossip });
     }

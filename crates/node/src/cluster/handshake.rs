@@ -10,8 +10,9 @@ use rcsim_protocol::bus::{Body, Header, Message};
 use rcsim_protocol::{Change, NodeAddress, NodeFlags, NodeHost, NodeId, NodeIx, Rule};
 
 use super::link::LinkId;
+use super::view::PeerDetails;
 use crate::cluster::{Cluster, ClusterHost, DataView, Resync};
-use crate::context::Context;
+use crate::context::{Context, IdPurpose};
 
 /// The lower bound of the handshake timeout, in ms (HS-8).
 const MIN_HANDSHAKE_MS: i64 = 1000;
@@ -37,7 +38,7 @@ impl Cluster {
         self.slots.rename(temporary, node);
         self.shards.rename(temporary, node);
         self.links.rename(temporary, node);
-        self.view.set_flags(node, NodeFlags::HANDSHAKE | NodeFlags::MEET, false);
+        self.view.set_flags(node, NodeFlags::HANDSHAKE, false);
         self.view.set_flags(node, header.flags & (NodeFlags::MASTER | NodeFlags::SLAVE), true);
         self.deferred.save();
         cx.emit(Event::HandshakeCompleted { temporary, node });
@@ -97,28 +98,35 @@ impl Cluster {
         }
     }
 
-    /// Sends another MEET to each reachable node that has not connected to me within the handshake timeout, because it
+    /// Sends another MEET to a reachable node without a link to me, once the handshake timeout has passed, because the node
     /// may not know me (DV-9).
-    #[inline(never)]
-    pub(super) fn resend_meet_where_needed(&mut self, data: &impl DataView, cx: &mut Context<'_>) {
-        let unmet = self.view.nodes_without_inbound_link();
-        self.unmet_since.retain(|node, _| unmet.binary_search(node).is_ok());
-        for node in unmet {
-            let since = *self.unmet_since.entry(node).or_insert(cx.now_ms);
-            if cx.now_ms - since > self.handshake_timeout()
-                && let Some(link) = self.view.peer(node).link()
-            {
-                self.unmet_since.insert(node, cx.now_ms);
-                self.send_ping_or_meet(node, link, true, data, cx);
-            }
+    pub(super) fn resend_meet_if_due(&mut self, node: NodeIx, data: &impl DataView, cx: &mut Context<'_>) {
+        let peer = self.view.peer(node);
+        let PeerDetails { ctime, inbound_lost_time, meet_sent, .. } = *peer.details();
+        let since = if inbound_lost_time == 0 { ctime } else { inbound_lost_time };
+        // The flag for short module messages doubles as the sign that a node understands a repeated MEET.
+        let is_understood =
+            !self.has(Change::MeetNeedsCapability) || self.view.flags(node).any(NodeFlags::LIGHT_MODULE);
+        if cx.now_ms - since.max(meet_sent) > self.handshake_timeout()
+            && is_understood
+            && let Some(link) = peer.link()
+        {
+            self.view.set_flags(node, NodeFlags::MEET, true);
+            self.send_ping_or_meet(node, link, true, data, cx);
         }
     }
 
-    /// Handles a MEET from a known node. The node has no link from me, so I close my old link and the cron reconnects
-    /// (DV-9).
+    /// Records when a node was added to the table, in versions that read this time after the handshake (DV-9).
+    pub(super) fn note_creation_time(&mut self, node: NodeIx, now_ms: i64) {
+        if self.has(Change::MeetIsRepeated) {
+            self.view.peer_mut(node).details_mut().ctime = now_ms;
+        }
+    }
+
+    /// Handles a MEET from a known node. The node has no link from me, so I close my link and the cron reconnects, unless
+    /// I have only just learned of the node (DV-9).
     pub(super) fn process_meet_from_known_node(&mut self, node: NodeIx, cx: &mut Context<'_>) {
-        let link = self.view.peer(node).link().and_then(|link| self.links.get(link));
-        let is_old = link.is_some_and(|link| cx.now_ms - link.ctime > self.handshake_timeout());
+        let is_old = cx.now_ms - self.view.peer(node).details().ctime > self.handshake_timeout();
         if is_old && self.has(Change::MeetIsRepeated) {
             self.free_outbound_link(node, LinkDown::MetAgain, cx);
         }
@@ -148,7 +156,7 @@ impl Cluster {
         how: Arrival,
         cx: &mut Context<'_>,
     ) -> NodeIx {
-        let temporary = cx.registry.node(NodeId::from_random(cx.chance.id_bits()));
+        let temporary = cx.registry.node(cx.chance.pick_id(IdPurpose::Handshake(address)));
         let address = cx.registry.address(address);
         self.view.insert(temporary, flags, address, cx.now_ms);
         self.assign_provisional_shard(temporary, cx.registry);
@@ -266,7 +274,7 @@ impl Cluster {
     }
 
     fn remove_expired_bans(&mut self) {
-        let now = self.clock.cached_s();
+        let now = self.cached_clock().cached_s();
         self.banned.retain(|_, until| *until >= now);
     }
 }

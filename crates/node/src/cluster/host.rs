@@ -1,6 +1,6 @@
 //! Everything that the cluster protocol needs from the rest of the node.
 //!
-//! The node implements both traits in `hosts/cluster.rs`; unit tests use a fake. Calls are synchronous, so the host's
+//! The node implements both traits in `hosts/cluster.rs`; `standalone` has a host without keys. Calls are synchronous, so the host's
 //! effects appear between the protocol's own, in program order.
 
 use std::net::SocketAddr;
@@ -10,12 +10,18 @@ use rcsim_protocol::{NodeIx, Offset, Slot, SlotSet};
 
 use crate::cluster::Cluster;
 use crate::context::Context;
-use crate::data::keyspace::{Bytes, Keyspace};
+use crate::data::keyspace::Bytes;
 
 /// Read access to the node's keys and replication state.
 pub(crate) trait DataView {
-    /// The node's keys.
-    fn keyspace(&self) -> &Keyspace;
+    /// Whether the node has any key.
+    fn has_keys(&self) -> bool;
+    /// The number of keys in a slot.
+    fn count_keys_in_slot(&self, slot: Slot) -> usize;
+    /// The keys in a slot.
+    fn keys_in_slot(&self, slot: Slot) -> impl Iterator<Item = &Bytes>;
+    /// The slots from `first` to `last` that have keys, in ascending order.
+    fn slots_with_keys(&self, first: Slot, last: Slot) -> impl Iterator<Item = Slot>;
     /// The replication offset that the node reports as a master (`master_repl_offset`).
     fn master_offset(&self) -> Offset;
     /// The offset that the node has applied as a replica; zero until its first sync has ended.

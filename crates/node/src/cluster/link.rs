@@ -225,6 +225,9 @@ impl Cluster {
         }
         if self.view.inbound_link(node) == Some(id) {
             self.view.set_inbound_link(node, None);
+            if self.has(Change::MeetIsRepeated) {
+                self.view.peer_mut(node).details_mut().inbound_lost_time = cx.now_ms;
+            }
         }
         // A refused connect is retried every 100 ms (CR-4), so an event for each would flood the run.
         if why != LinkDown::ConnectFailed {

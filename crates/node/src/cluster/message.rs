@@ -161,10 +161,12 @@ impl Cluster {
         cx: &mut Context<'_>,
     ) {
         let kind = if meet { MessageKind::Meet } else { MessageKind::Ping };
-        let message = self.build_heartbeat(kind, link, data, cx);
-        if !meet {
-            self.view.set_ping_sent(node, cx.now_ms);
+        // Gossip about the receiver already shows this PING.
+        match meet {
+            true => self.view.peer_mut(node).details_mut().meet_sent = cx.now_ms,
+            false => self.view.set_ping_sent(node, cx.now_ms),
         }
+        let message = self.build_heartbeat(kind, link, data, cx);
         self.send(link, message, cx);
     }
 
@@ -201,8 +203,7 @@ impl Cluster {
         let says_more = self.has(Change::ShardIds) || self.heartbeats.has_hostname;
         let has_more = heartbeat.hostname.is_some() || heartbeat.extensions.is_some();
         let extensions = (says_more || has_more) && self.write_extensions(link, heartbeat);
-        let to = self.has(Change::NoGossipAboutReceiver).then(|| self.links.get(link)?.node).flatten();
-        self.write_gossip(&mut heartbeat.gossip, to, cx);
+        self.write_gossip(&mut heartbeat.gossip, link, cx);
         *header = Header { extensions, ..self.build_header(data, cx) };
         message
     }

@@ -13,15 +13,17 @@
 //! | `manual_failover`, `replica_migration` | CLUSTER FAILOVER; moving a spare replica to an orphaned master |
 //! | `shards`, `extensions` | shard IDs; the heartbeat extensions of later versions |
 //! | `slots`, `open_slots`, `migrated_slots` | slot owners; migrating and importing slots; the end of an atomic migration |
-//! | `nodes_conf` | writing and parsing nodes.conf |
+//! | `start`, `nodes_conf` | the start of a process; writing and parsing nodes.conf |
 //! | `cron`, `before_sleep` | the work of every 100 ms; the work deferred to the end of a turn |
 //! | `commands` | the subcommands of CLUSTER |
 //! | `formed` | the node table of a cluster that is already running when the simulation begins |
-//! | `fake`, `tests` | a fake host and network; the unit tests that run on them |
+//! | `standalone`, `bare_host` | the protocol without the rest of a node; its host |
+//! | `fake`, `tests` | a fake network; the unit tests that run on it |
 //!
 //! The protocol runs without a `Node`. A method that reads keys or offsets gets a [`DataView`], and a method that acts
 //! on other parts gets a [`ClusterHost`]. In comments, "I" and "my" mean this node, as `myself` does in Redis.
 
+mod bare_host;
 mod before_sleep;
 mod commands;
 mod cron;
@@ -49,6 +51,8 @@ mod replica_migration;
 mod routine;
 mod shards;
 mod slots;
+pub mod standalone;
+mod start;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -136,11 +140,6 @@ pub(crate) struct Cluster {
     secret: Option<NodeId>,
     /// My node name, client address and availability zone, if the settings have any (DV-109).
     names: Option<Arc<AnnouncedNames>>,
-    /// Nodes without an inbound link, each with the time since when I have waited for one, in Unix ms. A repeated MEET
-    /// restarts the wait (DV-9).
-    unmet_since: LiteMap<NodeIx, i64>,
-    /// The time of each recent connection attempt, in Unix ms, to limit the retry rate (DV-52).
-    dialled: LiteMap<NodeIx, i64>,
 }
 
 impl Cluster {
@@ -182,8 +181,6 @@ impl Cluster {
             lost_slots: None,
             shards: Shards::default(),
             secret: None,
-            unmet_since: LiteMap::new(),
-            dialled: LiteMap::new(),
             dropped_kind: None,
         }
     }
@@ -365,6 +362,13 @@ impl Cluster {
     /// The node timeout in ms (CF-3).
     fn node_timeout(&self) -> i64 {
         self.settings.cluster_node_timeout
+    }
+
+    /// The clock with the time that this version has cached (CK-2, DV-124).
+    #[inline]
+    fn cached_clock(&self) -> Clock {
+        let is_fresh = self.has(Change::TimeIsCachedEachTurn);
+        Clock { cached_ms: if is_fresh { self.clock.now_ms } else { self.clock.cached_ms }, ..self.clock }
     }
 
     /// Whether I am a master.

@@ -24,7 +24,8 @@ impl Cluster {
             self.apply_configured_ip(cx);
         }
         let has_new_names = self.names != AnnouncedNames::from_settings(before, self.behaviour.version);
-        if has_new_names || self.settings.cluster_announce_hostname != before.cluster_announce_hostname {
+        let has_new_hostname = self.settings.cluster_announce_hostname != before.cluster_announce_hostname;
+        if has_new_names || (has_new_hostname && self.has(Change::HostnamesAreSaved)) {
             self.deferred.save();
         }
     }

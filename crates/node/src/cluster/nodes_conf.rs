@@ -12,10 +12,9 @@ mod restore;
 use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
 
-use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx, Registry, Rule, Slot};
+use rcsim_protocol::{Behaviour, Change, Epoch, NodeFlags, NodeIx, Registry, Rule, Slot};
 
 pub use corrupt::{CorruptConfig, Damage};
-pub(crate) use fields::check_fields;
 pub use formed::{FormedFile, FormedLines};
 pub use parse::{SavedConfig, SavedNode, parse};
 
@@ -27,6 +26,21 @@ use crate::effect::Effect;
 
 /// The typical length of a line in bytes, used to reserve capacity.
 const LINE_LEN: usize = 160;
+
+/// Checks and parses the nodes.conf that a process finds; `None` if the file is missing or empty. Empty lines and
+/// trailing zero bytes are allowed (NC-5).
+pub(crate) fn load(file: Option<&[u8]>, behaviour: Behaviour) -> Result<Option<SavedConfig>, CorruptConfig> {
+    let Some(text) = file.filter(|text| !text.is_empty()) else { return Ok(None) };
+    if !behaviour.keeps(Rule::BlankLinesAreSkipped) {
+        let body = text.strip_suffix(b"\n").unwrap_or(text);
+        let blank = body.split(|byte| *byte == b'\n').position(|line| line.is_empty() || line.contains(&0));
+        if let Some(index) = blank {
+            return Err(CorruptConfig { line: Some(index as u32 + 1), damage: Damage::Blanks });
+        }
+    }
+    fields::check_fields(text, behaviour.version)?;
+    parse(text).map(Some)
+}
 
 impl Cluster {
     /// The text of nodes.conf: a line for each node that is not in handshake, then the epochs (NC-2).
@@ -53,7 +67,7 @@ impl Cluster {
     }
 
     /// A node's line in nodes.conf. Later versions save more fields than CLUSTER NODES shows (DV-63).
-    fn nodes_conf_line(&self, subject: NodeIx, registry: &Registry) -> String {
+    pub(super) fn nodes_conf_line(&self, subject: NodeIx, registry: &Registry) -> String {
         NodesConfLine { cluster: self, subject, registry, is_saved: true }.to_string()
     }
 
@@ -64,20 +78,29 @@ impl Cluster {
         self.view.peer(shown).config_epoch
     }
 
-    /// Writes nodes.conf now (BS-4).
+    /// Writes nodes.conf now; a failure ends the process (BS-4).
     pub(crate) fn save_config(&mut self, fsync: bool, cx: &mut Context<'_>) {
+        let steps = self.begin_save(fsync, cx);
+        cx.effects.push(Effect::Disk(DiskRequest { job: DiskJob::Config, wait: DiskWaiter::Process, steps }));
+        self.emit_saved(fsync, cx);
+    }
+
+    /// Returns the disk steps that write nodes.conf as it is now.
+    pub(crate) fn begin_save(&mut self, fsync: bool, cx: &Context<'_>) -> Vec<DiskStep> {
         // This write replaces a deferred write. A deferred fsync flag stays set for the next write.
         self.deferred.save = false;
         let fsync = fsync && self.keeps(Rule::ConfigIsSynced);
         let file = self.settings.cluster_config_file.clone();
         let text = self.nodes_conf(cx.registry);
-        let steps = match self.has(Change::ConfigIsReplaced) {
+        match self.has(Change::ConfigIsReplaced) {
             true => replace_file_steps(file, text, fsync, cx.now_ms),
             false => overwrite_file_steps(file, text, fsync, self.keeps(Rule::CutAfterSync)),
-        };
-        let request = DiskRequest { job: DiskJob::Config, wait: DiskWaiter::Process, steps };
-        cx.effects.push(Effect::Disk(request));
-        cx.emit(rcsim_observe::Event::ConfigSaved { fsync });
+        }
+    }
+
+    /// Emits the event for the steps of [`Cluster::begin_save`].
+    pub(crate) fn emit_saved(&self, fsync: bool, cx: &mut Context<'_>) {
+        cx.emit(rcsim_observe::Event::ConfigSaved { fsync: fsync && self.keeps(Rule::ConfigIsSynced) });
     }
 }
 

@@ -28,12 +28,12 @@ impl Cluster {
     /// importing (BT-5 … BT-9). Some versions return the foreign slots instead, so that their keys are deleted (DV-15).
     pub(crate) fn verify_slots_with_keys(&mut self, data: &impl DataView, cx: &mut Context<'_>) -> Vec<Slot> {
         let mut foreign = Vec::new();
-        if !self.am_master() || data.keyspace().is_empty() {
+        if !self.am_master() || !data.has_keys() {
             return foreign;
         }
         let me = self.me();
         let mut changed = false;
-        let with_keys: Vec<Slot> = data.keyspace().slots_with_keys().collect();
+        let with_keys: Vec<Slot> = data.slots_with_keys(Slot::FIRST, Slot::LAST).collect();
         for slot in with_keys {
             match self.slots.owner(slot) {
                 Some(owner) if owner == me => {}

@@ -137,6 +137,9 @@ impl Cluster {
             }
             self.send_pong(link, host.data(), cx);
         }
+        if let Some(sender) = sender.filter(|_| self.has(Change::MeetIsRepeated)) {
+            self.view.set_flags(sender, NodeFlags::MEET, false);
+        }
         let Some(outbound) = self.check_sender_id(link, header, host, cx) else { return };
         if let Some(sender) = sender {
             self.learn_no_failover(sender, header);
@@ -228,7 +231,8 @@ impl Cluster {
         if self.raises_config_epoch(self.view.peer(sender), header) {
             self.view.peer_mut(sender).config_epoch = header.config_epoch;
             self.deferred.save_durably();
-            if self.candidacy.sent && header.config_epoch >= self.candidacy.epoch {
+            if self.candidacy.time != 0 && self.candidacy.sent && header.config_epoch >= self.candidacy.epoch
+            {
                 self.reset_election_time();
                 self.deferred.handle_failover |= self.has(Change::StaleElectionsEnd);
             }
@@ -366,7 +370,9 @@ impl Cluster {
         cx: &mut Context<'_>,
     ) {
         self.process_gossip(Some(sender), &heartbeat.gossip, data, cx);
-        self.view.set_hostname(sender, &heartbeat.hostname);
+        if self.view.set_hostname(sender, &heartbeat.hostname) && self.has(Change::HostnamesAreSaved) {
+            self.deferred.save();
+        }
         if self.has(Change::ShardIds) {
             self.learn_extensions(sender, heartbeat, cx);
         }

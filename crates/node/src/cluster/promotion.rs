@@ -46,13 +46,12 @@ impl Cluster {
         let (epoch, count) = (self.config_epoch(), slots.len() as u32);
         cx.emit(Event::Promoted { cause, old_master: Some(old_master), epoch, slots: count });
         self.update_state(cx);
-        let is_put_off = self.has(Change::RolesAreAnnounced);
-        if self.keeps(Rule::PromotionIsDurable) && is_put_off {
+        if self.keeps(Rule::PromotionIsDurable) && self.has(Change::SavesWaitForTurnEnd) {
             self.deferred.save_durably();
         } else if self.keeps(Rule::PromotionIsDurable) {
             self.save_config(true, cx);
         }
-        if self.keeps(Rule::PromotionIsTold) && is_put_off {
+        if self.keeps(Rule::PromotionIsTold) && self.has(Change::RolesAreAnnounced) {
             self.schedule_announcement();
         } else if self.keeps(Rule::PromotionIsTold) {
             self.broadcast_pong(host.data(), cx);

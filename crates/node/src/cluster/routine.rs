@@ -12,8 +12,13 @@ use crate::cluster::{Cluster, DataView};
 use crate::context::Context;
 
 /// The flags of the sender's record that must match its header for the fast path.
-const TELLING: NodeFlags =
-    NodeFlags(NodeFlags::MASTER.0 | NodeFlags::SLAVE.0 | NodeFlags::NOFAILOVER.0 | NodeFlags::HANDSHAKE.0);
+const TELLING: NodeFlags = NodeFlags(
+    NodeFlags::MASTER.0
+        | NodeFlags::SLAVE.0
+        | NodeFlags::NOFAILOVER.0
+        | NodeFlags::HANDSHAKE.0
+        | NodeFlags::MEET.0,
+);
 
 impl Cluster {
     /// Processes a heartbeat on the fast path if its header has no news. Returns false, and changes nothing, if the

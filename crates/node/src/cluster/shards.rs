@@ -9,7 +9,7 @@ use std::sync::Arc;
 use rcsim_protocol::{Change, NodeFlags, NodeId, NodeIx, Registry};
 
 use crate::cluster::Cluster;
-use crate::context::Context;
+use crate::context::{Context, IdPurpose};
 
 /// The shard ids of the nodes in the table.
 #[derive(Clone, Debug, Default)]
@@ -70,7 +70,7 @@ impl Cluster {
     /// Puts this node into a new shard with a random ID (DV-1).
     pub(crate) fn start_new_shard(&mut self, cx: &mut Context<'_>) {
         if self.has(Change::ShardIds) {
-            self.shards.set(self.me(), NodeId::from_random(cx.chance.id_bits()));
+            self.shards.set(self.me(), cx.chance.pick_id(IdPurpose::Shard));
         }
     }
 

@@ -113,8 +113,8 @@ impl Cluster {
             return host.exit(ExitCause::ReplicaWithoutMaster, cx);
         }
         // Lost slots in which I still hold keys (SO-2.4).
-        let keyspace = host.data().keyspace();
-        let with_keys = |run: &OwnedRun| keyspace.slots_with_keys_in(run.first, run.last);
+        let data = host.data();
+        let with_keys = |run: &OwnedRun| data.slots_with_keys(run.first, run.last);
         let dirty: Vec<Slot> = of(Some(self.me())).flat_map(with_keys).collect();
         let from_mine: u16 = of(mine).map(|run| run.len()).sum();
         if !won.is_empty() {
@@ -193,11 +193,12 @@ impl Cluster {
         self.lost_slots.take()
     }
 
+    /// A node without a role counts as a master, such as one that nodes.conf has so far only named as a master.
     fn any_master_has_replicas(&self) -> bool {
-        self.view
-            .order()
-            .iter()
-            .any(|node| self.is_master(*node) && !self.view.peer(*node).details().replicas.is_empty())
+        self.view.order().iter().any(|node| {
+            !self.view.flags(*node).any(NodeFlags::SLAVE)
+                && !self.view.peer(*node).details().replicas.is_empty()
+        })
     }
 
     /// Assigns slots to a node, or unassigns them, and emits events.

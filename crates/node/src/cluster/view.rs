@@ -161,6 +161,16 @@ impl View {
         }
     }
 
+    /// My link to a node, if the node is known and has one.
+    pub fn outbound_link(&self, node: NodeIx) -> Option<LinkId> {
+        self.get(node)?.link()
+    }
+
+    /// Lets `reorder` change the table order.
+    pub(crate) fn reorder(&mut self, reorder: impl FnOnce(&mut [NodeIx])) {
+        reorder(&mut self.order);
+    }
+
     /// A counter that grows with every change of flags, roles, replicas or slots. Caches use it to detect that they are
     /// stale.
     pub(crate) fn topology_version(&self) -> u64 {
@@ -173,7 +183,7 @@ impl View {
     }
 
     /// Whether the node is in the table.
-    pub(crate) fn knows(&self, node: NodeIx) -> bool {
+    pub fn knows(&self, node: NodeIx) -> bool {
         self.get(node).is_some()
     }
 
@@ -324,20 +334,20 @@ impl View {
         self.refresh_cached_node_bits(node);
     }
 
-    /// Sets or clears a node's announced hostname (PK-18).
+    /// Sets or clears a node's announced hostname (PK-18), and returns whether it has changed.
     #[inline]
-    pub(crate) fn set_hostname(&mut self, node: NodeIx, hostname: &Option<Arc<str>>) {
+    pub(crate) fn set_hostname(&mut self, node: NodeIx, hostname: &Option<Arc<str>>) -> bool {
         self.has_hostnames |= hostname.is_some();
-        if self.has_hostnames {
-            self.update_hostname(node, hostname);
-        }
+        self.has_hostnames && self.update_hostname(node, hostname)
     }
 
     #[inline(never)]
-    fn update_hostname(&mut self, node: NodeIx, hostname: &Option<Arc<str>>) {
-        if self.get(node).is_some_and(|peer| peer.details().hostname != *hostname) {
+    fn update_hostname(&mut self, node: NodeIx, hostname: &Option<Arc<str>>) -> bool {
+        let is_new = self.get(node).is_some_and(|peer| peer.details().hostname != *hostname);
+        if is_new {
             self.peer_mut(node).details_mut().hostname.clone_from(hostname);
         }
+        is_new
     }
 
     /// Lets `change` edit the failure reports about a node.
@@ -422,7 +432,7 @@ impl View {
         let (ping_sent, reported) = (peer.ping_sent, !peer.reports().is_empty());
         let care = NodeFlags::PFAIL | NodeFlags::HANDSHAKE | NodeFlags::NOADDR;
         let unsettled = other && (flags.any(care) || !has_link);
-        let watched = reported || unsettled || flags.any(care | NodeFlags::FAIL);
+        let watched = reported || unsettled || flags.any(care | NodeFlags::FAIL | NodeFlags::MEET);
         let plain = other && !flags.any(care) && (has_link || row.is(SLOTS));
         if row.is(PLAIN) != plain {
             self.invalidate_cached_gossip_entry(node);

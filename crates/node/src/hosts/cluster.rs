@@ -9,16 +9,27 @@ use super::data::DataHostParts;
 use crate::cluster::{Cluster, ClusterHost, DataView, Resync};
 use crate::context::Context;
 use crate::data::Data;
-use crate::data::keyspace::{Bytes, Keyspace};
+use crate::data::keyspace::Bytes;
 use crate::event_loop::EventLoop;
 use crate::migration::{MigrationParts, SlotMigrations};
 use crate::rest::Rest;
 use crate::server::{LowerParts, Server};
 
 impl DataView for Data {
-    #[inline]
-    fn keyspace(&self) -> &Keyspace {
-        Data::keyspace(self)
+    fn has_keys(&self) -> bool {
+        !self.keyspace().is_empty()
+    }
+
+    fn count_keys_in_slot(&self, slot: Slot) -> usize {
+        self.keyspace().count_in_slot(slot)
+    }
+
+    fn keys_in_slot(&self, slot: Slot) -> impl Iterator<Item = &Bytes> {
+        self.keyspace().keys_in_slot(slot)
+    }
+
+    fn slots_with_keys(&self, first: Slot, last: Slot) -> impl Iterator<Item = Slot> {
+        self.keyspace().slots_with_keys_in(first, last)
     }
 
     #[inline]

@@ -33,6 +33,13 @@ unsafe fn call<const N: usize>(number: i64, arguments: [u64; N]) -> i64 {
     result.max(-1)
 }
 
+/// Tells the driver about a step of the event loop, if it has asked for that.
+fn report_step(request: i64, argument: u64) {
+    if baton::is_connected() && !queries::is_running() && with_mailbox(|mailbox| mailbox.reports_steps != 0) {
+        forward::request(request, argument);
+    }
+}
+
 /// Defines functions that only make the system call with their arguments.
 macro_rules! system_calls {
     ($($name:ident($($argument:ident: $type:ty),*) = $number:ident;)*) => {$(
@@ -72,6 +79,7 @@ pub unsafe extern "C" fn epoll_wait(poller: i32, events: *mut c_void, capacity: 
         if timeout_ms != 0 {
             clock::end_iteration();
         }
+        report_step(request::POLLS, poller as u64);
         if with_mailbox(|mailbox| mailbox.wants_node_flags != 0) {
             let arguments = linux::pad([queries::answer(query::NODE_FLAGS).into()]);
             // SAFETY: no argument is a pointer.
@@ -87,6 +95,7 @@ pub unsafe extern "C" fn open64(path: *const c_char, flags: i32, mode: u32) -> i
     // SAFETY: the path is a string.
     if unsafe { CStr::from_ptr(path) } == c"/proc/self/stat" {
         IS_STATUS_READ.set(false);
+        report_step(request::MEMORY_READ, 0);
         return STATUS_DESCRIPTOR.into();
     }
     // SAFETY: the function has the contract of the system call.

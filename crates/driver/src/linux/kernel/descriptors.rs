@@ -140,6 +140,7 @@ impl Kernel {
         }
         let handle = self.handle(descriptor)?;
         self.process_mut().descriptors.0[descriptor as usize] = None;
+        self.report_close(handle);
         match self.drop_reference(handle) {
             Some(Object::File(file)) => self.ask_disk(file.close_request()).map(|_| 0),
             Some(object) => {
@@ -241,6 +242,7 @@ impl Kernel {
             Object::File(_) => self.read_file(handle, address, length, None),
             Object::Log | Object::PipeWriter(_) | Object::Poller(_) => fail(libc::EBADF),
         };
+        self.report_if_lost(handle, &outcome);
         self.block_if_necessary(handle, outcome, libc::SO_RCVTIMEO)
     }
 
@@ -258,6 +260,7 @@ impl Kernel {
             Object::File(_) => self.write_file(handle, bytes, None),
             Object::PipeReader(_) | Object::Poller(_) => fail(libc::EBADF),
         };
+        self.report_if_lost(handle, &outcome);
         self.block_if_necessary(handle, outcome, libc::SO_SNDTIMEO)
     }
 

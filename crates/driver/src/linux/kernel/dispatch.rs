@@ -4,7 +4,7 @@
 #![allow(non_upper_case_globals)]
 
 use libc::*;
-use rcsim_binary::{BinaryError, FileRequest};
+use rcsim_binary::{BinaryError, FileRequest, LoopStep};
 use rcsim_preload::channel::{LARGEST_TRANSFER, Order, request};
 
 use super::Kernel;
@@ -76,6 +76,15 @@ impl Kernel {
         let [first, second, ..] = call.arguments;
         Some(match call.number {
             request::START => Ok(0),
+            request::MEMORY_READ => {
+                self.report(LoopStep::MemoryRead);
+                Ok(0)
+            }
+            request::POLLS => {
+                self.event_loop.note_descriptor(call.int(0));
+                self.report(LoopStep::Polls);
+                Ok(0)
+            }
             request::COMPUTE => self.sleep(Blocker::Work, Some(first)),
             request::PREPARE_FORK => self.prepare_fork(first),
             request::FAULT => self.fault(call.int(0)),

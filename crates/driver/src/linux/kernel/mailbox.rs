@@ -16,6 +16,7 @@ impl Kernel {
     pub(in crate::linux) fn fill_mailbox(&mut self, turn: &Turn, mailbox: &mut Mailbox) {
         self.fill_mailbox_for_query(turn.order, mailbox);
         mailbox.process_id = self.process().id;
+        mailbox.reports_steps = self.reports_steps.into();
         self.describe_descriptors(mailbox);
         if turn.is_main_thread() {
             self.describe_readable_sockets(mailbox);

@@ -54,6 +54,10 @@ impl EventLoop {
         self.iteration_ns = ns;
     }
 
+    pub(super) fn note_descriptor(&mut self, descriptor: i32) {
+        self.descriptor = Some(descriptor);
+    }
+
     pub(super) fn has_started(&self) -> bool {
         self.descriptor.is_some()
     }
@@ -133,7 +137,7 @@ impl Kernel {
             if timeout_ms == 0 { Some(self.event_loop.busy_poll_ns()) } else { milliseconds(timeout_ms) };
         let deadline = self.threads.deadline(now, timeout_ns);
         if is_main {
-            self.event_loop.descriptor = Some(call.int(0));
+            self.event_loop.note_descriptor(call.int(0));
             let earliest = self.event_loop.last_return_ns + self.event_loop.iteration_ns;
             if now < earliest {
                 return Err(Stop::Blocked(Blocker::EventLoop, Some(earliest)));

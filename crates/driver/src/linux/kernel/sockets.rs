@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
 use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP, SOL_SOCKET};
-use rcsim_binary::{Output, SocketError, SocketId};
+use rcsim_binary::{LoopStep, Output, SocketError, SocketId, Task};
 
 use super::call::{Blocker, Call, Outcome, Stop, Stores, fail, timeval_ns};
 use super::descriptors::{Handle, Object};
@@ -254,6 +254,24 @@ impl Kernel {
         self.socket_mut(self.handle(call.int(0))?)
     }
 
+    /// Reports the loss of a connection if that is the result of a read or a write.
+    pub(super) fn report_if_lost(&mut self, handle: Handle, outcome: &Outcome) {
+        if matches!(outcome, Ok(0) | Err(Stop::Errno(libc::ECONNRESET | libc::EPIPE | libc::ETIMEDOUT)))
+            && let Ok(&mut Connection { id, .. }) = self.socket_mut(handle).and_then(Socket::connection_mut)
+        {
+            self.report(LoopStep::Lost(id));
+        }
+    }
+
+    /// Reports that the server itself closes a file, if the file is a connection.
+    pub(super) fn report_close(&mut self, handle: Handle) {
+        if self.threads.current().task() != Task::Child
+            && let Ok(&mut Connection { id, .. }) = self.socket_mut(handle).and_then(Socket::connection_mut)
+        {
+            self.report(LoopStep::Closed(id));
+        }
+    }
+
     pub(super) fn create_socket(&mut self, call: &Call<'_>) -> Outcome {
         let (family, flags) = (call.int(0), call.int(1));
         match (family, flags & 0xf, call.int(2)) {
@@ -307,7 +325,8 @@ impl Kernel {
         let Some(handle) = backlog.pop_front() else {
             return self.block_if_necessary(listener, fail(libc::EAGAIN), libc::SO_RCVTIMEO);
         };
-        let remote = self.socket_mut(handle)?.connection_mut()?.remote;
+        let Connection { id, remote, .. } = *self.socket_mut(handle)?.connection_mut()?;
+        self.report(LoopStep::Accepted(id));
         address::store(remote, call, &mut self.stores);
         let file = &mut self.open_files[handle];
         (file.is_nonblocking, file.ready_rank) = (flags & libc::SOCK_NONBLOCK != 0, None);
@@ -395,14 +414,16 @@ impl Kernel {
 
     pub(super) fn getsockopt(&mut self, call: &Call<'_>) -> Outcome {
         let socket = self.socket_of(call)?;
-        let value = match (call.int(1), call.int(2)) {
-            (SOL_SOCKET, libc::SO_ERROR) => {
-                socket.connection_mut().ok().and_then(|it| it.error.take()).unwrap_or(0)
-            }
-            (level, option) => {
-                return Err(Stop::unsimulated(format!("getsockopt (level {level}, option {option})")));
-            }
-        };
+        let (level, option) = (call.int(1), call.int(2));
+        if (level, option) != (SOL_SOCKET, libc::SO_ERROR) {
+            return Err(Stop::unsimulated(format!("getsockopt (level {level}, option {option})")));
+        }
+        let mut value = 0;
+        if let Ok(connection) = socket.connection_mut() {
+            let id = connection.id;
+            value = connection.error.take().unwrap_or(0);
+            self.report(if value == 0 { LoopStep::Connected(id) } else { LoopStep::Lost(id) });
+        }
         self.stores.put_int(call.arguments[3], value);
         self.stores.put_int(call.arguments[4], size_of::<i32>() as i32);
         Ok(0)

@@ -47,6 +47,7 @@ pub(super) fn launch(host: usize, arguments: &str) -> Launch {
         arguments,
         seed: host as u64,
         keeps_inputs: true,
+        reports_steps: false,
     }
 }
 
@@ -144,7 +145,7 @@ impl Hosts {
             Output::Fork { request, .. } => self.push(host, Input::Forked(request)),
             Output::Log(bytes) => self.all[host].log += &String::from_utf8_lossy(&bytes),
             Output::Exit(exit) => self.all[host].exit = Some(exit),
-            Output::Listen { .. } | Output::Read(..) => {}
+            Output::Listen { .. } | Output::Read(..) | Output::Step(_) => {}
         }
     }
 

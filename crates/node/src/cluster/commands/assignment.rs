@@ -36,7 +36,7 @@ impl Cluster {
 
     /// CLUSTER FLUSHSLOTS: unassigns all my slots (CM-16).
     pub(super) fn flushslots_command(&mut self, data: &impl DataView, cx: &mut Context<'_>) -> ReplyResult {
-        if !data.keyspace().is_empty() {
+        if data.has_keys() {
             return Err(Reply::err("DB must be empty to perform CLUSTER FLUSHSLOTS."));
         }
         self.unassign_all(self.me(), BindCause::Command, cx);

@@ -71,7 +71,7 @@ impl Cluster {
 
     pub(super) fn countkeysinslot_command(&self, command: &Command, data: &impl DataView) -> ReplyResult {
         let slot = slot_number(required_integer(command, 2)?).ok_or_else(|| Reply::err("Invalid slot"))?;
-        let count = if self.looks_empty(slot) { 0 } else { data.keyspace().count_in_slot(slot) };
+        let count = if self.looks_empty(slot) { 0 } else { data.count_keys_in_slot(slot) };
         Ok(Reply::Integer(count as i64))
     }
 
@@ -81,7 +81,7 @@ impl Cluster {
         let slot = slot_number(slot).ok_or_else(invalid)?;
         let count = usize::try_from(count).map_err(|_| invalid())?;
         let count = if self.looks_empty(slot) { 0 } else { count };
-        Ok(Reply::Array(data.keyspace().keys_in_slot(slot).take(count).map(Reply::bulk).collect()))
+        Ok(Reply::Array(data.keys_in_slot(slot).take(count).map(Reply::bulk).collect()))
     }
 
     /// Whether this version hides the keys of a slot, because my shard neither owns nor imports it (DV-120).

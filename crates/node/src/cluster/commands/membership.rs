@@ -7,11 +7,11 @@ use std::net::IpAddr;
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::{BindCause, CloseCause, Departure, EpochCause, PromotionCause, ReconfigureCause};
-use rcsim_protocol::{Change, Command, Epoch, NodeAddress, NodeFlags, NodeId, Reply, Slot};
+use rcsim_protocol::{Change, Command, Epoch, NodeAddress, NodeFlags, Reply, Slot};
 
 use super::check_max_arguments;
 use crate::cluster::{Cluster, ClusterHost, DataView};
-use crate::context::Context;
+use crate::context::{Context, IdPurpose};
 use crate::text::arguments::{ReplyResult, argument_for_error, integer, subcommand_syntax_error};
 use crate::text::wording::{WRONG_BASE_PORT, WRONG_BUS_PORT, Wording};
 
@@ -88,7 +88,7 @@ impl Cluster {
         if self.my_master() == Some(master) && self.has(Change::SameMasterIsKept) {
             return Ok(Reply::ok());
         }
-        if self.am_master() && (self.slot_count(self.me()) > 0 || !host.data().keyspace().is_empty()) {
+        if self.am_master() && (self.slot_count(self.me()) > 0 || host.data().has_keys()) {
             return Err(Reply::err("To set a master the node must be empty and without assigned slots."));
         }
         self.become_replica_of(master, ReconfigureCause::Command, host, cx);
@@ -130,7 +130,7 @@ impl Cluster {
         if command.len() == 3 && !hard && !command.is(2, "soft") {
             return Err(Reply::err("syntax error"));
         }
-        if self.am_master() && !host.data().keyspace().is_empty() {
+        if self.am_master() && host.data().has_keys() {
             let text = "CLUSTER RESET can't be called with master nodes containing keys";
             return Err(Reply::err(text));
         }
@@ -185,7 +185,7 @@ impl Cluster {
         self.current_epoch = Epoch::ZERO;
         self.last_vote_epoch = Epoch::ZERO;
         self.set_config_epoch(Epoch::ZERO, EpochCause::Reset, cx);
-        let id = NodeId::from_random(cx.chance.id_bits());
+        let id = cx.chance.pick_id(IdPurpose::Myself);
         let node = cx.registry.node(id);
         self.shards.forget(self.me());
         self.links.rename(self.me(), node);

@@ -86,7 +86,7 @@ impl Cluster {
     fn assign_slot(&mut self, slot: Slot, target: NodeIx, host: &mut impl ClusterHost, cx: &mut Context<'_>) {
         let Some(mine) = self.shard_master() else { return };
         let was_mine = self.slots.owner(slot) == Some(mine);
-        if host.data().keyspace().count_in_slot(slot) == 0 {
+        if host.data().count_keys_in_slot(slot) == 0 {
             self.close_slot(slot, SlotMark::Migrating, CloseCause::Given, cx);
         }
         self.assign_slots(&[slot], Some(target), BindCause::Command, cx);
@@ -186,7 +186,7 @@ impl Cluster {
         let target = self.require_node_argument(command, 4, cx)?;
         self.refuse_replica(target)?;
         let leaves_me = self.slots.owner(slot) == Some(self.me()) && target != self.me();
-        if leaves_me && data.keyspace().count_in_slot(slot) > 0 && self.keeps(Rule::FullSlotsStay) {
+        if leaves_me && data.count_keys_in_slot(slot) > 0 && self.keeps(Rule::FullSlotsStay) {
             return Err(Reply::err(format_args!(
                 "Can't assign hashslot {slot} to a different node while I still hold keys for this hash slot."
             )));

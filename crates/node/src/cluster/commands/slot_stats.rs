@@ -24,7 +24,7 @@ impl Cluster {
         }
         let is_mine =
             |slot: &Slot| self.slots.owner(*slot).is_some_and(|owner| self.shard_master() == Some(owner));
-        let count = |slot: &Slot| data.keyspace().count_in_slot(*slot);
+        let count = |slot: &Slot| data.count_keys_in_slot(*slot);
         let slots: Vec<Slot> = if command.is(2, "slotsrange") && command.len() == 5 {
             let (first, last) = (parse_slot_argument(command, 3)?, parse_slot_argument(command, 4)?);
             if first > last {

@@ -2,6 +2,7 @@
 //!
 //! Rules: NC-10 … NC-14, BT-10, DV-63.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rcsim_protocol::bus::AnnouncedNames;
@@ -34,18 +35,25 @@ impl Cluster {
                 None => self.start_new_shard(cx),
             }
         }
-        // The file lacks my capability flags, so setting them counts as a change that is saved. Redis does this only on
-        // a replica (DV-73).
-        let is_later_replica = self.has(Change::ExtensionsAreAskedFor) && !self.am_master();
-        if self.has(Change::PublishIsShort) || is_later_replica {
+        if self.has(Change::EarlyReplicaLineIsSaved) && has_replica_before_its_master(saved) {
             self.deferred.save();
-            self.deferred.update_state = true;
+        }
+        if self.has(Change::HostnamesAreSaved) && self.has_other_names_than_saved() {
+            self.deferred.save();
         }
         self.last_vote_epoch = saved.last_vote_epoch;
         self.current_epoch = saved.current_epoch;
         if self.keeps(Rule::LoadedEpochsCount) {
             self.current_epoch = self.max_epoch();
         }
+    }
+
+    /// Whether the settings give me another hostname or node name than nodes.conf has (DV-125).
+    fn has_other_names_than_saved(&self) -> bool {
+        let saved = self.view.peer(self.me()).details();
+        let saved_name = saved.names.as_ref().map_or("", |names| &names.node_name);
+        saved.hostname.as_deref() != self.hostname_of(self.me())
+            || saved_name != self.names_of(self.me()).node_name
     }
 
     /// Gives each replica the shard ID that nodes.conf has for its master, if it has one (DV-121).
@@ -132,7 +140,19 @@ impl Cluster {
         let node = cx.registry.node(id);
         if !self.view.knows(node) {
             self.view.insert(node, NodeFlags::NONE, AddressIx::BLANK, cx.now_ms);
+            self.note_creation_time(node, cx.now_ms);
         }
         node
     }
+}
+
+/// Whether a replica's line comes before the line with its master's shard ID. A server first gives such a replica the
+/// provisional shard ID of the master, and then corrects it (DV-73).
+fn has_replica_before_its_master(saved: &SavedConfig) -> bool {
+    let mut named_masters = BTreeSet::new();
+    saved.nodes.iter().any(|line| {
+        named_masters.extend(line.master);
+        named_masters.contains(&line.id)
+            && line.hostname.as_ref().is_some_and(|fields| fields.contains("shard-id="))
+    })
 }

@@ -105,7 +105,7 @@ impl View {
     }
 
     /// Picks a node from the table uniformly at random; it may be myself.
-    pub(crate) fn pick_random_node(&self, chance: &mut dyn Chance) -> NodeIx {
+    pub(crate) fn pick_random_node(&self, chance: &mut (impl Chance + ?Sized)) -> NodeIx {
         let rows = self.pulses.len() as u32;
         if rows > 2 * self.len() {
             return self.order[chance.below(self.len()) as usize];
@@ -121,7 +121,7 @@ impl View {
 
     /// Fills `nodes` with the indices of uniformly random nodes from the table.
     #[inline(always)]
-    pub(crate) fn pick_random_nodes(&self, nodes: &mut [u32], chance: &mut dyn Chance) {
+    pub(crate) fn pick_random_nodes(&self, nodes: &mut [u32], chance: &mut (impl Chance + ?Sized)) {
         match self.pulses.len() == self.order.len() {
             true => chance.fill_below(self.len(), nodes),
             false => self.pick_random_nodes_sparse(nodes, chance),
@@ -129,7 +129,7 @@ impl View {
     }
 
     #[inline(never)]
-    fn pick_random_nodes_sparse(&self, nodes: &mut [u32], chance: &mut dyn Chance) {
+    fn pick_random_nodes_sparse(&self, nodes: &mut [u32], chance: &mut (impl Chance + ?Sized)) {
         let rows = self.pulses.len() as u32;
         if rows > 2 * self.len() {
             return nodes.fill_with(|| self.pick_random_node(chance).0);

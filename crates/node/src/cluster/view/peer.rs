@@ -35,8 +35,14 @@ pub struct Peer {
 /// The rarely used fields of a node's record.
 #[derive(Clone, Debug)]
 pub struct PeerDetails {
-    /// The creation time of the record; set only for handshakes (ND-1).
+    /// The creation time of the record; set only for handshakes (ND-1), and in versions that repeat a MEET (DV-9).
     pub(crate) ctime: i64,
+    /// When the node's link to me was closed last; 0 if never. Set only in versions that repeat a MEET.
+    pub(crate) inbound_lost_time: i64,
+    /// When I last sent the node a MEET; 0 if never.
+    pub(crate) meet_sent: i64,
+    /// When I last tried to connect to the node; 0 if never. Set only in versions that limit the retry rate (DV-52).
+    pub(crate) dial_time: i64,
     /// When FAIL was set (ND-11).
     pub(crate) fail_time: i64,
     /// On a master: when I last voted for one of its replicas (ND-12).
@@ -57,6 +63,9 @@ pub struct PeerDetails {
 /// The default details, used by all records that have none of their own.
 static NEW: PeerDetails = PeerDetails {
     ctime: 0,
+    inbound_lost_time: 0,
+    meet_sent: 0,
+    dial_time: 0,
     fail_time: 0,
     voted_time: 0,
     orphaned_time: 0,

@@ -227,7 +227,7 @@ impl HostedBinary {
             Output::Connect(socket, to) => self.connections.connect(socket, to, cx),
             Output::Send(socket, bytes) => return self.connections.send(socket, bytes, cx),
             Output::SendBufferFull(socket) => connections::wait_for_send_buffer(socket, cx),
-            Output::Read(..) => {}
+            Output::Read(..) | Output::Step(_) => {}
             Output::Close(socket) => self.connections.close(socket, cx),
             Output::File(request, task, operation) => {
                 let progress = self.disk_requests.start(request, task, operation, cx);
@@ -303,6 +303,7 @@ fn describe_launch(cx: &HostContext<'_>) -> Launch {
         arguments,
         seed: io.streams.oracle("server binary", &[host_name]).draw(0, cx.machine.incarnation.into()),
         keeps_inputs: io.binaries.keeps_inputs(),
+        reports_steps: false,
     }
 }
 

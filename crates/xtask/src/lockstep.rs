@@ -1,0 +1,184 @@
+//! `lockstep`: compares the model's cluster protocol with a real server, turn by turn.
+//!
+//! A scenario runs with the binary on all nodes. Afterwards the model gets the inputs and the random choices of each
+//! process. After every iteration of the event loop both must have the same node table and the same master, and must have
+//! opened and closed the same links, and sent, answered and saved the same.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `generator` | random scenarios |
+//! | `recorder`, `transcript` | the record of a real process |
+//! | `choices` | the server's random choices |
+//! | `replay` | the model's turns, and the comparison |
+//! | `text` | packets and replies as comparable lines |
+
+mod choices;
+mod generator;
+mod recorder;
+mod replay;
+mod text;
+mod transcript;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+
+use clap::Args;
+use rcsim_binary::Binary;
+use rcsim_protocol::Behaviour;
+use rcsim_protocol::settings::Release;
+use rcsim_runner::{Options, ServerError, Servers};
+use rcsim_scenario::Scenario;
+
+use crate::threads::map_on_threads;
+use recorder::RecordedBinary;
+
+/// The arguments of `cargo xtask lockstep`.
+#[derive(Debug, Args)]
+pub(crate) struct LockstepArguments {
+    /// Scenario files; by default each seed gets a generated scenario with all faults and random commands
+    scenarios: Vec<PathBuf>,
+    /// The server binary
+    #[arg(long, value_name = "PATH")]
+    server: PathBuf,
+    /// The first seed
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+    /// The number of seeds for each scenario
+    #[arg(long, default_value_t = 10)]
+    seeds: u64,
+    /// The number of runs at the same time; by default the number of processors
+    #[arg(long)]
+    jobs: Option<u16>,
+}
+
+/// The result of comparing one process.
+#[derive(Debug, Default)]
+struct Outcome {
+    host_name: String,
+    /// The numbers of turns, packets, replies and writes of nodes.conf that were equal.
+    turns: u64,
+    packets: u64,
+    replies: u64,
+    saves: u64,
+    /// The reason why the comparison ended before the process did.
+    stop: Option<Stop>,
+    /// The time of `stop` on the process's wall clock, in ms since its start.
+    at_ms: i64,
+}
+
+#[derive(Debug)]
+enum Stop {
+    /// The model and the server differ in `subject`.
+    Differs { subject: &'static str, details: String },
+    /// The process has got this input, which the protocol cannot follow without the rest of a node.
+    NotCompared(&'static str),
+}
+
+impl Stop {
+    fn differs(subject: &'static str, details: String) -> Stop {
+        Stop::Differs { subject, details }
+    }
+
+    fn with_context(self, context: impl FnOnce() -> String) -> Stop {
+        match self {
+            Stop::Differs { subject, details } => Stop::differs(subject, format!("{details}\n{}", context())),
+            Stop::NotCompared(_) => self,
+        }
+    }
+}
+
+/// Compares all runs, and prints the first difference of each process.
+pub(crate) fn lockstep(arguments: &LockstepArguments) -> Result<(), String> {
+    let binary = rcsim_driver::open(&arguments.server).map_err(|error| error.to_string())?;
+    let mut runs = Vec::new();
+    for seed in arguments.seed..arguments.seed + arguments.seeds {
+        let generated = arguments.scenarios.is_empty().then(|| write_generated_scenario(seed)).transpose()?;
+        for path in arguments.scenarios.iter().cloned().chain(generated) {
+            runs.push((read_scenario(&path)?, path, seed));
+        }
+    }
+    let results = map_on_threads(arguments.jobs, &runs, |(scenario, path, seed)| {
+        let result = compare_run(&binary, scenario, *seed);
+        print_run(path, *seed, &result);
+        result.ok()
+    });
+    summarise(&results)
+}
+
+/// Writes the generated scenario of a seed to a file, so that a difference can name it.
+fn write_generated_scenario(seed: u64) -> Result<PathBuf, String> {
+    let folder = crate::root().join("target/lockstep");
+    let (path, text) =
+        (folder.join(format!("{seed}.json")), format!("{:#}\n", generator::generate_scenario(seed)));
+    let written = std::fs::create_dir_all(&folder).and_then(|()| std::fs::write(&path, text));
+    written.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
+    Ok(path)
+}
+
+fn read_scenario(path: &Path) -> Result<Scenario, String> {
+    let text =
+        std::fs::read_to_string(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    let name = path.display().to_string();
+    rcsim_scenario::parse(&text, &name, &rcsim_runner::vocabulary()).map_err(|errors| errors.to_string())
+}
+
+/// Runs a scenario with the binary, and compares each of its processes.
+fn compare_run(
+    binary: &Arc<dyn Binary>,
+    scenario: &Scenario,
+    seed: u64,
+) -> Result<Vec<Outcome>, ServerError> {
+    let behaviour = Behaviour { version: rcsim_runner::closest_version(&**binary), ..Behaviour::default() };
+    let release = Release::closest_to_server(&binary.identity().product, &binary.identity().release);
+    let transcripts = Arc::new(Mutex::new(Vec::new()));
+    let sink = Arc::clone(&transcripts);
+    let keep = move |transcript| sink.lock().expect("no thread has panicked").push(transcript);
+    let servers = Servers::default().on_all_nodes(Arc::new(RecordedBinary::new(Arc::clone(binary), keep)));
+    rcsim_runner::run_with_servers(scenario, &Options::seeded(seed), &servers, &|| true, &mut ())?;
+    let transcripts = transcripts.lock().expect("no thread has panicked");
+    Ok(transcripts.iter().map(|transcript| replay::compare(transcript, behaviour, release)).collect())
+}
+
+fn print_run(path: &Path, seed: u64, result: &Result<Vec<Outcome>, ServerError>) {
+    let run = format!("{} --seed {seed}", path.display());
+    let Ok(outcomes) = result.as_ref().inspect_err(|error| println!("{run} cannot run: {error}\n")) else {
+        return;
+    };
+    for Outcome { host_name, at_ms, stop, .. } in outcomes {
+        if let Some(Stop::Differs { subject, details }) = stop {
+            println!("{run}: {host_name}, {at_ms} ms after its start, differs in {subject}: {details}\n");
+        }
+    }
+}
+
+/// Prints the totals; fails if a process differs. A run that was refused is `None`.
+fn summarise(results: &[Option<Vec<Outcome>>]) -> Result<(), String> {
+    let differs = |outcome: &Outcome| matches!(outcome.stop, Some(Stop::Differs { .. }));
+    let (runs, outcomes) = (results.iter().flatten(), results.iter().flatten().flatten());
+    let total = |count: fn(&Outcome) -> u64| outcomes.clone().map(count).sum::<u64>();
+    let (compared, differing) = (runs.clone().count(), runs.filter(|run| run.iter().any(differs)).count());
+    println!(
+        "{} of {compared} runs agree: {} processes, {} turns, {} packets, {} replies, {} writes of nodes.conf",
+        compared - differing,
+        outcomes.clone().count(),
+        total(|it| it.turns),
+        total(|it| it.packets),
+        total(|it| it.replies),
+        total(|it| it.saves),
+    );
+    let mut cut_short = BTreeMap::<&str, u64>::new();
+    for outcome in outcomes {
+        if let Some(Stop::NotCompared(input)) = outcome.stop {
+            *cut_short.entry(input).or_default() += 1;
+        }
+    }
+    cut_short
+        .iter()
+        .for_each(|(input, count)| println!("{count} processes were compared only up to {input}"));
+    match (compared, differing) {
+        (0, _) => Err("no run was compared".to_owned()),
+        (_, 0) => Ok(()),
+        _ => Err(format!("{differing} runs differ")),
+    }
+}
