@@ -68,7 +68,8 @@ fn a_finding_counts_if_a_missing_rule_can_have_caused_it() {
 
 #[test]
 fn dv_5_the_report_of_a_replaced_master_is_not_named_after_a_weakness_that_valkey_fixed() {
-    let summary = on(Version::Valkey91, &read("scenarios/library/nemesis-slow-voters.json"));
+    let summary =
+        run(&read("scenarios/library/nemesis-slow-voters.json"), &[("cluster.version", "valkey-9.1")], 11);
     assert_eq!(names(&summary, "S19"), [Some("X-8"), Some("X-9")]);
     assert_eq!(summary.verdict, Verdict::Passed);
 }

@@ -295,7 +295,7 @@ impl ClusterState {
     /// masters (DV-120).
     pub(crate) fn may_hide_keys(&self) -> bool {
         let mut versions = self.views.iter().filter_map(|view| view.info.version);
-        self.version().is_none() || versions.any(|version| version.has(Change::ForeignKeysMayBeHidden))
+        self.version().is_none() || versions.any(|version| version.has(Change::ForeignSlotsLookEmpty))
     }
 
     /// The views, without those of nodes outside the cluster; each with its node, if it has a `myself`.

@@ -110,6 +110,7 @@ embedded! {
     "library/replicas-come-and-a-setting-changes"
     "library/reshard-under-load"
     "library/restart-with-new-address"
+    "library/restarted-master-has-another-replaced"
     "library/rewrite-and-crash"
     "library/sessions-across-a-failover"
     "library/six-nodes-on-one-machine"

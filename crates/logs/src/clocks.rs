@@ -15,7 +15,7 @@ const CLOSE_MS: i64 = 300;
 /// As many of the same messages of one log are compared.
 const COMPARED: usize = 40;
 
-/// How a clock compares with that of the first log.
+/// How a clock compares with the common one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogClock {
     /// Ms that it is ahead.
@@ -32,6 +32,9 @@ enum SharedEvent {
     Cleared(LoggedId),
     Handover(LoggedId),
     Synchronisation(u16),
+    /// A sync request of any replica, or a start of this node and the end of its FAIL flag. Such events need not be the
+    /// same in two logs, so they can only show a time zone.
+    Hint(Option<LoggedId>),
 }
 
 type SharedMoments = BTreeMap<SharedEvent, Vec<i64>>;
@@ -39,7 +42,7 @@ type SharedMoments = BTreeMap<SharedEvent, Vec<i64>>;
 /// An event is used to compare other logs with at most this many of the logs that have it.
 const MOST_REFERENCES: usize = 32;
 
-/// Compares the clocks, and sets all logs to that of the one which shares most with others.
+/// Compares the clocks, and sets all logs to a common clock.
 pub(crate) fn align(logs: &mut [(OwnIds, Log)]) -> Vec<LogClock> {
     let mut shared: Vec<SharedMoments> =
         logs.iter().map(|(ids, log)| shared_moments(&ids.all, log)).collect();
@@ -52,10 +55,12 @@ pub(crate) fn align(logs: &mut [(OwnIds, Log)]) -> Vec<LogClock> {
             SharedEvent::Fail(id) | SharedEvent::Cleared(id) | SharedEvent::Handover(id) => {
                 id != LoggedId::UNKNOWN
             }
-            SharedEvent::Election(_) => true,
+            SharedEvent::Election(_) | SharedEvent::Hint(_) => true,
         });
     }
-    let clocks = clocks(&shared);
+    let spans: Vec<(i64, i64)> = logs.iter().map(|(_, log)| (log.first_ms(), log.last_ms())).collect();
+    let mut clocks = clocks(&shared, &spans);
+    follow_majority(&mut clocks);
     for ((_, log), clock) in logs.iter_mut().zip(&clocks) {
         log.shift(-clock.ahead_ms);
     }
@@ -63,7 +68,7 @@ pub(crate) fn align(logs: &mut [(OwnIds, Log)]) -> Vec<LogClock> {
 }
 
 /// The clocks of all logs. The next log is always the one that shares most events with a log whose clock is known.
-fn clocks(shared: &[SharedMoments]) -> Vec<LogClock> {
+fn clocks(shared: &[SharedMoments], spans: &[(i64, i64)]) -> Vec<LogClock> {
     // For each event, the logs that have it, and the number of those whose clock is known.
     let mut witnesses: BTreeMap<SharedEvent, (Vec<usize>, usize)> = BTreeMap::new();
     for (index, moments) in shared.iter().enumerate() {
@@ -77,7 +82,11 @@ fn clocks(shared: &[SharedMoments]) -> Vec<LogClock> {
     let mut first_known = most_talkative(shared);
     let mut next = open.take(&(Reverse(0), first_known));
     while let Some((_, known)) = next {
-        let unrelated = LogClock { shared: 0, ..clocks[first_known].unwrap_or_default() };
+        // A log that shares no event gets the clock of one that covers the same time, as written.
+        let is_contemporary =
+            |other: &usize| clocks[*other].is_some() && !are_apart(spans[*other], spans[known]);
+        let like = (first_known..shared.len()).find(is_contemporary).unwrap_or(first_known);
+        let unrelated = LogClock { shared: 0, ..clocks[like].unwrap_or_default() };
         let clock = best[known].map_or(unrelated, |(_, clock)| clock);
         (clocks[known], first_known) = (Some(clock), first_known.min(known));
         let mut related = BTreeSet::new();
@@ -89,7 +98,11 @@ fn clocks(shared: &[SharedMoments]) -> Vec<LogClock> {
             }
         }
         for index in related {
-            let found = difference(&shared[known], &shared[index]);
+            let mut found = difference(&shared[known], &shared[index]);
+            if found.shared == 0 && are_apart(spans[known], spans[index]) {
+                let Some(zone) = zone_between(&shared[known], &shared[index]) else { continue };
+                found = zone;
+            }
             if best[index]
                 .is_none_or(|(other, old)| (found.shared, Reverse(known)) > (old.shared, Reverse(other)))
             {
@@ -104,8 +117,10 @@ fn clocks(shared: &[SharedMoments]) -> Vec<LogClock> {
 }
 
 fn most_talkative(shared: &[SharedMoments]) -> usize {
-    let most = shared.iter().map(BTreeMap::len).max();
-    shared.iter().position(|moments| Some(moments.len()) == most).unwrap_or(0)
+    let count =
+        |moments: &SharedMoments| moments.keys().filter(|what| !matches!(what, SharedEvent::Hint(_))).count();
+    let most = shared.iter().map(count).max();
+    shared.iter().position(|moments| Some(count(moments)) == most).unwrap_or(0)
 }
 
 fn port(log: &Log) -> Option<u16> {
@@ -137,9 +152,16 @@ fn shared_moments(ids: &[LoggedId], log: &Log) -> SharedMoments {
             }
             _ => None,
         };
-        let times = what.map(|what| shared.entry(what).or_default());
-        if let Some(times) = times.filter(|times| times.len() < COMPARED) {
-            times.push(moment.at_ms);
+        let hint = match moment.said {
+            LogStatement::AsksForStream | LogStatement::ReplicaAsks(_) => Some(SharedEvent::Hint(None)),
+            LogStatement::Identity(id, _) | LogStatement::FailCleared(id) => {
+                Some(SharedEvent::Hint(Some(id)))
+            }
+            _ => None,
+        };
+        for what in what.into_iter().chain(hint) {
+            let times = shared.entry(what).or_default();
+            times.extend((times.len() < COMPARED).then_some(moment.at_ms));
         }
     }
     shared
@@ -148,7 +170,8 @@ fn shared_moments(ids: &[LoggedId], log: &Log) -> SharedMoments {
 /// The lead of the second clock over the first: the difference that most shared events have, and of several the least.
 fn difference(first: &SharedMoments, second: &SharedMoments) -> LogClock {
     let mut pairs: Vec<(i64, SharedEvent, i64)> = Vec::new();
-    for (what, times) in first {
+    let is_exact = |what: &SharedEvent| !matches!(what, SharedEvent::Hint(_));
+    for (what, times) in first.iter().filter(|(what, _)| is_exact(what)) {
         for other in second.get(what).into_iter().flatten() {
             pairs.extend(times.iter().map(|time| (other - time, *what, *time)));
         }
@@ -167,12 +190,47 @@ fn difference(first: &SharedMoments, second: &SharedMoments) -> LogClock {
         }
     }
     // Events of one moment may have reached a node late, all together. No delay is a whole time zone by chance.
-    let is_zone =
-        (best.ahead_ms + CLOSE_MS).rem_euclid(ZONE_MS) <= 2 * CLOSE_MS && best.ahead_ms.abs() < 100 * ZONE_MS;
+    let is_zone = is_zone(best.ahead_ms);
     // Flags that come and go in a rhythm fit at many distances, so most of the shared events must fit.
-    let is_majority = 2 * best.shared > first.keys().filter(|what| second.contains_key(what)).count();
+    let is_majority =
+        2 * best.shared > first.keys().filter(|what| is_exact(what) && second.contains_key(what)).count();
     match best.ahead_ms.abs() > CLOSE_MS && (is_zone || is_spread && best.shared >= 2 && is_majority) {
         true => best,
         false => LogClock { ahead_ms: 0, ..best },
+    }
+}
+
+fn is_zone(ahead_ms: i64) -> bool {
+    (ahead_ms + CLOSE_MS).rem_euclid(ZONE_MS) <= 2 * CLOSE_MS && ahead_ms.abs() < 100 * ZONE_MS
+}
+
+/// Whether two logs are shorter than a time zone and, as written, have no time in common. Long logs overlap in any zone, and
+/// have so many hints that some would fit by chance.
+fn are_apart(one: (i64, i64), other: (i64, i64)) -> bool {
+    (one.1 < other.0 || other.1 < one.0)
+        && [one, other].iter().all(|(from_ms, to_ms)| to_ms - from_ms < ZONE_MS)
+}
+
+/// The time zone between two logs that share no exact event, if a hint shows one.
+fn zone_between(first: &SharedMoments, second: &SharedMoments) -> Option<LogClock> {
+    let leads = first.iter().flat_map(|(what, times)| {
+        second.get(what).into_iter().flatten().flat_map(|other| times.iter().map(move |time| other - time))
+    });
+    let zones = leads
+        .filter(|lead_ms| is_zone(*lead_ms))
+        .map(|lead_ms| (lead_ms + CLOSE_MS).div_euclid(ZONE_MS) * ZONE_MS);
+    zones.filter(|ahead_ms| *ahead_ms != 0).min().map(|ahead_ms| LogClock { ahead_ms, shared: 1 })
+}
+
+/// Makes the clock of most logs the common one, so that the answer names the few that differ.
+fn follow_majority(clocks: &mut [LogClock]) {
+    let mut leads: Vec<i64> = clocks.iter().map(|clock| clock.ahead_ms).collect();
+    leads.sort_unstable();
+    let Some(&median_ms) = leads.get(leads.len() / 2) else { return };
+    let is_common = |ahead_ms: i64| (ahead_ms - median_ms).abs() <= CLOSE_MS;
+    if median_ms != 0 && 2 * leads.iter().filter(|ahead_ms| is_common(**ahead_ms)).count() > leads.len() {
+        for clock in clocks {
+            clock.ahead_ms = if is_common(clock.ahead_ms) { 0 } else { clock.ahead_ms - median_ms };
+        }
     }
 }

@@ -49,6 +49,11 @@ impl FaultKind {
         matches!(self, FaultKind::Unreachable | FaultKind::Pause | FaultKind::Partition | FaultKind::LinkCut)
     }
 
+    /// Whether the process is gone afterwards.
+    pub(crate) const fn ends_process(self) -> bool {
+        matches!(self, FaultKind::Crash | FaultKind::Stop | FaultKind::PowerOff)
+    }
+
     /// The word in JSON.
     pub const fn word(self) -> &'static str {
         match self {
@@ -118,7 +123,7 @@ pub struct Fault {
 pub(crate) fn is_dead(known: &[Fault], node: usize, at_ms: i64) -> bool {
     let last = known.iter().filter(|fault| fault.nodes.contains(&node) && fault.at_ms <= at_ms);
     let last = last.max_by_key(|fault| fault.at_ms).map(|fault| fault.kind);
-    matches!(last, Some(FaultKind::Crash | FaultKind::Stop | FaultKind::PowerOff))
+    last.is_some_and(FaultKind::ends_process)
 }
 
 impl Fault {

@@ -7,7 +7,7 @@
 //! | `pattern`, `said`, [`notice`] | the meaning of their messages |
 //! | `reader`, `speaker`, `segments`, `nodes` | which lines of a file are of which node |
 //! | [`log`] | the log of one server, reduced to what tells of faults |
-//! | `identity`, [`clocks`] | whose log it is, and how far its clock is from the others |
+//! | `identity`, `syncs`, [`clocks`] | whose log it is, the node's address, and how far its clock is from the others |
 //! | [`night`] | the cluster as all logs show it |
 //! | [`stated`] | the events that the logs state outright |
 //! | `outage`, `isolation`, `process`, `standstill`, `replication`, `links`, `requests`, `timeout` | the traces of each kind of fault |
@@ -48,6 +48,7 @@ mod sides;
 mod speaker;
 mod standstill;
 pub mod stated;
+mod syncs;
 pub mod time;
 mod timeout;
 mod unique_names;

@@ -98,6 +98,17 @@ impl Log {
                 || self.activity.len() == 1 && self.last_ms() - self.first_ms() < STRETCH_MS)
     }
 
+    /// A replica marks the lines of its start as a master's. Its first line as a replica shows that it never was one.
+    fn drop_role_of_start(&mut self) {
+        let Some(&(since_ms, LoggedRole::Master)) = self.roles.last() else { return };
+        let start = self.moments.iter().rev().take_while(|moment| moment.said.is_of_start());
+        let started_ms =
+            start.filter(|moment| moment.said == LogStatement::Starting).map(|moment| moment.at_ms).next();
+        if started_ms.is_some_and(|started_ms| started_ms <= since_ms) {
+            self.roles.pop();
+        }
+    }
+
     /// Adds a line. Returns whether it is kept as a moment.
     pub(crate) fn add(&mut self, line: &LogLine<'_>, said: Option<LogStatement>) -> bool {
         self.lines += 1;
@@ -126,6 +137,9 @@ impl Log {
             }
             _ => line.role,
         };
+        if role == LoggedRole::Replica && line.role == role {
+            self.drop_role_of_start();
+        }
         let first =
             self.roles.is_empty().then_some((line.at_ms - 1, line.role)).filter(|_| role != line.role);
         for (at_ms, role) in first.into_iter().chain([(line.at_ms, role)]) {

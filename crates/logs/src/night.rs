@@ -10,11 +10,14 @@ use crate::line::LoggedRole;
 use crate::log::{Log, TimedStatement};
 use crate::notice::Effect;
 use crate::said::{IdOrigin, LogStatement};
+use crate::syncs;
 use crate::time::{has_year, shift_into_year};
 use crate::unique_names::UniqueNames;
 
 /// A replica connects to a new master, and plans an election after a FAIL, within this time.
 const REACTION_MS: i64 = 1_500;
+/// A replica that was refused tries again, and sends its sync request, within this time.
+const FIRST_SYNC_MS: i64 = 2_000;
 /// A master that refuses connections is marked FAIL within this time, with any usual node timeout.
 const FAIL_MS: i64 = 120_000;
 
@@ -46,9 +49,9 @@ pub struct NightMember {
 }
 
 impl NightMember {
-    /// Whether the logs tell where it listens.
+    /// Whether the logs tell where it listens. The default port alone does not, because most hosts use it.
     pub fn has_address(&self) -> bool {
-        self.addresses.iter().any(|address| address.contains(':'))
+        self.addresses.iter().any(|address| address.contains(':') && address != ":6379")
     }
 
     /// What it said, in order; nothing if it has no log.
@@ -174,6 +177,7 @@ impl Night {
             (written().map(Log::first_ms).min().unwrap_or(0), written().map(Log::last_ms).max().unwrap_or(0));
         let mut night = Night { by_id: ids.collect(), span_ms, members, ..Night::default() };
         night.note_addresses();
+        night.match_syncs();
         night.match_last_address();
         night.add_refusing_masters();
         name(&mut night.members);
@@ -215,6 +219,11 @@ impl Night {
         let mut own = self.masters.iter().filter(|following| following.replica == member);
         let before = own.clone().rfind(|following| following.from_ms <= at_ms);
         before.or_else(|| own.next().filter(|first| first.is_old)).map(|following| following.master)
+    }
+
+    /// Whether one of two members replicated from the other at a time.
+    pub(crate) fn are_partners(&self, one: usize, other: usize, at_ms: i64) -> bool {
+        self.master_of(one, at_ms) == Some(other) || self.master_of(other, at_ms) == Some(one)
     }
 
     /// Whether a member was a master at a time; `None` if nothing tells.
@@ -331,6 +340,15 @@ impl Night {
             with_host.filter(|(_, port)| !ports.insert(*port)).map(|(_, port)| port.to_owned()).collect();
     }
 
+    /// Gives a replica and its master the addresses by which they call each other in the lines of one sync request.
+    fn match_syncs(&mut self) {
+        for (member, address) in syncs::addresses(&self.members) {
+            if self.at_address(&address).is_none() && !self.members[member].has_address() {
+                self.members[member].addresses.insert(address);
+            }
+        }
+    }
+
     /// One node without an address, and one address without a node, belong together.
     fn match_last_address(&mut self) {
         let told = self.members.iter().flat_map(peer_addresses);
@@ -352,6 +370,20 @@ impl Night {
         for replica in 0..self.members.len() {
             let member = &self.members[replica];
             let refusals = member.moments().iter().filter(|moment| moment.said == LogStatement::Refused);
+            // A replica that starts a moment before its master is refused too, and that master's log may be here.
+            let has_unplaced_log = self
+                .members
+                .iter()
+                .enumerate()
+                .any(|(index, other)| index != replica && other.log.is_some() && !other.has_address());
+            let is_early = |at_ms: i64| {
+                member.said_near(at_ms, REACTION_MS, |said| *said == LogStatement::Starting)
+                    && member
+                        .between(at_ms, at_ms + FIRST_SYNC_MS)
+                        .iter()
+                        .any(|later| later.said == LogStatement::AsksForStream)
+            };
+            let refusals = refusals.filter(|moment| !(has_unplaced_log && is_early(moment.last_ms)));
             let refusals = refusals.filter_map(|moment| {
                 let meanwhile = member.between(moment.at_ms, moment.at_ms + FAIL_MS).iter();
                 let meanwhile = meanwhile.take_while(|later| {

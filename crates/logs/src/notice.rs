@@ -77,7 +77,7 @@ impl Notice {
 pub(crate) fn is_harmless(text: &str) -> bool {
     #[rustfmt::skip]
     const STARTS: &[&str] = &[
-        "WARNING", "Warning: ", "configEpoch ", "New configEpoch", "Currently unable to failover: Waiting",
+        "WARNING", "Warning: ", "RDB file was saved with checksum disabled", "configEpoch ", "New configEpoch", "Currently unable to failover: Waiting",
         "Replica rank updated", "Master rank updated", "Received replication offset", "All master replication stream",
         "Setting secondary", "Cluster config updated", "CONFIG REWRITE executed", "Server can't set maximum",
         "You requested maxclients", "Current maximum open files", "Redis can't set maximum", "Killing running AOF",

@@ -1,12 +1,14 @@
 //! The times in which the others held a node for failed.
 
-use crate::fault::{Fault, FaultKind};
+use crate::fault::Fault;
 use crate::night::Night;
 use crate::said::LogStatement;
 use crate::timeout::{TO_FAIL, TO_PFAIL};
 
 /// A FAIL follows the answer of another ID within this time.
 const MISMATCH_MS: i64 = 500;
+/// A node that has been back for this long can only be marked FAIL for a new reason.
+const SETTLED_MS: i64 = 3_000;
 
 /// From the first FAIL of a node to the first sign that it is back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,6 +23,8 @@ pub(crate) struct NodeOutage {
     pub(crate) cleared_ms: Option<i64>,
     /// Whether it may have been back long before that.
     pub(crate) is_late: bool,
+    /// When its previous outage ended.
+    back_since_ms: Option<i64>,
     /// The node that marked it first, if it has a name.
     pub(crate) by: Option<usize>,
 }
@@ -38,8 +42,9 @@ impl NodeOutage {
     pub(crate) fn is_end_of_process(&self, known: &[Fault], timeout_ms: i64) -> bool {
         known.iter().any(|fault| {
             let began = fault.at_ms - fault.within_ms;
-            matches!(fault.kind, FaultKind::Crash | FaultKind::Stop)
+            fault.kind.ends_process()
                 && fault.nodes.contains(&self.subject)
+                && self.back_since_ms.is_none_or(|back_ms| back_ms < fault.at_ms)
                 && (began..began + 12 * timeout_ms).contains(&self.failed_ms)
         })
     }
@@ -83,7 +88,10 @@ pub(crate) fn outages(night: &Night) -> Vec<NodeOutage> {
             }
             (StateChange::Failed(_), Some(outage))
                 if outage.cleared_ms.is_none_or(|cleared| at_ms < cleared + 200) => {}
-            (StateChange::Failed(by), _) => {
+            (StateChange::Failed(by), last) => {
+                // A node may be marked again just after its return, for old suspicions.
+                let back_since_ms =
+                    last.and_then(|last| last.cleared_ms).filter(|back_ms| at_ms - back_ms > SETTLED_MS);
                 let suspected_ms = suspected[subject].take();
                 let failed_ms = at_ms;
                 outages.push(NodeOutage {
@@ -92,6 +100,7 @@ pub(crate) fn outages(night: &Night) -> Vec<NodeOutage> {
                     failed_ms,
                     cleared_ms: None,
                     is_late: false,
+                    back_since_ms,
                     by,
                 });
             }

@@ -93,6 +93,16 @@ fn is_common_start(night: &Night, at_ms: i64) -> bool {
         .all(|first| first.said == LogStatement::Starting && (first.at_ms - at_ms).abs() <= COMMON_START_MS)
 }
 
+/// Whether a replica has just started at this time, and its master's log begins a moment later.
+fn is_early_replica(night: &Night, replica: usize, master: usize, at_ms: i64) -> bool {
+    let [replica, master] = [replica, master].map(|node| night.members[node].moments().first());
+    [replica, master].iter().all(|first| {
+        first.is_some_and(|first| {
+            first.said == LogStatement::Starting && (first.at_ms - at_ms).abs() <= COMMON_START_MS
+        })
+    })
+}
+
 /// Whether replicas of a node found nothing at its port, soon after a time.
 pub(crate) fn is_refused(night: &Night, node: usize, at_ms: i64) -> bool {
     night.members.iter().enumerate().any(|(index, member)| {
@@ -191,15 +201,21 @@ fn unsaid_end(
     if is_incomplete {
         fault.or.push("it was stopped, and these lines are missing");
     }
-    match closed_connections(night, node, last_ms, gone_ms) {
+    let missed = outages
+        .iter()
+        .find(|outage| outage.subject == node && (last_ms..gone_ms).contains(&outage.failed_ms));
+    // A connection that breaks only after the FAIL was not closed by the end of the process.
+    match closed_connections(
+        night,
+        node,
+        last_ms,
+        missed.map_or(gone_ms, |outage| outage.failed_ms + JITTER_MS),
+    ) {
         Some((at_ms, why)) => {
             let certainty = if is_incomplete { Certainty::Unsure } else { Certainty::Likely };
             Fault { at_ms, certainty, because: vec![why, fault.because.concat()], ..fault }
         }
         None => {
-            let missed = outages
-                .iter()
-                .find(|outage| outage.subject == node && (last_ms..gone_ms).contains(&outage.failed_ms));
             // It was missed some time after its end, or it was away for too short a time.
             let (at_ms, within_ms) = match missed {
                 Some(outage) => (outage.began_ms(timeout_ms), timeout_ms / 2),
@@ -208,7 +224,25 @@ fn unsaid_end(
                     (gone_ms - last_ms).min(timeout_ms) / 2,
                 ),
             };
-            fault.or.push("its host lost power");
+            // The end of a process closes its connections, which a master or a replica of it would have logged.
+            let is_witness = |other: usize| {
+                let member = &night.members[other];
+                night.are_partners(node, other, last_ms)
+                    && !member.is_poorly_known()
+                    && member.first_line_after(at_ms).is_some()
+                    && !member.between(last_ms, gone_ms).iter().any(|moment| is_end_of_link(&moment.said))
+            };
+            match (0..night.members.len()).find(|other| is_witness(*other)).filter(|_| !is_incomplete) {
+                Some(witness) => {
+                    fault.kind = FaultKind::PowerOff;
+                    fault.because.push(format!(
+                        "nothing closed its replication connection with {}",
+                        night.members[witness].name
+                    ));
+                    fault.or.push("it was killed while it stood still or was cut off");
+                }
+                None => fault.or.push("its host lost power"),
+            }
             Fault { at_ms: at_ms.max(last_ms), within_ms, certainty: Certainty::Unsure, ..fault }
         }
     }
@@ -241,6 +275,7 @@ pub(crate) fn closed_connections(
                 night.master_of(index, moment.at_ms) == Some(node)
                     && losses.iter().all(|(_, witness)| *witness != index)
                     && night.members[node].log.is_some()
+                    && !is_early_replica(night, index, node, moment.at_ms)
             }
             LogStatement::ReplicaLost(address) => match night.at_address(address) {
                 Some(replica) => replica == node,
@@ -264,4 +299,9 @@ pub(crate) fn closed_connections(
     let (at_ms, witness) = losses.into_iter().filter(|(at_ms, _)| last_ms - at_ms <= CLOSING_MS).min()?;
     let witness = &night.members[witness].name;
     Some((at_ms, format!("{witness} had no replication connection with it from {}", clock(at_ms))))
+}
+
+/// Whether a statement shows that a replication connection of its writer was closed, or that the writer is a new process.
+fn is_end_of_link(said: &LogStatement) -> bool {
+    matches!(said, LogStatement::Refused | LogStatement::ReplicaLost(_) | LogStatement::Starting)
 }

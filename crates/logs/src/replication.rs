@@ -1,6 +1,6 @@
 //! Replication links that broke although no other fault explains it, and masters that only their replicas miss.
 
-use crate::fault::{Certainty, Fault, FaultKind};
+use crate::fault::{Certainty, Fault, FaultKind, list};
 use crate::log::TimedStatement;
 use crate::night::{Night, NightMember};
 use crate::notice::Effect;
@@ -108,7 +108,7 @@ fn dead_master<'a>(
     night: &Night,
     replica: usize,
     refusal: &TimedStatement,
-    known: impl Iterator<Item = &'a Fault>,
+    mut known: impl Iterator<Item = &'a Fault> + Clone,
 ) -> Option<Fault> {
     let member = &night.members[replica];
     let address = member.master_address(refusal.at_ms)?;
@@ -119,7 +119,7 @@ fn dead_master<'a>(
         .iter()
         .rfind(is_synced)
         .map_or(i64::MIN, |synced| synced.at_ms);
-    let mut deaths = known.filter(|fault| fault.kind == FaultKind::Crash && fault.nodes == [master]);
+    let mut deaths = known.clone().filter(|fault| fault.kind == FaultKind::Crash && fault.nodes == [master]);
     if deaths.any(|death| death.at_ms >= synced_ms) {
         return None;
     }
@@ -135,14 +135,27 @@ fn dead_master<'a>(
         lost.map(|lost| format!("{} had lost the connection to it at {}", member.name, clock(lost.at_ms))),
     );
     because.extend(failed.map(|failed| format!("it was marked FAIL at {}", clock(failed.at_ms))));
-    (because.len() > 1).then(|| Fault {
+    // A node whose log ends at about this time, and whose address no log tells, may be the same.
+    let may_be_it = |fault: &&Fault| {
+        let has_no_address =
+            |node: &usize| night.members[*node].log.is_some() && !night.members[*node].has_address();
+        fault.kind.ends_process()
+            && fault.nodes.iter().any(has_no_address)
+            && (fault.at_ms - refusal.at_ms).abs() < fault.within_ms + SAME_CUT_MS
+    };
+    let double = known.find(may_be_it).filter(|_| night.members[master].ids.all.is_empty());
+    let mut fault = (because.len() > 1).then(|| Fault {
         // Without the broken link, it may have been down for any time.
         within_ms: if lost.is_some() { 0 } else { REFUSED_MS },
         certainty: Certainty::Likely,
         because,
         or: vec![REJECTED],
         ..Fault::said(lost.unwrap_or(refusal).at_ms, FaultKind::Crash, master, String::new())
-    })
+    })?;
+    if let Some(double) = double {
+        fault.doubt(format!("it may be {}, whose address no log tells", list(night, &double.nodes)));
+    }
+    Some(fault)
 }
 
 /// Whether a node became master or replica, or got another master, at about this time.

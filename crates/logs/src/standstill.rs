@@ -102,8 +102,13 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
         fault.certainty = Certainty::Unsure;
         fault.or = vec!["the network cut it off", "a slow command or script kept it busy"];
     }
-    if let Some(last_ms) = member.last_line_before(outage.failed_ms) {
-        fault.at_ms = fault.at_ms.max(last_ms);
+    match member.last_line_before(outage.failed_ms) {
+        Some(last_ms) => fault.at_ms = fault.at_ms.max(last_ms),
+        None if member.moments().first().is_some_and(|first| first.said == LogStatement::Starting) => {
+            fault.doubt("its log begins later, with the start of a process".to_owned());
+            fault.or.push("it was down, or its clock differs from the others");
+        }
+        None => {}
     }
     let until_ms = member.first_line_after(outage.failed_ms).unwrap_or(back_ms);
     let script = member.moments().iter().find_map(|moment| match moment.said {
@@ -135,14 +140,13 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
             fault.because.push("it wrote nothing from then on".to_owned());
             let has_partner = (0..night.members.len()).any(|other| {
                 let died = known.iter().any(|fault| {
-                    matches!(fault.kind, FaultKind::Crash | FaultKind::Stop)
+                    fault.kind.ends_process()
                         && fault.nodes.contains(&other)
                         && (fault.at_ms - guess_ms).abs() < timeout_ms
                 });
                 night.members[other].log.as_ref().is_some_and(|log| log.last_ms() > outage.failed_ms)
                     && !died
-                    && (night.master_of(other, guess_ms) == Some(node)
-                        || night.master_of(node, guess_ms) == Some(other))
+                    && night.are_partners(node, other, guess_ms)
             });
             (fault.kind, fault.or) = match has_partner {
                 true => (FaultKind::PowerOff, vec!["its process stands still", "the network cut it off"]),

@@ -11,11 +11,9 @@
 //! | `simulated` | the simulated node, its connections and its disk |
 //! | `stream` | what both propagate to a replica |
 //! | `nature` | differences that cannot be avoided, and are not compared |
-//! | `bus` | the other comparison, `--bus`: packets of the cluster bus and CLUSTER commands |
 //!
 //! Both are a master with all slots. The node uses the server's clock: TIME is sent to the server before each command.
 
-mod bus;
 mod commands;
 mod coverage;
 mod forms;
@@ -53,14 +51,11 @@ const HEAD_START_MS: i64 = 2_000;
 /// Options of the comparison.
 #[derive(Debug, Args)]
 pub(crate) struct DifferentialArguments {
-    /// Sequences, each with a seed of its own; without this 300, and 12 with `--bus`
-    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
-    seeds: Option<u64>,
-    /// Compare what both believe after packets of the cluster bus and CLUSTER commands
-    #[arg(long)]
-    bus: bool,
+    /// Sequences, each with a seed of its own
+    #[arg(long, default_value_t = SEEDS)]
+    seeds: u64,
     /// Send only the commands of one topic of later versions
-    #[arg(long, conflicts_with = "bus")]
+    #[arg(long)]
     only: Option<Topic>,
     /// The first seed
     #[arg(long, default_value_t = 1)]
@@ -97,10 +92,7 @@ pub(crate) fn differential(arguments: &DifferentialArguments) -> Result<(), Stri
             return Ok(());
         }
     };
-    let seeds = arguments.seeds.unwrap_or(if arguments.bus { 12 } else { SEEDS });
-    if arguments.bus {
-        return bus::compare(&program, arguments.seed, seeds, arguments.commands);
-    }
+    let seeds = arguments.seeds;
     let mut differences: BTreeMap<String, u64> = BTreeMap::new();
     let mut compared = 0;
     let server = RedisServer::start(&program)?;

@@ -21,17 +21,19 @@ mod transcript;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, mpsc};
 
 use clap::Args;
 use rcsim_binary::Binary;
-use rcsim_protocol::Behaviour;
+use rcsim_observe::summary::Summary;
 use rcsim_protocol::settings::Release;
+use rcsim_protocol::{Behaviour, RuleSet};
 use rcsim_runner::{Options, ServerError, Servers};
 use rcsim_scenario::Scenario;
 
 use crate::threads::map_on_threads;
 use recorder::RecordedBinary;
+use transcript::Transcript;
 
 /// The arguments of `cargo xtask lockstep`.
 #[derive(Debug, Args)]
@@ -56,15 +58,21 @@ pub(crate) struct LockstepArguments {
 #[derive(Debug, Default)]
 struct Outcome {
     host_name: String,
-    /// The numbers of turns, packets, replies and writes of nodes.conf that were equal.
-    turns: u64,
-    packets: u64,
-    replies: u64,
-    saves: u64,
+    counts: Counts,
     /// The reason why the comparison ended before the process did.
     stop: Option<Stop>,
     /// The time of `stop` on the process's wall clock, in ms since its start.
     at_ms: i64,
+}
+
+/// The numbers of things that were equal.
+#[derive(Clone, Copy, Debug, Default)]
+struct Counts {
+    turns: u64,
+    packets: u64,
+    replies: u64,
+    /// Writes of nodes.conf.
+    saves: u64,
 }
 
 #[derive(Debug)]
@@ -99,7 +107,8 @@ pub(crate) fn lockstep(arguments: &LockstepArguments) -> Result<(), String> {
         }
     }
     let results = map_on_threads(arguments.jobs, &runs, |(scenario, path, seed)| {
-        let result = compare_run(&binary, scenario, *seed);
+        let result = record_run(&binary, scenario, *seed)
+            .map(|(transcripts, _)| compare_all(&*binary, &transcripts, RuleSet::default()));
         print_run(path, *seed, &result);
         result.ok()
     });
@@ -123,21 +132,25 @@ fn read_scenario(path: &Path) -> Result<Scenario, String> {
     rcsim_scenario::parse(&text, &name, &rcsim_runner::vocabulary()).map_err(|errors| errors.to_string())
 }
 
-/// Runs a scenario with the binary, and compares each of its processes.
-fn compare_run(
+/// Runs a scenario with the binary on all nodes, and returns the transcripts of its processes.
+fn record_run(
     binary: &Arc<dyn Binary>,
     scenario: &Scenario,
     seed: u64,
-) -> Result<Vec<Outcome>, ServerError> {
-    let behaviour = Behaviour { version: rcsim_runner::closest_version(&**binary), ..Behaviour::default() };
+) -> Result<(Vec<Transcript>, Summary), ServerError> {
+    let (sender, receiver) = mpsc::channel();
+    let recorded = RecordedBinary::new(Arc::clone(binary), move |transcript| _ = sender.send(transcript));
+    let servers = Servers::default().on_all_nodes(Arc::new(recorded));
+    let (summary, _) =
+        rcsim_runner::run_with_servers(scenario, &Options::seeded(seed), &servers, &|| true, &mut ())?;
+    Ok((receiver.try_iter().collect(), summary))
+}
+
+/// Compares each transcript with the model of the binary's version, `without` these safeguards.
+fn compare_all(binary: &dyn Binary, transcripts: &[Transcript], without: RuleSet) -> Vec<Outcome> {
+    let behaviour = Behaviour { version: rcsim_runner::closest_version(binary), without };
     let release = Release::closest_to_server(&binary.identity().product, &binary.identity().release);
-    let transcripts = Arc::new(Mutex::new(Vec::new()));
-    let sink = Arc::clone(&transcripts);
-    let keep = move |transcript| sink.lock().expect("no thread has panicked").push(transcript);
-    let servers = Servers::default().on_all_nodes(Arc::new(RecordedBinary::new(Arc::clone(binary), keep)));
-    rcsim_runner::run_with_servers(scenario, &Options::seeded(seed), &servers, &|| true, &mut ())?;
-    let transcripts = transcripts.lock().expect("no thread has panicked");
-    Ok(transcripts.iter().map(|transcript| replay::compare(transcript, behaviour, release)).collect())
+    transcripts.iter().map(|transcript| replay::compare(transcript, behaviour, release)).collect()
 }
 
 fn print_run(path: &Path, seed: u64, result: &Result<Vec<Outcome>, ServerError>) {
@@ -156,7 +169,7 @@ fn print_run(path: &Path, seed: u64, result: &Result<Vec<Outcome>, ServerError>)
 fn summarise(results: &[Option<Vec<Outcome>>]) -> Result<(), String> {
     let differs = |outcome: &Outcome| matches!(outcome.stop, Some(Stop::Differs { .. }));
     let (runs, outcomes) = (results.iter().flatten(), results.iter().flatten().flatten());
-    let total = |count: fn(&Outcome) -> u64| outcomes.clone().map(count).sum::<u64>();
+    let total = |count: fn(Counts) -> u64| outcomes.clone().map(|it| count(it.counts)).sum::<u64>();
     let (compared, differing) = (runs.clone().count(), runs.filter(|run| run.iter().any(differs)).count());
     println!(
         "{} of {compared} runs agree: {} processes, {} turns, {} packets, {} replies, {} writes of nodes.conf",
@@ -182,3 +195,6 @@ fn summarise(results: &[Option<Vec<Outcome>>]) -> Result<(), String> {
         _ => Err(format!("{differing} runs differ")),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -5,6 +5,7 @@
 //! | `fidelity` | compares simulated failovers, partitions and traffic with the measurements of real servers |
 //! | `differential` | compares replies of a node with those of a real server, command by command |
 //! | `lockstep` | compares the cluster protocol with a server binary, turn by turn |
+//! | `incidents` | tests `import logs` and `doctor` on incidents of server binaries |
 //! | `lab` | the lab as one file that needs no server |
 //! | `rules` | prints which rule is cited where |
 //! | `bench` | runs the benchmark of the command |
@@ -14,8 +15,10 @@
 mod bench;
 mod differential;
 mod fidelity;
+mod incidents;
 mod lab;
 mod lockstep;
+mod random;
 mod rules;
 mod threads;
 
@@ -41,6 +44,8 @@ enum Chore {
     Differential(differential::DifferentialArguments),
     /// Give the model's cluster protocol the inputs of a server binary, turn by turn; fails if they differ
     Lockstep(lockstep::LockstepArguments),
+    /// Break clusters of server binaries at random, and test `import logs` or `doctor` on them
+    Incidents(incidents::IncidentArguments),
     /// Write the lab as one file, with the simulator inside: it needs no server
     Lab(lab::LabBuildArguments),
     /// Print which rule of docs/rules is cited where
@@ -62,6 +67,7 @@ fn main() -> ExitCode {
         Chore::Fidelity(arguments) => fidelity::fidelity(&arguments),
         Chore::Differential(arguments) => differential::differential(&arguments),
         Chore::Lockstep(arguments) => lockstep::lockstep(&arguments),
+        Chore::Incidents(arguments) => incidents::incidents(&arguments),
         Chore::Lab(arguments) => lab::lab(&arguments),
         Chore::Rules { check: true } => rules::check(),
         Chore::Rules { check: false } => {

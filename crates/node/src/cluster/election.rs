@@ -28,8 +28,6 @@ pub(crate) struct Candidacy {
     /// masters (DV-17).
     pub(crate) rank: u32,
     pub(crate) failed_rank: u32,
-    /// The election started without delay, so the voters may not have seen the FAIL yet (DV-38).
-    pub(crate) at_once: bool,
     /// `failover_auth_epoch`: the epoch of the election.
     pub(crate) epoch: Epoch,
 }
@@ -65,9 +63,9 @@ impl Cluster {
         }
         let mut auth_age = cx.now_ms - self.candidacy.time;
         if auth_age > self.retry_time() {
-            self.schedule_election(master, host.data(), cx);
+            let at_once = self.schedule_election(master, host.data(), cx);
             let is_prompt = self.manual_failover.in_progress() && self.has(Change::ManualElectionIsPrompt);
-            if !self.candidacy.at_once && !is_prompt {
+            if !at_once && !is_prompt {
                 return;
             }
             auth_age = 0;
@@ -81,7 +79,7 @@ impl Cluster {
         } else if self.keeps(Rule::CandidacyExpires) && auth_age > self.auth_timeout() {
             self.emit_cannot_failover(CannotFailover::Expired, cx);
         } else if !self.candidacy.sent {
-            self.ask_for_votes(manual, host.data(), cx);
+            self.ask_for_votes(master, manual, host.data(), cx);
         } else if self.candidacy.votes >= self.quorum(Rule::MajorityElects) {
             self.win_election(manual, host, cx);
         } else {
@@ -139,13 +137,14 @@ impl Cluster {
     }
 
     /// Takes a new epoch and asks all nodes for a vote (EL-9).
-    fn ask_for_votes(&mut self, manual: bool, data: &impl DataView, cx: &mut Context<'_>) {
+    fn ask_for_votes(&mut self, master: NodeIx, manual: bool, data: &impl DataView, cx: &mut Context<'_>) {
         if self.keeps(Rule::ElectionTakesNewEpoch) {
             self.current_epoch = self.current_epoch.next();
         }
         self.candidacy.epoch = self.current_epoch;
         cx.emit(Event::ElectionStarted { epoch: self.current_epoch, manual });
-        let force_ack = self.manual_failover.in_progress() || self.candidacy.at_once;
+        // The best replica may be faster than the FAIL message to the voters (DV-38).
+        let force_ack = self.manual_failover.in_progress() || self.is_best_candidate(master, data);
         self.broadcast(Body::AuthRequest, force_ack, data, cx);
         self.candidacy.sent = true;
         if self.keeps(Rule::CandidacyIsSaved) {

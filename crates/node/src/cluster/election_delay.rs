@@ -23,8 +23,14 @@ struct Ranks {
 }
 
 impl Cluster {
-    /// Sets the start time of the election, and sends my offset to the other replicas of my master (EL-6).
-    pub(super) fn schedule_election(&mut self, master: NodeIx, data: &impl DataView, cx: &mut Context<'_>) {
+    /// Sets the start time of the election, and sends my offset to the other replicas of my master (EL-6). Returns
+    /// whether I am the best replica, which starts at once (DV-18).
+    pub(super) fn schedule_election(
+        &mut self,
+        master: NodeIx,
+        data: &impl DataView,
+        cx: &mut Context<'_>,
+    ) -> bool {
         let unit = self.base_election_delay_ms();
         let fixed = if self.keeps(Rule::FixedDelay) { unit } else { 0 };
         let offset = data.replica_offset();
@@ -47,10 +53,16 @@ impl Cluster {
             self.candidacy.votes = 0;
         }
         self.candidacy.sent = false;
-        self.candidacy.at_once = at_once;
         (self.candidacy.rank, self.candidacy.failed_rank) = (ranks.own, ranks.failed_masters);
         cx.emit(Event::ElectionScheduled { delay_ms, rank: ranks.own, offset });
         self.broadcast_pong_to_shard(data, cx);
+        at_once
+    }
+
+    /// Whether my recorded ranks allow an election without delay (DV-18).
+    pub(super) fn is_best_candidate(&self, master: NodeIx, data: &impl DataView) -> bool {
+        let ranks = Ranks { own: self.candidacy.rank, failed_masters: self.candidacy.failed_rank };
+        self.may_start_election_at_once(master, ranks, data)
     }
 
     /// Adjusts the election's start time to my current rank. A worse rank postpones it (EL-7). In some versions a
@@ -76,7 +88,6 @@ impl Cluster {
         let saved_ms = self.candidacy.time - cx.now_ms;
         if saved_ms > 0 && self.may_start_election_at_once(master, ranks, data) {
             self.candidacy.time = cx.now_ms;
-            self.candidacy.at_once = true;
             cx.emit(Event::ElectionHastened { rank: ranks.own, saved_ms });
         }
     }
@@ -139,8 +150,8 @@ impl Cluster {
     /// Whether the election may start without delay: I have data and the best rank, and all replicas report the master
     /// as failed (DV-18).
     fn may_start_election_at_once(&self, master: NodeIx, ranks: Ranks, data: &impl DataView) -> bool {
-        let knows =
-            |node: &NodeIx| *node == self.me() || self.view.flags(*node).any(NodeFlags::MASTER_FAILED);
+        // My own flag is missing if the master was already FAIL when I started, or when I began to follow it.
+        let knows = |node: &NodeIx| self.view.flags(*node).any(NodeFlags::MASTER_FAILED);
         self.has(Change::BestReplicaStandsNow)
             && !self.manual_failover.in_progress()
             && self.has_failed(master)

@@ -20,7 +20,7 @@ impl Cluster {
             return None;
         }
         let now = self.cached_clock().cached_s();
-        let banned = self.banned.iter().filter(|(_, until)| **until > now);
+        let banned = self.banned.iter().filter(|(_, until)| **until >= now);
         let forgotten = banned.map(|(id, until)| (*id, (until - now) as u64)).collect();
         let (shard, names) = (self.shards.of(self.me()), self.names.clone());
         Some(Box::new(Extensions { shard, forgotten, secret: self.secret, names }))

@@ -87,8 +87,9 @@ impl Cluster {
 
     /// Returns the disk steps that write nodes.conf as it is now.
     pub(crate) fn begin_save(&mut self, fsync: bool, cx: &Context<'_>) -> Vec<DiskStep> {
-        // This write replaces a deferred write. A deferred fsync flag stays set for the next write.
+        // This write replaces a deferred write. If it has no fsync, a deferred fsync flag stays set for the next write.
         self.deferred.save = false;
+        self.deferred.fsync &= !fsync;
         let fsync = fsync && self.keeps(Rule::ConfigIsSynced);
         let file = self.settings.cluster_config_file.clone();
         let text = self.nodes_conf(cx.registry);

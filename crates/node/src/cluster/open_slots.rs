@@ -49,7 +49,7 @@ impl Cluster {
                 }
             }
         }
-        if changed {
+        if changed || (!foreign.is_empty() && self.has(Change::ForeignKeyDeletionIsSaved)) {
             self.save_config(true, cx);
         }
         foreign

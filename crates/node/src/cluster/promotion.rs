@@ -104,7 +104,12 @@ impl Cluster {
         if self.has(Change::NewShardUnsubscribes) {
             self.mark_foreign_slots_as_lost(master);
         }
-        if cause != ReconfigureCause::SubReplica || self.has(Change::SubReplicasAnnounce) {
+        let is_announced = match cause {
+            ReconfigureCause::SubReplica => self.has(Change::SubReplicasAnnounce),
+            ReconfigureCause::Migration => self.has(Change::ReplicaMigrationIsSynced),
+            _ => true,
+        };
+        if is_announced {
             self.schedule_announcement();
         }
         cx.emit(Event::Reconfigured { master, was_master, cause });

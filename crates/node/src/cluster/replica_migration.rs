@@ -4,7 +4,7 @@
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::{NoMigration, ReconfigureCause};
-use rcsim_protocol::{NodeFlags, NodeIx, Rule};
+use rcsim_protocol::{Change, NodeFlags, NodeIx, Rule};
 
 use crate::cluster::{Cluster, ClusterHost};
 use crate::context::Context;
@@ -57,6 +57,9 @@ impl Cluster {
         } else {
             self.told_no_migration = None;
             self.become_replica_of(target, ReconfigureCause::Migration, host, cx);
+            if self.has(Change::ReplicaMigrationIsSynced) {
+                self.deferred.save_durably();
+            }
         }
     }
 

@@ -1,5 +1,5 @@
 //! What nodes of later versions believe, save and send where that differs from 7.0.15. All of it was seen on real servers
-//! (`cargo xtask differential --bus --server`).
+//! (`cargo xtask lockstep`).
 
 use std::sync::Arc;
 
@@ -243,4 +243,34 @@ fn dv_48_valkey_asks_for_the_votes_of_a_manual_failover_in_the_turn_that_schedul
         let expected = ["scheduled", if is_prompt { "asked" } else { "saved" }];
         assert_eq!(steps.take(2).collect::<Vec<_>>(), expected, "{version}");
     }
+}
+
+#[test]
+fn dv_102_the_demotion_of_another_master_is_synced() {
+    for (version, is_synced) in
+        [(Version::Valkey81, false), (Version::Valkey90, true), (Version::Valkey91, true)]
+    {
+        let mut node = Bench::formed_as(0, version);
+        ping(&mut node, 1, Some(2), 7, SlotSet::empty());
+        assert_eq!(node.saved(), Some(is_synced), "{version}");
+    }
+}
+
+#[test]
+fn dv_125_a_new_hostname_is_saved() {
+    for (version, saved) in
+        [(Version::Redis70, None), (Version::Redis74, Some(false)), (Version::Valkey91, Some(false))]
+    {
+        let mut node = Bench::formed_as(0, version);
+        node.ask("CONFIG SET cluster-announce-hostname db-1");
+        assert_eq!(node.saved(), saved, "{version}");
+    }
+}
+
+#[test]
+fn dv_30_slot_stats_counts_keys_while_the_other_counters_are_on() {
+    let mut node = Bench::formed_as(0, Version::Valkey91);
+    assert_eq!(node.ask("CONFIG SET cluster-slot-stats-enabled yes"), Reply::ok());
+    assert!(node.ask("CLUSTER SLOT-STATS SLOTSRANGE 0 0").to_string().contains("key-count"));
+    assert!(node.ask("CLUSTER SLOT-STATS ORDERBY cpu-usec").to_string().contains("simulat"));
 }

@@ -53,6 +53,7 @@ changes! {
     ReconnectsArePaced     "DV-52" -       Valkey90 "Once a cron run has used up its connection attempts, a node is dialled at most twenty times per node timeout."
     LostKeysArePropagated  "DV-14" Redis74 Valkey81 "Keys of a lost slot are deleted on replicas and in the append-only file, too."
     ForeignKeysAreDeleted  "DV-15" Redis8  Valkey81 "Keys of slots that others own are deleted at the start."
+    ForeignKeyDeletionIsSaved "DV-15" -    Valkey81 "nodes.conf is saved with fsync after such a deletion."
     PromotionChecksKeys    "DV-15" -       Valkey90 "Keys of slots that others own are deleted at a promotion, too."
     RolesAreAnnounced      "DV-44" Redis8  Valkey81 "A new role or config epoch is told to all nodes at the end of the turn."
     SubReplicasAnnounce    "DV-44" Redis8  Valkey90 "So is a new master that a replica of a replica takes by itself."
@@ -147,6 +148,7 @@ changes! {
     TimeIsCachedEachTurn   "DV-124" Redis74 Valkey81 "The cached time is refreshed at the start of every turn."
     HostnamesAreSaved      "DV-125" Redis74 Valkey81 "nodes.conf is saved when a node's hostname changes."
     MeetNeedsCapability    "DV-9"  -       Valkey90 "MEET is sent again only to a node whose headers have shown that it understands that."
+    ReplicaMigrationIsSynced "DV-126" Redis8 Valkey90 "A replica that migrates to an orphaned master saves nodes.conf with fsync, and tells all nodes."
     ReplicasAreSorted      "DV-103" -      Valkey81 "CLUSTER SLOTS and REPLICAS list the replicas of a master by node ID."
     SnapshotsHaveOpenSlots "DV-104" -      Valkey81 "A full sync tells the replica the migrating and importing slots of its master."
     PausedDeletionCrashes  "DV-105" Redis74 -       "A master fails an assertion if it loses a slot with keys while writes are paused."
@@ -259,5 +261,4 @@ changes! {
 
     // Not simulated, but the importers and doctor must know.
     ModulesAreBundled      "DV-75" Redis8  -        "The official image loads modules, and its entrypoint repairs the owners of folders."
-    ForeignKeysMayBeHidden "DV-15" Redis8  -        "Some releases hide the keys in slots that the node does not own."
 }

@@ -2,8 +2,8 @@
 
 /// Never sent, by their names in the table.
 pub(super) const NOT_SENT: &[(&str, &str)] = &[
-    ("cluster|bumpepoch", "the server would keep the epoch for later sequences; `--bus` compares it"),
-    ("cluster|flushslots", "the server would lose its slots for later sequences; `--bus` compares it"),
+    ("cluster|bumpepoch", "the server would keep the epoch for later sequences; `lockstep` compares it"),
+    ("cluster|flushslots", "the server would lose its slots for later sequences; `lockstep` compares it"),
     ("monitor", "its lines have the times and ports of the process, and show the comparison's own commands"),
     ("sync", "it turns the connection into a replica's; `stream` compares what follows PSYNC"),
 ];

@@ -60,8 +60,6 @@ pub(super) struct RedisServer {
     child: Child,
     folder: PathBuf,
     pub(super) port: u16,
-    /// The port of its cluster bus.
-    pub(super) cport: u16,
 }
 
 impl RedisServer {
@@ -98,7 +96,7 @@ impl RedisServer {
         process.args(["--cluster-port", &ports[1].to_string()]).arg("--dir").arg(&folder).args(options);
         process.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         let child = process.spawn().map_err(|error| format!("the server cannot be started: {error}"))?;
-        Ok(RedisServer { child, folder, port: ports[0], cport: ports[1] })
+        Ok(RedisServer { child, folder, port: ports[0] })
     }
 
     /// Gives it all slots, and waits until it serves them.
@@ -118,11 +116,6 @@ impl RedisServer {
     /// A connection to a server that may still be starting.
     pub(super) fn connect_patiently(&self) -> Result<RedisClient, String> {
         patiently(|| self.connect())
-    }
-
-    /// Its nodes.conf, as it is on the disk.
-    pub(super) fn nodes_conf(&self) -> String {
-        fs::read_to_string(self.folder.join(NODES_CONF)).unwrap_or_default()
     }
 }
 

@@ -1,22 +1,19 @@
 //! The simulated node without a world: this module answers its effects. Its disk never fails.
 //!
-//! It is a master with all slots, or starts from a given nodes.conf. Links that it opens are up at once.
+//! It is a master with all slots, and the only node of its cluster.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::Arc;
 
 use rcsim_engine::{Stream, Streams};
 use rcsim_node::boot::FormedMember;
 use rcsim_node::exchange::{ExchangeFailure, ExchangeStage, Exchanged};
 use rcsim_node::replication::Feed;
 use rcsim_node::{
-    Boot, BusInput, Chance, ClientInput, ClientOutput, ConnectionId, Context, DiskAnswer, DiskJob,
-    DiskRequest, DiskStep, Effect, Effects, Formed, Input, LinkId, LongRunning, MasterInput, Node,
+    Chance, ClientInput, ClientOutput, ConnectionId, Context, DiskAnswer, Effect, Effects, Formed, Input,
+    LongRunning, MasterInput, Node,
 };
-use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
-use rcsim_protocol::bus::Message;
 use rcsim_protocol::resp::RespVersion;
 use rcsim_protocol::{
     Allowance, Behaviour, Command, Epoch, NodeAddress, NodeId, Offset, Registry, ReplicationId, Reply,
@@ -39,17 +36,6 @@ impl Chance for SeededDice {
     }
 }
 
-/// The other end of a link of the cluster bus.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum OtherEnd {
-    /// The node opened the link to this address.
-    At(SocketAddr),
-    /// The member with this number opened the link.
-    Opener(usize),
-    /// The node itself, after CLUSTER MEET with its own address; the id is that of the other end.
-    Myself(LinkId),
-}
-
 /// A node and the other ends of its connections.
 pub(super) struct Simulated {
     node: Node,
@@ -64,16 +50,6 @@ pub(super) struct Simulated {
     said: Vec<(u32, Reply)>,
     /// Commands for its replica.
     pub(super) streamed: Vec<Command>,
-    /// Its bus port.
-    cport: u16,
-    /// The links of the cluster bus.
-    pub(super) links: BTreeMap<LinkId, OtherEnd>,
-    /// The messages that it has sent on the links.
-    pub(super) sent: Vec<(OtherEnd, Arc<Message>)>,
-    /// The nodes.conf that it wrote last.
-    pub(super) nodes_conf: Vec<u8>,
-    /// Its events.
-    pub(super) events: Vec<Event>,
     /// Why the process has ended, if it has.
     pub(super) ended: Option<ExitCause>,
 }
@@ -114,25 +90,6 @@ impl Simulated {
         let (registry_lent, chance) = (&mut registry, &mut dice);
         let mut out = Context { now_ms, registry: registry_lent, chance, effects: &mut effects };
         let node = Node::formed(formed, &mut out);
-        Simulated::around(node, registry, dice, now_ms, address.cport)
-    }
-
-    /// A node that starts.
-    pub(super) fn booted(boot: Boot, now_ms: i64) -> Simulated {
-        let (mut registry, mut dice, mut effects) =
-            (Registry::new(), SeededDice(Streams::new(1).stream("node", &[])), Effects::new());
-        let (cport, config) = (boot.cport, boot.config.clone());
-        let (registry_lent, chance) = (&mut registry, &mut dice);
-        let mut out = Context { now_ms, registry: registry_lent, chance, effects: &mut effects };
-        let node = Node::boot(boot, &mut out).expect("the node can read its nodes.conf");
-        let mut bench = Simulated::around(node, registry, dice, now_ms, cport);
-        bench.nodes_conf = config.unwrap_or_default();
-        let effects: Vec<Effect> = effects.drain().collect();
-        bench.answer(effects);
-        bench
-    }
-
-    fn around(node: Node, registry: Registry, dice: SeededDice, now_ms: i64, cport: u16) -> Simulated {
         Simulated {
             node,
             registry,
@@ -143,11 +100,6 @@ impl Simulated {
             closed: Vec::new(),
             said: Vec::new(),
             streamed: Vec::new(),
-            cport,
-            links: BTreeMap::new(),
-            sent: Vec::new(),
-            nodes_conf: Vec::new(),
-            events: Vec::new(),
             ended: None,
         }
     }
@@ -157,18 +109,6 @@ impl Simulated {
         self.versions.insert(connection, RespVersion::Resp2);
         let remote = SocketAddr::new(LOCALHOST, 40_000 + connection as u16);
         self.input(Input::Client(ConnectionId(connection), ClientInput::Opened { remote }));
-    }
-
-    /// A client disconnects.
-    pub(super) fn leave(&mut self, connection: u32) {
-        self.input(Input::Client(ConnectionId(connection), ClientInput::Closed));
-    }
-
-    /// A member opens a link of the cluster bus.
-    pub(super) fn accept(&mut self, opener: usize) -> LinkId {
-        let link = self.node.accept_link(LOCALHOST, LOCALHOST, self.now_ms);
-        self.links.insert(link, OtherEnd::Opener(opener));
-        link
     }
 
     /// Sends a command on a connection, and returns all replies, each with its connection.
@@ -220,7 +160,6 @@ impl Simulated {
     /// Discards all replies so far.
     pub(super) fn forget(&mut self) {
         self.said.clear();
-        self.events.clear();
     }
 
     /// Handles an input, and all inputs that result from it.
@@ -234,22 +173,6 @@ impl Simulated {
         }
     }
 
-    /// Handles these messages in one turn of the event loop, and all inputs that result from them.
-    pub(super) fn turn(&mut self, messages: Vec<(LinkId, Arc<Message>)>) {
-        let mut inputs = Vec::new();
-        for (link, message) in messages {
-            // An earlier message may have closed the link.
-            if self.ended.is_none() && self.links.contains_key(&link) {
-                let input = Input::Bus(link, BusInput::Received(message));
-                inputs.extend(self.let_act(|node, out| node.take_in(input, out)));
-            }
-        }
-        if self.ended.is_none() {
-            inputs.extend(self.let_act(Node::end_turn));
-        }
-        inputs.into_iter().for_each(|input| self.input(input));
-    }
-
     /// Calls the node, and returns the answers to its effects.
     fn let_act(&mut self, act: impl FnOnce(&mut Node, &mut Context<'_>)) -> Vec<Input> {
         let mut effects = Effects::new();
@@ -257,12 +180,6 @@ impl Simulated {
         act(&mut self.node, &mut Context { now_ms, registry, chance, effects: &mut effects });
         let drained: Vec<Effect> = effects.drain().collect();
         drained.into_iter().filter_map(|effect| self.apply(effect)).collect()
-    }
-
-    /// Handles the effects of the start.
-    fn answer(&mut self, effects: Vec<Effect>) {
-        let inputs: Vec<Input> = effects.into_iter().filter_map(|effect| self.apply(effect)).collect();
-        inputs.into_iter().for_each(|input| self.input(input));
     }
 
     /// The answer to an effect. There is no other server, so every MIGRATE fails to connect.
@@ -274,27 +191,11 @@ impl Simulated {
             }
             Effect::Client(ConnectionId(from), ClientOutput::Close) => self.closed.push(from),
             Effect::Disk(request) => {
-                self.note_nodes_conf(&request);
                 return Some(Input::Disk(DiskAnswer { job: request.job, result: Ok(()) }));
             }
-            Effect::Connect(link, address) => return Some(self.connect(link, address)),
-            Effect::Close(link) => match self.links.remove(&link) {
-                Some(OtherEnd::Myself(other)) if self.links.remove(&other).is_some() => {
-                    return Some(Input::Bus(other, BusInput::Closed));
-                }
-                _ => {}
-            },
-            Effect::Send(link, message) => match self.links.get(&link) {
-                Some(OtherEnd::Myself(other)) => {
-                    return Some(Input::Bus(*other, BusInput::Received(message)));
-                }
-                Some(other_end) => self.sent.push((*other_end, message)),
-                None => {}
-            },
             Effect::ConnectMaster(_) => return Some(Input::Master(MasterInput::Connected)),
             Effect::Load { load, .. } => return Some(Input::Loaded { load }),
             Effect::Exit(why) => self.ended = Some(why),
-            Effect::Event(event) => self.events.push(event),
             Effect::Child { child, work } => return Some(Input::Child { child, work }),
             Effect::ContinueScript | Effect::BusyScript { .. } => return Some(Input::Script),
             Effect::Exchange(exchange) => {
@@ -307,30 +208,6 @@ impl Simulated {
             _ => {}
         }
         None
-    }
-
-    /// A link that it opens is up at once. A link to its own bus port has both ends in this node.
-    fn connect(&mut self, link: LinkId, address: SocketAddr) -> Input {
-        let mut other_end = OtherEnd::At(address);
-        if address.port() == self.cport {
-            let other = self.node.accept_link(LOCALHOST, LOCALHOST, self.now_ms);
-            self.links.insert(other, OtherEnd::Myself(link));
-            other_end = OtherEnd::Myself(other);
-        }
-        self.links.insert(link, other_end);
-        Input::Bus(link, BusInput::Connected { local: LOCALHOST })
-    }
-
-    fn note_nodes_conf(&mut self, request: &DiskRequest) {
-        let written = request.steps.iter().find_map(|step| match step {
-            DiskStep::WriteOver { content, .. } => Some(content),
-            // To the file that takes its place (DV-4).
-            DiskStep::Append { bytes, .. } => Some(bytes),
-            _ => None,
-        });
-        if let Some(content) = written.filter(|_| request.job == DiskJob::Config) {
-            self.nodes_conf = content.to_vec();
-        }
     }
 }
 

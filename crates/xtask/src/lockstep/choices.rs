@@ -16,18 +16,18 @@ use super::transcript::{State, Transcript, Turn};
 pub(super) struct PacketChoices {
     /// For each link and each of its heartbeats, the randomly picked nodes.
     gossip: BTreeMap<SocketId, Vec<Vec<NodeIx>>>,
-    /// The first secret that the server sent. It is its own, or a smaller one that has replaced it by then.
-    secret: Option<(usize, NodeId)>,
+    /// The greatest secret that the server sent: its own, unless it had learned a smaller one before its first packet.
+    secret: Option<NodeId>,
 }
 
 impl PacketChoices {
-    pub(super) fn add(&mut self, socket: SocketId, turn: usize, message: &Message, registry: &Registry) {
+    pub(super) fn add(&mut self, socket: SocketId, message: &Message, registry: &Registry) {
         let Some(heartbeat) = message.heartbeat() else { return };
         let cards = heartbeat.gossip.iter().map(|entry| registry.card_of(entry.card));
         let picked = cards.filter(|card| !card.flags.any(NodeFlags::PFAIL)).map(|card| card.node);
         self.gossip.entry(socket).or_default().push(picked.collect());
         let secret = heartbeat.extensions.as_ref().and_then(|extensions| extensions.secret);
-        self.secret = self.secret.into_iter().chain(secret.map(|secret| (turn, secret))).min();
+        self.secret = self.secret.max(secret);
     }
 }
 
@@ -139,7 +139,7 @@ impl Chance for Choices<'_> {
             IdPurpose::Shard => {
                 self.next_saved_line().and_then(|line| parse(line.split_once("shard-id=")?.1))
             }
-            IdPurpose::Secret => self.packets.secret.map(|(_, secret)| secret),
+            IdPurpose::Secret => self.packets.secret,
             IdPurpose::Handshake(address) => {
                 let address = format!("{}:{}@{}", address.ip_text(), address.port, address.cport);
                 let position = self.handshakes.iter().position(|(shown, _)| *shown == address);

@@ -3,6 +3,8 @@
 use rcsim_engine::{Stream, Streams};
 use serde_json::{Value, json};
 
+use crate::random::pick;
+
 /// The commands of the operator, with the node that gets each. `<a>` and `<b>` are any nodes, so many commands are
 /// refused. `<master>` owns `<slot>` at the start, and `<other>` is another master. A `;` separates commands that follow
 /// each other.
@@ -121,8 +123,4 @@ fn generate_commands(nodes: &[String], masters: u32, mut at_ms: u64, random: &mu
 
 fn entry(at_ms: u64, action: &str, value: Value) -> Value {
     json!({ "at": format!("{at_ms}ms"), action: value, "must-fire": false })
-}
-
-fn pick<T: Clone>(random: &mut Stream, items: &[T]) -> T {
-    items[random.below(items.len() as u32) as usize].clone()
 }

@@ -68,7 +68,8 @@ fn heartbeat_lines(heartbeat: &Heartbeat, registry: &Registry) -> Vec<String> {
     lines
 }
 
-/// A reply as lines, in the form of RESP2; `None` if the reply depends on keys or socket buffers.
+/// A reply as lines, in the form of RESP2; `None` if the reply depends on keys or socket buffers. The counters of sent bytes
+/// are left out, because the model counts a packet when it is queued and a server when it is written (DV-65).
 pub(super) fn reply_lines(command: &Command, reply: &Reply) -> Option<Vec<String>> {
     if ["getkeysinslot", "countkeysinslot", "slot-stats", "links"].iter().any(|name| command.is(1, name)) {
         return None;

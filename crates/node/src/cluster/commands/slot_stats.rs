@@ -1,7 +1,7 @@
 //! CLUSTER SLOT-STATS: how many keys each slot of my shard has.
 //!
 //! Rules: DV-30. The replies were compared with Valkey 8.1.1 and 9.1.2. The CPU and network metrics of
-//! `cluster-slot-stats-enabled` are not modelled, so the command is refused while that is on.
+//! `cluster-slot-stats-enabled` are not modelled: replies lack them, and sorting by them is refused.
 
 use rcsim_protocol::{Command, Reply, SLOT_COUNT, Slot};
 
@@ -9,6 +9,9 @@ use crate::cluster::{Cluster, DataView};
 use crate::text::arguments::{
     ReplyResult, integer, not_simulated, parse_slot_argument, subcommand_syntax_error, syntax_error,
 };
+
+/// The metrics that `cluster-slot-stats-enabled` adds.
+const COUNTERS: [&str; 4] = ["cpu-usec", "memory-bytes", "network-bytes-in", "network-bytes-out"];
 
 /// The LIMIT and the sort order of SLOT-STATS ORDERBY.
 #[derive(Clone, Copy, Debug, Default)]
@@ -19,9 +22,6 @@ struct ListOptions {
 
 impl Cluster {
     pub(super) fn slot_stats_command(&self, command: &Command, data: &impl DataView) -> ReplyResult {
-        if self.settings.get("cluster-slot-stats-enabled").is_some_and(|counters| counters != "no") {
-            return Err(not_simulated("CLUSTER SLOT-STATS with cluster-slot-stats-enabled"));
-        }
         let is_mine =
             |slot: &Slot| self.slots.owner(*slot).is_some_and(|owner| self.shard_master() == Some(owner));
         let count = |slot: &Slot| data.count_keys_in_slot(*slot);
@@ -33,6 +33,11 @@ impl Cluster {
             }
             Slot::all().filter(|slot| (first..=last).contains(slot) && is_mine(slot)).collect()
         } else if command.is(2, "orderby") {
+            let has_counters =
+                self.settings.get("cluster-slot-stats-enabled").is_some_and(|counters| counters != "no");
+            if has_counters && COUNTERS.iter().any(|counter| command.is(3, counter)) {
+                return Err(not_simulated("CLUSTER SLOT-STATS ORDERBY with another metric than key-count"));
+            }
             if !command.is(3, "key-count") {
                 return Err(Reply::err("Unrecognized sort metric for ORDERBY."));
             }

@@ -97,10 +97,14 @@ fn only_a_pong_on_the_outbound_link_clears_pfail_fd_3() {
 
 #[test]
 fn a_failure_report_expires_after_two_node_timeouts_fd_4() {
-    for mut network in all_versions().map(Network::new) {
+    for version in all_versions() {
+        let mut network = Network::new(version);
         network.gossip(REPORTER, OBSERVER, NodeFlags::PFAIL);
-        network.now_ms += 2 * TIMEOUT_MS;
-        assert_eq!(network.count_reports(), Reply::Integer(1));
+        // Some versions count from the next full second, and drop the report a millisecond earlier (DV-33).
+        let rounding_ms = 999 - network.now_ms % 1000;
+        network.now_ms +=
+            2 * TIMEOUT_MS + if version.has(Change::ReportsEndOnSeconds) { rounding_ms } else { 0 };
+        assert_eq!(network.count_reports(), Reply::Integer(1), "{version}");
         network.now_ms += 1;
         assert_eq!(network.count_reports(), Reply::Integer(0));
     }

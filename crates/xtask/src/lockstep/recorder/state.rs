@@ -54,7 +54,7 @@ pub(super) fn read_if_needed(
         offset: Offset(offset),
         // A link that was never up has been down since 1970.
         master_silence_s: silence_s.filter(|seconds| *seconds != -1 || is_up).unwrap_or(now_ms / 1000),
-        key_counts: needs_keys.then(|| read_key_counts(process)),
+        key_counts: needs_keys.then(|| read_key_counts(process, &turn.log)),
     })
 }
 
@@ -71,12 +71,17 @@ fn read_info(process: &dyn BinaryProcess, section: &str, fields: &[&str]) -> BTr
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-fn read_key_counts(process: &dyn BinaryProcess) -> BTreeMap<Slot, usize> {
+/// A slot whose keys the server has found and deleted in this turn counts as a slot with one key (DV-15).
+fn read_key_counts(process: &dyn BinaryProcess, log: &str) -> BTreeMap<Slot, usize> {
     let query = Query::KeyCounts { first: Slot::FIRST.number(), last: Slot::LAST.number() };
     let answer = process.query(query).unwrap_or_default();
     let parse = |line: &str| {
         let (slot, count) = line.split_once(' ')?;
         Some((Slot::new(slot.parse().ok()?)?, count.parse().ok()?))
     };
-    String::from_utf8_lossy(&answer).lines().filter_map(parse).collect()
+    let deleted = log
+        .split("I have keys for slot ")
+        .skip(1)
+        .filter_map(|rest| parse(&format!("{} 1", rest.split_once(',')?.0)));
+    deleted.chain(String::from_utf8_lossy(&answer).lines().filter_map(parse)).collect()
 }

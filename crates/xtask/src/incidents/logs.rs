@@ -1,0 +1,193 @@
+//! Compares the faults that `import logs` infers from a night's logs with the real faults.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rcsim::Simulation;
+use rcsim::binaries::Servers;
+use rcsim_logs::{Certainty, Fault, NightExplanation, Window};
+use rcsim_scenario::Span;
+
+use super::night::{Night, RealFault};
+use super::{folder_of, keep_file, parse_scenario};
+
+/// The share of the faults with a trace that must be found, and the share of nights that may have a confident wrong fault, in
+/// percent.
+const LEAST_FOUND: usize = 90;
+const MOST_WRONG: usize = 1;
+
+/// The result for one night.
+pub(super) struct Score {
+    /// Each real cause by its kind.
+    causes: Vec<(&'static str, Finding)>,
+    /// Whether a fault that did not happen was inferred, and not marked as unsure.
+    is_wrong: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Finding {
+    Found,
+    Missed,
+    /// The collected logs have no line at all from the time of the fault, so no reader can find it.
+    NoTrace,
+}
+
+/// An inferred fault, with the real names of its nodes.
+struct Inferred<'a> {
+    fault: &'a Fault,
+    nodes: BTreeSet<&'a str>,
+}
+
+pub(super) fn judge(servers: &Servers, seed: u64, reuses_logs: bool) -> Result<Score, String> {
+    let (night, folder) = (Night::generate(seed), format!("logs-{seed}"));
+    if !(reuses_logs && folder_of(&folder).join("scenario.json").exists()) {
+        write_logs(&night, servers, seed, &folder)?;
+    }
+    let read = |node: &String| {
+        let path = folder_of(&folder).join(format!("{node}.log"));
+        std::fs::read_to_string(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))
+    };
+    let texts: BTreeMap<&str, String> =
+        night.nodes.iter().map(|node| Ok((&**node, read(node)?))).collect::<Result<_, String>>()?;
+    let mut logs = Vec::new();
+    for node in &night.logged {
+        let parsed = rcsim_logs::read(&format!("{node}.log"), texts[&**node].as_bytes(), Window::default());
+        logs.extend(parsed.map_err(|error| format!("seed {seed}: {error}"))?);
+    }
+    let answer = rcsim_logs::Night::of(logs);
+    let explanation = NightExplanation::of(&answer, None);
+    let name = |index: &usize| real_name(&answer.members[*index], &texts, &night.logged);
+    let inferred: Vec<Inferred<'_>> = explanation
+        .faults
+        .iter()
+        .map(|fault| Inferred { fault, nodes: fault.nodes.iter().map(name).collect() })
+        .collect();
+    let causes = night.faults.iter().filter(|real| real.is_cause);
+    let has_trace = |number: usize| folder_of(&folder).join(format!("trace-{number}")).exists();
+    let find = |(number, real): (usize, &RealFault)| match inferred.iter().any(|it| is_same(it, real, &night))
+    {
+        true => (real.kind, Finding::Found),
+        false => (real.kind, if has_trace(number) { Finding::Missed } else { Finding::NoTrace }),
+    };
+    let causes = causes.enumerate().map(find).collect();
+    let is_wrong = |it: &Inferred<'_>| {
+        it.fault.certainty != Certainty::Unsure && !night.faults.iter().any(|real| is_same(it, real, &night))
+    };
+    let score = Score { causes, is_wrong: inferred.iter().any(is_wrong) };
+    if score.is_wrong || score.causes.iter().any(|(_, finding)| *finding == Finding::Missed) {
+        let real: Vec<String> =
+            night.faults.iter().map(|real| format!("{} {}", real.kind, real.nodes.join(" "))).collect();
+        let describe = |it: &Inferred<'_>| {
+            format!("{} {:?} ({})", it.fault.kind.word(), it.nodes, it.fault.certainty.word())
+        };
+        let (verdict, inferred) =
+            (if score.is_wrong { "WRONG" } else { "missed" }, inferred.iter().map(describe));
+        let logged = if night.logged == night.nodes { "all".to_owned() } else { night.logged.join(" ") };
+        println!(
+            "{verdict} {folder}: real {}; logs of {logged}; inferred {}",
+            real.join(", "),
+            inferred.collect::<Vec<_>>().join(", ")
+        );
+    }
+    Ok(score)
+}
+
+/// Runs the night, and writes each node's log at the night's log level, and an empty file for each incident that has
+/// left a trace in the collected logs.
+fn write_logs(night: &Night, servers: &Servers, seed: u64, folder: &str) -> Result<(), String> {
+    let scenario = parse_scenario(&night.scenario);
+    let failed = |error: rcsim::binaries::Error| format!("seed {seed}: {error}");
+    let mut cluster = Simulation::from_scenario_with(&scenario, seed, servers).map_err(failed)?;
+    _ = std::fs::remove_dir_all(folder_of(folder));
+    let log = |cluster: &Simulation, node: &String| -> String {
+        let is_kept = |line: &&str| night.is_verbose || line.split(' ').nth(5) != Some("-");
+        cluster
+            .server_log(node)
+            .expect("the node is in the scenario")
+            .split_inclusive('\n')
+            .filter(is_kept)
+            .collect()
+    };
+    for (number, window_ms) in night.windows_ms.iter().enumerate() {
+        let [before, after] = [window_ms.0 - 1, window_ms.1].map(|at_ms| {
+            cluster.run_for(Span::from_millis(at_ms) - cluster.now());
+            night.logged.iter().map(|node| log(&cluster, node).len()).sum::<usize>()
+        });
+        if after > before {
+            keep_file(folder, &format!("trace-{number}"), "")?;
+        }
+    }
+    cluster.check_servers().map_err(failed)?;
+    for node in &night.nodes {
+        keep_file(folder, &format!("{node}.log"), &log(&cluster, node))?;
+    }
+    keep_file(folder, "scenario.json", &format!("{:#}\n", night.scenario)).map(drop)
+}
+
+/// The node of the scenario that a member of the answer is; `?` for a second member beside the one with the node's log.
+fn real_name<'a>(
+    member: &rcsim_logs::night::NightMember,
+    texts: &'a BTreeMap<&str, String>,
+    logged: &[String],
+) -> &'a str {
+    let has_id = |text: &str| member.ids.all.iter().any(|id| text.contains(&format!("I'm {id}")));
+    let is_it = |(name, text): &(&&str, &String)| match &member.log {
+        Some(_) => member.name.split(['-', ' ', '#']).next() == Some(**name),
+        // The hosts of a scenario have the addresses 10.0.0.1 and so on.
+        None => {
+            has_id(text)
+                || (member.name == format!("node-10-0-0-{}-6379", &name[1..])
+                    && !logged.iter().any(|it| it == **name))
+        }
+    };
+    texts.iter().find(is_it).map_or("?", |(name, _)| name)
+}
+
+/// Whether the sentence of an inferred fault is true of a real fault.
+fn is_same(inferred: &Inferred<'_>, real: &RealFault, night: &Night) -> bool {
+    let nodes: BTreeSet<&str> = real.nodes.iter().map(String::as_str).collect();
+    let has_log = |node: &&str| night.logged.iter().any(|logged| logged == node);
+    let with_logs =
+        |nodes: &BTreeSet<&str>| nodes.iter().copied().filter(has_log).map(str::to_owned).collect::<Vec<_>>();
+    match (inferred.fault.kind.word(), real.kind) {
+        // "It did not answer the other nodes", of a node without a log.
+        ("unreachable", "crash" | "power-off" | "stop" | "pause" | "partition") => {
+            inferred.nodes.is_subset(&nodes)
+        }
+        // "It was down", of a node without a log.
+        ("crash", "power-off" | "stop") => inferred.nodes == nodes && !nodes.iter().any(has_log),
+        // Either side describes a partition, and only logs show which nodes are on it.
+        ("partition", "partition") => {
+            let others =
+                night.nodes.iter().map(String::as_str).filter(|node| !nodes.contains(node)).collect();
+            [nodes, others]
+                .iter()
+                .any(|side| inferred.nodes.is_subset(side) && with_logs(&inferred.nodes) == with_logs(side))
+        }
+        ("replication-cut", "replication-cut" | "link-cut") => {
+            inferred.nodes.is_subset(&nodes) || nodes.is_subset(&inferred.nodes)
+        }
+        (kind, real_kind) => kind == real_kind && inferred.nodes == nodes,
+    }
+}
+
+pub(super) fn summarise(scores: &[Score]) -> Result<(), String> {
+    let mut by_kind = BTreeMap::<&str, [usize; 3]>::new();
+    for (kind, finding) in scores.iter().flat_map(|score| &score.causes) {
+        for row in [kind, "total"] {
+            by_kind.entry(row).or_default()[*finding as usize] += 1;
+        }
+    }
+    println!("{:<18} {:>6} {:>6} {:>8}", "real fault", "found", "missed", "no trace");
+    for (kind, [found, missed, no_trace]) in &by_kind {
+        println!("{kind:<18} {found:>6} {missed:>6} {no_trace:>8}");
+    }
+    let [found, missed, _] = by_kind.get("total").copied().unwrap_or_default();
+    let wrong = scores.iter().filter(|score| score.is_wrong).count();
+    println!("{wrong} of {} nights have a wrong fault that is not marked unsure", scores.len());
+    if found * 100 < (found + missed) * LEAST_FOUND || wrong * 100 >= scores.len() * MOST_WRONG {
+        return Err(format!(
+            "the marks are {LEAST_FOUND} % of the faults with a trace found, and under {MOST_WRONG} % wrong"
+        ));
+    }
+    Ok(())
+}

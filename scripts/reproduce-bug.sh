@@ -1,0 +1,114 @@
+#!/usr/bin/env bash
+# Reproduces a bug of docs/bugs-found.md on real servers in real time, without rcsim.
+#
+#   scripts/reproduce-bug.sh X-9|X-29|X-30|stale-slots PATH/valkey-server
+#
+# The six servers run in a network namespace of their own. Needs redis-cli, ip and iptables.
+# Exit code: 0 if the bug was seen, 1 if it was not, 2 if the trial failed.
+set -euo pipefail
+
+if [ $# -ne 2 ] || [[ ! $1 =~ ^(X-9|X-29|X-30|stale-slots)$ ]] || [ ! -x "$2" ]; then
+  echo "usage: $0 X-9|X-29|X-30|stale-slots PATH_OF_SERVER" >&2
+  exit 2
+fi
+if [ -z "${IN_OWN_NETWORK:-}" ]; then
+  IN_OWN_NETWORK=1 exec unshare --map-root-user --net "$0" "$@"
+fi
+bug=$1 server=$(realpath "$2") folder=$(mktemp -d) pids=()
+trap 'kill -9 "${pids[@]}" 2>/dev/null; wait 2>/dev/null; rm -rf "$folder"' EXIT
+trap 'echo "the trial failed at line $LINENO" >&2; exit 2' ERR
+set -E
+
+# Node N listens on port 700N, and connects from 127.0.0.1N, so that a firewall rule can tell who is calling.
+# A second argument replaces the last digit of the port.
+start() {
+  mkdir -p "$folder/$1"
+  "$server" --port "700${2:-$1}" --bind 127.0.0.1 --bind-source-addr "127.0.0.1$1" --cluster-announce-ip 127.0.0.1 \
+    --protected-mode no --cluster-enabled yes --cluster-node-timeout 5000 --repl-diskless-sync-delay 0 \
+    --repl-ping-replica-period 1 --dir "$folder/$1" --logfile log &
+  pids[$1]=$!
+  disown
+  wait_until cli "${2:-$1}" PING
+}
+
+cli() { redis-cli -p "700$1" "${@:2}"; }
+
+wait_until() {
+  for _ in $(seq 300); do
+    if "$@" >/dev/null 2>&1; then return; fi
+    sleep 0.1
+  done
+  return 1
+}
+
+cut_link() {
+  iptables --append INPUT --source "127.0.0.1$1" --protocol tcp --dport "1700$2" --jump DROP
+  iptables --append INPUT --source "127.0.0.1$2" --protocol tcp --dport "1700$1" --jump DROP
+}
+
+is_master() { [ "$(cli "$1" ROLE | sed -n 1p)" = master ]; }
+is_gone() { ! cli "$1" PING; }
+
+has_replica() {
+  [[ $(cli "$1" INFO replication) == *state=online* && $(cli "$1" CLUSTER INFO) == *cluster_state:ok* ]]
+}
+
+finish() {
+  echo "$bug: $1"
+  exit "$2"
+}
+
+# Ends the trial: the bug was seen if the log of a node has this text.
+judge() {
+  if grep --after-context "$3" -- "$2" "$folder/$1/log"; then finish seen 0; fi
+  finish 'not seen' 1
+}
+
+ip link set lo up
+for node in 1 2 3 4 5 6; do start "$node"; done
+redis-cli --cluster create 127.0.0.1:700{1..6} --cluster-replicas 1 --cluster-yes >/dev/null
+for node in 1 2 3; do wait_until has_replica "$node"; done
+second=$(cli 2 CLUSTER MYID)
+
+case $bug in
+  X-9)
+    replica_port=$(cli 1 ROLE | sed -n 4p)
+    cut_link 1 2
+    cut_link "${replica_port#700}" 2
+    sleep 13
+    is_master 2 # The broken links alone replace nobody.
+    cli 1 SHUTDOWN
+    wait_until is_gone 1
+    start 1
+    sleep 8
+    grep "Marking node $second" "$folder/1/log" || true
+    judge 2 'Reconfiguring myself as a replica' 0
+    ;;
+  X-29)
+    cli 1 SET bar 1 >/dev/null # The key is in slot 5061.
+    cli 1 CLIENT PAUSE 5000 WRITE >/dev/null
+    cli 2 CLUSTER BUMPEPOCH >/dev/null
+    cli 2 CLUSTER SETSLOT 5061 NODE "$second" >/dev/null
+    sleep 4
+    judge 1 'ASSERTION FAILED' 1
+    ;;
+  X-30)
+    printf 'MULTI\nCLUSTER SETSLOT 5061 MIGRATING %s\nEXEC\n' "$second" | cli 1 >/dev/null 2>&1 || true
+    sleep 1
+    judge 1 'ASSERTION FAILED' 1
+    ;;
+  stale-slots)
+    cut_link 1 3
+    iptables --append INPUT --source 127.0.0.13 --protocol tcp --dport 17007 --jump DROP
+    cli 1 SHUTDOWN
+    wait_until is_gone 1
+    start 1 7
+    for _ in $(seq 30); do
+      cli 3 CLUSTER SLOTS >/dev/null # As clients do. The server caches its reply.
+      sleep 0.5
+    done
+    cli 3 CLUSTER NODES | grep ':7007@' # Node 3 knows the new port.
+    if cli 3 CLUSTER SLOTS | grep --line-regexp 7001; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
+esac
