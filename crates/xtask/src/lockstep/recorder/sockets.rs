@@ -78,9 +78,8 @@ impl Sockets {
                 turn.connects.push((socket, to));
             }
             Output::Close(socket) | Output::Step(LoopStep::Closed(socket)) => {
-                if self.connections.remove(&socket).is_some_and(|it| it.is_bus()) {
-                    turn.closes.push(socket);
-                }
+                let closed = self.connections.remove(&socket);
+                turn.closes.extend(closed.filter(|it| it.is_bus()).map(|_| socket));
             }
             Output::Read(socket, count) => {
                 self.connections.entry(socket).and_modify(|it| it.read(socket, count, transcript, record));
