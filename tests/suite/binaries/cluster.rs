@@ -35,7 +35,7 @@ fn assert_both_show(keys: &str, events: &str) {
 #[ignore = "needs server binaries"]
 fn binary_shows_the_events_of_a_failover() {
     assert_both_show(
-        r#""timeline": [{ "at": "100ms", "crash": "n1" }, { "at": "4s", "restart": "n1" }], "until": "6s""#,
+        r#""timeline": [{ "at": "100ms", "crash": "n1" }, { "at": "3800ms", "restart": "n1" }], "until": "6s""#,
         "link-down pfail failure-report fail fail-received state-fail election-scheduled election-started vote-granted
         vote-denied vote-sent vote-received election-won config-epoch-changed promoted config-saved role-seen slots-moved
         state-ok started link-up reconfigured fail-cleared failure-report-withdrawn",
