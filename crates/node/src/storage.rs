@@ -50,18 +50,6 @@ impl Node {
                 }
                 return;
             }
-            DiskJob::ConfigOnRequest => {
-                let reply = match result {
-                    Ok(()) => {
-                        self.cluster.emit_saved(true, cx);
-                        Reply::ok()
-                    }
-                    Err(failure) => {
-                        Reply::err(format_args!("error saving the cluster node config: {}", failure.error))
-                    }
-                };
-                self.with_server(|server, parts| server.answer_file_saver(reply, parts, cx));
-            }
             DiskJob::AofFsync => return self.data.handle_aof_fsync_result(result),
             DiskJob::AofRewrite => return self.data.note_aof_rewrite_child_exit(result),
             DiskJob::AofWrite { synced } => {

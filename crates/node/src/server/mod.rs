@@ -84,8 +84,8 @@ pub(crate) struct Server {
     users_error: Option<String>,
     /// The contents of the ACL file (`aclfile`).
     acl_file: Vec<u8>,
-    /// The clients whose ACL SAVE or CLUSTER SAVECONFIG waits for the disk, in the order of their requests.
-    file_savers: Vec<ConnectionId>,
+    /// The client whose ACL SAVE waits for the disk.
+    acl_saver: Option<ConnectionId>,
     clients: Clients,
     /// The transaction that EXEC is executing.
     transaction: Option<RunningTransaction>,
@@ -124,7 +124,7 @@ impl Server {
             acl,
             users_error,
             acl_file: Vec::new(),
-            file_savers: Vec::new(),
+            acl_saver: None,
             settings,
             behaviour,
             clock,

@@ -229,22 +229,6 @@ impl Server {
         }
     }
 
-    /// Notes that a client's reply waits for a blocking write of a file.
-    pub(crate) fn wait_for_file(&mut self, connection: ConnectionId) {
-        self.file_savers.push(connection);
-    }
-
-    /// Answers the client that has waited longest for the write of a file.
-    pub(crate) fn answer_file_saver(
-        &mut self,
-        reply: Reply,
-        parts: &mut LowerParts<'_>,
-        cx: &mut Context<'_>,
-    ) {
-        let connection = self.file_savers.remove(0);
-        self.answer(connection, reply, parts, cx);
-    }
-
     /// Whether any client is blocked (on replicas, keys or a pause), or must be resumed or closed at the end of the
     /// turn.
     pub(crate) fn has_waiting_clients(&self) -> bool {
