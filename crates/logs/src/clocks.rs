@@ -15,7 +15,7 @@ const CLOSE_MS: i64 = 300;
 /// As many of the same messages of one log are compared.
 const COMPARED: usize = 40;
 
-/// How a clock compares with the common one.
+/// The offset of a clock from the common one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogClock {
     /// Ms that it is ahead.
