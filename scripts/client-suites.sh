@@ -6,18 +6,20 @@
 #   scripts/client-suites.sh ioredis node-redis  these suites, and no table
 #   scripts/client-suites.sh --quick             redis-py on the simulated cluster only, without git
 #
-#   --sources DIR   where the sources of the suites are, or are put: redis-py, ioredis, node-redis
+#   --sources DIR   where the sources of the suites are, or are put, each in a folder with the library's name
 #                   (default: target/client-suites)
+#   --rcsim-only    compare with the results that the real cluster had in an earlier run
 #
-# RCSIM names the binary (default: target/release/rcsim). Needs redis-server, python3 with venv, git and npm. The suites
-# dial fixed ports, so they run in a network namespace, which needs root or user namespaces.
+# RCSIM names the binary (default: target/release/rcsim). REDIS_8 names the redis-server 8.6 and VALKEY the valkey-server
+# 9.1 for the suites that run on these. Needs redis-server 7.0, python3 with venv, git and npm. The suites dial fixed
+# ports, so they run in a network namespace, which needs root or user namespaces.
 # Exit code: 0, or 1 if a test fails for no known reason, or 2 if the suites cannot be run.
 set -euo pipefail
 from=$PWD
 cd "$(dirname "$0")/.."
 
-redis_py=8.2.1 ioredis=v6.0.0 node_redis=client@6.2.1
-all=(redis-py redis-py-asyncio redis-py-commands ioredis node-redis node-redis-commands)
+redis_py=8.2.1 ioredis=v6.0.0 node_redis=client@6.2.1 valkey_py=6.2.0 glide=2.5.1
+all=(redis-py redis-py-asyncio redis-py-commands ioredis node-redis node-redis-commands redis-py-8 valkey-py valkey-glide)
 declare -A titles=(
   [redis-py]="redis-py $redis_py, cluster tests"
   [redis-py-asyncio]='the same, asyncio'
@@ -25,6 +27,9 @@ declare -A titles=(
   [ioredis]="ioredis ${ioredis#v}, \`test/cluster\`"
   [node-redis]="node-redis ${node_redis#*@}, cluster tests"
   [node-redis-commands]='its tests of commands on a cluster'
+  [redis-py-8]='all the above tests of redis-py, on Redis 8.6'
+  [valkey-py]="the same modules of valkey-py $valkey_py, on Valkey 9.1"
+  [valkey-glide]="valkey-glide $glide for Python, commands, batches and scans, on Valkey 9.1"
 )
 
 fail() {
@@ -38,29 +43,39 @@ say() {
 
 # --- The sources, and what they need ---------------------------------------------------------------------------------
 
-prepare_redis_py() {
-  if [ ! -d "$sources/redis-py" ]; then
-    say "download redis-py $redis_py"
-    local archive
-    archive=$(mktemp -d)
-    python3 -m pip download --quiet --no-deps --no-binary :all: --dest "$archive" "redis==$redis_py"
-    mkdir -p "$sources/redis-py"
-    tar xf "$archive"/redis-*.tar.gz --strip-components 1 --directory "$sources/redis-py"
-    rm -r "$archive"
-  fi
-  if [ ! -x "$sources/venv/bin/pytest" ]; then
-    say 'install pytest'
-    python3 -m venv "$sources/venv"
-    "$sources/venv/bin/pip" install --quiet pytest pytest-asyncio pytest-timeout "$sources/redis-py"
-  fi
+# $1 the folder, $2 the package, $3 its version
+download_python() {
+  [ ! -d "$sources/$1" ] || return 0
+  say "download $1 $3"
+  local archive
+  archive=$(mktemp -d)
+  python3 -m pip download --quiet --no-deps --no-binary :all: --dest "$archive" "$2==$3"
+  mkdir -p "$sources/$1"
+  tar xf "$archive"/*.tar.gz --strip-components 1 --directory "$sources/$1"
+  rm -r "$archive"
+}
+
+# $1 the folder, then the packages that its tests need
+install_python() {
+  local venv=$sources/$1-venv
+  shift
+  [ ! -x "$venv/bin/pytest" ] || return 0
+  say 'install pytest'
+  python3 -m venv "$venv"
+  "$venv/bin/pip" install --quiet pytest pytest-timeout "$@"
 }
 
 # $1 the folder, $2 the repository, $3 its tag
-prepare_node() {
+clone() {
   if [ ! -d "$sources/$1" ]; then
     say "clone $2 $3"
     git -c advice.detachedHead=false clone --quiet --depth 1 --branch "$3" "https://github.com/$2" "$sources/$1"
   fi
+}
+
+# The same arguments
+prepare_node() {
+  clone "$@"
   if [ ! -e "$sources/$1/node_modules/.complete" ]; then
     say "install what $1 needs"
     (
@@ -74,12 +89,18 @@ prepare_node() {
 
 # --- Clusters ---------------------------------------------------------------------------------------------------------
 
-# Six nodes from port $2 on. What was started is ended by `end_clusters`.
+# Six nodes from port $2 on, of the version $3 with the real server $4, with the settings that follow as NAME=VALUE. What
+# was started is ended by `end_clusters`.
 start_cluster() {
+  local version=${3:-redis-7.0} server=${4:-redis-server} setting simulated=() real=()
+  for setting in "${@:5}"; do
+    simulated+=(--set "cluster.settings.$setting") real+=("--${setting%%=*}" "${setting#*=}")
+  done
   home=$(mktemp -d /tmp/rcsim-suites.XXXXXX)
   case $1 in
     rcsim)
-      "$rcsim" serve --port "$2" --ports-file "$home/ports.json" >"$home/rcsim.log" 2>&1 &
+      "$rcsim" serve --port "$2" --set "cluster.version=$version" "${simulated[@]}" --ports-file "$home/ports.json" \
+        >"$home/rcsim.log" 2>&1 &
       pids+=($!)
       wait_for 10 test -e "$home/ports.json"
       ;;
@@ -87,8 +108,8 @@ start_cluster() {
       local port nodes=()
       for port in $(seq "$2" $(($2 + 5))); do
         mkdir "$home/$port"
-        redis-server --port "$port" --bind 127.0.0.1 --dir "$home/$port" --save '' --cluster-enabled yes \
-          --cluster-node-timeout 5000 >"$home/$port/log" 2>&1 &
+        "$server" --port "$port" --bind 127.0.0.1 --dir "$home/$port" --save '' --cluster-enabled yes \
+          --cluster-node-timeout 5000 "${real[@]}" >"$home/$port/log" 2>&1 &
         pids+=($!)
         wait_for 10 redis-cli -p "$port" ping
         nodes+=("127.0.0.1:$port")
@@ -155,14 +176,24 @@ end_clusters() {
 
 # --- Suites -----------------------------------------------------------------------------------------------------------
 
-# $1 the file for the results, then arguments of pytest
+# $1 redis or valkey, $2 the file for the results, then arguments of pytest
 run_pytest() {
-  local results=$1
-  shift
+  local name=$1 results=$2
+  shift 2
   (
-    cd "$sources/redis-py"
-    "$sources/venv/bin/pytest" --override-ini addopts= --quiet --tb short --redis-url redis://localhost:16379 \
-      --junitxml "$results" -m 'not onlynoncluster and not redismod and not ssl' "$@"
+    cd "$sources/$name-py"
+    "$sources/$name-py-venv/bin/pytest" --override-ini addopts= --quiet --tb short "--$name-url" "$name://localhost:16379" \
+      --junitxml "$results" -m "not onlynoncluster and not ${name}mod and not ssl" "$@"
+  )
+}
+
+# The suite asks a standalone server for the version, so a node of the cluster is named as that, too.
+run_glide() {
+  local plugins=$PWD/scripts/client-suites
+  (
+    cd "$sources/valkey-glide/python"
+    PYTHONPATH=$plugins "$sources/valkey-glide-venv/bin/pytest" -p cluster_only --quiet --tb short --junitxml "$1" \
+      --cluster-endpoints 127.0.0.1:7000 --standalone-endpoints 127.0.0.1:7000 tests/async_tests/test_{async_client,batch,scan}.py
   )
 }
 
@@ -179,20 +210,25 @@ run_mocha() {
 # Suite $1 on the cluster $2. That tests fail is a result, and no failure.
 run_suite() {
   local results=$out/$1-$2.xml log=$out/$1-$2.log
+  local modules=(tests/test_{commands,encoding,function,lock,monitor,pipeline,pubsub,scripting}.py)
+  modules+=(tests/test_asyncio/test_{commands,pubsub}.py)
   rm -f "$results"
   case $1 in
+    redis-py-8) start_cluster "$2" 16379 redis-8 "${REDIS_8:?name a redis-server 8.6}" ;;
+    valkey-py) start_cluster "$2" 16379 valkey-9.1 "${VALKEY:?name a valkey-server 9.1}" ;;
+    valkey-glide) start_cluster "$2" 7000 valkey-9.1 "${VALKEY:?name a valkey-server 9.1}" cluster-databases=16 ;;
     redis-py*) start_cluster "$2" 16379 ;;
     ioredis) start_cluster "$2" 3000 ;;
     node-redis*) start_docker "$2" ;;
   esac
   say "$1 on $2"
   case $1 in
-    redis-py) run_pytest "$results" tests/test_cluster{,_transaction}.py ;;
-    redis-py-asyncio) run_pytest "$results" tests/test_asyncio/test_cluster{,_transaction}.py ;;
-    redis-py-commands)
-      run_pytest "$results" tests/test_{commands,encoding,function,lock,monitor,pipeline,pubsub,scripting}.py \
-        tests/test_asyncio/test_{commands,pubsub}.py
-      ;;
+    redis-py) run_pytest redis "$results" tests/test_cluster{,_transaction}.py ;;
+    redis-py-asyncio) run_pytest redis "$results" tests/test_asyncio/test_cluster{,_transaction}.py ;;
+    redis-py-commands) run_pytest redis "$results" "${modules[@]}" ;;
+    redis-py-8) run_pytest redis "$results" tests/{,test_asyncio/}test_cluster{,_transaction}.py "${modules[@]}" ;;
+    valkey-py) run_pytest valkey "$results" tests/{,test_asyncio/}test_cluster.py "${modules[@]}" ;;
+    valkey-glide) run_glide "$results" ;;
     ioredis) TS_NODE_TRANSPILE_ONLY=true NODE_ENV=test run_mocha ioredis "$results" 'test/cluster/**/*.ts' ;;
     node-redis) run_node_redis "$results" lib/cluster/{index,multi-redirect}.spec.ts --grep ^Cluster ;;
     node-redis-commands) run_node_redis "$results" 'lib/commands/*.spec.ts' --grep ' cluster\.' ;;
@@ -209,7 +245,7 @@ run_node_redis() {
 
 # --- Arguments --------------------------------------------------------------------------------------------------------
 
-sources=target/client-suites quick='' inside='' suites=()
+sources=target/client-suites quick='' rcsim_only='' inside='' suites=()
 while [ $# -gt 0 ]; do
   case $1 in
     --sources)
@@ -217,6 +253,7 @@ while [ $# -gt 0 ]; do
       shift
       ;;
     --quick) quick=yes ;;
+    --rcsim-only) rcsim_only=yes ;;
     --inside) inside=yes ;; # by the script itself, in the namespace
     *)
       [[ " ${all[*]} " == *" $1 "* ]] || fail "unknown suite $1: there are ${all[*]}"
@@ -239,6 +276,7 @@ if [ -n "$quick" ]; then
   compare+=(--only-rcsim)
 else
   clusters=(real rcsim)
+  [ -z "$rcsim_only" ] || clusters=(rcsim)
   [ ${#suites[@]} -gt 0 ] || compare+=(--table docs/gateway.md)
   [ ${#suites[@]} -gt 0 ] || suites=("${all[@]}")
 fi
@@ -246,7 +284,20 @@ fi
 if [ -z "$inside" ]; then
   for suite in "${suites[@]}"; do
     case $suite in
-      redis-py*) prepare_redis_py ;;
+      redis-py*)
+        download_python redis-py redis "$redis_py"
+        install_python redis-py pytest-asyncio "$sources/redis-py"
+        ;;
+      valkey-py)
+        download_python valkey-py valkey "$valkey_py"
+        # The tests do not load without the folder of their TLS certificates.
+        mkdir -p "$sources/valkey-py/dockers/stunnel/keys"
+        install_python valkey-py pytest-asyncio cachetools "$sources/valkey-py"
+        ;;
+      valkey-glide)
+        clone valkey-glide valkey-io/valkey-glide "v$glide"
+        install_python valkey-glide 'anyio[trio]' psutil "valkey-glide==$glide" "valkey-glide-sync==$glide"
+        ;;
       ioredis) prepare_node ioredis redis/ioredis "$ioredis" ;;
       node-redis*) prepare_node node-redis redis/node-redis "$node_redis" ;;
     esac
@@ -256,7 +307,8 @@ if [ -z "$inside" ]; then
   "${namespace[@]}" ip link set lo up ||
     fail "there is no network namespace to be had (${namespace[*]}): run this as root, or allow user namespaces"
   inside() {
-    "${namespace[@]}" scripts/client-suites.sh --inside ${quick:+--quick} --sources "$sources" "$@"
+    "${namespace[@]}" scripts/client-suites.sh --inside ${quick:+--quick} ${rcsim_only:+--rcsim-only} \
+      --sources "$sources" "$@"
   }
   if [ -n "$quick" ]; then
     running=()

@@ -95,6 +95,8 @@ def main() -> int:
             real = dict.fromkeys(rcsim, True)
         else:
             real = read_results(arguments.results / f"{suite}-real.xml")
+        if not any(real.values()):
+            sys.exit(f"no test of {suite} has passed: see the logs in {arguments.results}")
         # A test that did not run here, because a hook before it failed, has failed.
         failed = [test for test in real if not rcsim.get(test, False)]
         worse = [test for test in failed if real[test]]

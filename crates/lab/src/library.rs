@@ -114,6 +114,7 @@ embedded! {
     "library/rewrite-and-crash"
     "library/sessions-across-a-failover"
     "library/six-nodes-on-one-machine"
+    "library/several-databases"
     "library/slots-move-whole-and-an-end-dies"
     "library/slow-disk-at-the-vote"
     "library/slow-fork"

@@ -136,6 +136,7 @@ impl Node {
         }
         let foreign = self.cluster.verify_slots_with_keys(&self.data, cx);
         self.data.delete_slots(&foreign, cx);
+        self.migrations.track_loaded_imports(&self.cluster, &self.data, cx);
     }
 
     /// Builds a node from its nodes.conf (BT-10), or without that file a master with a new ID (NC-5). Replication is

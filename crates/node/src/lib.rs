@@ -64,7 +64,7 @@ pub use data::disk::{DiskAnswer, DiskError, DiskFailure, DiskJob, DiskRequest, D
 pub use data::migration::exchange;
 pub use data::persistence::{DataDamage, Files, stored_data, stored_data_of_binary};
 pub use data::slot_channel::SlotConnectionId;
-pub use data::{disk, keyspace, rdb, replication};
+pub use data::{SlotImport, disk, keyspace, rdb, replication};
 pub use effect::{ClientOutput, Effect, Effects, SlotConnectionOutput, Work};
 pub use input::{BusInput, ClientInput, ConnectionId, Input, MasterInput, SlotConnectionInput};
 pub use node::Node;

@@ -7,7 +7,7 @@ use rcsim_protocol::{
 use ref_cast::RefCast;
 
 use crate::cluster::nodes_conf::{FormedFile, FormedLines};
-use crate::data::keyspace::Value;
+use crate::data::keyspace::{DatabaseId, Value};
 use crate::node::Node;
 
 /// A node's state for checkers, reports and tests: the [`NodeView`], and the values of keys.
@@ -107,11 +107,11 @@ impl NodeView for Observed {
     }
 
     fn slots_with_keys(&self) -> Vec<Slot> {
-        self.0.data.keyspace().slots_with_keys().collect()
+        self.0.data.keyspace().slots_with_keys(Slot::FIRST, Slot::LAST)
     }
 
     fn key_count(&self, slot: Slot) -> usize {
-        self.0.data.keyspace().count_in_slot(slot)
+        self.0.data.keyspace().total_in_slot(slot)
     }
 
     fn accepts_write(&self, slot: Slot) -> bool {
@@ -168,7 +168,7 @@ impl Observed {
 
     /// The value of a string key on this node; `None` if the key is missing or has another type.
     pub fn value(&self, key: &[u8]) -> Option<&[u8]> {
-        match &self.0.data.keyspace().get(key)?.value {
+        match &self.0.data.keyspace().get_in(DatabaseId::FIRST, key)?.value {
             Value::String(bytes) => Some(bytes),
             _ => None,
         }
@@ -176,6 +176,6 @@ impl Observed {
 
     /// A copy of a key's value on this node, of any type.
     pub fn stored_value(&self, key: &[u8]) -> Option<StoredValue> {
-        self.0.data.keyspace().get(key).map(|entry| StoredValue::from(&entry.value))
+        self.0.data.keyspace().get_in(DatabaseId::FIRST, key).map(|entry| StoredValue::from(&entry.value))
     }
 }

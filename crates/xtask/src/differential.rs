@@ -45,6 +45,9 @@ const LAST: usize = 400;
 /// The maximum length of a printed difference, in characters.
 const SHOWN: usize = 400;
 
+/// The number of databases, in the versions that can have several.
+const DATABASES: i32 = 3;
+
 /// How long the node runs before the first command, so that it has finished its start.
 const HEAD_START_MS: i64 = 2_000;
 

@@ -31,6 +31,7 @@ use rcsim_protocol::{Behaviour, RuleSet};
 use rcsim_runner::{Options, ServerError, Servers};
 use rcsim_scenario::Scenario;
 
+use crate::differences::{self, Case};
 use crate::threads::map_on_threads;
 use recorder::RecordedBinary;
 use transcript::Transcript;
@@ -96,23 +97,42 @@ impl Stop {
     }
 }
 
-/// Compares all runs, and prints the first difference of each process.
+/// Compares all runs, and prints the first difference of each process, unless the run is listed as differing.
 pub(crate) fn lockstep(arguments: &LockstepArguments) -> Result<(), String> {
     let binary = rcsim_driver::open(&arguments.server).map_err(|error| error.to_string())?;
+    let server = format!("{} {}", binary.identity().product, binary.identity().release);
     let mut runs = Vec::new();
     for seed in arguments.seed..arguments.seed + arguments.seeds {
         let generated = arguments.scenarios.is_empty().then(|| write_generated_scenario(seed)).transpose()?;
         for path in arguments.scenarios.iter().cloned().chain(generated) {
-            runs.push((read_scenario(&path)?, path, seed));
+            runs.push((crate::read_scenario(&path)?, path, seed));
         }
     }
     let results = map_on_threads(arguments.jobs, &runs, |(scenario, path, seed)| {
         let result = record_run(&binary, scenario, *seed)
             .map(|(transcripts, _)| compare_all(&*binary, &transcripts, RuleSet::default()));
-        print_run(path, *seed, &result);
-        result.ok()
+        let case = Case::Turns { server: &server, seed: *seed };
+        let is_listed = arguments.scenarios.is_empty() && differences::find(&case).is_some();
+        let is_unexpected = result.as_ref().is_ok_and(|outcomes| differs(outcomes) != is_listed);
+        match is_listed {
+            false => print_run(path, *seed, &result),
+            true if is_unexpected => println!("{server} seed {seed} {}\n", differences::STALE),
+            true => {}
+        }
+        (result.ok(), is_unexpected)
     });
-    summarise(&results)
+    let unexpected = results.iter().filter(|(_, is_unexpected)| *is_unexpected).count();
+    let compared: Vec<_> = results.into_iter().filter_map(|(outcomes, _)| outcomes).collect();
+    print_totals(&compared);
+    match unexpected {
+        0 if compared.is_empty() => Err("no run was compared".to_owned()),
+        0 => Ok(()),
+        _ => Err(format!("{unexpected} runs disagree with the list of differences")),
+    }
+}
+
+fn differs(outcomes: &[Outcome]) -> bool {
+    outcomes.iter().any(|outcome| matches!(outcome.stop, Some(Stop::Differs { .. })))
 }
 
 /// Writes the generated scenario of a seed to a file, so that a difference can name it.
@@ -123,13 +143,6 @@ fn write_generated_scenario(seed: u64) -> Result<PathBuf, String> {
     let written = std::fs::create_dir_all(&folder).and_then(|()| std::fs::write(&path, text));
     written.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
     Ok(path)
-}
-
-fn read_scenario(path: &Path) -> Result<Scenario, String> {
-    let text =
-        std::fs::read_to_string(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-    let name = path.display().to_string();
-    rcsim_scenario::parse(&text, &name, &rcsim_runner::vocabulary()).map_err(|errors| errors.to_string())
 }
 
 /// Runs a scenario with the binary on all nodes, and returns the transcripts of its processes.
@@ -165,12 +178,10 @@ fn print_run(path: &Path, seed: u64, result: &Result<Vec<Outcome>, ServerError>)
     }
 }
 
-/// Prints the totals; fails if a process differs. A run that was refused is `None`.
-fn summarise(results: &[Option<Vec<Outcome>>]) -> Result<(), String> {
-    let differs = |outcome: &Outcome| matches!(outcome.stop, Some(Stop::Differs { .. }));
-    let (runs, outcomes) = (results.iter().flatten(), results.iter().flatten().flatten());
+fn print_totals(runs: &[Vec<Outcome>]) {
+    let outcomes = runs.iter().flatten();
     let total = |count: fn(Counts) -> u64| outcomes.clone().map(|it| count(it.counts)).sum::<u64>();
-    let (compared, differing) = (runs.clone().count(), runs.filter(|run| run.iter().any(differs)).count());
+    let (compared, differing) = (runs.len(), runs.iter().filter(|run| differs(run)).count());
     println!(
         "{} of {compared} runs agree: {} processes, {} turns, {} packets, {} replies, {} writes of nodes.conf",
         compared - differing,
@@ -189,11 +200,6 @@ fn summarise(results: &[Option<Vec<Outcome>>]) -> Result<(), String> {
     cut_short
         .iter()
         .for_each(|(input, count)| println!("{count} processes were compared only up to {input}"));
-    match (compared, differing) {
-        (0, _) => Err("no run was compared".to_owned()),
-        (_, 0) => Ok(()),
-        _ => Err(format!("{differing} runs differ")),
-    }
 }
 
 #[cfg(test)]

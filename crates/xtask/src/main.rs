@@ -5,6 +5,8 @@
 //! | `fidelity` | compares simulated failovers, partitions and traffic with the measurements of real servers |
 //! | `differential` | compares replies of a node with those of a real server, command by command |
 //! | `lockstep` | compares the cluster protocol with a server binary, turn by turn |
+//! | `scenarios` | compares the results of the committed scenarios with model and server binaries |
+//! | `differences` | the known differences of these two comparisons |
 //! | `incidents` | tests `import logs` and `doctor` on incidents of server binaries |
 //! | `lab` | the lab as one file that needs no server |
 //! | `rules` | prints which rule is cited where |
@@ -13,6 +15,7 @@
 //! The one place beside a user's own tests where several runs go on at the same time.
 
 mod bench;
+mod differences;
 mod differential;
 mod fidelity;
 mod incidents;
@@ -20,6 +23,7 @@ mod lab;
 mod lockstep;
 mod random;
 mod rules;
+mod scenarios;
 mod threads;
 
 use std::env;
@@ -44,6 +48,8 @@ enum Chore {
     Differential(differential::DifferentialArguments),
     /// Give the model's cluster protocol the inputs of a server binary, turn by turn; fails if they differ
     Lockstep(lockstep::LockstepArguments),
+    /// Run the committed scenarios with the model and with server binaries; fails if their results differ
+    Scenarios(scenarios::ScenariosArguments),
     /// Break clusters of server binaries at random, and test `import logs` or `doctor` on them
     Incidents(incidents::IncidentArguments),
     /// Write the lab as one file, with the simulator inside: it needs no server
@@ -67,6 +73,7 @@ fn main() -> ExitCode {
         Chore::Fidelity(arguments) => fidelity::fidelity(&arguments),
         Chore::Differential(arguments) => differential::differential(&arguments),
         Chore::Lockstep(arguments) => lockstep::lockstep(&arguments),
+        Chore::Scenarios(arguments) => scenarios::scenarios(&arguments),
         Chore::Incidents(arguments) => incidents::incidents(&arguments),
         Chore::Lab(arguments) => lab::lab(&arguments),
         Chore::Rules { check: true } => rules::check(),
@@ -95,4 +102,11 @@ fn cargo() -> Command {
 fn root() -> PathBuf {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     here.ancestors().nth(2).expect("the crate is two folders below the root").to_owned()
+}
+
+fn read_scenario(path: &Path) -> Result<rcsim_scenario::Scenario, String> {
+    let text =
+        std::fs::read_to_string(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    let name = path.display().to_string();
+    rcsim_scenario::parse(&text, &name, &rcsim_runner::vocabulary()).map_err(|errors| errors.to_string())
 }

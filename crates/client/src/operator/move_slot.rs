@@ -182,12 +182,51 @@ impl Manager {
         Ok(ranges.iter().find_map(owner))
     }
 
-    /// Migrates keys in batches until none are left (CL-27).
+    /// Migrates the keys of a slot, one database after the other (DV-57).
     async fn migrate_keys(
         &mut self,
         source: usize,
         target: usize,
         slot: Slot,
+        manner: MoveOptions,
+    ) -> Result<(), MoveFailed> {
+        let count = self.count_databases(source).await;
+        let mut result = self.migrate_keys_of_database(source, target, (slot, 0), manner).await;
+        for database in 1..count {
+            if result.is_ok() {
+                result = match self.ask(source, &format!("SELECT {database}")).await {
+                    Ok(_) => self.migrate_keys_of_database(source, target, (slot, database), manner).await,
+                    Err(refusal) => Err(move_failed(refusal)),
+                };
+            }
+        }
+        if count > 1 {
+            // If this fails, the connection is lost, and the next request says so.
+            let _ = self.ask(source, "SELECT 0").await;
+        }
+        result
+    }
+
+    /// The number of databases of a node; 1 if the tool or the node knows no more.
+    async fn count_databases(&mut self, node: usize) -> u32 {
+        if !self.tool.knows_databases {
+            return 1;
+        }
+        let value = match self.ask(node, "CONFIG GET cluster-databases").await {
+            Ok(Reply::Map(mut pairs)) => pairs.pop().map(|(_, value)| value),
+            Ok(Reply::Array(mut words)) => words.pop(),
+            _ => None,
+        };
+        let Some(Reply::Bulk(digits)) = value else { return 1 };
+        String::from_utf8_lossy(&digits).parse().unwrap_or(1)
+    }
+
+    /// Migrates keys in batches until none are left (CL-27).
+    async fn migrate_keys_of_database(
+        &mut self,
+        source: usize,
+        target: usize,
+        (slot, database): (Slot, u32),
         manner: MoveOptions,
     ) -> Result<(), MoveFailed> {
         let pipeline = self.options.pipeline;
@@ -204,12 +243,12 @@ impl Manager {
             if keys.is_empty() {
                 return Ok(());
             }
-            match self.migrate(source, target, &keys, false).await {
+            match self.migrate(source, (target, database), &keys, false).await {
                 Ok(_) => {}
                 // The next request fails on the lost connection and ends the loop.
                 Err(RequestError::NoConnection) => continue,
                 Err(RequestError::Error(text)) => {
-                    self.migrate_again(source, target, slot, &keys, text).await?
+                    self.migrate_again(source, target, (slot, database), &keys, text).await?
                 }
             }
             if !manner.quiet {
@@ -223,7 +262,7 @@ impl Manager {
         &mut self,
         source: usize,
         target: usize,
-        slot: Slot,
+        (slot, database): (Slot, u32),
         keys: &[Vec<u8>],
         error: String,
     ) -> Result<(), MoveFailed> {
@@ -239,7 +278,7 @@ impl Manager {
             if is_busy {
                 self.require_equal_values(source, target, keys).await?;
             }
-            match self.migrate(source, target, keys, is_busy).await {
+            match self.migrate(source, (target, database), keys, is_busy).await {
                 Ok(_) => return Ok(()),
                 Err(second) => refusal = second,
             }
@@ -265,14 +304,20 @@ impl Manager {
     async fn migrate(
         &mut self,
         source: usize,
-        target: usize,
+        (target, database): (usize, u32),
         keys: &[Vec<u8>],
         replaces: bool,
     ) -> Result<Reply, RequestError> {
         let (host, port) = (self.resolved(target), self.nodes[target].port.to_string());
-        let timeout = self.options.timeout.to_string();
-        let mut words =
-            vec![&b"MIGRATE"[..], host.as_bytes(), port.as_bytes(), b"", b"0", timeout.as_bytes()];
+        let (database, timeout) = (database.to_string(), self.options.timeout.to_string());
+        let mut words = vec![
+            &b"MIGRATE"[..],
+            host.as_bytes(),
+            port.as_bytes(),
+            b"",
+            database.as_bytes(),
+            timeout.as_bytes(),
+        ];
         words.extend(replaces.then_some(&b"REPLACE"[..]));
         words.extend(self.credentials());
         words.push(b"KEYS");

@@ -22,6 +22,8 @@ pub(crate) struct Tool {
     pub(crate) knows_primaries: bool,
     /// It says what to do where values cannot be compared because DEBUG is not allowed.
     pub(crate) explains_debug: bool,
+    /// It moves the keys of all databases of a slot.
+    pub(crate) knows_databases: bool,
     /// It reads `VALKEYCLI_AUTH` and `VALKEYCLI_CLUSTER_YES`.
     pub(crate) reads_valkey_variables: bool,
     /// What stands between a move and the dots for its keys.
@@ -111,6 +113,7 @@ impl Tool {
             creates_small_clusters: is_valkeys,
             knows_primaries: is_valkeys,
             explains_debug: is_valkeys,
+            knows_databases: version.has(Change::DatabasesAreCounted),
             reads_valkey_variables: version.has(Change::CliReadsOwnVariables),
             before_dots: if moves_ranges { "" } else { ": " },
             tolerated_errors: if is_valkeys { &TOLERATED_ERRORS } else { &TOLERATED_ERRORS[..1] },

@@ -6,7 +6,7 @@
 use std::sync::{Arc, OnceLock};
 
 use rcsim_binary::{BinaryProcess, Query};
-use rcsim_node::keyspace::{KeyEntry, Keyspace};
+use rcsim_node::keyspace::{DatabaseId, KeyEntry, Keyspace};
 use rcsim_node::rdb;
 
 use super::info::{KeyTotals, RemovalCounts, WriteCount};
@@ -81,6 +81,9 @@ impl Snapshots {
         let bytes = process.query(Query::Snapshot).ok_or(NO_SNAPSHOT)?;
         let mut keys = Keyspace::default();
         for record in rdb::load_any(&bytes).map_err(|_| UNREADABLE)?.records {
+            if record.database != DatabaseId::FIRST {
+                return Err(UNREADABLE);
+            }
             keys.insert(&record.key, KeyEntry { value: record.value, expires_at_ms: record.expires_at_ms });
         }
         Ok(Snapshot { keys: Arc::new(keys), counters })

@@ -62,7 +62,7 @@ impl DataState {
         let answer = process.query(Query::KeyCounts { first: first.number(), last: last.number() });
         answer.as_deref().and_then(parse_key_counts).or_else(|| {
             let keys = self.keys(process)?;
-            let slots = keys.slots_with_keys().filter(|slot| (first..=last).contains(slot));
+            let slots = keys.slots_with_keys(first, last).into_iter();
             Some(slots.map(|slot| (slot, keys.count_in_slot(slot))).collect())
         })
     }

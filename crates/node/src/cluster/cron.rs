@@ -29,7 +29,7 @@ impl Cluster {
         self.cron_iteration += 1;
         self.maintain_links(host.data(), cx);
         let pings_any = self.cron_iteration.is_multiple_of(PASSES_PER_RANDOM_PING);
-        if pings_any && self.keeps(Rule::RandomPing) {
+        if pings_any && !self.debug.skips_random_ping && self.keeps(Rule::RandomPing) {
             self.ping_random_node(host.data(), cx);
         }
         let newly_silent = self.ping_and_detect_timeouts(host.data(), cx);
@@ -67,7 +67,7 @@ impl Cluster {
         } else {
             Vec::new()
         };
-        if self.view.has_nodes_needing_cron() || !unmet.is_empty() {
+        if (self.view.has_nodes_needing_cron() || !unmet.is_empty()) && !self.debug.skips_reconnection {
             self.connect_or_expire_nodes(&unmet, data, cx);
         }
     }

@@ -16,9 +16,13 @@ use crate::data::keyspace::Bytes;
 pub(crate) trait DataView {
     /// Whether the node has any key.
     fn has_keys(&self) -> bool;
-    /// The number of keys in a slot.
+    /// The number of keys in a slot, in all databases.
     fn count_keys_in_slot(&self, slot: Slot) -> usize;
-    /// The keys in a slot.
+    /// The number of keys in a slot, in the database of the running command.
+    fn count_selected_keys_in_slot(&self, slot: Slot) -> usize {
+        self.count_keys_in_slot(slot)
+    }
+    /// The keys in a slot, in the database of the running command.
     fn keys_in_slot(&self, slot: Slot) -> impl Iterator<Item = &Bytes>;
     /// The slots from `first` to `last` that have keys, in ascending order.
     fn slots_with_keys(&self, first: Slot, last: Slot) -> impl Iterator<Item = Slot>;

@@ -15,7 +15,7 @@
 //! | `slots`, `open_slots`, `migrated_slots` | slot owners; migrating and importing slots; the end of an atomic migration |
 //! | `start`, `nodes_conf` | the start of a process; writing and parsing nodes.conf |
 //! | `cron`, `before_sleep` | the work of every 100 ms; the work deferred to the end of a turn |
-//! | `commands` | the subcommands of CLUSTER |
+//! | `commands`, `debug` | the subcommands of CLUSTER; the DEBUG switches of the bus |
 //! | `formed` | the node table of a cluster that is already running when the simulation begins |
 //! | `standalone`, `bare_host` | the protocol without the rest of a node; its host |
 //! | `fake`, `tests` | a fake network; the unit tests that run on it |
@@ -27,6 +27,7 @@ mod bare_host;
 mod before_sleep;
 mod commands;
 mod cron;
+mod debug;
 mod election;
 mod election_delay;
 mod epoch;
@@ -66,7 +67,7 @@ use std::sync::Arc;
 use litemap::LiteMap;
 use rcsim_observe::reason::{CannotFailover, NoMigration, StateHold};
 use rcsim_observe::{CandidacyView, PeerView};
-use rcsim_protocol::bus::{AnnouncedNames, MessageKind};
+use rcsim_protocol::bus::AnnouncedNames;
 use rcsim_protocol::{
     AddressIx, Behaviour, Change, Epoch, NodeFlags, NodeId, NodeIx, Rule, RuleSet, Settings, Slot, SlotSet,
 };
@@ -74,6 +75,7 @@ use rcsim_protocol::{
 use crate::clock::Clock;
 use crate::context::Chance;
 use before_sleep::Deferred;
+pub(crate) use commands::SlotUsage;
 use election::Candidacy;
 pub(crate) use host::{ClusterHost, DataView, Resync};
 use link::Links;
@@ -101,8 +103,9 @@ pub(crate) struct Cluster {
     deferred: Deferred,
     /// The number of PFAIL nodes at the last cron run (CS-13).
     pfail_count: u32,
-    /// Incoming bus messages of this kind are dropped (DEBUG DROP-CLUSTER-PACKET-FILTER, PK-5).
-    dropped_kind: Option<MessageKind>,
+    debug: debug::DebugSwitches,
+    /// The counters of CLUSTER SLOT-STATS, since each slot got its owner.
+    slot_usage: BTreeMap<Slot, SlotUsage>,
     /// Whether `cluster_state` is ok on this node (CS-3).
     state_ok: bool,
     manual_failover: ManualFailover,
@@ -181,7 +184,8 @@ impl Cluster {
             lost_slots: None,
             shards: Shards::default(),
             secret: None,
-            dropped_kind: None,
+            debug: debug::DebugSwitches::default(),
+            slot_usage: BTreeMap::new(),
         }
     }
 
@@ -340,13 +344,9 @@ impl Cluster {
         !self.has_deferred() && self.lost_slots.is_none()
     }
 
-    /// Sets the kind of bus message that is dropped on arrival; `None` drops nothing (PK-5).
-    pub(crate) fn drop_messages(&mut self, kind: Option<MessageKind>) {
-        self.dropped_kind = kind;
-    }
-
-    /// Resets the counters of CLUSTER INFO, in versions whose CONFIG RESETSTAT does so (DV-118).
+    /// CONFIG RESETSTAT: resets the counters of SLOT-STATS, and in some versions those of CLUSTER INFO (DV-118).
     pub(crate) fn reset_statistics(&mut self) {
+        self.slot_usage.clear();
         if self.has(Change::BusStatisticsAreReset) {
             self.counts = MessageCounts::default();
         }

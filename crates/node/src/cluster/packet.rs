@@ -29,8 +29,12 @@ impl Cluster {
             return;
         }
         self.count_received(message);
-        if self.dropped_kind == Some(message.kind()) {
-            return self.emit_packet_ignored(message, Ignored::Filtered, cx);
+        if self.debug.filter.drops(message.kind()) {
+            self.emit_packet_ignored(message, Ignored::Filtered, cx);
+            if self.debug.closes_link_on_drop {
+                self.free_link(link, LinkDown::Killed, cx);
+            }
+            return;
         }
         if message.header.is_short {
             return self.process_short_message(link, message, host, cx);

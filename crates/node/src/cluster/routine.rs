@@ -7,6 +7,7 @@
 use rcsim_protocol::bus::{Header, Heartbeat, Message, MessageKind};
 use rcsim_protocol::{NodeFlags, Registry, Rule};
 
+use super::debug::PacketFilter;
 use super::link::LinkId;
 use crate::cluster::{Cluster, DataView};
 use crate::context::Context;
@@ -73,7 +74,7 @@ impl Cluster {
         has_place
             && link.node == Some(sender)
             && !(is_short | paused)
-            && self.dropped_kind.is_none()
+            && self.debug.filter == PacketFilter::Off
             && current_epoch <= self.current_epoch
             && !self.raises_config_epoch(peer, &message.header)
             && self.view.flags(sender) & TELLING == role | flags & NodeFlags::NOFAILOVER

@@ -161,6 +161,7 @@ impl Cluster {
         if slots.is_empty() {
             return;
         }
+        self.slot_usage.retain(|slot, _| !slots.contains(*slot));
         let first_slots = to.is_some_and(|to| self.slot_count(to) == 0);
         if self.has(Change::MovedSlotsAreClaimed) {
             self.slots.abandoned = self.slots.abandoned.without(slots);

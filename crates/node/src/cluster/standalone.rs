@@ -8,7 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use rcsim_observe::reason::ExitCause;
-use rcsim_protocol::bus::{Body, MessageKind};
+use rcsim_protocol::bus::Body;
 use rcsim_protocol::{Behaviour, Command, NodeIx, Offset, Registry, Reply, Settings, Slot};
 
 use super::Cluster;
@@ -19,7 +19,7 @@ use crate::clock::Clock;
 use crate::context::Context;
 use crate::data::keyspace::Bytes;
 use crate::input::BusInput;
-use crate::text::arguments::{ReplyResult, integer, word};
+use crate::text::arguments::{ReplyResult, word};
 
 /// The cluster protocol of one process. Unlike a [`Node`](crate::node::Node), it releases each message at once.
 #[derive(Clone, Debug)]
@@ -179,9 +179,8 @@ impl Standalone {
             cluster.reset_statistics();
         } else if command.is(0, "debug") && command.is(1, "clusterlink") {
             _ = cluster.kill_links(command, cx);
-        } else if command.is(0, "debug") && command.is(1, "drop-cluster-packet-filter") {
-            let number = integer(command, 2).and_then(|number| u16::try_from(number).ok());
-            cluster.drop_messages(number.and_then(MessageKind::from_number));
+        } else if command.is(0, "debug") && command.len() == 3 {
+            _ = cluster.set_debug_switch(command);
         }
     }
 

@@ -222,7 +222,7 @@ const DOCUMENTED: &[Documentation] = &[
     row("module|loadex", "7.0.0", "server", "Loads a module with settings"),
     row("module|unload", "4.0.0", "server", "Removes a module"),
     row("monitor", "1.0.0", "server", "Shows each command that runs"),
-    row("move", "1.0.0", "generic", "Moves a key to another database; refused in a cluster"),
+    row("move", "1.0.0", "generic", "Moves a key to another database"),
     row("mset", "1.0.1", "string", "Writes several strings"),
     row("msetnx", "1.0.1", "string", "Writes several strings if none of the keys exists"),
     row("multi", "1.2.0", "transactions", "Begins a transaction"),

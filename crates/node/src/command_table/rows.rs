@@ -11,7 +11,7 @@ use crate::command_table::{
     Declaration, container, data, not_simulated, server, session, subcommands, waiting,
 };
 use crate::commands::replication::replication_command;
-use crate::commands::{cluster, dispatch, publish, scripts, shutdown};
+use crate::commands::{cluster, debug, dispatch, publish, scripts, shutdown};
 use crate::data::Data;
 use crate::data::commands::stream_reads::parse_block_deadline;
 use crate::data::commands::{hyperloglogs, object, stream_groups, stream_info};
@@ -128,9 +128,7 @@ pub(super) const COMMANDS: &[Declaration] = &[
     data("copy", -3, "write denyoom @keyspace", two("RO access", "OW update"), Data::copy_command),
     data("dbsize", 1, "readonly fast @keyspace", NONE, Data::dbsize_command)
         .tips("request_policy:all_shards response_policy:agg_sum"),
-    server("debug", -2, "admin noscript loading stale", |node, command, cx| {
-        node.server.debug_command(command, &mut node.data, &mut node.cluster, cx)
-    }),
+    server("debug", -2, "admin noscript loading stale", debug::debug_command),
     data("decr", 2, "write denyoom fast @string", one("RW access update"), Data::decr_command),
     data("decrby", 3, "write denyoom fast @string", one("RW access update"), Data::decrby_command),
     data("del", -2, "write @keyspace", all("RM delete"), Data::del_command)
@@ -389,8 +387,8 @@ pub(super) const COMMANDS: &[Declaration] = &[
     data("sdiff", -2, "readonly @set", all("RO access"), Data::sdiff_command)
         .tips("nondeterministic_output_order"),
     data("sdiffstore", -3, "write denyoom @set", result_and_all(1, "OW update"), Data::sdiffstore_command),
-    server("select", 2, "loading stale fast @connection", |node, command, _| {
-        node.server.select_command(command)
+    session("select", 2, "loading stale fast @connection", |node, connection, command, _| {
+        node.server.select_command(connection, command, &node.data)
     }),
     data("set", -3, "write denyoom @string", one("RW access update variable_flags"), Data::set_command),
     data("setbit", 4, "write denyoom @bitmap", one("RW access update"), Data::setbit_command),

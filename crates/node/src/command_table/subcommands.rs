@@ -16,7 +16,7 @@ pub(super) const ACL: &[Declaration] = &[
         node.with_server(|server, parts| server.acl_deluser(client, command, parts, cx))
     }),
     server("acl|dryrun", -4, "admin noscript loading stale", |node, command, _| {
-        node.server.acl_dryrun(command)
+        node.server.acl_dryrun(command, &node.data)
     }),
     server("acl|genpass", -2, "noscript loading stale", |node, command, cx| {
         node.server.acl_genpass(command, cx)

@@ -115,10 +115,10 @@ fn syncslots(
     cx: &mut Context<'_>,
 ) -> Option<Reply> {
     let starts_import = command.is(2, "establish") && node.has(Change::SlotsMoveWhole);
-    let hidden_before = starts_import.then(|| node.data.count_keys_being_imported());
+    let hidden_before = starts_import.then(|| node.data.total_keys_being_imported());
     let (migrations, parts) = &mut node.split_migrations();
     let reply = migrations.cluster_syncslots(connection, command, parts, cx);
-    if hidden_before.is_some_and(|before| node.data.count_keys_being_imported() > before) {
+    if hidden_before.is_some_and(|before| node.data.total_keys_being_imported() > before) {
         // The real server asserts that the slots of a new import are empty (DV-59).
         node.exit(ExitCause::ImportIntoUsedSlot, cx);
         return None;

@@ -29,6 +29,11 @@ pub(crate) fn receive_command(
 fn process_command(node: &mut Node, connection: ConnectionId, command: Command, cx: &mut Context<'_>) {
     let accepted = node.with_server(|server, parts| server.accept_command(connection, command, parts, cx));
     let Some((declaration, command)) = accepted else { return };
+    let counts_slot_usage = node.server.counts_slot_usage();
+    if counts_slot_usage {
+        node.cluster.add_slot_usage(node.server.take_slot_usage());
+        node.server.begin_slot_usage(connection, declaration, &command, &node.data);
+    }
     let reply = call_handler(node, connection, declaration, &command, cx);
     let (server, parts) = &mut node.split_server();
     if !server.is_suspended(parts.data) {
@@ -38,6 +43,10 @@ fn process_command(node: &mut Node, connection: ConnectionId, command: Command, 
         server.answer(connection, reply, parts, cx);
     }
     server.finish_command(connection, declaration, parts, cx);
+    if counts_slot_usage {
+        node.server.end_slot_usage(&node.data);
+        node.cluster.add_slot_usage(node.server.take_slot_usage());
+    }
 }
 
 /// Calls a command's handler. Returns `None` if the client is blocked now, or if the handler has sent the reply itself.

@@ -5,6 +5,7 @@
 
 pub(crate) mod cluster;
 pub(crate) mod config;
+pub(crate) mod debug;
 pub(crate) mod dispatch;
 pub(crate) mod migrate;
 pub(crate) mod publish;

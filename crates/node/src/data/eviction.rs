@@ -9,7 +9,7 @@ use rcsim_observe::Event;
 use rcsim_protocol::Command;
 use rcsim_protocol::settings::MaxmemoryPolicy;
 
-use super::keyspace::{Among, Bytes, FrequencyRules, KeyChange};
+use super::keyspace::{Among, Bytes, DatabaseId, FrequencyRules, KeyChange};
 use crate::command_table::CommandTable;
 use crate::context::Context;
 use crate::data::Data;
@@ -22,6 +22,8 @@ const POOL_SIZE: usize = 16;
 pub(crate) struct Eviction {
     /// The best eviction candidates so far, best last. A candidate may have been changed or deleted since.
     pool: Vec<Candidate>,
+    /// The database in which a random policy looks first; the databases take turns.
+    next_database: DatabaseId,
     /// The `MaxmemoryReached` event has been emitted.
     is_limit_told: bool,
     /// The running command changed `maxmemory`, so eviction runs right after it (EV-7).
@@ -32,6 +34,7 @@ pub(crate) struct Eviction {
 struct Candidate {
     /// Keys with a higher score are evicted first.
     score: u64,
+    database: DatabaseId,
     key: Bytes,
 }
 
@@ -100,6 +103,7 @@ impl Data {
         fits
     }
 
+    /// Picks a key, and selects its database.
     fn pick_key_to_evict(&mut self, policy: MaxmemoryPolicy, cx: &mut Context<'_>) -> Option<Bytes> {
         use MaxmemoryPolicy::{
             AllkeysLfu, AllkeysLrm, AllkeysLru, AllkeysRandom, NoEviction, VolatileLfu, VolatileLrm,
@@ -111,26 +115,59 @@ impl Data {
             VolatileLru | VolatileLrm | VolatileLfu | VolatileRandom | VolatileTtl => Among::Expiring,
         };
         let mut below = |bound| cx.chance.below(bound);
+        let mut databases = self.keyspace.database_ids();
         if matches!(policy, AllkeysRandom | VolatileRandom) {
-            return self.keyspace.draw(among, 1, &mut below).pop();
+            databases.sort_by_key(|database| *database < self.eviction.next_database);
+            return databases.into_iter().find_map(|database| {
+                self.select(database);
+                self.eviction.next_database = DatabaseId(database.0 + 1);
+                self.draw_candidates(among, 1, &mut below).pop()
+            });
         }
         let samples = usize::try_from(self.settings.maxmemory_samples).unwrap_or(usize::MAX);
         loop {
-            let drawn = self.keyspace.draw(among, samples, &mut below);
-            if drawn.is_empty() {
+            let mut has_drawn = false;
+            for &database in &databases {
+                self.select(database);
+                for key in self.draw_candidates(among, samples, &mut below) {
+                    let score = self.eviction_score(policy, &key);
+                    self.eviction.add_candidate(Candidate { score, database, key });
+                    has_drawn = true;
+                }
+            }
+            if !has_drawn {
                 return None;
             }
-            for key in drawn {
-                let score = self.eviction_score(policy, &key);
-                self.eviction.add_candidate(Candidate { score, key });
-            }
-            while let Some(Candidate { key, .. }) = self.eviction.pool.pop() {
+            while let Some(Candidate { database, key, .. }) = self.eviction.pool.pop() {
+                self.select(database);
                 let entry = self.keyspace.get(&key);
-                if entry.is_some_and(|entry| among == Among::All || entry.expires_at_ms.is_some()) {
+                let is_candidate =
+                    entry.is_some_and(|entry| among == Among::All || entry.expires_at_ms.is_some());
+                if is_candidate && !self.is_key_being_imported(&key) {
                     return Some(key);
                 }
             }
         }
+    }
+
+    /// Samples keys of the selected database; at least one, if there is any. The keys of a running slot import are
+    /// never evicted (DV-58).
+    fn draw_candidates(
+        &mut self,
+        among: Among,
+        count: usize,
+        below: &mut dyn FnMut(u32) -> u32,
+    ) -> Vec<Bytes> {
+        let has_any = match among {
+            Among::All => self.keyspace.len() > self.count_keys_being_imported(),
+            Among::Expiring => self.keyspace.expiring().any(|(_, key)| !self.is_key_being_imported(key)),
+        };
+        let mut drawn = Vec::new();
+        while has_any && drawn.is_empty() {
+            drawn = self.keyspace.draw(among, count, below);
+            drawn.retain(|key| !self.is_key_being_imported(key));
+        }
+        drawn
     }
 
     /// The eviction score of a key: higher for a longer idle time (LRU), rarer use (LFU), or earlier expiry (EV-4,

@@ -8,7 +8,7 @@ use rcsim_protocol::Command;
 
 use crate::command_table::CommandTable;
 use crate::data::Data;
-use crate::data::keyspace::{Bytes, KeyChange};
+use crate::data::keyspace::{Bytes, DatabaseId, KeyChange};
 
 /// A keyspace event: its class letter in `notify-keyspace-events`, and its name.
 pub(crate) type KeyEvent = (char, &'static str);
@@ -17,7 +17,7 @@ pub(crate) type KeyEvent = (char, &'static str);
 #[derive(Clone, Debug)]
 pub(crate) enum KeyNotice {
     /// One key was affected. `event` is its keyspace notification, if any; `is_changed` invalidates cached copies.
-    Key { key: Bytes, event: Option<KeyEvent>, is_changed: bool },
+    Key { database: DatabaseId, key: Bytes, event: Option<KeyEvent>, is_changed: bool },
     /// All keys were deleted. This invalidates client caches, but sends no keyspace notification.
     Flushed,
 }
@@ -51,7 +51,8 @@ impl Data {
             let records = self.keyspace.take_key_events();
             if !records.is_empty() {
                 let row = CommandTable::of(self.behaviour.version).look_up_name(command);
-                self.notices.extend(build_key_notices(row.map_or("", |row| row.name), command, records));
+                let name = row.map_or("", |row| row.name);
+                self.notices.extend(build_key_notices(name, command, self.keyspace.id(), records));
             }
         }
     }
@@ -64,16 +65,22 @@ impl Data {
 
     /// Takes the key events since the last call.
     pub(crate) fn take_key_notices(&mut self) -> Vec<KeyNotice> {
-        // These changes come from no command: expired keys, evicted keys and lost slots.
-        let records = self.keyspace.take_key_events();
-        self.notices.extend(records.into_iter().map(|(change, key)| build_key_notice(change, key, None)));
+        self.collect_key_events_without_command();
         std::mem::take(&mut self.notices)
+    }
+
+    /// Turns key changes into events whose names depend on no command, such as expired keys, evicted keys and lost slots.
+    pub(in crate::data) fn collect_key_events_without_command(&mut self) {
+        let (database, records) = (self.keyspace.id(), self.keyspace.take_key_events());
+        self.notices
+            .extend(records.into_iter().map(|(change, key)| build_key_notice(change, database, key, None)));
     }
 }
 
 fn build_key_notices(
     name: &'static str,
     command: &Command,
+    database: DatabaseId,
     records: Vec<(KeyChange, Bytes)>,
 ) -> Vec<KeyNotice> {
     let is_upkeep = |change| matches!(change, KeyChange::Expired | KeyChange::Evicted | KeyChange::Missed);
@@ -89,19 +96,24 @@ fn build_key_notices(
         let mut writes = 0;
         let told = |(change, key)| {
             writes += usize::from(change == KeyChange::Written);
-            build_key_notice(change, key, Some(Author { name, command, is_first: writes <= 1 }))
+            build_key_notice(change, database, key, Some(Author { name, command, is_first: writes <= 1 }))
         };
         return records.into_iter().map(told).collect();
     };
     let told = |(index, event): &(usize, KeyEvent)| KeyNotice::Key {
+        database,
         key: command.word(*index).unwrap_or_default().into(),
         event: Some(*event),
         is_changed: true,
     };
-    let created =
-        build_key_notice(KeyChange::Created, command.word(*target).unwrap_or_default().into(), None);
+    let created = build_key_notice(
+        KeyChange::Created,
+        database,
+        command.word(*target).unwrap_or_default().into(),
+        None,
+    );
     let upkeep = records.into_iter().filter(|(change, _)| is_upkeep(*change));
-    let upkeep = upkeep.map(|(change, key)| build_key_notice(change, key, None));
+    let upkeep = upkeep.map(|(change, key)| build_key_notice(change, database, key, None));
     upkeep.chain([created]).chain(replaced.iter().map(told)).collect()
 }
 
@@ -115,7 +127,12 @@ struct Author<'a> {
 }
 
 /// Builds the notice for one key change. `author` is the command that caused it, if any.
-fn build_key_notice(change: KeyChange, key: Bytes, author: Option<Author<'_>>) -> KeyNotice {
+fn build_key_notice(
+    change: KeyChange,
+    database: DatabaseId,
+    key: Bytes,
+    author: Option<Author<'_>>,
+) -> KeyNotice {
     let event = match change {
         KeyChange::Created => Some(('n', "new")),
         KeyChange::Written => author.and_then(event_for_write),
@@ -124,6 +141,7 @@ fn build_key_notice(change: KeyChange, key: Bytes, author: Option<Author<'_>>) -
         KeyChange::ConsumerCreated => Some(('t', "xgroup-createconsumer")),
         KeyChange::Fields(event) => Some(('h', event)),
         KeyChange::Announced(class, event) => Some((class, event)),
+        KeyChange::Transferred(event) => Some(('g', event)),
         KeyChange::Deleted => Some(('g', "del")),
         KeyChange::Expired => Some(('x', "expired")),
         KeyChange::Evicted => Some(('e', "evicted")),
@@ -138,6 +156,7 @@ fn build_key_notice(change: KeyChange, key: Bytes, author: Option<Author<'_>>) -
         change,
         KeyChange::Written
             | KeyChange::Fields(_)
+            | KeyChange::Transferred(_)
             | KeyChange::Deleted
             | KeyChange::Expired
             | KeyChange::Evicted
@@ -153,7 +172,7 @@ fn build_key_notice(change: KeyChange, key: Bytes, author: Option<Author<'_>>) -
         }
         _ => is_changed,
     };
-    KeyNotice::Key { key, event, is_changed }
+    KeyNotice::Key { database, key, event, is_changed }
 }
 
 /// The keyspace event for a command that wrote a value; `None` if the command raises no event.

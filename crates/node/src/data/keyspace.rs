@@ -4,6 +4,7 @@
 //! Rules: KS-1, KS-2, RP-32. Entries are never handed out mutably, so the indexes and the digest are always up to date.
 //! Redirection, the hiding and deletion of expired keys, and propagation are decided elsewhere.
 
+mod databases;
 mod deadlines;
 mod digest;
 mod draw;
@@ -23,11 +24,13 @@ mod walk;
 mod watch;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem::take;
 
 use indexmap::{IndexMap, IndexSet};
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{Slot, key_slot};
 
+pub use self::databases::DatabaseId;
 pub(crate) use self::draw::{Among, sample_distinct_indexes};
 pub use self::functions::Functions;
 #[cfg(not(target_family = "wasm"))]
@@ -48,9 +51,12 @@ use self::usage::UseClock;
 pub(crate) use self::value::Collection;
 pub use self::value::{Bytes, KeyEntry, Value};
 
-/// A node's keys and their values.
+/// A node's keys and their values. Methods on keys act on the selected database.
 #[derive(Clone, Debug, Default)]
 pub struct Keyspace {
+    id: DatabaseId,
+    /// The databases that are not selected.
+    others: BTreeMap<DatabaseId, Keyspace>,
     /// All keys; their order is deterministic but arbitrary.
     entries: IndexMap<Bytes, StoredKey, KeyHash>,
     /// The keys of each slot with their creation numbers, newest last.
@@ -116,6 +122,12 @@ impl Keyspace {
         if let Some(record) = self.entries.get_mut(key) {
             record.form = form;
         }
+    }
+
+    /// The entry of a key in any database.
+    #[inline]
+    pub fn get_in(&self, database: DatabaseId, key: &[u8]) -> Option<&KeyEntry> {
+        self.database(database)?.get(key)
     }
 
     /// Creates or overwrites a key.
@@ -277,11 +289,16 @@ impl Keyspace {
         Some(changes)
     }
 
-    /// Deletes all keys. The functions stay (CM-33).
+    /// Deletes the keys of all databases. The functions stay (CM-33).
     pub fn clear(&mut self) {
         self.journal.note(KeyChange::Flushed, b"");
-        let functions = self.functions.clone();
-        self.replace_contents(Keyspace { created: self.created, functions, ..Keyspace::default() });
+        self.replace_all_keys(Keyspace::default());
+    }
+
+    /// Deletes the keys of the selected database.
+    pub(crate) fn clear_selected(&mut self) {
+        self.journal.note(KeyChange::Flushed, b"");
+        self.replace_keys(Keyspace::default());
     }
 
     /// The function libraries.
@@ -294,19 +311,34 @@ impl Keyspace {
         self.functions = functions;
     }
 
-    /// Replaces all keys and function libraries, as after a full sync. Watched keys stay watched.
-    pub fn replace_with(&mut self, other: Keyspace) {
-        if !self.is_empty() {
+    /// Replaces all databases and function libraries, as after a full sync. Watched keys stay watched.
+    pub fn replace_with(&mut self, mut other: Keyspace) {
+        if self.total_keys() > 0 {
             self.journal.note(KeyChange::Flushed, b"");
         }
-        self.replace_contents(other);
+        self.functions = take(&mut other.functions);
+        self.replace_all_keys(other);
     }
 
-    fn replace_contents(&mut self, other: Keyspace) {
-        let mut watched = std::mem::take(&mut self.watched);
-        watched.touch_all(|key| self.entries.contains_key(key) || other.entries.contains_key(key));
-        let journal = std::mem::take(&mut self.journal);
-        *self = Keyspace { watched, journal, use_clock: self.use_clock, ..other };
+    fn replace_all_keys(&mut self, mut other: Keyspace) {
+        let selected = self.id;
+        let mut databases = take(&mut other.others);
+        databases.insert(other.id, other);
+        let ids: BTreeSet<_> = self.database_ids().into_iter().chain(databases.keys().copied()).collect();
+        for id in ids {
+            self.select(id);
+            self.replace_keys(databases.remove(&id).unwrap_or_default());
+        }
+        self.select(selected);
+    }
+
+    /// Replaces the keys of the selected database by those of `other`.
+    fn replace_keys(&mut self, other: Keyspace) {
+        // After a flush the numbers continue, so that the cursor of a running SCAN stays valid.
+        let created = if other.created == 0 { self.created } else { other.created };
+        let Keyspace { id, others, mut watched, journal, use_clock, functions, entries, .. } = take(self);
+        watched.touch_all(|key| entries.contains_key(key) || other.entries.contains_key(key));
+        *self = Keyspace { id, others, watched, journal, use_clock, functions, created, ..other };
     }
 
     /// Switches the recording of key events on or off.
@@ -350,7 +382,7 @@ impl Keyspace {
     /// Takes the key events recorded since the last call.
     #[inline]
     pub(crate) fn take_key_events(&mut self) -> Vec<(KeyChange, Bytes)> {
-        std::mem::take(&mut self.journal.records)
+        take(&mut self.journal.records)
     }
 
     /// Adds a watcher (WATCH) to a key; returns the key's current change count.
@@ -359,18 +391,20 @@ impl Keyspace {
     }
 
     /// Removes one watcher from a key.
-    pub(crate) fn unwatch(&mut self, key: &[u8]) {
-        self.watched.remove(key);
+    pub(crate) fn unwatch(&mut self, database: DatabaseId, key: &[u8]) {
+        if let Some(database) = self.database_mut(database) {
+            database.watched.remove(key);
+        }
     }
 
     /// How often a watched key has changed.
-    pub(crate) fn changes(&self, key: &[u8]) -> u64 {
-        self.watched.count(key)
+    pub(crate) fn changes(&self, database: DatabaseId, key: &[u8]) -> u64 {
+        self.database(database).map_or(0, |database| database.watched.count(key))
     }
 
-    /// How often any watched key has changed.
+    /// How often any watched key has changed, in any database.
     pub(crate) fn watched_changes(&self) -> u64 {
-        self.watched.changes
+        self.total(|database| database.watched.changes)
     }
 
     /// How many keys there are, expired ones included.
@@ -410,16 +444,6 @@ impl Keyspace {
         self.by_slot.get(&slot).map_or(0, Vec::len)
     }
 
-    /// The slots that have keys.
-    pub fn slots_with_keys(&self) -> impl Iterator<Item = Slot> {
-        self.by_slot.keys().copied()
-    }
-
-    /// The slots from `first` to `last` that have keys.
-    pub(crate) fn slots_with_keys_in(&self, first: Slot, last: Slot) -> impl Iterator<Item = Slot> + use<'_> {
-        self.by_slot.range(first..=last).map(|(slot, _)| *slot)
-    }
-
     /// The keys of a slot, newest first (KS-2).
     pub fn keys_in_slot(&self, slot: Slot) -> impl Iterator<Item = &Bytes> {
         self.by_slot.get(&slot).into_iter().flatten().rev().map(|(_, key)| key)
@@ -436,34 +460,39 @@ impl Keyspace {
 
     /// A 64-bit hash of all data, independent of the order of insertion. Checkers compare nodes by it.
     pub fn digest(&self) -> u64 {
-        self.digest.wrapping_add(self.functions.digest())
+        // An odd factor loses no bits, and makes the database's number matter.
+        let of_keys = self.total(|database| database.digest.wrapping_mul(2 * u64::from(database.id.0) + 1));
+        of_keys.wrapping_add(self.functions.digest())
     }
 
     /// The total size of all keys and values, in bytes.
-    pub fn bytes(&self) -> u64 {
-        self.bytes
+    pub fn total_bytes(&self) -> u64 {
+        self.total(|database| database.bytes)
     }
 
     /// A rough estimate of the memory that a real server would use for this data, in bytes; for `maxmemory` only.
     pub fn memory(&self) -> u64 {
         const EMPTY_SERVER: u64 = 1_500_000;
         const PER_KEY: u64 = 72;
-        EMPTY_SERVER + self.bytes + PER_KEY * self.entries.len() as u64 + self.functions.memory()
+        EMPTY_SERVER + self.total_bytes() + PER_KEY * self.total_keys() + self.functions.memory()
     }
 
     /// A rough estimate of the size of an RDB snapshot of this data, in bytes.
     pub fn snapshot_len(&self) -> u64 {
-        self.bytes + 4 * self.entries.len() as u64 + self.functions.bytes()
+        self.total_bytes() + 4 * self.total_keys() + self.functions.bytes()
     }
 }
 
 /// Two keyspaces are equal if they have the same keys, values and functions, in any order.
 impl PartialEq for Keyspace {
     fn eq(&self, other: &Keyspace) -> bool {
-        self.digest == other.digest
-            && self.len() == other.len()
+        let has_same_keys = |database: &Keyspace| {
+            database.entries.iter().all(|(key, stored)| other.get_in(database.id, key) == Some(&stored.entry))
+        };
+        self.digest() == other.digest()
+            && self.total_keys() == other.total_keys()
             && self.functions == other.functions
-            && self.entries().eq(other.entries())
+            && self.databases().all(has_same_keys)
     }
 }
 

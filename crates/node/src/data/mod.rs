@@ -3,6 +3,7 @@
 //! | file | what is in it |
 //! |---|---|
 //! | `keyspace`, `eviction` | the keys and their values; eviction under `maxmemory` |
+//! | `databases` | the selected database; MOVE and COPY between databases |
 //! | `commands` | the commands on keys, and on persistence |
 //! | `replication` | the replication stream, the link to the master, and the attached replicas |
 //! | `persistence`, `disk` | the AOF and RDB snapshots; disk requests |
@@ -20,6 +21,7 @@
 mod chance;
 pub(crate) mod commands;
 mod counts;
+pub(crate) mod databases;
 pub mod disk;
 mod eviction;
 pub(crate) mod key_events;
@@ -41,7 +43,7 @@ use rcsim_protocol::{Behaviour, Command, NodeId, NodeIx, Registry, ReplicationId
 
 use crate::clock::Clock;
 use crate::context::Context;
-use crate::data::keyspace::Bytes;
+use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
 use commands::access::Execution;
 use counts::DataCounts;
@@ -52,6 +54,7 @@ use migration::Migration;
 use persistence::Persistence;
 use replication::Replication;
 use slot_export::Exports;
+pub use slot_import::SlotImport;
 
 /// The calls that `Data` makes to the clients' side of the node.
 ///
@@ -77,6 +80,8 @@ pub(crate) trait ReplicaHost: DataHost {
     fn apply_cluster_command(&mut self, command: &Command, data: &mut Data, cx: &mut Context<'_>);
     /// Opens the slots that the master's snapshot lists as migrating or importing (DV-104).
     fn restore_open_slots(&mut self, encoded: &str, cx: &mut Context<'_>);
+    /// Tracks the slot imports that the master's snapshot lists, and no others (DV-59).
+    fn track_loaded_imports(&mut self, data: &Data, cx: &mut Context<'_>);
     /// Ends the process, where a real server would crash.
     fn exit(&mut self, why: ExitCause, cx: &mut Context<'_>);
     /// Whether the process has ended.
@@ -99,7 +104,8 @@ pub(crate) struct Data {
     counts: DataCounts,
     /// The running exports of atomic slot migrations.
     exports: Exports,
-    /// The slots that are being imported; their keys are hidden from clients.
+    imports: Vec<SlotImport>,
+    /// The slots of `imports`; their keys are hidden from clients.
     imported: SlotSet,
     /// Key events for keyspace notifications and client tracking.
     notices: Vec<KeyNotice>,
@@ -135,6 +141,7 @@ impl Data {
             migration: Migration::default(),
             counts: DataCounts::default(),
             exports: Exports::new(),
+            imports: Vec::new(),
             imported: SlotSet::empty(),
             notices: Vec::new(),
             is_cached_by_clients: false,
@@ -149,14 +156,14 @@ impl Data {
         &self.keyspace
     }
 
-    /// Adds a watcher to a key; returns the key's change count so far.
+    /// Adds a watcher to a key of the selected database; returns the key's change count so far.
     pub(crate) fn watch(&mut self, key: &Bytes) -> u64 {
         self.keyspace.watch(key)
     }
 
     /// Removes one watcher from a key.
-    pub(crate) fn unwatch(&mut self, key: &[u8]) {
-        self.keyspace.unwatch(key);
+    pub(crate) fn unwatch(&mut self, database: DatabaseId, key: &[u8]) {
+        self.keyspace.unwatch(database, key);
     }
 
     /// The number of changes since the process started, as Redis counts them for save points (RB-1).
@@ -201,7 +208,7 @@ impl Data {
             && self.replication.is_idle()
             && !(self.is_loading() || self.is_migrating() || self.is_paused || self.has_journal())
             && self.exports.is_empty()
-            && self.keyspace.expiring_len() == 0
+            && self.keyspace.total_expiring() == 0
             && !self.keyspace.has_expiring_fields()
     }
 

@@ -14,6 +14,7 @@ use crate::command_table::CommandTable;
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::commands::rebuild::commands_to_recreate_key;
+use crate::data::keyspace::DatabaseId;
 use crate::data::slot_channel::SlotChannel;
 use crate::effect::{Effect, Work};
 
@@ -33,6 +34,8 @@ pub(super) struct SlotExport {
     /// The commands that are not sent to the target yet.
     queued: Vec<Command>,
     queued_bytes: u64,
+    /// The database that the queued commands have selected.
+    database: DatabaseId,
 }
 
 /// The progress of a slot export's snapshot.
@@ -69,7 +72,8 @@ impl Data {
     /// Registers an export of these slots over this connection.
     pub(crate) fn add_export(&mut self, channel: SlotChannel, slots: SlotSet) {
         let (snapshot, is_streaming) = (ExportSnapshot::Due, true);
-        let export = SlotExport { slots, snapshot, is_streaming, queued: Vec::new(), queued_bytes: 0 };
+        let (queued, database) = (Vec::new(), DatabaseId::FIRST);
+        let export = SlotExport { slots, snapshot, is_streaming, queued, queued_bytes: 0, database };
         self.exports.insert(channel, export);
     }
 
@@ -116,9 +120,17 @@ impl Data {
     fn build_export_pieces(&self, slots: &SlotSet) -> VecDeque<(Arc<StreamChunk>, u64)> {
         let mut pieces = VecDeque::new();
         let (mut commands, mut bytes, mut keys) = (Vec::new(), 0, 0);
-        for key in slots.iter().flat_map(|slot| self.keyspace.keys_in_slot(slot)) {
-            let Some(entry) = self.keyspace.get(key) else { continue };
-            for command in commands_to_recreate_key(key, entry, self.behaviour.version) {
+        let mut selected = DatabaseId::FIRST;
+        let found = self.keyspace.databases().flat_map(|database| {
+            slots.iter().flat_map(|slot| database.keys_in_slot(slot)).map(|key| (database.id(), key))
+        });
+        for (database, key) in found {
+            let Some(entry) = self.keyspace.get_in(database, key) else { continue };
+            let select =
+                (std::mem::replace(&mut selected, database) != database).then(|| database.select_command());
+            for command in
+                select.into_iter().chain(commands_to_recreate_key(key, entry, self.behaviour.version))
+            {
                 bytes += command.resp_len();
                 commands.push(command);
             }
@@ -128,6 +140,12 @@ impl Data {
                 pieces.push_back((Arc::new(chunk), keys));
                 (bytes, keys) = (0, 0);
             }
+        }
+        if selected != DatabaseId::FIRST {
+            // The writes that follow the snapshot begin in database 0.
+            let select = DatabaseId::FIRST.select_command();
+            bytes += select.resp_len();
+            commands.push(select);
         }
         if !commands.is_empty() {
             pieces.push_back((Arc::new(StreamChunk { commands, bytes }), keys));
@@ -192,7 +210,7 @@ impl Data {
 
     /// Queues a write for the export that contains its slot. Commands without keys, such as MULTI, are skipped: the
     /// target hides the slots until they are complete.
-    pub(super) fn queue_write_for_exports(&mut self, command: &Command) {
+    pub(super) fn queue_write_for_exports(&mut self, command: &Command, database: DatabaseId) {
         let keys = CommandTable::of(self.behaviour.version)
             .look_up_name(command)
             .ok()
@@ -200,6 +218,9 @@ impl Data {
         let Some(slot): Option<Slot> = keys else { return };
         for (_, export) in &mut self.exports {
             if export.has_snapshot_started() && export.slots.contains(slot) {
+                if std::mem::replace(&mut export.database, database) != database {
+                    export.push(database.select_command());
+                }
                 export.push(command.clone());
             }
         }

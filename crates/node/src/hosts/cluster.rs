@@ -17,10 +17,14 @@ use crate::server::{LowerParts, Server};
 
 impl DataView for Data {
     fn has_keys(&self) -> bool {
-        !self.keyspace().is_empty()
+        self.keyspace().total_keys() > 0
     }
 
     fn count_keys_in_slot(&self, slot: Slot) -> usize {
+        self.keyspace().total_in_slot(slot)
+    }
+
+    fn count_selected_keys_in_slot(&self, slot: Slot) -> usize {
         self.keyspace().count_in_slot(slot)
     }
 
@@ -29,7 +33,7 @@ impl DataView for Data {
     }
 
     fn slots_with_keys(&self, first: Slot, last: Slot) -> impl Iterator<Item = Slot> {
-        self.keyspace().slots_with_keys_in(first, last)
+        self.keyspace().slots_with_keys(first, last).into_iter()
     }
 
     #[inline]

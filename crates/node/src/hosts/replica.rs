@@ -73,6 +73,10 @@ impl ReplicaHost for ReplicaHostParts<'_> {
         self.cluster.restore_open_slots(encoded, cx);
     }
 
+    fn track_loaded_imports(&mut self, data: &Data, cx: &mut Context<'_>) {
+        self.migrations.track_loaded_imports(self.cluster, data, cx);
+    }
+
     fn exit(&mut self, why: ExitCause, cx: &mut Context<'_>) {
         self.event_loop.exit(why, cx);
     }

@@ -63,8 +63,7 @@ impl SlotMigrations {
         }
     }
 
-    /// Handles keys and SYNCSLOTS messages from the peer. Only here does slot migration change the cluster: a target takes
-    /// the slots that the source has granted.
+    /// Handles keys and SYNCSLOTS messages from the peer.
     pub(crate) fn receive(
         &mut self,
         channel: SlotChannel,
@@ -83,10 +82,25 @@ impl SlotMigrations {
             if matches!(job.end, JobEnd::Export { .. }) {
                 self.handle_target_message(&job, channel, command, parts, cx);
             } else if self.handle_source_message(&job, command, parts, cx).is_break() {
-                cluster.take_migrated_slots(&job.slots, cx);
-                self.finish_import(&job, &mut MigrationParts { cluster, data, host }, cx);
+                self.take_granted_slots(&job, cluster, data, host, cx);
             }
         }
+    }
+
+    /// Takes the slots that the source has granted. Only here does slot migration change the cluster.
+    pub(super) fn take_granted_slots(
+        &mut self,
+        job: &Job,
+        cluster: &mut Cluster,
+        data: &mut Data,
+        host: &mut dyn MigrationHost,
+        cx: &mut Context<'_>,
+    ) {
+        if self.debug.prevents_takeover {
+            return self.set_job_stage(job.name, JobStage::HasGrant, cx);
+        }
+        cluster.take_migrated_slots(&job.slots, cx);
+        self.finish_import(job, &mut MigrationParts { cluster, data, host }, cx);
     }
 
     /// Sends the first command of the handshake: AUTH if `masterauth` is set, and otherwise SYNCSLOTS ESTABLISH.

@@ -80,7 +80,9 @@ impl SlotMigrations {
         parts: &mut MigrationParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        if parts.data.unsent_export_bytes(channel) <= self.max_unsent_bytes_for_pause() {
+        if !self.debug.prevents_pause
+            && parts.data.unsent_export_bytes(channel) <= self.max_unsent_bytes_for_pause()
+        {
             let pause = 2 * self.settings.cluster_manual_failover_timeout;
             self.pause_writes_until(channel, self.clock.now_ms + pause, parts);
             parts.data.queue_for_export_target(channel, build_syncslots_message("PAUSED"));
@@ -133,9 +135,6 @@ impl SlotMigrations {
         cx: &mut Context<'_>,
     ) {
         let JobEnd::Export { channel, .. } = job.end else { return };
-        if parts.data.find_export_over_output_limit() == Some(channel) {
-            return self.fail_job(job, SlotMigrationFailure::OutputLimit, parts, cx);
-        }
         match job.stage {
             JobStage::WaitsForChild if parts.data.begin_slot_snapshot(channel, cx) => {
                 return self.set_job_stage(job.name, JobStage::Snapshotting, cx);

@@ -39,10 +39,15 @@ impl SlotMigrations {
         cx: &mut Context<'_>,
     ) {
         // Keys that an earlier migration left in these slots are deleted first (DV-60).
-        let stale: Vec<Slot> =
-            parts.data.keyspace().slots_with_keys().filter(|slot| job.slots.contains(*slot)).collect();
+        let stale: Vec<Slot> = parts
+            .data
+            .keyspace()
+            .slots_with_keys(Slot::FIRST, Slot::LAST)
+            .into_iter()
+            .filter(|slot| job.slots.contains(*slot))
+            .collect();
         parts.data.delete_slots(&stale, cx);
-        parts.data.begin_import(&job.slots);
+        parts.data.begin_import(job.name, &job.ranges);
         let command = self.build_establish_command(job, parts.cluster, cx);
         parts.data.replicate_command(command);
         self.set_job_stage(job.name, JobStage::WaitsForAck, cx);

@@ -17,6 +17,7 @@ use crate::data::Data;
 use crate::data::replication::StreamChunk;
 use crate::data::slot_channel::SlotChannel;
 use crate::input::ConnectionId;
+use crate::text::arguments::text;
 
 impl SlotMigrations {
     /// Starts an import that a source has requested over this client connection.
@@ -29,7 +30,7 @@ impl SlotMigrations {
         data: &mut Data,
         cx: &mut Context<'_>,
     ) {
-        data.begin_import(&asked.slots);
+        data.begin_import(name, &asked.ranges);
         let end = JobEnd::Import { channel: SlotChannel::Accepted(client) };
         self.add_job(Job::new(name, asked, end, source, self.clock), cx);
     }
@@ -50,8 +51,14 @@ impl SlotMigrations {
             stage = JobStage::Receives;
             self.set_job_stage(job.name, stage, cx);
         }
+        if let Some(database) = parts.data.selected_by(command) {
+            if let Some(entry) = self.find_running_job(|other| other.name == job.name) {
+                entry.database = database;
+            }
+            return ControlFlow::Continue(());
+        }
         if !is_syncslots {
-            if !parts.data.apply_imported_write(command, cx) {
+            if !parts.data.apply_imported_write(command, job.database, cx) {
                 self.fail_job(job, SlotMigrationFailure::OutOfMemory, parts, cx);
             }
             return ControlFlow::Continue(());
@@ -79,7 +86,7 @@ impl SlotMigrations {
     /// Completes an import whose slots this node has just taken: notifies the replicas, and closes the connection.
     pub(super) fn finish_import(&mut self, job: &Job, parts: &mut MigrationParts<'_>, cx: &mut Context<'_>) {
         self.set_job_stage(job.name, JobStage::Succeeded, cx);
-        parts.data.end_import(&job.slots);
+        parts.data.end_import(job.name);
         self.replicate_import_result(job, "SUCCESS", "", parts);
         if let JobEnd::Import { channel } = job.end {
             self.close_channel(channel, parts, cx);
@@ -93,7 +100,7 @@ impl SlotMigrations {
         parts: &mut MigrationParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        parts.data.end_import(&job.slots);
+        parts.data.end_import(job.name);
         if parts.cluster.am_master() && job.stage.is_handshake_done() {
             let me = parts.cluster.me();
             let foreign: Vec<Slot> =
@@ -159,12 +166,29 @@ impl SlotMigrations {
         let Some(master) = cluster.my_master() else { return };
         if command.is(2, "establish") {
             if let Ok(order) = self.parse_establish_command(command, true, cluster, cx) {
-                data.begin_import(&order.asked.slots);
+                data.begin_import(order.name, &order.asked.ranges);
                 let job = Job::new(order.name, order.asked, JobEnd::Watched, master, self.clock);
                 self.add_job(job, cx);
             }
         } else if command.is(2, "finish") {
             self.end_import_tracked_for_my_master(command, data, cx);
+        }
+    }
+
+    /// Tracks the imports of a snapshot that was just loaded, and ends all others. A master then cleans them up, because
+    /// their connections are gone (DV-59).
+    pub(crate) fn track_loaded_imports(&mut self, cluster: &Cluster, data: &Data, cx: &mut Context<'_>) {
+        let is_loaded = |name| data.imports().iter().any(|import| import.name == name);
+        for job in self.running_jobs(|job| job.end == JobEnd::Watched && !is_loaded(job.name)) {
+            self.set_job_stage(job.name, JobStage::Failed, cx);
+        }
+        for import in data.imports() {
+            if !self.running().any(|job| job.name == import.name) {
+                let asked = AskedSlots { slots: import.slots(), ranges: import.ranges.clone() };
+                let master = cluster.my_master().unwrap_or(cluster.me());
+                self.add_job(Job::new(import.name, asked, JobEnd::Watched, master, self.clock), cx);
+                self.seen_topology = None;
+            }
         }
     }
 
@@ -175,8 +199,11 @@ impl SlotMigrations {
         let Some(name): Option<NodeId> = name else { return };
         let watched = |job: &Job| job.name == name && job.mark() == SlotMark::Importing;
         let Some(job) = self.running_jobs(watched).pop() else { return };
-        data.end_import(&job.slots);
+        data.end_import(job.name);
         let has_succeeded = value("state").is_some_and(|index| command.is(index, "success"));
+        if let Some(entry) = self.find_running_job(watched) {
+            entry.message = value("message").map(|index| text(command, index).into()).unwrap_or_default();
+        }
         let stage = if has_succeeded { JobStage::Succeeded } else { JobStage::Failed };
         self.set_job_stage(job.name, stage, cx);
     }

@@ -7,6 +7,7 @@ use rcsim_protocol::{NodeId, NodeIx, Slot, SlotSet};
 
 use super::AskedSlots;
 use crate::clock::Clock;
+use crate::data::keyspace::DatabaseId;
 use crate::data::slot_channel::SlotChannel;
 
 /// One atomic slot migration, as one of its nodes sees it.
@@ -31,6 +32,8 @@ pub(super) struct Job {
     pub(super) paused_ms: Option<i64>,
     /// The error message of the job's last failure.
     pub(super) message: String,
+    /// On the target: the database that the source has selected.
+    pub(super) database: DatabaseId,
     /// The number of retries so far.
     pub(super) retries: u32,
     /// The peer of the migration; on a replica of the target, that replica's master.
@@ -67,6 +70,8 @@ pub(super) enum JobStage {
     Receives,
     WaitsForPaused,
     AskedForSlots,
+    /// The slots were granted, but a DEBUG switch keeps the target from taking them.
+    HasGrant,
     /// The import failed, and will be retried.
     Retries,
     // The only running stage of a target's replica.
@@ -94,7 +99,7 @@ impl JobStage {
             JobStage::Streaming => "replicating",
             JobStage::WaitsForPause => "waiting-to-pause",
             JobStage::Paused => "failover-paused",
-            JobStage::Granted => "failover-granted",
+            JobStage::Granted | JobStage::HasGrant => "failover-granted",
             JobStage::WaitsForAck => "waiting-for-ack",
             JobStage::Receives => "receiving-snapshot",
             JobStage::WaitsForPaused => "waiting-for-paused",
@@ -122,7 +127,7 @@ impl JobStage {
             JobStage::WaitsForAck => "init-rdbchannel",
             JobStage::Receives => "accumulate-buffer",
             JobStage::WaitsForPaused => "streaming-buffer",
-            JobStage::AskedForSlots => "wait-stream-eof",
+            JobStage::AskedForSlots | JobStage::HasGrant => "wait-stream-eof",
             JobStage::Retries | JobStage::OnMaster => "none",
             JobStage::Succeeded => "completed",
             JobStage::Failed => "failed",
@@ -159,6 +164,7 @@ impl Job {
             ended_ms: None,
             paused_ms: None,
             message: String::new(),
+            database: DatabaseId::FIRST,
             retries: 0,
             other,
         }

@@ -14,6 +14,7 @@
 //! [`MigrationHost`].
 
 mod connection;
+mod debug;
 mod export;
 mod fetch;
 mod import;
@@ -37,7 +38,7 @@ use crate::text::arguments::parse_slot_argument;
 use job::{Job, JobEnd, JobStage};
 
 /// The number of finished jobs that Redis remembers; Valkey has a setting for it.
-const REMEMBERED_BY_REDIS: i64 = 32;
+const REMEMBERED_BY_REDIS: usize = 32;
 
 /// The calls that slot migration makes to the server part, which has the clients.
 pub(crate) trait MigrationHost {
@@ -67,18 +68,28 @@ pub(crate) struct SlotMigrations {
     /// The number of outgoing connections opened so far.
     opened: u32,
     /// The cluster's topology counter when the jobs were last checked against it.
-    seen_topology: u64,
+    seen_topology: Option<u64>,
+    debug: debug::DebugSwitches,
 }
 
 impl SlotMigrations {
     /// The state of a process that has just started: no jobs.
     pub(crate) fn new(settings: Arc<Settings>, behaviour: Behaviour, clock: Clock) -> SlotMigrations {
-        SlotMigrations { settings, behaviour, clock, jobs: Vec::new(), opened: 0, seen_topology: 0 }
+        SlotMigrations {
+            settings,
+            behaviour,
+            clock,
+            jobs: Vec::new(),
+            opened: 0,
+            seen_topology: None,
+            debug: debug::DebugSwitches::default(),
+        }
     }
 
     /// Replaces the settings, after CONFIG SET.
     pub(crate) fn set_settings(&mut self, settings: &Arc<Settings>) {
         self.settings = Arc::clone(settings);
+        self.forget_old_jobs();
     }
 
     /// Copies the node's clock into this part.
@@ -130,13 +141,17 @@ impl SlotMigrations {
         self.jobs.iter_mut().find(|job| !job.stage.is_over() && selects(job))
     }
 
-    /// Adds a job, and forgets the oldest finished jobs beyond `remembered`.
-    fn insert_job(&mut self, job: Job, remembered: i64) {
-        self.jobs.insert(0, job);
-        let over = self.jobs.iter().filter(|job| job.stage.is_over()).count() as i64;
-        for _ in remembered..over {
-            let last = self.jobs.iter().rposition(|job| job.stage.is_over());
-            self.jobs.remove(last.expect("one is over"));
+    /// Removes the oldest finished jobs beyond the limit. In Valkey running jobs count towards it too.
+    fn forget_old_jobs(&mut self) {
+        let (is_redis, running) = (self.behaviour.has(Change::TargetsFetchSlots), self.count_running());
+        let limit = match is_redis {
+            true => REMEMBERED_BY_REDIS + running,
+            false => usize::try_from(self.settings.cluster_slot_migration_log_max_len).unwrap_or(usize::MAX),
+        };
+        while self.jobs.len() > limit
+            && let Some(oldest) = self.jobs.iter().rposition(|job| job.stage.is_over())
+        {
+            self.jobs.remove(oldest);
         }
     }
 
@@ -172,14 +187,11 @@ impl SlotMigrations {
     /// Adds a new job, and emits its start event.
     fn add_job(&mut self, job: Job, cx: &mut Context<'_>) {
         cx.emit(job.stage_event(SlotMigrationStage::Started));
-        let remembered = match self.behaviour.has(Change::TargetsFetchSlots) {
-            true => REMEMBERED_BY_REDIS,
-            false => self.settings.cluster_slot_migration_log_max_len,
-        };
-        self.insert_job(job, remembered);
+        self.jobs.insert(0, job);
+        self.forget_old_jobs();
     }
 
-    /// Ends the running jobs that a flush, a new slot owner or a role change has completed or broken (DV-59).
+    /// Ends the running jobs that a flush, a full buffer, a new slot owner or a role change has completed or broken (DV-59).
     #[inline]
     pub(crate) fn review(&mut self, parts: &mut MigrationParts<'_>, cx: &mut Context<'_>) {
         if !self.are_running() {
@@ -193,8 +205,16 @@ impl SlotMigrations {
         if parts.data.take_flush_during_slot_migration() {
             self.fail_jobs(|_| true, SlotMigrationFailure::Flushed, parts, cx);
         }
+        if let Some(channel) = parts.data.find_export_over_output_limit() {
+            self.fail_jobs(
+                |job| job.channel() == Some(channel),
+                SlotMigrationFailure::OutputLimit,
+                parts,
+                cx,
+            );
+        }
         let topology = parts.cluster.topology_version();
-        if std::mem::replace(&mut self.seen_topology, topology) == topology {
+        if self.seen_topology.replace(topology) == Some(topology) {
             return;
         }
         for job in self.running_jobs(|_| true) {

@@ -11,6 +11,10 @@ use crate::context::Context;
 use crate::input::ConnectionId;
 use crate::text::arguments::{ReplyResult, argument_for_error, integer, parse_slot_argument, syntax_error};
 
+/// The SYNCSLOTS messages that only the peer of a migration may send.
+const STEPS: [&str; 6] =
+    ["snapshot-eof", "request-pause", "paused", "request-failover", "failover-granted", "ack"];
+
 /// The parsed arguments of CLUSTER SYNCSLOTS ESTABLISH.
 pub(super) struct Establish {
     pub(super) name: NodeId,
@@ -68,6 +72,9 @@ impl SlotMigrations {
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
         if !command.is(2, "establish") {
+            if !STEPS.iter().any(|step| command.is(2, step)) {
+                return Some(syntax_error());
+            }
             let word = argument_for_error(command, 2).to_uppercase();
             let text = format!("CLUSTER SYNCSLOTS {word} should only be used by slot migration clients");
             return Some(Reply::err(text));
@@ -205,7 +212,7 @@ impl SlotMigrations {
         let (mut name, mut peer, mut asked) = (None, None, None);
         let mut index = 3;
         while index < command.len() {
-            if command.is(index, "slotsrange") {
+            if command.is(index, "slotsrange") && asked.is_none() {
                 let (slots, owner, next) = self.parse_slot_ranges(command, index + 1, cluster)?;
                 let mark = peer.map_or(SlotMark::Importing, |(mark, _)| mark);
                 if slots.slots.iter().any(|slot| self.is_slot_migrating(slot, mark)) {
@@ -217,9 +224,9 @@ impl SlotMigrations {
             }
             let id = command.word(index + 1).and_then(|word| std::str::from_utf8(word).ok()?.parse().ok());
             let id: NodeId = id.ok_or_else(syntax_error)?;
-            if command.is(index, "name") {
+            if command.is(index, "name") && name.is_none() {
                 name = Some(id);
-            } else if command.is(index, opener) {
+            } else if command.is(index, opener) && peer.is_none() {
                 let unknown = || Reply::err("Target node does not know the source node");
                 let node = cx.registry.find(&id).filter(|node| cluster.knows(*node));
                 peer = if is_watched { None } else { Some((mine, node.ok_or_else(unknown)?)) };

@@ -5,7 +5,7 @@
 
 use crate::context::Context;
 use crate::data::key_events::{KeyEvent, KeyNotice};
-use crate::data::keyspace::Bytes;
+use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
 use crate::server::{LowerParts, Server};
 
@@ -33,12 +33,12 @@ impl Server {
     ) {
         for notice in parts.data.take_key_notices() {
             match notice {
-                KeyNotice::Key { key, event, is_changed } => {
+                KeyNotice::Key { database, key, event, is_changed } => {
                     if is_changed {
                         self.invalidate_key(&key, author, parts, cx);
                     }
                     if let Some(event) = event {
-                        self.publish_keyspace_event(event, &key, parts, cx);
+                        self.publish_keyspace_event(event, database, &key, parts, cx);
                     }
                 }
                 KeyNotice::Flushed => self.invalidate_all(author, parts, cx),
@@ -49,6 +49,7 @@ impl Server {
     fn publish_keyspace_event(
         &mut self,
         (class, name): KeyEvent,
+        database: DatabaseId,
         key: &Bytes,
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
@@ -58,11 +59,11 @@ impl Server {
             return;
         }
         if classes.has('K') {
-            let channel = [b"__keyspace@0__:", &**key].concat();
+            let channel = [format!("__keyspace@{database}__:").as_bytes(), key].concat();
             self.deliver_to_subscribers(&channel.into(), &name.as_bytes().into(), parts, cx);
         }
         if classes.has('E') {
-            let channel = format!("__keyevent@0__:{name}").into_bytes();
+            let channel = format!("__keyevent@{database}__:{name}").into_bytes();
             self.deliver_to_subscribers(&channel.into(), key, parts, cx);
         }
     }

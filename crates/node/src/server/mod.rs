@@ -25,6 +25,7 @@ mod latency;
 mod redirect;
 pub(crate) mod scripts;
 pub(crate) mod shutdown;
+mod slot_traffic;
 mod slow_log;
 mod stats;
 pub(crate) mod tracking;
@@ -101,6 +102,7 @@ pub(crate) struct Server {
     monitored: Vec<String>,
     /// The virtual time that the current command has taken (DEBUG SLEEP or a script), in µs.
     slept_us: u64,
+    slot_traffic: slot_traffic::SlotTraffic,
     /// `used_memory_peak`: the highest memory use seen at a cron tick, in bytes.
     peak_memory: u64,
     /// The shutdown in progress, if any.
@@ -139,6 +141,7 @@ impl Server {
             latencies: LiteMap::new(),
             monitored: Vec::new(),
             slept_us: 0,
+            slot_traffic: slot_traffic::SlotTraffic::default(),
             peak_memory: 0,
             shutdown: None,
             has_pending_sigterm: false,

@@ -9,6 +9,7 @@ use rcsim_protocol::{Change, NodeIx, Reply, Rule, Slot, key_slot};
 use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::Data;
+use crate::data::keyspace::DatabaseId;
 use crate::server::Server;
 
 /// The properties of a command and of its client that decide a redirection.
@@ -28,6 +29,8 @@ pub(crate) struct CommandTraits {
     pub(crate) is_shard_channel: bool,
     /// Whether it matters in an open slot that the keys exist; in some versions not while a command is queued (DV-113).
     pub(crate) needs_keys: bool,
+    /// The command is MOVE, or COPY to another database; an open slot allows neither (DV-57).
+    pub(crate) leaves_database: bool,
 }
 
 impl Server {
@@ -35,16 +38,16 @@ impl Server {
     /// (RD-2 … RD-12).
     pub(super) fn redirect_for_keys<'a>(
         &self,
-        keys: impl Iterator<Item = &'a [u8]> + Clone,
+        keys: impl Iterator<Item = (DatabaseId, &'a [u8])> + Clone,
         command: CommandTraits,
         data: &Data,
         cluster: &Cluster,
         cx: &Context<'_>,
     ) -> Option<Reply> {
-        let first = keys.clone().next()?;
+        let (_, first) = keys.clone().next()?;
         let slot = key_slot(first);
         let owner = cluster.owner_of(slot);
-        let crosses = keys.clone().skip(1).any(|key| key_slot(key) != slot);
+        let crosses = keys.clone().skip(1).any(|(_, key)| key_slot(key) != slot);
         if crosses
             && self.keeps(Rule::OneSlotPerCommand)
             && (owner.is_some() || self.has(Change::CrossSlotComesFirst))
@@ -99,7 +102,7 @@ impl Server {
     /// (RD-8 … RD-11).
     fn redirect_for_slot<'a>(
         &self,
-        keys: impl Iterator<Item = &'a [u8]> + Clone,
+        keys: impl Iterator<Item = (DatabaseId, &'a [u8])> + Clone,
         command: CommandTraits,
         (slot, owner): (Slot, NodeIx),
         data: &Data,
@@ -116,6 +119,11 @@ impl Server {
         let reads_for_master = command.read_only
             && self.has(Change::SetslotReplicatesFirst)
             && cluster.my_master() == Some(owner);
+        if command.leaves_database
+            && (leaves && (mine || reads_for_master) || comes && (cluster.am_master() || command.read_only))
+        {
+            return Some(try_again_error());
+        }
         if let Some(target) = cluster.migrating().get(&slot).filter(|_| mine || reads_for_master) {
             let (there, missing) = self.count_present_keys(keys, command, data);
             return match (there, missing) {
@@ -129,7 +137,7 @@ impl Server {
             };
         }
         if comes && (command.asking || !self.keeps(Rule::AskingComesFirst)) {
-            let several = keys.clone().zip(keys.clone().skip(1)).any(|(one, next)| one != next);
+            let several = keys.clone().zip(keys.clone().skip(1)).any(|((_, one), (_, next))| one != next);
             let missing = self.count_present_keys(keys, command, data).1;
             return (several && missing > 0 && self.keeps(Rule::AllKeysOrNone)).then(try_again_error);
         }
@@ -145,19 +153,16 @@ impl Server {
     /// Returns the numbers of present and of missing keys; shard channels count as neither (RD-4).
     fn count_present_keys<'a>(
         &self,
-        keys: impl Iterator<Item = &'a [u8]>,
+        keys: impl Iterator<Item = (DatabaseId, &'a [u8])>,
         command: CommandTraits,
         data: &Data,
     ) -> (usize, usize) {
         if command.is_shard_channel || !command.needs_keys {
             return (0, 0);
         }
-        keys.fold(
-            (0, 0),
-            |(there, missing), key| {
-                if data.is_live_key(key) { (there + 1, missing) } else { (there, missing + 1) }
-            },
-        )
+        keys.fold((0, 0), |(there, missing), (database, key)| {
+            if data.is_live_key(database, key) { (there + 1, missing) } else { (there, missing + 1) }
+        })
     }
 
     /// Builds a MOVED or ASK error, such as `MOVED 3999 127.0.0.1:6381` (RD-16).

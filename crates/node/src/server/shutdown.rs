@@ -30,6 +30,11 @@ pub(crate) enum ShutdownRequest {
 }
 
 impl Server {
+    /// The time until which a shutdown waits for the replicas, while one does.
+    pub(super) fn shutdown_deadline_ms(&self) -> Option<i64> {
+        self.shutdown.as_ref()?.waits_until_ms
+    }
+
     /// Parses the arguments of SHUTDOWN. While a script is busy, only NOSAVE and ABORT are allowed.
     pub(crate) fn parse_shutdown(&self, command: &Command) -> Result<ShutdownRequest, Reply> {
         let (mut options, mut abort) = (ShutdownOptions::default(), false);

@@ -104,6 +104,11 @@ pub(crate) fn subcommand_syntax_error(command: &Command, container: &str) -> Rep
     ))
 }
 
+/// Whether the value of a DEBUG switch means "on": any text that begins with a number other than 0.
+pub(crate) fn parse_switch(command: &Command, index: usize) -> bool {
+    super::words::leading_integer(&String::from_utf8_lossy(word(command, index))) != 0
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

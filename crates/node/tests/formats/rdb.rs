@@ -1,7 +1,7 @@
 //! Snapshots and DUMP payloads.
 
 use proptest::prelude::*;
-use rcsim_node::keyspace::{Bytes, Functions, ListValue, Value};
+use rcsim_node::keyspace::{Bytes, DatabaseId, Functions, ListValue, Value};
 use rcsim_node::rdb::{Aux, Loaded, LoadedKey, RdbFault, RecordRef, dump, encoded_len, load, restore, save};
 use rcsim_protocol::Version;
 
@@ -27,7 +27,12 @@ fn refs(records: &[LoadedKey]) -> impl Iterator<Item = RecordRef<'_>> + Clone {
 }
 
 fn record_ref(record: &LoadedKey) -> RecordRef<'_> {
-    RecordRef { key: &record.key, value: &record.value, expires_at_ms: record.expires_at_ms }
+    RecordRef {
+        database: record.database,
+        key: &record.key,
+        value: &record.value,
+        expires_at_ms: record.expires_at_ms,
+    }
 }
 
 fn keys(loaded: &Loaded) -> Vec<String> {
@@ -169,7 +174,12 @@ fn any_value() -> impl Strategy<Value = Value> {
 fn any_records() -> impl Strategy<Value = Vec<LoadedKey>> {
     let entry = (any_value(), prop::option::of(0..i64::MAX));
     prop::collection::btree_map(any_bytes(), entry, 0..8).prop_map(|entries| {
-        let record = |(key, (value, expires_at_ms))| LoadedKey { key, value, expires_at_ms };
+        let record = |(key, (value, expires_at_ms))| LoadedKey {
+            database: DatabaseId::FIRST,
+            key,
+            value,
+            expires_at_ms,
+        };
         entries.into_iter().map(record).collect()
     })
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rcsim_node::keyspace::{KeyEntry, Value};
+use rcsim_node::keyspace::{DatabaseId, KeyEntry, Value};
 use rcsim_node::replication::{BulkPiece, Feed, Snapshot, StreamChunk};
 use rcsim_node::{DiskStep, Effect, Input, MasterInput};
 use rcsim_protocol::{Command, Offset, ReplicationId, Reply};
@@ -16,6 +16,8 @@ fn snapshot(streamed: bool, offset: i64) -> Arc<Snapshot> {
     keyspace.insert(b"bar", KeyEntry { value, expires_at_ms: None });
     let id = ReplicationId([3; 5]);
     Arc::new(Snapshot {
+        database: DatabaseId::FIRST,
+        imports: Vec::new(),
         made_by: Default::default(),
         written_as: Default::default(),
         id,

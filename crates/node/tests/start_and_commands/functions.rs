@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rcsim_node::keyspace::{Functions, Keyspace};
+use rcsim_node::keyspace::{DatabaseId, Functions, Keyspace};
 use rcsim_node::replication::{BulkPiece, Feed, Snapshot, StreamChunk};
 use rcsim_node::{ClientInput, ConnectionId, DiskStep, Effect, Files, Input};
 use rcsim_observe::reason::ExitCause;
@@ -87,6 +87,8 @@ fn cm_33_a_replica_has_the_libraries_of_its_master() {
     functions.add(Arc::from(SHOP.as_bytes()), false).expect("a good first line");
     keyspace.set_functions(functions);
     let snapshot = Arc::new(Snapshot {
+        database: DatabaseId::FIRST,
+        imports: Vec::new(),
         made_by: Version::default(),
         written_as: Version::default(),
         id: ReplicationId([3; 5]),

@@ -268,9 +268,52 @@ fn dv_125_a_new_hostname_is_saved() {
 }
 
 #[test]
-fn dv_30_slot_stats_counts_keys_while_the_other_counters_are_on() {
-    let mut node = Bench::formed_as(0, Version::Valkey91);
+fn dv_30_slot_stats_of_redis_counts_only_keys_while_the_other_counters_are_on() {
+    let mut node = Bench::formed_as(0, Version::Redis8);
     assert_eq!(node.ask("CONFIG SET cluster-slot-stats-enabled yes"), Reply::ok());
     assert!(node.ask("CLUSTER SLOT-STATS SLOTSRANGE 0 0").to_string().contains("key-count"));
     assert!(node.ask("CLUSTER SLOT-STATS ORDERBY cpu-usec").to_string().contains("simulat"));
+}
+
+#[test]
+fn dv_30_slot_stats_of_valkey_counts_the_bytes_of_a_slot_until_its_owner_changes() {
+    let mut node = Bench::formed_as(0, Version::Valkey91);
+    let bytes = |node: &mut Bench| {
+        let text = node.ask("CLUSTER SLOT-STATS SLOTSRANGE 5061 5061").to_string();
+        let numbers = text.split(|letter: char| !letter.is_ascii_digit()).filter(|word| !word.is_empty());
+        numbers.skip(3).collect::<Vec<_>>().join(" ")
+    };
+    node.ask("CONFIG SET cluster-slot-stats-enabled yes");
+    node.ask("GET bar");
+    assert_eq!(bytes(&mut node), "22 5");
+    for command in ["MULTI", "GET bar", "EXEC"] {
+        node.ask(command);
+    }
+    assert_eq!(bytes(&mut node), "73 14");
+    node.ask("CLUSTER DELSLOTS 5061");
+    node.ask("CLUSTER ADDSLOTS 5061");
+    assert_eq!(bytes(&mut node), "0 0");
+}
+
+#[test]
+fn dv_127_debug_drops_all_packets_closes_their_links_and_keeps_links_closed() {
+    let mut node = Bench::formed_with(0, Version::Valkey91, |_| {});
+    for switch in [
+        "DROP-CLUSTER-PACKET-FILTER -2",
+        "CLOSE-CLUSTER-LINK-ON-PACKET-DROP 1",
+        "DISABLE-CLUSTER-RECONNECTION 1",
+    ] {
+        assert_eq!(node.ask(&format!("DEBUG {switch}")), Reply::ok());
+    }
+    ping(&mut node, 1, None, 2, slots(5461, 10922));
+    assert!(node.sent().is_empty() && node.effects.iter().any(|effect| matches!(effect, Effect::Close(_))));
+    let connects = |node: &mut Bench| {
+        node.tick_after(100);
+        node.effects.iter().any(|effect| matches!(effect, Effect::Connect(..)))
+    };
+    node.ask(&format!("DEBUG CLUSTERLINK KILL TO {}", IDS[1]));
+    assert!(!connects(&mut node));
+    node.ask("DEBUG DISABLE-CLUSTER-RECONNECTION 0");
+    assert!(connects(&mut node));
+    assert!(Bench::formed_as(0, Version::Redis8).ask("DEBUG DISABLE-CLUSTER-RECONNECTION 1").is_error());
 }

@@ -7,6 +7,7 @@ mod clients;
 mod collections;
 mod commands;
 mod data;
+mod databases;
 mod declared;
 mod eviction;
 mod expiring_fields;

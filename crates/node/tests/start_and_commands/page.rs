@@ -33,7 +33,7 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ),
     (
         "debug",
-        "CLUSTERLINK, DIGEST, DIGEST-VALUE, DROP-CLUSTER-PACKET-FILTER, POPULATE, SET-ACTIVE-EXPIRE, SLEEP and HELP only; any other subcommand is answered as one that is unknown",
+        "CLUSTERLINK, DIGEST, DIGEST-VALUE, DROP-CLUSTER-PACKET-FILTER, LOG, POPULATE, SET-ACTIVE-EXPIRE, SLEEP, HELP and [the switches of Valkey](rules/20-later-versions.md#DV-127) only; any other subcommand is answered as one that is unknown",
     ),
     (
         "dump",
@@ -85,11 +85,6 @@ const OTHER_GAPS: &[(&str, Version, &[&str])] = &[
         "`CLIENT IMPORT-SOURCE ON` with `import-mode yes`",
         Version::Valkey81,
         &["CONFIG SET import-mode yes", "CLIENT IMPORT-SOURCE ON"],
-    ),
-    (
-        "`SELECT`, `MOVE` and `COPY` with another database than 0, in Valkey 9 with `cluster-databases`",
-        Version::Valkey90,
-        &["SELECT 1"],
     ),
     ("the vector sets of Redis 8: `VADD` and its family", Version::Redis8, &["VADD k VALUES 1 1 a"]),
     (
@@ -202,7 +197,7 @@ fn dv_90_what_is_not_simulated_is_refused_by_name() {
         }
     }
     for (name, version, commands) in OTHER_GAPS {
-        let mut node = Bench::boot_as(*version, Settings { cluster_databases: 2, ..Settings::default() });
+        let mut node = Bench::boot_as(*version, Settings::default());
         let replies: Vec<String> = commands.iter().map(|command| node.ask(command).to_string()).collect();
         assert!(replies[commands.len() - 1].ends_with(REFUSAL), "{name}: {replies:?}");
     }

@@ -147,12 +147,18 @@ impl Bench {
 
     /// The same, and all nodes are of this version.
     pub(crate) fn formed_as(index: usize, version: Version) -> Bench {
-        let settings = Settings {
+        Bench::formed_with(index, version, |_| {})
+    }
+
+    /// The same, with settings that only a start can change.
+    pub(crate) fn formed_with(index: usize, version: Version, change: impl FnOnce(&mut Settings)) -> Bench {
+        let mut settings = Settings {
             cluster_node_timeout: 2000,
             save: Vec::new(),
             enable_debug_command: Allowance::Local,
             ..Settings::default()
         };
+        change(&mut settings);
         let mut registry = Registry::new();
         let members = members(&mut registry, version);
         let me = &members[index];

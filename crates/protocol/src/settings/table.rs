@@ -58,8 +58,7 @@ macro_rules! directives {
                     stringify!($effect), "`], default `", $default, "`: ", $meaning, ".")]
                 pub $field: $type,
             )*
-            /// Whether the stored directive `cluster-slot-stats-enabled` enables any counter. No node reads it; the field
-            /// is part of the released API.
+            /// Whether the stored directive `cluster-slot-stats-enabled` enables any counter.
             pub cluster_slot_stats_enabled: bool,
             /// The directives that no node reads.
             pub stored: StoredValues,

@@ -132,6 +132,8 @@ pub(super) enum Topic {
     Users,
     /// Clients and logs
     Server,
+    /// The several databases of Valkey 9
+    Databases,
 }
 
 impl Topic {
@@ -143,6 +145,7 @@ impl Topic {
             Topic::Streams => forms::later::STREAMS,
             Topic::Users => forms::later::USERS,
             Topic::Server => forms::later::SERVER,
+            Topic::Databases => forms::later::DATABASES,
         }
     }
 }

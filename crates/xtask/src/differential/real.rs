@@ -65,7 +65,9 @@ pub(super) struct RedisServer {
 impl RedisServer {
     /// A master with all slots.
     pub(super) fn start(program: &ServerProgram) -> Result<RedisServer, String> {
-        let server = RedisServer::launch(program, None, &[])?;
+        let databases = ["--cluster-databases", &super::DATABASES.to_string()];
+        let has_databases = program.version.has(rcsim_protocol::Change::DatabasesAreCounted);
+        let server = RedisServer::launch(program, None, if has_databases { &databases } else { &[] })?;
         server.form()?;
         Ok(server)
     }

@@ -75,6 +75,11 @@ impl Simulated {
             behaviour: Behaviour { version, ..Behaviour::default() },
             settings: Settings {
                 cluster_enabled: true,
+                cluster_databases: if version.has(rcsim_protocol::Change::DatabasesAreCounted) {
+                    super::DATABASES
+                } else {
+                    1
+                },
                 save: Vec::new(),
                 repl_diskless_sync_delay: 0,
                 enable_debug_command: Allowance::Yes,

@@ -17,6 +17,8 @@ const MARK: usize = 40;
 pub(super) struct Propagated {
     real: RedisClient,
     commands: CommandDecoder,
+    /// The latest SELECT of the node's stream, and of the server's.
+    selected: [Option<Command>; 2],
 }
 
 impl Propagated {
@@ -47,7 +49,7 @@ impl Propagated {
         simulated.advance(now_ms);
         simulated.input(Input::Client(ConnectionId(REPLICA), ClientInput::Command(acknowledge)));
         simulated.forget();
-        Ok(Propagated { real, commands: CommandDecoder::default() })
+        Ok(Propagated { real, commands: CommandDecoder::default(), selected: [None, None] })
     }
 
     /// Compares the commands that have arrived.
@@ -61,8 +63,8 @@ impl Propagated {
         simulated.open(REPLICA + 1);
         let now_ms = control.now_ms()?;
         simulated.say(REPLICA + 1, &last, now_ms);
-        let theirs = self.all_up_to(&last)?;
-        let ours: Vec<Command> = simulated.streamed.drain(..).filter(is_compared).collect();
+        let theirs = writes_with_databases(self.all_up_to(&last)?, &mut self.selected[1]);
+        let ours = writes_with_databases(std::mem::take(&mut simulated.streamed), &mut self.selected[0]);
         let differ = ours.iter().zip(&theirs).position(|(ours, theirs)| !nature::same_write(ours, theirs));
         match differ {
             None if ours.len() == theirs.len() => Ok(()),
@@ -89,8 +91,7 @@ impl Propagated {
                     all.push(command);
                     return Ok(all);
                 }
-                Some(command) if is_compared(&command) => all.push(command),
-                Some(_) => {}
+                Some(command) => all.push(command),
                 None => {
                     let bytes = self.real.read_bytes()?;
                     self.commands.feed(&bytes);
@@ -100,9 +101,20 @@ impl Propagated {
     }
 }
 
-/// Whether a propagated command is compared. The times of the others depend on timers.
-fn is_compared(command: &Command) -> bool {
-    !["ping", "replconf", "select"].iter().any(|name| command.is(0, name))
+/// The commands that are compared, each write in another database than 0 after its SELECT. The times of the other
+/// commands depend on timers.
+fn writes_with_databases(stream: Vec<Command>, selected: &mut Option<Command>) -> Vec<Command> {
+    let mut compared = Vec::new();
+    for command in stream {
+        let is_one_of = |names: &[&str]| names.iter().any(|name| command.is(0, name));
+        if command.is(0, "select") {
+            *selected = Some(command).filter(|select| !select.is(1, "0"));
+        } else if !is_one_of(&["ping", "replconf"]) {
+            compared.extend(selected.clone().filter(|_| !is_one_of(&["multi", "exec"])));
+            compared.push(command);
+        }
+    }
+    compared
 }
 
 /// Reads up to the end of the snapshot: `$EOF:` and a mark, the snapshot, and the mark again.

@@ -178,9 +178,21 @@ impl<'a> Replay<'a> {
             now_ms = next_save_ms.unwrap_or(now_ms);
             self.step(now_ms, Step::BeforeSleep)?;
             let answered: Vec<_> = self.waiting.extract_if(.., |(turn, _)| *turn <= index).collect();
-            answered.into_iter().try_for_each(|(_, command)| self.run_command(command, now_ms))?;
+            // Commands that waited for replicas run newest first, and those that waited for a pause oldest first.
+            let (acknowledged, paused): (Vec<_>, Vec<_>) = answered
+                .into_iter()
+                .partition(|(_, waiting)| waiting.command.is(1, "setslot") && self.has_replicas());
+            for (_, command) in paused.into_iter().chain(acknowledged.into_iter().rev()) {
+                self.run_command(command, now_ms)?;
+            }
         }
         self.compare_turn(turn, index)
+    }
+
+    /// Whether the server's table has a replica of the server.
+    fn has_replicas(&self) -> bool {
+        let rows = || self.state.into_iter().flat_map(State::rows);
+        rows().find(|row| row[2].contains("myself")).is_some_and(|me| rows().any(|row| row[3] == me[0]))
     }
 
     /// Gives the model the facts and choices that the turn shows.

@@ -71,7 +71,7 @@ impl Cluster {
 
     pub(super) fn countkeysinslot_command(&self, command: &Command, data: &impl DataView) -> ReplyResult {
         let slot = slot_number(required_integer(command, 2)?).ok_or_else(|| Reply::err("Invalid slot"))?;
-        let count = if self.looks_empty(slot) { 0 } else { data.count_keys_in_slot(slot) };
+        let count = if self.looks_empty(slot) { 0 } else { data.count_selected_keys_in_slot(slot) };
         Ok(Reply::Integer(count as i64))
     }
 

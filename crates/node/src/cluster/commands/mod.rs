@@ -27,6 +27,8 @@ mod slot_stats;
 mod slots;
 mod streamed;
 
+pub(crate) use slot_stats::SlotUsage;
+
 use rcsim_observe::reason::LinkDown;
 use rcsim_protocol::{Command, NodeId, NodeIx, Reply};
 

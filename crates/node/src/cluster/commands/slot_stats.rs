@@ -1,17 +1,29 @@
-//! CLUSTER SLOT-STATS: how many keys each slot of my shard has.
+//! CLUSTER SLOT-STATS: the keys of each slot of my shard, and the time and the bytes that its commands took.
 //!
-//! Rules: DV-30. The replies were compared with Valkey 8.1.1 and 9.1.2. The CPU and network metrics of
-//! `cluster-slot-stats-enabled` are not modelled: replies lack them, and sorting by them is refused.
+//! Rules: DV-30. The replies were compared with Valkey 8.1.1 and 9.1.2. For Redis only the keys are counted: replies lack
+//! the other metrics, and sorting by them is refused.
 
-use rcsim_protocol::{Command, Reply, SLOT_COUNT, Slot};
+use rcsim_protocol::{Change, Command, Reply, SLOT_COUNT, Slot};
 
 use crate::cluster::{Cluster, DataView};
 use crate::text::arguments::{
     ReplyResult, integer, not_simulated, parse_slot_argument, subcommand_syntax_error, syntax_error,
 };
 
-/// The metrics that `cluster-slot-stats-enabled` adds.
+/// The metrics that `cluster-slot-stats-enabled` adds in Redis.
 const COUNTERS: [&str; 4] = ["cpu-usec", "memory-bytes", "network-bytes-in", "network-bytes-out"];
+
+/// The metrics of Valkey, in the order of the reply.
+const METRICS: [&str; 4] = ["key-count", "cpu-usec", "network-bytes-in", "network-bytes-out"];
+
+/// The time and the bytes that commands on one slot took.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct SlotUsage {
+    pub(crate) cpu_us: u64,
+    pub(crate) bytes_in: u64,
+    /// Replies, shard messages to subscribers, and writes to replicas.
+    pub(crate) bytes_out: u64,
+}
 
 /// The LIMIT and the sort order of SLOT-STATS ORDERBY.
 #[derive(Clone, Copy, Debug, Default)]
@@ -21,10 +33,26 @@ struct ListOptions {
 }
 
 impl Cluster {
+    /// Adds to the counters of slots.
+    pub(crate) fn add_slot_usage(&mut self, usages: Vec<(Slot, SlotUsage)>) {
+        for (slot, usage) in usages {
+            let total = self.slot_usage.entry(slot).or_default();
+            total.cpu_us += usage.cpu_us;
+            total.bytes_in += usage.bytes_in;
+            total.bytes_out += usage.bytes_out;
+        }
+    }
+
     pub(super) fn slot_stats_command(&self, command: &Command, data: &impl DataView) -> ReplyResult {
         let is_mine =
             |slot: &Slot| self.slots.owner(*slot).is_some_and(|owner| self.shard_master() == Some(owner));
-        let count = |slot: &Slot| data.count_keys_in_slot(*slot);
+        let has_counters = self.settings.cluster_slot_stats_enabled;
+        let is_counted = has_counters && self.has(Change::SlotUsageIsCounted);
+        let metrics = if is_counted { &METRICS[..] } else { &METRICS[..1] };
+        let values = |slot: &Slot| {
+            let usage = self.slot_usage.get(slot).copied().unwrap_or_default();
+            [data.count_keys_in_slot(*slot) as u64, usage.cpu_us, usage.bytes_in, usage.bytes_out]
+        };
         let slots: Vec<Slot> = if command.is(2, "slotsrange") && command.len() == 5 {
             let (first, last) = (parse_slot_argument(command, 3)?, parse_slot_argument(command, 4)?);
             if first > last {
@@ -33,19 +61,17 @@ impl Cluster {
             }
             Slot::all().filter(|slot| (first..=last).contains(slot) && is_mine(slot)).collect()
         } else if command.is(2, "orderby") {
-            let has_counters =
-                self.settings.get("cluster-slot-stats-enabled").is_some_and(|counters| counters != "no");
-            if has_counters && COUNTERS.iter().any(|counter| command.is(3, counter)) {
+            if has_counters && !is_counted && COUNTERS.iter().any(|counter| command.is(3, counter)) {
                 return Err(not_simulated("CLUSTER SLOT-STATS ORDERBY with another metric than key-count"));
             }
-            if !command.is(3, "key-count") {
-                return Err(Reply::err("Unrecognized sort metric for ORDERBY."));
-            }
+            let metric = metrics.iter().position(|metric| command.is(3, metric));
+            let metric = metric.ok_or_else(|| Reply::err("Unrecognized sort metric for ORDERBY."))?;
+            let count = |slot: &Slot| values(slot)[metric];
             let options = parse_list_options(command)?;
             let mut slots: Vec<Slot> = Slot::all().filter(is_mine).collect();
             match options.ascending {
-                Some(true) => slots.sort_by_key(count),
-                _ => slots.sort_by_key(|slot| std::cmp::Reverse(count(slot))),
+                Some(true) => slots.sort_by_cached_key(count),
+                _ => slots.sort_by_cached_key(|slot| std::cmp::Reverse(count(slot))),
             }
             slots.truncate(options.limit.unwrap_or(usize::MAX));
             slots
@@ -53,8 +79,9 @@ impl Cluster {
             return Err(subcommand_syntax_error(command, "CLUSTER"));
         };
         let entry = |slot: &Slot| {
-            let keys = (Reply::bulk("key-count"), Reply::Integer(count(slot) as i64));
-            Reply::Array(vec![Reply::Integer(slot.number().into()), Reply::Map(vec![keys])])
+            let named = metrics.iter().zip(values(slot));
+            let fields = named.map(|(name, value)| (Reply::bulk(name), Reply::Integer(value.cast_signed())));
+            Reply::Array(vec![Reply::Integer(slot.number().into()), Reply::Map(fields.collect())])
         };
         Ok(Reply::Array(slots.iter().map(entry).collect()))
     }

@@ -20,7 +20,7 @@ impl Cluster {
         for line in &saved.nodes {
             self.restore_node(line, cx);
         }
-        if self.has(Change::ReplicaShardIsRepaired) {
+        if self.has(Change::ReplicaShardIsRepaired) && !self.has(Change::ReplicasShareShardId) {
             self.repair_shard_ids_of_replicas();
         }
         // A file written by Redis 7.0 has no shard IDs.
@@ -65,6 +65,18 @@ impl Cluster {
         }
     }
 
+    /// Redis decides a replica's shard ID at the replica's line. A master whose line comes later has a provisional ID so
+    /// far. That line corrects its own replicas, but not the replicas of these (DV-121).
+    fn take_shard_of_loaded_master(&mut self, replica: NodeIx, master: NodeIx, cx: &Context<'_>) {
+        let is_provisional =
+            |shard| self.view.order().iter().any(|node| cx.registry.id(*node).derived() == shard);
+        let is_unknown = self.shards.of(master).is_none_or(is_provisional);
+        if is_unknown || self.shards.of(replica).is_none() || self.has(Change::ReplicaShardIsRepaired) {
+            let shard = self.shards.of(master).unwrap_or_else(|| cx.registry.id(master).derived());
+            self.shards.set(replica, shard);
+        }
+    }
+
     /// Applies one line of nodes.conf to the node table (NC-10 … NC-14).
     fn restore_node(&mut self, line: &SavedNode, cx: &mut Context<'_>) {
         let (node, now) = (self.find_or_add_blank_node(line.id, cx), cx.now_ms);
@@ -86,6 +98,9 @@ impl Cluster {
         if let Some(master) = line.master {
             let master = self.find_or_add_blank_node(master, cx);
             self.attach_replica(node, master);
+            if self.has(Change::ReplicasShareShardId) {
+                self.take_shard_of_loaded_master(node, master, cx);
+            }
         }
         if line.ping_sent != 0 {
             self.view.set_ping_sent(node, now);
@@ -120,6 +135,11 @@ impl Cluster {
         };
         if let Ok(shard) = field("shard-id").parse() {
             self.shards.set(node, shard);
+            if self.has(Change::ReplicasShareShardId) {
+                for replica in self.view.peer(node).details().replicas.clone() {
+                    self.shards.set(replica, shard);
+                }
+            }
         }
         let names = AnnouncedNames {
             node_name: field("nodename").to_owned(),

@@ -11,7 +11,7 @@ use crate::command_table::{CommandHandler, CommandTable, DataHandler};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::chance::Chooser;
-use crate::data::keyspace::{Bytes, Collection, KeyChange, KeyEntry, Value};
+use crate::data::keyspace::{Bytes, Collection, DatabaseId, KeyChange, KeyEntry, Value};
 use crate::data::replication::MasterLink;
 use crate::text::arguments::wrong_type;
 
@@ -39,7 +39,7 @@ pub(crate) struct Execution {
     /// The commands to propagate instead of the running command.
     instead: Option<Vec<Command>>,
     /// The commands to propagate when the command or transaction ends.
-    pending: Vec<(Command, Reach)>,
+    pending: Vec<(Command, DatabaseId, Reach)>,
     /// The random generator for commands such as SPOP.
     pub(in crate::data) chooser: Chooser,
     /// Whether the client uses RESP3.
@@ -128,13 +128,16 @@ impl Data {
         }
         let mut pending = std::mem::take(&mut self.execution.pending);
         let bracketed = pending.len() > 1;
+        let (first, last) = (pending[0].1, pending[pending.len() - 1].1);
         if bracketed {
-            self.propagate(Command::new(["MULTI"]), cx);
+            self.propagate_to(Command::new(["MULTI"]), first, Reach::All, cx);
         }
-        pending.drain(..).for_each(|(command, reach)| self.propagate_to(command, reach, cx));
+        pending
+            .drain(..)
+            .for_each(|(command, database, reach)| self.propagate_to(command, database, reach, cx));
         self.execution.pending = pending;
         if bracketed {
-            self.propagate(Command::new(["EXEC"]), cx);
+            self.propagate_to(Command::new(["EXEC"]), last, Reach::All, cx);
         }
     }
 
@@ -157,6 +160,17 @@ impl Data {
         self.execution.pending.clear();
     }
 
+    /// Replays the commands of one AOF file, which begins in database 0.
+    pub(in crate::data) fn apply_writes<'a>(&mut self, commands: impl IntoIterator<Item = &'a Command>) {
+        self.select(DatabaseId::FIRST);
+        for command in commands {
+            match self.selected_by(command) {
+                Some(database) => self.select(database),
+                None => self.apply_write(command),
+            }
+        }
+    }
+
     /// Adds to the dirty counter, which triggers propagation and save points.
     pub(in crate::data) fn add_dirty(&mut self, times: usize) {
         self.execution.dirty += times as u64;
@@ -164,7 +178,7 @@ impl Data {
 
     /// Queues a command for propagation at the end of the execution.
     pub(in crate::data) fn queue_propagation(&mut self, command: Command) {
-        self.execution.pending.push((command, Reach::All));
+        self.execution.pending.push((command, self.keyspace.id(), Reach::All));
     }
 
     /// Queues a client's command for propagation, under the name that the client used (CF-44).
@@ -181,7 +195,7 @@ impl Data {
     pub(crate) fn restrict_pending_propagation(&mut self, length: usize, reach: Reach) {
         match reach {
             Reach::Nowhere => self.execution.pending.truncate(length),
-            _ => self.execution.pending[length..].iter_mut().for_each(|(_, to)| *to = reach),
+            _ => self.execution.pending[length..].iter_mut().for_each(|(.., to)| *to = reach),
         }
     }
 
@@ -265,8 +279,8 @@ impl Data {
     }
 
     /// Whether a key exists and has not expired; deletes nothing (RD-4).
-    pub(crate) fn is_live_key(&self, key: &[u8]) -> bool {
-        self.keyspace.get(key).is_some_and(|entry| !self.counts_as_expired(entry))
+    pub(crate) fn is_live_key(&self, database: DatabaseId, key: &[u8]) -> bool {
+        self.keyspace.get_in(database, key).is_some_and(|entry| !self.counts_as_expired(entry))
     }
 
     /// Whether an entry counts as expired. Replayed commands never see a key as expired.
@@ -305,8 +319,8 @@ impl Data {
     /// memory a little longer.
     #[inline]
     pub(crate) fn delete_expired_keys(&mut self, cx: &mut Context<'_>) {
-        if self.keyspace.expiring_len() > 0 {
-            self.delete_due_keys(cx);
+        if self.keyspace.total_expiring() > 0 {
+            self.for_each_database(|data| data.delete_due_keys(cx));
         }
     }
 

@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 
 use sha1_smol::Sha1;
 
-use crate::data::keyspace::{Bytes, EntryId, KeyEntry, Value};
+use crate::data::keyspace::{EntryId, KeyEntry, Keyspace, Value};
 use crate::text::numbers::format_17g;
 
 type Digest = [u8; 20];
@@ -19,19 +19,15 @@ pub(crate) fn digest(entry: Option<&KeyEntry>, version: Version) -> String {
 }
 
 /// The digest of the whole data set, independent of key order; all zeros if it is empty.
-pub(crate) fn digest_of_all<'a>(
-    entries: impl ExactSizeIterator<Item = (&'a Bytes, &'a KeyEntry)>,
-    version: Version,
-) -> String {
+pub(crate) fn digest_of_all(keyspace: &Keyspace, version: Version) -> String {
     let mut all = [0; 20];
-    if entries.len() > 0 {
-        // The number of the database.
-        mix_in_order(&mut all, &0_u32.to_be_bytes());
-    }
-    for (key, entry) in entries {
-        let mut name = [0; 20];
-        mix_in_order(&mut name, key);
-        xor_hash_into(&mut all, &digest_of(entry, name, version));
+    for database in keyspace.databases().filter(|database| !database.is_empty()) {
+        mix_in_order(&mut all, &database.id().0.to_be_bytes());
+        for (key, entry) in database.entries() {
+            let mut name = [0; 20];
+            mix_in_order(&mut name, key);
+            xor_hash_into(&mut all, &digest_of(entry, name, version));
+        }
     }
     hex(&all)
 }

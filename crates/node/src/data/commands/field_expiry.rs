@@ -85,7 +85,7 @@ impl Data {
     #[inline]
     pub(crate) fn delete_expired_fields(&mut self, cx: &mut Context<'_>) {
         if self.keyspace.has_expiring_fields() {
-            self.delete_due_fields(cx);
+            self.for_each_database(|data| data.delete_due_fields(cx));
         }
     }
 

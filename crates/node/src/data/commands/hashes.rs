@@ -207,7 +207,7 @@ impl Data {
     pub(crate) fn hrandfield_command(&mut self, command: &Command) -> ReplyResult {
         let (key, now_ms) = (word(command, 1), self.field_expiry_now_ms());
         let expired = |hash: &HashValue| hash.expired(now_ms).cloned().collect::<Vec<_>>();
-        if self.behaviour.has(Change::FieldsExpire) && self.is_live_key(key) {
+        if self.behaviour.has(Change::FieldsExpire) && self.is_live_key(self.keyspace.id(), key) {
             self.drop_expired_fields(key, &self.keyspace.hash(key).map(expired).unwrap_or_default());
         }
         let live_len = |hash: &HashValue| hash.len() - hash.expired(now_ms).count();

@@ -5,10 +5,9 @@
 use rcsim_protocol::{Change, Command, Reply};
 
 use crate::data::Data;
-use crate::data::keyspace::KeyEntry;
+use crate::data::keyspace::{DatabaseId, KeyEntry, Keyspace};
 use crate::text::arguments::{
-    ReplyResult, not_simulated, parse_slot_argument, required_int, subcommand_syntax_error, syntax_error,
-    word,
+    ReplyResult, parse_slot_argument, required_int, subcommand_syntax_error, syntax_error, word,
 };
 use crate::text::pattern::matches;
 
@@ -69,37 +68,40 @@ impl Data {
         Ok(true)
     }
 
-    /// `COPY source destination [DB 0] [REPLACE]`
+    /// `COPY source destination [DB number] [REPLACE]`
     pub(crate) fn copy_command(&mut self, command: &Command) -> ReplyResult {
-        let (mut replaces, mut elsewhere, mut index) = (false, false, 3);
+        let (mut replaces, mut target, mut index) = (false, self.keyspace.id(), 3);
         while index < command.len() {
             if command.is(index, "replace") {
                 replaces = true;
             } else if command.is(index, "db") && index + 1 < command.len() {
                 index += 1;
-                let number = required_int(command, index)?;
-                if !(0..self.database_count()).contains(&number) {
-                    return Err(Reply::err("DB index is out of range"));
-                }
-                elsewhere = number != 0;
+                target = DatabaseId::among(required_int(command, index)?, self.databases_known_to_copy())
+                    .ok_or_else(|| Reply::err("DB index is out of range"))?;
             } else {
                 return Err(syntax_error());
             }
             index += 1;
         }
-        if elsewhere && self.behaviour.has(Change::DatabasesAreCounted) {
-            return Err(not_simulated("a database other than 0"));
-        } else if elsewhere {
+        let elsewhere = target != self.keyspace.id();
+        if elsewhere && !self.behaviour.has(Change::DatabasesAreCounted) {
             return Err(Reply::err("Copying to another database is not allowed in cluster mode"));
         }
         let (source, destination) = (word(command, 1), word(command, 2));
-        if source == destination {
+        if source == destination && !elsewhere {
             return Err(Reply::err("source and destination objects are the same"));
         }
         self.begin_reading_sources();
         let entry = self.look_up(source).cloned();
         self.end_reading_sources();
         let Some(entry) = entry else { return Ok(Reply::Integer(0)) };
+        if elsewhere {
+            let is_copied = self.copy_to_database(source, (target, destination), replaces);
+            if is_copied {
+                self.announce_in(target, "copy_to", destination);
+            }
+            return Ok(Reply::Integer(is_copied.into()));
+        }
         if self.look_up(destination).is_some() && !replaces {
             return Ok(Reply::Integer(0));
         }
@@ -110,12 +112,11 @@ impl Data {
         Ok(Reply::Integer(1))
     }
 
-    /// The configured number of databases; only database 0 is simulated.
-    fn database_count(&self) -> i64 {
-        match () {
-            () if self.behaviour.has(Change::DatabasesAreCounted) => self.settings.cluster_databases.into(),
-            () if self.behaviour.has(Change::ClustersHaveOneDatabase) => 1,
-            () => self.settings.databases.into(),
+    /// Redis 7.0 checks the number against the setting `databases` first, although a cluster node uses only one.
+    fn databases_known_to_copy(&self) -> i64 {
+        match self.behaviour.has(Change::ClustersHaveOneDatabase) {
+            true => self.database_count(),
+            false => self.settings.databases.into(),
         }
     }
 
@@ -137,38 +138,29 @@ impl Data {
         Ok(Reply::Array(found.map(|(key, _)| Reply::bulk(key)).collect()))
     }
 
-    /// MOVE always fails, because only database 0 is simulated.
-    pub(crate) fn move_command(&mut self, command: &Command) -> ReplyResult {
-        if !self.behaviour.has(Change::DatabasesAreCounted) {
-            return Err(Reply::err("MOVE is not allowed in cluster mode"));
-        }
-        Err(Reply::err(match required_int(command, 2)? {
-            0 => "source and destination objects are the same",
-            number if (1..self.database_count()).contains(&number) => {
-                return Err(not_simulated("a database other than 0"));
-            }
-            _ => "DB index is out of range",
-        }))
-    }
-
     pub(crate) fn swapdb_command(&mut self, _: &Command) -> ReplyResult {
         Err(Reply::err("SWAPDB is not allowed in cluster mode"))
     }
 
-    /// FLUSHALL: like FLUSHDB, but also overwrites the RDB file.
+    /// FLUSHALL: empties all databases, and overwrites the RDB file.
     pub(crate) fn flushall_command(&mut self, command: &Command) -> ReplyResult {
-        self.flushdb_command(command).inspect(|_| self.note_flush())
+        self.flush(command, Keyspace::clear).inspect(|_| self.note_flush())
     }
 
-    /// FLUSHDB: counts as a write, and is propagated, even if the keyspace was empty.
     pub(crate) fn flushdb_command(&mut self, command: &Command) -> ReplyResult {
+        self.flush(command, Keyspace::clear_selected)
+    }
+
+    /// A flush counts as a write, and is propagated, even if there were no keys.
+    fn flush(&mut self, command: &Command, clear: fn(&mut Keyspace)) -> ReplyResult {
         let known_option = command.len() == 2 && (command.is(1, "sync") || command.is(1, "async"));
         if command.len() > 1 && !known_option {
             return Err(syntax_error());
         }
         self.note_flush_during_slot_migration();
-        self.add_dirty(self.keyspace.len().max(1));
-        self.keyspace.clear();
+        let before = self.keyspace.total_keys();
+        clear(&mut self.keyspace);
+        self.add_dirty((before - self.keyspace.total_keys()).max(1) as usize);
         Ok(Reply::ok())
     }
 
@@ -181,8 +173,8 @@ impl Data {
         if command.len() == 4 && !command.is(3, "sync") && !command.is(3, "async") {
             return Err(syntax_error());
         }
-        self.add_dirty(self.keyspace.count_in_slot(slot));
-        self.keyspace.delete_slot(slot);
+        self.add_dirty(self.keyspace.total_in_slot(slot));
+        self.for_each_database(|data| data.keyspace.delete_slot(slot));
         Ok(Reply::ok())
     }
 }

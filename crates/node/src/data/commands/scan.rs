@@ -90,9 +90,14 @@ pub(super) fn pattern_slot(pattern: &[u8]) -> Option<Slot> {
     (literal == pattern || hash_tag(literal) != literal).then(|| key_slot(literal))
 }
 
-/// Parses a cursor like `strtoul`: it may have a sign or be empty, and a NUL byte ends it.
-pub(super) fn parse_cursor(word: &[u8]) -> Option<u64> {
-    let word = word.split(|byte| *byte == 0).next().unwrap_or_default();
+/// Parses a cursor like `strtoul`: it may have a sign or be empty, and a NUL byte ends it. Later versions allow leading
+/// blanks, but no minus sign and no empty cursor (DV-74).
+pub(super) fn parse_cursor(word: &[u8], version: Version) -> Option<u64> {
+    let mut word = word.split(|byte| *byte == 0).next().unwrap_or_default();
+    if version.has(Change::CursorsAreUnsigned) {
+        word =
+            Some(word.trim_ascii_start()).filter(|digits| !digits.is_empty() && !digits.starts_with(b"-"))?;
+    }
     let (negative, digits) = match word.split_first() {
         Some((b'-', digits)) if !digits.is_empty() => (true, digits),
         Some((b'+', digits)) if !digits.is_empty() => (false, digits),
@@ -132,7 +137,8 @@ impl Data {
     }
 
     pub(crate) fn scan_command(&mut self, command: &Command) -> ReplyResult {
-        let cursor = parse_cursor(word(command, 1)).ok_or_else(|| Reply::err("invalid cursor"))?;
+        let cursor = parse_cursor(word(command, 1), self.behaviour.version)
+            .ok_or_else(|| Reply::err("invalid cursor"))?;
         let wanted = ScanFilter::parse(command, 1, self.behaviour.version)?;
         let (next, found) = self.scan_keys(cursor, None, &wanted);
         Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
@@ -147,13 +153,14 @@ impl Data {
     ) -> (u64, Vec<Reply>) {
         let is_in_range =
             |(cursor, _): &(u64, &Bytes)| last.is_none() || Keyspace::slot_of_cursor(*cursor) <= last;
-        let mut keys = self.keyspace.keys_from(cursor).take_while(is_in_range).fuse();
+        let is_shown = |(_, key): &(u64, &Bytes)| !self.is_key_being_imported(key);
+        let mut keys = self.keyspace.keys_from(cursor).take_while(is_in_range).filter(is_shown).fuse();
         let looked_at: Vec<Bytes> = keys.by_ref().take(wanted.count).map(|(_, key)| key.clone()).collect();
         let next = keys.next().map_or(0, |(cursor, _)| cursor);
         drop(keys);
         let mut found = Vec::new();
         for key in looked_at {
-            if !wanted.fits(&key) || self.is_key_being_imported(&key) {
+            if !wanted.fits(&key) {
                 continue;
             }
             let Some(entry) = self.look_up_untracked(&key) else { continue };
@@ -172,7 +179,7 @@ mod tests {
 
     #[test]
     fn cursors_have_the_forms_that_redis_reads() {
-        let read = |word: &str| parse_cursor(word.as_bytes());
+        let read = |word: &str| parse_cursor(word.as_bytes(), Version::default());
         assert_eq!(
             (read(""), read("007"), read("+7"), read("-1")),
             (Some(0), Some(7), Some(7), Some(u64::MAX))
@@ -181,5 +188,7 @@ mod tests {
         for word in ["-", " 0", "0 ", "0x1", "1.5", "18446744073709551616"] {
             assert_eq!(read(word), None, "{word:?}");
         }
+        let later = ["-1", "", "+0", " 0"].map(|word| parse_cursor(word.as_bytes(), Version::EXTREMES[1]));
+        assert_eq!(later, [None, None, Some(0), Some(0)]);
     }
 }

@@ -49,7 +49,8 @@ impl Data {
         shape: impl Fn(&C) -> (usize, bool),
         nth: impl Fn(&C, usize, bool) -> Option<(Bytes, Option<Reply>)>,
     ) -> ReplyResult {
-        let cursor = parse_cursor(word(command, 2)).ok_or_else(|| Reply::err("invalid cursor"))?;
+        let cursor = parse_cursor(word(command, 2), self.behaviour.version)
+            .ok_or_else(|| Reply::err("invalid cursor"))?;
         let reply = |next: usize, found: Vec<Reply>| {
             Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
         };

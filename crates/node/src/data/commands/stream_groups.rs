@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply};
 
 use super::stream_ids::{id_reply, parse_id_argument, parse_range_end, parse_range_start};
 use crate::command_table::key_places::{KeyPlaces, NONE, one_at};
@@ -109,7 +109,9 @@ impl Data {
             b"$" => stream.map_or(EntryId::MIN, StreamValue::last_id),
             _ => parse_id_argument(command, 4)?,
         };
-        let limits = self.default_producer_limits();
+        let added = stream.map_or(0, StreamValue::entries_added);
+        let (limits, entries_read) =
+            (self.default_producer_limits(), self.limit_entries_read(entries_read, added));
         let created = self.edit(key, |stream: &mut StreamValue| {
             stream.producers.initialize_limits(limits);
             usize::from(stream.create_group(name, id, entries_read))
@@ -120,9 +122,18 @@ impl Data {
         Ok(Reply::ok())
     }
 
+    /// In some versions a group cannot have read more entries than were added (DV-93).
+    fn limit_entries_read(&self, entries_read: Option<u64>, added: u64) -> Option<u64> {
+        entries_read.map(|read| {
+            if self.behaviour.has(Change::EntriesReadAreLimited) { read.min(added) } else { read }
+        })
+    }
+
     fn xgroup_setid(&mut self, command: &Command) -> ReplyResult {
         let (_, entries_read) = parse_group_options(command, false)?;
-        let last = self.look_up_xgroup_stream(command, true)?.last_id();
+        let stream = self.look_up_xgroup_stream(command, true)?;
+        let (last, added) = (stream.last_id(), stream.entries_added());
+        let entries_read = self.limit_entries_read(entries_read, added);
         let id = match word(command, 4) {
             b"$" => last,
             word => parse_range_start(word)?,

@@ -6,12 +6,6 @@
 use super::{Bytes, HashValue, KeyChange, Keyspace, Value};
 
 impl Keyspace {
-    /// Whether any hash has a field with a TTL.
-    #[inline]
-    pub(crate) fn has_expiring_fields(&self) -> bool {
-        !self.expiring_fields.is_empty()
-    }
-
     /// The hash at a key, whether the key has expired or not.
     pub(crate) fn hash(&self, key: &[u8]) -> Option<&HashValue> {
         if let Value::Hash(hash) = &self.get(key)?.value { Some(hash) } else { None }

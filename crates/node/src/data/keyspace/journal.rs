@@ -21,13 +21,15 @@ pub(crate) enum KeyChange {
     Fields(&'static str),
     /// A keyspace event with this class and name is sent, although the data did not change.
     Announced(char, &'static str),
+    /// The key left for another database; holds the name of the keyspace event.
+    Transferred(&'static str),
     /// A command deleted the key.
     Deleted,
     /// The key expired.
     Expired,
     /// The key was evicted because of `maxmemory`.
     Evicted,
-    /// The key was deleted because another master now owns its slot.
+    /// The key was deleted without an event: another master now owns its slot, or a copy replaces it.
     Lost,
     /// The key's TTL was set or changed.
     Expires,

@@ -20,7 +20,7 @@ fn ks_2_keys_of_a_slot_come_newest_first() {
     assert_eq!(keys, [b"{t}c", b"{t}a"]);
     keyspace.delete_slot(slot);
     assert_eq!((keyspace.count_in_slot(slot), keyspace.len()), (0, 0));
-    assert_eq!((keyspace.digest(), keyspace.bytes()), (0, 0), "nothing is left of them");
+    assert_eq!((keyspace.digest(), keyspace.total_bytes()), (0, 0), "nothing is left of them");
 }
 
 #[test]
@@ -123,7 +123,7 @@ proptest! {
         changes.iter().for_each(|change| apply(&mut keyspace, change));
         let other = rebuilt(&keyspace);
         prop_assert_eq!(&keyspace, &other);
-        prop_assert_eq!((keyspace.digest(), keyspace.bytes()), (other.digest(), other.bytes()));
+        prop_assert_eq!((keyspace.digest(), keyspace.total_bytes()), (other.digest(), other.total_bytes()));
         prop_assert_eq!(&keyspace.expiring, &other.expiring);
         for (key, _) in keyspace.entries() {
             let slot = key_slot(key);

@@ -10,7 +10,7 @@ use litemap::LiteMap;
 use rcsim_observe::Event;
 use rcsim_protocol::{Change, Command, Reply, Rule, key_slot};
 
-use super::keyspace::Bytes;
+use super::keyspace::{Bytes, DatabaseId};
 use super::rdb;
 use crate::context::Context;
 use crate::data::Data;
@@ -47,6 +47,8 @@ struct MigrateTarget {
 struct RunningMigrate {
     connection: ConnectionId,
     request: MigrateRequest,
+    /// The database that the keys leave.
+    source: DatabaseId,
     /// The keys that were sent, in order.
     keys: Vec<Bytes>,
     /// The number of replies (to AUTH and SELECT) that precede the replies for the keys.
@@ -83,7 +85,8 @@ impl Data {
         cx: &mut Context<'_>,
     ) -> Result<(), Reply> {
         let request = MigrateRequest::read(command)?;
-        let keys: Vec<Bytes> = request.keys.iter().filter(|key| self.is_live_key(key)).cloned().collect();
+        let keys: Vec<Bytes> =
+            request.keys.iter().filter(|key| self.is_live_key(self.keyspace.id(), key)).cloned().collect();
         if keys.is_empty() {
             return Err(Reply::simple("NOKEY"));
         }
@@ -101,7 +104,7 @@ impl Data {
     ) {
         let (target, open) = self.connect_to_target(&request, cx);
         // Keys that have expired meanwhile are not sent (MG-2).
-        keys.retain(|key| self.is_live_key(key));
+        keys.retain(|key| self.is_live_key(self.keyspace.id(), key));
         let mut commands = Vec::with_capacity(keys.len() + 2);
         if !request.credentials.is_empty() {
             let words = std::iter::once(&b"AUTH"[..]).chain(request.credentials.iter().map(|word| &**word));
@@ -119,7 +122,9 @@ impl Data {
         let ends_at_connect_timeout = self.behaviour.has(Change::MigrateSeesConnectTimeout);
         let exchange = Exchange { target: target.id, open, commands, timeout_ms, ends_at_connect_timeout };
         cx.effects.push(Effect::Exchange(exchange));
-        self.migration.running = Some(RunningMigrate { connection, request, keys, before, may_retry });
+        let source = self.keyspace.id();
+        self.migration.running =
+            Some(RunningMigrate { connection, request, source, keys, before, may_retry });
     }
 
     /// Builds the RESTORE-ASKING command for a key, with its remaining TTL in ms (MG-4).
@@ -178,7 +183,8 @@ impl Data {
         exchanged: &Exchanged,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
-        let RunningMigrate { connection, request, keys, before, may_retry } = running;
+        let RunningMigrate { connection, request, source, keys, before, may_retry } = running;
+        self.select(source);
         let name = (request.host.clone(), request.port.clone());
         let (preface, replies) = exchanged.replies.split_at(before.min(exchanged.replies.len()));
         // After a failed AUTH or SELECT, no key counts as accepted.

@@ -95,15 +95,17 @@ impl Data {
         self.persistence.snapshots.loaded = (loaded.records.len() as u64, loaded.expired.len() as u64);
         self.keyspace.set_functions(loaded.functions);
         self.take_records(loaded.records);
+        self.set_imports(loaded.aux.imports);
         if let Some(position) = loaded.aux.stream {
             self.restore_replication_position(position, loaded.expired, is_master);
         }
-        cx.emit(Event::DataLoaded { from: DataSource::Snapshot, keys: self.keyspace.len() as u64, cut: 0 });
+        cx.emit(Event::DataLoaded { from: DataSource::Snapshot, keys: self.keyspace.total_keys(), cut: 0 });
     }
 
     pub(super) fn take_records(&mut self, records: Vec<LoadedKey>) {
         for record in records {
             let entry = KeyEntry { value: self.packed(record.value), expires_at_ms: record.expires_at_ms };
+            self.select(record.database);
             self.keyspace.insert(&record.key, entry);
         }
     }
@@ -119,10 +121,8 @@ impl Data {
                 self.keyspace.set_functions(functions);
             }
             self.take_records(records);
-            replay.commands.iter().for_each(|command| self.apply_write(command));
-            if !self.keeps(Rule::OpenTransactionsAreCut) {
-                replay.without_end.iter().for_each(|command| self.apply_write(command));
-            }
+            let open = if self.keeps(Rule::OpenTransactionsAreCut) { &[][..] } else { &replay.without_end };
+            self.apply_writes(replay.commands.iter().chain(open));
             if !replay.is_short {
                 continue;
             }
@@ -140,7 +140,7 @@ impl Data {
             cut = length - replay.valid_until as u64;
         }
         if count > 0 {
-            cx.emit(Event::DataLoaded { from: DataSource::Log, keys: self.keyspace.len() as u64, cut });
+            cx.emit(Event::DataLoaded { from: DataSource::Log, keys: self.keyspace.total_keys(), cut });
         }
         self.open_aof_at_startup(&lengths, cut, cx);
         Ok(())

@@ -14,7 +14,7 @@ use super::rewrite::Rewrites;
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::disk::{DiskError, DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
-use crate::data::keyspace::Bytes;
+use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::effect::Effect;
 
 /// The longest time that an AOF write is postponed for a running fsync, in seconds (AO-7).
@@ -44,6 +44,8 @@ pub(crate) struct AppendLog {
     in_flight: Option<Bytes>,
     /// The next command must be preceded by SELECT.
     pub(crate) needs_select: bool,
+    /// The database of the last command.
+    database: DatabaseId,
     /// The total size of all AOF files, in bytes (AO-12).
     pub(crate) current_size: u64,
     /// The total size of all AOF files after the last rewrite, in bytes.
@@ -83,10 +85,11 @@ impl AppendLog {
 
     /// Adds a command to the AOF buffer. Before the first base file exists, only writes after the fork are added
     /// (AO-14).
-    pub(super) fn append(&mut self, command: &Command, child_works: bool) {
+    pub(super) fn append(&mut self, command: &Command, database: DatabaseId, child_works: bool) {
         if self.state == LogState::On || (self.state == LogState::WaitsForRewrite && child_works) {
-            if std::mem::take(&mut self.needs_select) {
-                Command::new(["SELECT", "0"]).write_resp(&mut self.buffer);
+            if std::mem::take(&mut self.needs_select) || database != self.database {
+                self.database = database;
+                database.select_command().write_resp(&mut self.buffer);
             }
             command.write_resp(&mut self.buffer);
         }

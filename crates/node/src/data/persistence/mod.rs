@@ -28,7 +28,7 @@ mod stored;
 use rcsim_protocol::{Command, Reply};
 
 use super::disk::{DiskJob, DiskRequest, DiskStep, DiskWaiter};
-use super::keyspace::Bytes;
+use super::keyspace::{Bytes, DatabaseId};
 use crate::context::Context;
 use crate::data::{Data, DataHost};
 use crate::effect::Effect;
@@ -187,10 +187,10 @@ impl Data {
     }
 
     /// Appends a write command to the AOF buffer (AO-4, AO-18).
-    pub(super) fn append_to_aof(&mut self, command: &Command) {
+    pub(super) fn append_to_aof(&mut self, command: &Command, database: DatabaseId) {
         // The rewrite's data are fixed as soon as `child` is set, so later writes are not in the new base.
         let has_child = self.persistence.child.is_some();
-        self.persistence.log.append(command, has_child);
+        self.persistence.log.append(command, database, has_child);
     }
 }
 

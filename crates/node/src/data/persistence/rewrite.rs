@@ -276,14 +276,13 @@ impl Data {
         for (_, text) in self.keyspace.functions().libraries() {
             Command::new([&b"FUNCTION"[..], b"LOAD", text]).write_resp(&mut bytes);
         }
-        if !self.keyspace.is_empty() {
-            Command::new(["SELECT", "0"]).write_resp(&mut bytes);
+        for database in self.keyspace.databases().filter(|database| !database.is_empty()) {
+            database.id().select_command().write_resp(&mut bytes);
+            let version = self.behaviour.version;
+            let commands =
+                database.entries().flat_map(|(key, entry)| commands_to_recreate_key(key, entry, version));
+            commands.for_each(|command| command.write_resp(&mut bytes));
         }
-        let commands = self
-            .keyspace
-            .entries()
-            .flat_map(|(key, entry)| commands_to_recreate_key(key, entry, self.behaviour.version));
-        commands.for_each(|command| command.write_resp(&mut bytes));
         bytes
     }
 }

@@ -7,6 +7,7 @@ use rcsim_observe::Event;
 
 use super::into_shared_bytes;
 use crate::context::Context;
+use crate::data::SlotImport;
 use crate::data::disk::{DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
 use crate::data::keyspace::{Bytes, Keyspace};
 use crate::data::rdb::{self, Aux, RecordRef, StreamPosition};
@@ -166,13 +167,14 @@ impl Data {
 
     /// Serialises this node's data in RDB format.
     pub(super) fn serialise_rdb(&self, stream: Option<StreamPosition>, aof_base: bool) -> Bytes {
-        self.serialise_keyspace_as_rdb(&self.keyspace, stream, aof_base)
+        self.serialise_keyspace_as_rdb(&self.keyspace, self.imports(), stream, aof_base)
     }
 
     /// Serialises the given keyspace in RDB format.
     pub(in crate::data) fn serialise_keyspace_as_rdb(
         &self,
         keyspace: &Keyspace,
+        imports: &[SlotImport],
         stream: Option<StreamPosition>,
         aof_base: bool,
     ) -> Bytes {
@@ -185,6 +187,7 @@ impl Data {
             stream,
             aof_base,
             open_slots: String::new(),
+            imports: imports.to_vec(),
         };
         into_shared_bytes(save_keyspace(keyspace, &aux, (&*self.settings).into()))
     }
@@ -247,7 +250,7 @@ impl Data {
     pub(super) fn fork_child(&mut self, job: DiskJob, steps: Vec<DiskStep>, cx: &mut Context<'_>) {
         self.counts.forks += 1;
         cx.effects.push(Effect::Fork { memory: self.used_memory() });
-        let wait = DiskWaiter::Child { keys: self.keyspace.len() as u64 };
+        let wait = DiskWaiter::Child { keys: self.keyspace.total_keys() };
         cx.effects.push(Effect::Disk(DiskRequest { job, wait, steps }));
     }
 
@@ -315,10 +318,13 @@ impl Data {
 }
 
 fn save_keyspace(keyspace: &Keyspace, aux: &Aux, options: rdb::RdbOptions) -> Vec<u8> {
-    let records = keyspace.entries().map(|(key, entry)| RecordRef {
-        key,
-        value: &entry.value,
-        expires_at_ms: entry.expires_at_ms,
+    let records = keyspace.databases().flat_map(|database| {
+        database.entries().map(|(key, entry)| RecordRef {
+            database: database.id(),
+            key,
+            value: &entry.value,
+            expires_at_ms: entry.expires_at_ms,
+        })
     });
     rdb::save(aux, keyspace.functions(), records, options)
 }
@@ -329,14 +335,15 @@ pub(in crate::data) fn serialise_rdb_for_replica(snapshot: &Snapshot, compresses
         made_by: snapshot.written_as,
         created_s: snapshot.created_s,
         used_memory: estimate_process_memory(&snapshot.keyspace),
-        stream: Some(StreamPosition { id: snapshot.id, offset: snapshot.offset }),
+        stream: Some(snapshot.position()),
         aof_base: false,
         open_slots: snapshot.open_slots.clone(),
+        imports: snapshot.imports.clone(),
     };
     save_keyspace(&snapshot.keyspace, &aux, compresses.into())
 }
 
 /// The approximate memory use of a process that holds this keyspace, in bytes.
 fn estimate_process_memory(keyspace: &Keyspace) -> u64 {
-    IDLE_MEMORY + keyspace.bytes() + MEMORY_PER_KEY * keyspace.len() as u64
+    IDLE_MEMORY + keyspace.total_bytes() + MEMORY_PER_KEY * keyspace.total_keys()
 }

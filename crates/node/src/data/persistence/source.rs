@@ -64,7 +64,7 @@ pub(super) fn read_data_files(
     if !settings.appendonly {
         let snapshot = disk.get(&settings.dbfilename).map(|bytes| SnapshotSource {
             length: bytes.len() as u64,
-            loaded: rdb::load(bytes, skip_expired_before_ms, server).map_err(DataDamage::Snapshot),
+            loaded: load_rdb(bytes, skip_expired_before_ms, settings, server),
         });
         return Ok((files, Source::Snapshot(snapshot)));
     }
@@ -75,6 +75,16 @@ pub(super) fn read_data_files(
     let listed: Vec<(&String, &Vec<u8>)> = listed.collect::<Result<_, DataDamage>>()?;
     let log = listed.into_iter().map(|(name, bytes)| parse_aof_file(name, bytes, settings, server)).collect();
     Ok((files, Source::Log(log)))
+}
+
+fn load_rdb(
+    bytes: &[u8],
+    skip_expired_before_ms: Option<i64>,
+    settings: &Settings,
+    server: Version,
+) -> Result<Loaded, DataDamage> {
+    let loaded = rdb::load(bytes, skip_expired_before_ms, server);
+    loaded.and_then(|loaded| loaded.within(settings.cluster_databases.into())).map_err(DataDamage::Snapshot)
 }
 
 /// Parses one AOF file, which may start with an RDB preamble. Expired keys of the preamble are kept (RB-6).
@@ -88,9 +98,9 @@ fn parse_aof_file(name: &str, bytes: &[u8], settings: &Settings, server: Version
     if bytes.starts_with(b"VALKEY") && !server.has(Change::RdbSignatureIsValkey) {
         return file(Default::default(), Err(DataDamage::ForeignSnapshot(name.to_owned())));
     }
-    match rdb::load(bytes, None, server) {
+    match load_rdb(bytes, None, settings, server) {
         Ok(loaded) => file((loaded.functions, loaded.records), parse_from(loaded.length)),
-        Err(error) => file(Default::default(), Err(DataDamage::Snapshot(error))),
+        Err(damage) => file(Default::default(), Err(damage)),
     }
 }
 

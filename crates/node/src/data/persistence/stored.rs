@@ -12,11 +12,11 @@ use super::files::FileNames;
 use super::source::{Files, Source, read_data_files};
 use crate::clock::Clock;
 use crate::data::Data;
-use crate::data::keyspace::Keyspace;
+use crate::data::keyspace::{DatabaseId, Keyspace};
 use crate::data::rdb::RdbFault;
 
-/// The keys that a starting process would load from these files, expired keys included; empty if the files cannot be
-/// loaded.
+/// The keys of database 0 that a starting process would load from these files, expired keys included; empty if the
+/// files cannot be loaded.
 pub fn stored_data(settings: &Settings, behaviour: Behaviour, disk: &Files) -> StoredData {
     values(&read(settings, behaviour, disk).unwrap_or_default())
 }
@@ -68,12 +68,13 @@ fn read(settings: &Settings, behaviour: Behaviour, disk: &Files) -> Result<Keysp
             for (index, file) in files.into_iter().enumerate() {
                 let replay = file.replay?;
                 reader.take_records(file.base.1);
-                replay.commands.iter().for_each(|command| reader.apply_write(command));
+                reader.apply_writes(&replay.commands);
                 if replay.is_short && (index < last || !settings.aof_load_truncated) {
                     return Err(DataDamage::EndsEarly(file.name));
                 }
             }
         }
     }
+    reader.select(DatabaseId::FIRST);
     Ok(reader.keyspace)
 }

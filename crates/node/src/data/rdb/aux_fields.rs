@@ -2,6 +2,9 @@
 
 use rcsim_protocol::{Change, Offset, ReplicationId, Version};
 
+use crate::data::SlotImport;
+use crate::data::keyspace::DatabaseId;
+
 /// The auxiliary fields at the start of an RDB file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Aux {
@@ -17,6 +20,8 @@ pub struct Aux {
     pub aof_base: bool,
     /// The master's migrating and importing slots (`cluster-slot-states`); empty except in a full sync (DV-104).
     pub open_slots: String,
+    /// The running slot imports (DV-59). They follow the fields, each with its own opcode.
+    pub imports: Vec<SlotImport>,
 }
 
 /// A position in a replication stream.
@@ -26,6 +31,8 @@ pub struct StreamPosition {
     pub id: ReplicationId,
     /// The replication offset (`repl-offset`).
     pub offset: Offset,
+    /// The database that the stream had selected (`repl-stream-db`).
+    pub database: DatabaseId,
 }
 
 impl Aux {
@@ -39,7 +46,7 @@ impl Aux {
             ("used-mem", self.used_memory.to_string()),
         ];
         if let Some(stream) = self.stream {
-            fields.push(("repl-stream-db", "0".to_owned()));
+            fields.push(("repl-stream-db", stream.database.to_string()));
             fields.push(("repl-id", stream.id.to_string()));
             fields.push(("repl-offset", stream.offset.to_string()));
         }
@@ -57,7 +64,7 @@ pub(super) struct AuxReader {
     aux: Aux,
     id: Option<ReplicationId>,
     offset: Option<i64>,
-    database: Option<i64>,
+    database: Option<u32>,
 }
 
 impl AuxReader {
@@ -83,10 +90,11 @@ impl AuxReader {
     /// Returns the collected fields. The replication position is used only if ID, offset and database are all present
     /// (RB-4).
     pub(super) fn finish(mut self) -> Aux {
-        if let (Some(id), Some(offset), Some(0..)) = (self.id, self.offset, self.database)
+        if let (Some(id), Some(offset), Some(database)) = (self.id, self.offset, self.database)
             && offset != -1
         {
-            self.aux.stream = Some(StreamPosition { id, offset: Offset(offset) });
+            self.aux.stream =
+                Some(StreamPosition { id, offset: Offset(offset), database: DatabaseId(database) });
         }
         self.aux
     }

@@ -43,8 +43,11 @@ pub enum RdbFault {
     /// A function library with missing or invalid metadata; holds the server's message.
     #[error("Failed creating functions library: {0}")]
     Library(String),
-    /// A database other than 0, which a cluster node does not have.
-    #[error("database {0} does not exist: a cluster node has 0 only")]
+    /// The record of a running slot import is malformed.
+    #[error("a slot import has an invalid name or range")]
+    SlotImport,
+    /// A database that the node does not have.
+    #[error("database {0} does not exist on this cluster node")]
     Database(u64),
     /// A key appears twice.
     #[error("the key {:?} is there twice", String::from_utf8_lossy(.0))]

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::{Change, Version};
+use rcsim_protocol::{Change, Slot, Version};
 
 use super::aux_fields::{Aux, AuxReader};
 use super::checksum::checksum;
 use super::error::{RdbError, RdbFault};
 use super::reader::RdbReader;
 use super::{collections, list, opcode, stream, timed_hash};
-use crate::data::keyspace::{Bytes, Functions, Value};
+use crate::data::SlotImport;
+use crate::data::keyspace::{Bytes, DatabaseId, Functions, Value};
 
 /// The contents of an RDB file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,14 +22,29 @@ pub struct Loaded {
     /// The keys, in file order.
     pub records: Vec<LoadedKey>,
     /// The keys that were left out because they had expired (RB-6).
-    pub expired: Vec<Bytes>,
+    pub expired: Vec<(DatabaseId, Bytes)>,
     /// The length of the RDB data in bytes; in an append-only file, commands may follow it.
     pub length: usize,
+}
+
+impl Loaded {
+    /// Fails if a key is in a database beyond the first `count`.
+    pub(crate) fn within(self, count: i64) -> Result<Loaded, RdbError> {
+        match self.records.iter().find(|record| i64::from(record.database.0) >= count) {
+            Some(record) => Err(RdbError {
+                offset: self.length as u64,
+                fault: RdbFault::Database(record.database.0.into()),
+            }),
+            None => Ok(self),
+        }
+    }
 }
 
 /// A loaded key with its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoadedKey {
+    /// The key's database.
+    pub database: DatabaseId,
     /// The key.
     pub key: Bytes,
     /// The key's value.
@@ -75,8 +91,8 @@ fn load_after_header(
     let mut aux = AuxReader::default();
     let mut keys = BTreeSet::new();
     let mut functions = Functions::default();
-    let (mut records, mut expired) = (Vec::new(), Vec::new());
-    let mut expires_at_ms = None;
+    let (mut records, mut expired, mut imports) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut database, mut expires_at_ms) = (DatabaseId::FIRST, None);
     loop {
         match reader.byte()? {
             opcode::EXPIRES_S => {
@@ -87,18 +103,17 @@ fn load_after_header(
             opcode::IDLE => drop(reader.length()?),
             opcode::AUX => aux.take(&reader.string()?, &reader.string()?),
             opcode::RESIZE => drop((reader.length()?, reader.length()?)),
-            opcode::SELECT => match reader.length()? {
-                0 => {}
-                number => return Err(reader.fault(RdbFault::Database(number))),
-            },
+            opcode::SELECT => {
+                let number = reader.length()?;
+                let exists = |number: &u32| *number == 0 || server.has(Change::DatabasesAreCounted);
+                let known = u32::try_from(number).ok().filter(exists);
+                database = DatabaseId(known.ok_or_else(|| reader.fault(RdbFault::Database(number)))?);
+            }
             opcode::SLOT if server.has(Change::RdbHasSlotSizes) => {
                 let _ = (reader.length()?, reader.length()?, reader.length()?);
             }
             opcode::SLOT_IMPORT if server.has(Change::SlotsMoveWhole) => {
-                let _name = reader.string()?;
-                for _ in 0..reader.length()? {
-                    let (_first, _last) = (reader.length()?, reader.length()?);
-                }
+                imports.push(read_import(&mut reader)?)
             }
             opcode::END => break,
             opcode::FUNCTION => {
@@ -112,15 +127,19 @@ fn load_after_header(
                 let key = reader.string()?;
                 let value = read_value(&mut reader, kind, server)?;
                 // Redis uses the expiry time -1 for "no TTL".
-                let record =
-                    LoadedKey { key, value, expires_at_ms: expires_at_ms.take().filter(|at| *at != -1) };
+                let record = LoadedKey {
+                    database,
+                    key,
+                    value,
+                    expires_at_ms: expires_at_ms.take().filter(|at| *at != -1),
+                };
                 // Redis once wrote collections without elements, and drops them when it reads one.
                 if record.value.is_empty_collection() {
                     continue;
                 }
                 if record.expires_at_ms.is_some_and(|at| skip_expired_before_ms.is_some_and(|now| at < now)) {
-                    expired.push(record.key);
-                } else if !keys.insert(record.key.clone()) {
+                    expired.push((database, record.key));
+                } else if !keys.insert((database, record.key.clone())) {
                     return Err(reader.fault(RdbFault::DuplicateKey(record.key.to_vec())));
                 } else {
                     records.push(record);
@@ -129,7 +148,22 @@ fn load_after_header(
         }
     }
     verify_checksum(&mut reader, bytes, version)?;
-    Ok(Loaded { aux: aux.finish(), functions, records, expired, length: reader.at() })
+    Ok(Loaded { aux: Aux { imports, ..aux.finish() }, functions, records, expired, length: reader.at() })
+}
+
+fn read_import(reader: &mut RdbReader<'_>) -> Result<SlotImport, RdbError> {
+    let name = std::str::from_utf8(&reader.string()?).ok().and_then(|name| name.parse().ok());
+    let name = name.ok_or_else(|| reader.fault(RdbFault::SlotImport))?;
+    let mut ranges = Vec::new();
+    for _ in 0..reader.length()? {
+        let bounds =
+            [reader.length()?, reader.length()?].map(|slot| u16::try_from(slot).ok().and_then(Slot::new));
+        match bounds {
+            [Some(first), Some(last)] if first <= last => ranges.push((first, last)),
+            _ => return Err(reader.fault(RdbFault::SlotImport)),
+        }
+    }
+    Ok(SlotImport { name, ranges })
 }
 
 /// Reads the nine-byte header, signature and RDB version, and returns the version. Only Valkey knows the signature

@@ -6,11 +6,13 @@ use super::aux_fields::Aux;
 use super::checksum::checksum;
 use super::writer::{RdbOptions, RdbWriter};
 use super::{collections, list, opcode, stream, timed_hash};
-use crate::data::keyspace::{Functions, SetForm, Value};
+use crate::data::keyspace::{DatabaseId, Functions, SetForm, Value};
 
 /// A borrowed key with its value, to be saved.
 #[derive(Clone, Copy, Debug)]
 pub struct RecordRef<'a> {
+    /// The key's database. Records must come in the order of their databases.
+    pub database: DatabaseId,
     /// The key.
     pub key: &'a [u8],
     /// The key's value.
@@ -26,9 +28,8 @@ where
     R::IntoIter: Clone,
 {
     let mut writer = RdbWriter::new(aux.made_by, options);
-    let records = records.into_iter();
-    write_head(&mut writer, aux, functions, records.clone());
-    records.for_each(|record| write_record(&mut writer, record));
+    write_head(&mut writer, aux, functions);
+    write_records(&mut writer, records.into_iter(), |_| {});
     writer.byte(opcode::END);
     let sum = checksum(&writer.out);
     writer.out.extend(sum.to_le_bytes());
@@ -42,24 +43,17 @@ where
     R::IntoIter: Clone,
 {
     let mut writer = RdbWriter::new(aux.made_by, options);
-    let records = records.into_iter();
-    write_head(&mut writer, aux, functions, records.clone());
-    let mut length = writer.out.len() as u64;
-    for record in records {
-        writer.out.clear();
-        write_record(&mut writer, record);
-        length += writer.out.len() as u64;
-    }
-    length + 1 + 8
+    write_head(&mut writer, aux, functions);
+    let mut length = 0;
+    write_records(&mut writer, records.into_iter(), |written| {
+        length += written.len();
+        written.clear();
+    });
+    (length + writer.out.len() + 1 + 8) as u64
 }
 
-/// Writes everything before the keys. SELECTDB is written only if there are keys.
-fn write_head<'a>(
-    writer: &mut RdbWriter,
-    aux: &Aux,
-    functions: &Functions,
-    records: impl Iterator<Item = RecordRef<'a>>,
-) {
+/// Writes everything before the keys.
+fn write_head(writer: &mut RdbWriter, aux: &Aux, functions: &Functions) {
     let version = aux.made_by.snapshots();
     let head = match aux.made_by.has(Change::RdbSignatureIsValkey) {
         true => format!("VALKEY{version:03}"),
@@ -72,17 +66,39 @@ fn write_head<'a>(
         writer.string(value.as_bytes());
     }
     write_functions(writer, functions);
-    let (mut count, mut expiring) = (0, 0);
-    for record in records {
-        count += 1;
-        expiring += u64::from(record.expires_at_ms.is_some());
+    for import in aux.imports.iter().filter(|_| aux.made_by.has(Change::SlotsMoveWhole)) {
+        writer.byte(opcode::SLOT_IMPORT);
+        writer.string(import.name.to_string().as_bytes());
+        writer.length(import.ranges.len() as u64);
+        for slot in import.ranges.iter().flat_map(|(first, last)| [first, last]) {
+            writer.length(slot.number().into());
+        }
     }
-    if count > 0 {
-        writer.byte(opcode::SELECT);
-        writer.length(0);
-        writer.byte(opcode::RESIZE);
-        writer.length(count);
-        writer.length(expiring);
+}
+
+/// Writes the keys, with SELECTDB before the first key of each database. `after_each` sees the output so far.
+fn write_records<'a>(
+    writer: &mut RdbWriter,
+    mut records: impl Iterator<Item = RecordRef<'a>> + Clone,
+    mut after_each: impl FnMut(&mut Vec<u8>),
+) {
+    let mut selected = None;
+    while let Some(record) = records.next() {
+        if selected.replace(record.database) != Some(record.database) {
+            let rest = records.clone().take_while(|next| next.database == record.database);
+            let (mut count, mut expiring) = (0, 0);
+            for record in std::iter::once(record).chain(rest) {
+                count += 1;
+                expiring += u64::from(record.expires_at_ms.is_some());
+            }
+            writer.byte(opcode::SELECT);
+            writer.length(record.database.0.into());
+            writer.byte(opcode::RESIZE);
+            writer.length(count);
+            writer.length(expiring);
+        }
+        write_record(writer, record);
+        after_each(&mut writer.out);
     }
 }
 

@@ -77,15 +77,18 @@ impl Data {
             }
         } else if is("cluster") && !command.is(1, "flushslot") {
             host.apply_cluster_command(command, self, cx);
-        } else if !is("ping") && !is("select") {
+        } else if is("select") {
+            self.replication.database = self.selected_by(command).unwrap_or(self.replication.database);
+        } else if !is("ping") {
             if self.persistence_error().is_some() && !self.settings.replica_ignore_disk_write_errors {
                 // A replica that cannot persist its master's writes crashes on an assertion in Redis.
                 return host.exit(ExitCause::ReplicaCannotPersist, cx);
             }
             if may_write {
                 self.seed_lfu_increments(cx);
+                self.select(self.replication.database);
                 self.apply_write(command);
-                self.append_to_aof(&sent);
+                self.append_to_aof(&sent, self.replication.database);
             }
         }
         self.append_to_stream(sent);

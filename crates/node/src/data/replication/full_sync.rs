@@ -124,17 +124,19 @@ impl Data {
 
     /// Forks the snapshot child, and assigns its snapshot to all waiting replicas.
     fn start_full_sync(&mut self, host: &impl DataHost, cx: &mut Context<'_>) {
-        let (length, keys) = (FRAME + self.keyspace.snapshot_len(), self.keyspace.len() as u64);
+        let (length, keys) = (FRAME + self.keyspace.snapshot_len(), self.keyspace.total_keys());
         let snapshot = Arc::new(Snapshot {
             made_by: self.behaviour.version,
             written_as: self.rdb_format_for_replicas(),
             id: self.replication.id,
             offset: self.replication.offset,
+            database: self.replication.database,
             keyspace: self.keyspace.clone(),
             length,
             keys,
             streamed: self.can_sync_diskless(),
             created_s: self.clock.now_s(),
+            imports: self.imports().to_vec(),
             open_slots: host.encode_open_slots(cx.registry),
         });
         self.emit_data_digest(cx);

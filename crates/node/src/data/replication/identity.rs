@@ -94,7 +94,7 @@ impl Data {
 
     /// Sends a command that changes no keys to the replicas, but not to the AOF.
     pub(crate) fn replicate_command(&mut self, command: Command) {
-        self.append_to_stream_with_select(command);
+        self.append_to_stream_with_select(command, self.replication.database);
     }
 
     /// The REPLCONF commands by which newer replicas announce their version and node ID to the master.

@@ -68,7 +68,7 @@ impl Data {
         host: &mut impl DataHost,
         cx: &mut Context<'_>,
     ) {
-        let is_empty = self.keyspace.is_empty();
+        let is_empty = self.keyspace.total_keys() == 0;
         let Some(incoming) = &mut self.replication.incoming else { return };
         let is_first = incoming.received == 0;
         incoming.received = piece.received;
@@ -102,7 +102,7 @@ impl Data {
         host: &mut impl DataHost,
         cx: &mut Context<'_>,
     ) {
-        let old_keys = self.keyspace.len() as u64;
+        let old_keys = self.keyspace.total_keys();
         let direct = self.replication.incoming.as_ref().is_some_and(|incoming| incoming.direct);
         if !direct {
             self.begin_loading(snapshot, host, cx);
@@ -210,12 +210,18 @@ impl Data {
         if self.keeps(Rule::NewDataReplaceOld) {
             self.keyspace.replace_with(snapshot.keyspace.clone());
         } else {
-            snapshot.keyspace.entries().for_each(|(key, entry)| self.keyspace.insert(key, entry.clone()));
+            for database in snapshot.keyspace.databases() {
+                self.select(database.id());
+                database.entries().for_each(|(key, entry)| self.keyspace.insert(key, entry.clone()));
+            }
             self.keyspace.set_functions(snapshot.keyspace.functions().clone());
         }
         host.restore_open_slots(&snapshot.open_slots, cx);
+        self.set_imports(snapshot.imports.clone());
+        host.track_loaded_imports(self, cx);
         let place = incoming.announced.unwrap_or((snapshot.id, snapshot.offset));
         (self.replication.id, self.replication.offset) = place;
+        self.replication.database = snapshot.database;
         (self.replication.previous, self.replication.strayed) = (None, false);
         self.ensure_backlog();
         self.emit_data_digest(cx);

@@ -50,13 +50,16 @@ impl Data {
     /// versions do (DV-14).
     pub(crate) fn delete_slots(&mut self, slots: &[Slot], cx: &mut Context<'_>) {
         let is_propagated = self.behaviour.has(Change::LostKeysArePropagated);
-        if is_propagated {
-            let keys = slots.iter().flat_map(|slot| self.keyspace.keys_in_slot(*slot));
-            for key in keys.map(|key| key.to_vec()).collect::<Vec<_>>() {
-                self.propagate(Command::new([&b"DEL"[..], &key]), cx);
+        let delete_in_database = |data: &mut Data, cx: &mut Context<'_>| {
+            if is_propagated {
+                let keys = slots.iter().flat_map(|slot| data.keyspace.keys_in_slot(*slot));
+                for key in keys.map(|key| key.to_vec()).collect::<Vec<_>>() {
+                    data.propagate(Command::new([&b"DEL"[..], &key]), cx);
+                }
             }
-        }
-        self.delete_without_propagating(|keyspace| keyspace.delete_lost_slots(slots, is_propagated), cx);
+            data.delete_without_propagating(|keyspace| keyspace.delete_lost_slots(slots, is_propagated), cx);
+        };
+        self.for_each_database(|data| delete_in_database(data, cx));
     }
 
     /// Whether writes are paused, and a write would go to the AOF or the replication stream (DV-105).
@@ -73,9 +76,9 @@ impl Data {
     }
 
     fn delete_without_propagating(&mut self, delete: impl FnOnce(&mut Keyspace), cx: &mut Context<'_>) {
-        let before = self.keyspace.len();
+        let before = self.keyspace.total_keys();
         delete(&mut self.keyspace);
-        let keys = (before - self.keyspace.len()) as u64;
+        let keys = before - self.keyspace.total_keys();
         if keys > 0 {
             cx.emit(Event::KeysDropped { keys });
         }

@@ -16,6 +16,7 @@ use super::sync_options::SyncOptions;
 use super::{Backlog, Feed, Snapshot};
 use crate::context::Context;
 use crate::data::commands::access::Reach;
+use crate::data::keyspace::DatabaseId;
 use crate::data::{Data, DataHost};
 use crate::effect::{ClientOutput, Effect};
 use crate::input::ConnectionId;
@@ -404,35 +405,52 @@ impl Data {
         }
     }
 
-    /// Propagates a write to the AOF and the replicas (AO-4, RP-3). A replica's own writes are not replicated (RP-5).
+    /// Propagates a write in the selected database to the AOF and the replicas (AO-4, RP-3).
+    /// A replica's own writes are not replicated (RP-5).
     pub(in crate::data) fn propagate(&mut self, command: Command, cx: &mut Context<'_>) {
-        self.propagate_to(command, Reach::All, cx);
+        self.propagate_to(command, self.keyspace.id(), Reach::All, cx);
     }
 
     /// Propagates a write to the AOF, the replicas or both, as `reach` says.
-    pub(in crate::data) fn propagate_to(&mut self, command: Command, reach: Reach, _: &mut Context<'_>) {
+    pub(in crate::data) fn propagate_to(
+        &mut self,
+        command: Command,
+        database: DatabaseId,
+        reach: Reach,
+        _: &mut Context<'_>,
+    ) {
         if reach != Reach::Replicas {
-            self.append_to_aof(&command);
+            self.append_to_aof(&command, database);
         }
         if reach == Reach::Log {
             return;
         }
         if !self.exports.is_empty() {
-            self.queue_write_for_exports(&command);
+            self.queue_write_for_exports(&command, database);
         }
         if self.is_replicating() {
             self.replication.strayed = true;
             return;
         }
-        self.append_to_stream_with_select(command);
+        self.append_to_stream_with_select(command, database);
     }
 
     /// Appends a command to the replication stream, preceded by SELECT if one is due (RP-3).
-    pub(super) fn append_to_stream_with_select(&mut self, command: Command) {
-        if std::mem::take(&mut self.replication.needs_select) {
-            self.append_to_stream(Command::new(["SELECT", "0"]));
+    pub(super) fn append_to_stream_with_select(&mut self, command: Command, database: DatabaseId) {
+        if std::mem::take(&mut self.replication.needs_select) || database != self.replication.database {
+            self.replication.database = database;
+            self.append_to_stream(database.select_command());
+        }
+        if self.settings.cluster_slot_stats_enabled {
+            let replicas = self.replication.replicas.values().filter(|replica| replica.is_attached()).count();
+            self.replication.replicated_bytes += command.resp_len() * replicas as u64;
         }
         self.append_to_stream(command);
+    }
+
+    /// The bytes of writes that went to replicas while CLUSTER SLOT-STATS was counting (DV-30).
+    pub(crate) fn replicated_bytes(&self) -> u64 {
+        self.replication.replicated_bytes
     }
 
     /// Appends a command to the replication stream; it is sent at the end of the turn. Before the first replica there

@@ -51,6 +51,7 @@ pub use output::SOCKET_ROOM;
 pub use pieces::{BulkPiece, Feed, Snapshot, StreamChunk};
 pub(crate) use replica::MasterLink;
 
+use crate::data::keyspace::DatabaseId;
 use crate::input::ConnectionId;
 use full_sync::FullSync;
 use link_statistics::LinkStatistics;
@@ -80,6 +81,10 @@ pub struct Replication {
     pub(crate) last_io_s: i64,
     /// The next command must be preceded by SELECT (RP-3).
     needs_select: bool,
+    /// The database that the stream has selected at `offset` (DV-57).
+    database: DatabaseId,
+    /// See [`Data::replicated_bytes`](crate::data::Data::replicated_bytes).
+    replicated_bytes: u64,
     /// The number of replication cron runs so far.
     cron_loops: u64,
     /// The Unix time in seconds at which the last replica left (RP-7).
@@ -125,6 +130,8 @@ impl Replication {
             down_since_s: 0,
             last_io_s: 0,
             needs_select: true,
+            database: DatabaseId::FIRST,
+            replicated_bytes: 0,
             cron_loops: 0,
             no_replicas_since_s: 0,
             good_replicas: 0,

@@ -4,8 +4,10 @@ use std::sync::Arc;
 
 use rcsim_protocol::{Command, Offset, ReplicationId, Version};
 
-use crate::data::keyspace::Keyspace;
+use crate::data::SlotImport;
+use crate::data::keyspace::{DatabaseId, Keyspace};
 use crate::data::persistence::serialise_rdb_for_replica;
+use crate::data::rdb::StreamPosition;
 use crate::effect::Work;
 
 /// A master's whole data set at one replication offset, for a full sync (RP-18).
@@ -19,6 +21,8 @@ pub struct Snapshot {
     pub id: ReplicationId,
     /// The replication offset at which the snapshot was taken.
     pub offset: Offset,
+    /// The database that the stream had selected at that offset.
+    pub database: DatabaseId,
     /// The keys: a clone that shares all values with the master's keyspace.
     pub keyspace: Keyspace,
     /// The snapshot's size on the wire, in bytes.
@@ -31,9 +35,16 @@ pub struct Snapshot {
     pub created_s: i64,
     /// The master's migrating and importing slots, as in the RDB field `cluster-slot-states` (DV-104).
     pub open_slots: String,
+    /// The master's running slot imports (DV-59).
+    pub imports: Vec<SlotImport>,
 }
 
 impl Snapshot {
+    /// The snapshot's place in the replication stream.
+    pub(crate) fn position(&self) -> StreamPosition {
+        StreamPosition { id: self.id, offset: self.offset, database: self.database }
+    }
+
     /// The bytes and keys that determine how long producing or loading the snapshot takes.
     pub(crate) fn work(&self) -> Work {
         Work { bytes: self.length, keys: self.keys }

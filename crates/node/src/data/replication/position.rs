@@ -7,7 +7,7 @@ use rcsim_protocol::Command;
 
 use super::Backlog;
 use crate::data::Data;
-use crate::data::keyspace::Bytes;
+use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::data::rdb::StreamPosition;
 
 impl Data {
@@ -20,7 +20,11 @@ impl Data {
         } else {
             replication.backlog.is_some()
         };
-        is_known.then_some(StreamPosition { id: replication.id, offset: replication.offset })
+        is_known.then_some(StreamPosition {
+            id: replication.id,
+            offset: replication.offset,
+            database: replication.database,
+        })
     }
 
     /// Restores the replication position from a loaded RDB file. A master also propagates a DEL for each `expired` key
@@ -28,12 +32,12 @@ impl Data {
     pub(in crate::data) fn restore_replication_position(
         &mut self,
         position: StreamPosition,
-        expired: Vec<Bytes>,
+        expired: Vec<(DatabaseId, Bytes)>,
         is_master: bool,
     ) {
         let now_s = self.clock.cached_s();
         let replication = &mut self.replication;
-        replication.offset = position.offset;
+        (replication.offset, replication.database) = (position.offset, position.database);
         if !is_master {
             replication.id = position.id;
             return;
@@ -41,8 +45,8 @@ impl Data {
         replication.previous = Some((position.id, position.offset.plus(1)));
         replication.backlog = Some(Backlog::starting_at(position.offset));
         replication.no_replicas_since_s = now_s;
-        for key in expired {
-            self.append_to_stream_with_select(Command::new([&b"DEL"[..], &key]));
+        for (database, key) in expired {
+            self.append_to_stream_with_select(Command::new([&b"DEL"[..], &key]), database);
         }
     }
 }

@@ -12,7 +12,6 @@ use super::Snapshot;
 use crate::context::Context;
 use crate::data::disk::{DiskFailure, DiskJob};
 use crate::data::persistence::FSYNC_OF_SAVING;
-use crate::data::rdb::StreamPosition;
 use crate::data::{Data, DataHost};
 
 /// The temporary file for a snapshot that is received from the master.
@@ -46,8 +45,12 @@ impl Data {
     pub(super) fn save_received_rdb(&mut self, snapshot: &Arc<Snapshot>, cx: &mut Context<'_>) {
         let Some(incoming) = &mut self.replication.incoming else { return };
         incoming.written = Some(Arc::clone(snapshot));
-        let place = StreamPosition { id: snapshot.id, offset: snapshot.offset };
-        let bytes = self.serialise_keyspace_as_rdb(&snapshot.keyspace, Some(place), false);
+        let bytes = self.serialise_keyspace_as_rdb(
+            &snapshot.keyspace,
+            &snapshot.imports,
+            Some(snapshot.position()),
+            false,
+        );
         let steps = self.rdb_save_steps(TEMPORARY, bytes);
         self.send_blocking_disk_request(DiskJob::ReceivedSnapshot, steps, cx);
     }

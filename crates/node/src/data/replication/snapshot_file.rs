@@ -13,15 +13,16 @@ impl Data {
     /// Parses a real master's RDB file into the last piece of a transfer. `streamed`: the sync was diskless.
     pub(crate) fn read_snapshot(&self, file: &[u8], streamed: bool) -> Result<BulkPiece, RdbError> {
         // A replica keeps expired keys until its master deletes them (RB-6).
-        let loaded = rdb::load(file, None, self.behaviour.version)?;
+        let loaded = rdb::load(file, None, self.behaviour.version)?.within(self.database_count())?;
         let mut keyspace = Keyspace::default();
         keyspace.set_functions(loaded.functions);
         let keys = loaded.records.len() as u64;
         for record in loaded.records {
             let entry = KeyEntry { value: self.packed(record.value), expires_at_ms: record.expires_at_ms };
+            keyspace.select(record.database);
             keyspace.insert(&record.key, entry);
         }
-        let StreamPosition { id, offset } = loaded.aux.stream.unwrap_or_default();
+        let StreamPosition { id, offset, database } = loaded.aux.stream.unwrap_or_default();
         let length = file.len() as u64;
         // The file was readable, so it counts as made by this node's own version.
         let made_by = self.behaviour.version;
@@ -32,12 +33,14 @@ impl Data {
             written_as,
             id,
             offset,
+            database,
             keyspace,
             length,
             keys,
             streamed,
             created_s,
             open_slots,
+            imports: loaded.aux.imports,
         };
         Ok(BulkPiece { snapshot: Arc::new(snapshot), bytes: length, received: length })
     }

@@ -56,8 +56,14 @@ impl SyncOptions {
             keyspace.set_functions(piece.snapshot.keyspace.functions().clone());
         }
         let open_slots = piece.snapshot.open_slots.clone();
-        let snapshot =
-            Arc::new(Snapshot { keyspace, keys: 0, streamed: true, open_slots, ..*piece.snapshot });
+        let snapshot = Arc::new(Snapshot {
+            keyspace,
+            keys: 0,
+            streamed: true,
+            open_slots,
+            imports: Vec::new(),
+            ..*piece.snapshot
+        });
         Feed::Bulk(Arc::new(BulkPiece { snapshot, ..**piece }))
     }
 }

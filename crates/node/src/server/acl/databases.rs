@@ -1,4 +1,4 @@
-//! The databases that an ACL selector allows, in Valkey 9.1. A simulated node has only database 0.
+//! The databases that an ACL selector allows, in Valkey 9.1.
 //!
 //! Rules: DV-94.
 
@@ -9,9 +9,20 @@ use rcsim_protocol::Command;
 
 use super::rule_error::RuleError;
 use crate::command_table::Declaration;
+use crate::data::databases::named_databases;
+use crate::data::keyspace::DatabaseId;
 
-/// The commands without keys or a data category that act on all databases.
-const ON_ALL_DATABASES: [&str; 2] = ["cluster|cancelslotmigrations", "cluster|migrateslots"];
+/// The commands that act on all databases.
+const ON_ALL_DATABASES: [&str; 4] =
+    ["cluster|cancelslotmigrations", "cluster|flushslot", "cluster|migrateslots", "flushall"];
+
+/// The database in which a command would run.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Selection {
+    pub(crate) database: DatabaseId,
+    /// The number of databases that the node has.
+    pub(crate) count: i64,
+}
 
 /// The allowed databases.
 #[derive(Clone, Debug, Default)]
@@ -38,31 +49,30 @@ impl Databases {
         }
     }
 
-    /// Whether database 0 is allowed.
-    pub(super) fn has_first(&self) -> bool {
-        match self {
-            Databases::All => true,
-            Databases::Only(numbers) => numbers.contains(&0),
-        }
-    }
-
     /// If the command needs a database that is not allowed, returns the argument that the denial names.
     pub(super) fn find_denied<'a>(
         &self,
+        selection: Selection,
         declaration: &Declaration,
         command: &'a Command,
     ) -> Option<&'a [u8]> {
-        if self.has_first() {
-            return None;
+        let Databases::Only(allowed) = self else { return None };
+        let is_denied = |number: i64| {
+            (0..selection.count).contains(&number)
+                && i32::try_from(number).is_ok_and(|it| !allowed.contains(&it))
+        };
+        if let Some((index, _)) = named_databases(command).find(|(_, number)| is_denied(*number)) {
+            return command.word(index);
         }
-        if declaration.name == "select" {
-            return command.word(1).filter(|number| *number == b"0");
-        }
-        let uses_data =
+        let uses_data = || {
             declaration.flags.groups().any(|group| ["@keyspace", "@read", "@write"].contains(&group))
                 || declaration.keys.specs().any(|spec| spec.uses != "not_key")
-                || ON_ALL_DATABASES.contains(&declaration.name);
-        uses_data.then(|| command.name())
+        };
+        let lacks_one = match ON_ALL_DATABASES.contains(&declaration.name) {
+            true => (0..selection.count).any(is_denied),
+            false => is_denied(selection.database.0.into()) && uses_data(),
+        };
+        lacks_one.then(|| command.name())
     }
 }
 

@@ -29,6 +29,7 @@ use crate::command_table::flags::Flags;
 use crate::command_table::{CommandTable, Declaration};
 use crate::data::keyspace::Bytes;
 use crate::text::arguments::shown;
+pub(crate) use databases::Selection;
 use denial::Denial;
 use log::AclLog;
 use selector::{Selector, is_in_category};
@@ -146,12 +147,24 @@ impl Acl {
 
     /// Why a user may not run a command.
     #[inline]
-    pub(crate) fn denial(&self, name: &[u8], declaration: &Declaration, command: &Command) -> Option<Denial> {
-        if self.is_open { None } else { self.find_denial(name, declaration, command) }
+    pub(crate) fn denial(
+        &self,
+        name: &[u8],
+        selection: Selection,
+        declaration: &Declaration,
+        command: &Command,
+    ) -> Option<Denial> {
+        if self.is_open { None } else { self.find_denial(name, selection, declaration, command) }
     }
 
-    fn find_denial(&self, name: &[u8], declaration: &Declaration, command: &Command) -> Option<Denial> {
-        let denial = self.users.get(name)?.denial(declaration, command)?;
+    fn find_denial(
+        &self,
+        name: &[u8],
+        selection: Selection,
+        declaration: &Declaration,
+        command: &Command,
+    ) -> Option<Denial> {
+        let denial = self.users.get(name)?.denial(selection, declaration, command)?;
         Some(Denial { user: self.version.has(Change::AclKeepsRules).then(|| name.into()), ..denial })
     }
 
@@ -159,10 +172,11 @@ impl Acl {
     pub(crate) fn may_read_all_keys(
         &self,
         name: &[u8],
+        selection: Selection,
         declaration: &Declaration,
         command: &Command,
     ) -> bool {
-        self.users.get(name).is_none_or(|user| user.may_read_all_keys(declaration, command))
+        self.users.get(name).is_none_or(|user| user.may_read_all_keys(selection, declaration, command))
     }
 
     /// Whether a user may subscribe to a channel or a channel pattern.

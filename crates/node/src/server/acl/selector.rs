@@ -9,7 +9,7 @@ use litemap::LiteMap;
 use rcsim_protocol::settings::Releases;
 use rcsim_protocol::{Change, Command, Version};
 
-use super::databases::Databases;
+use super::databases::{Databases, Selection};
 use super::denial::{Denial, DenialReason, needed_access};
 use super::rule_error::RuleError;
 use crate::command_table::flags::Flags;
@@ -73,7 +73,10 @@ impl Selector {
 
     /// Whether it allows everything.
     pub(super) fn allows_all(&self) -> bool {
-        self.has_all_commands && self.has_all_keys && self.has_all_channels && self.databases.has_first()
+        self.has_all_commands
+            && self.has_all_keys
+            && self.has_all_channels
+            && matches!(self.databases, Databases::All)
     }
 
     /// Whether it allows reading every key.
@@ -210,8 +213,13 @@ impl Selector {
     }
 
     /// Checks a command with its keys and channels; returns the reason if it is denied.
-    pub(super) fn denial(&self, declaration: &Declaration, command: &Command) -> Option<Denial> {
-        if let Some(object) = self.databases.find_denied(declaration, command) {
+    pub(super) fn denial(
+        &self,
+        selection: Selection,
+        declaration: &Declaration,
+        command: &Command,
+    ) -> Option<Denial> {
+        if let Some(object) = self.databases.find_denied(selection, declaration, command) {
             return Some(Denial::new(DenialReason::Database, object, 0));
         }
         if !self.allows_command(declaration, command) {

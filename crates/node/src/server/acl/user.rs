@@ -5,6 +5,7 @@
 use rcsim_protocol::{Change, Command, Version};
 use sha2::{Digest, Sha256};
 
+use super::databases::Selection;
 use super::denial::Denial;
 use super::rule_error::RuleError;
 use super::selector::Selector;
@@ -116,10 +117,15 @@ impl User {
     }
 
     /// Checks a command against all selectors. If none allows it, returns the denial of the selector that came closest.
-    pub(super) fn denial(&self, declaration: &Declaration, command: &Command) -> Option<Denial> {
+    pub(super) fn denial(
+        &self,
+        selection: Selection,
+        declaration: &Declaration,
+        command: &Command,
+    ) -> Option<Denial> {
         let mut closest: Option<Denial> = None;
         for selector in &self.selectors {
-            let denial = selector.denial(declaration, command)?;
+            let denial = selector.denial(selection, declaration, command)?;
             let is_closer = |known: &Denial| (denial.reason, denial.place) > (known.reason, known.place);
             if closest.as_ref().is_none_or(is_closer) {
                 closest = Some(denial);
@@ -129,8 +135,15 @@ impl User {
     }
 
     /// Whether one selector allows both the command and reading every key.
-    pub(super) fn may_read_all_keys(&self, declaration: &Declaration, command: &Command) -> bool {
-        self.selectors.iter().any(|it| it.reads_all_keys() && it.denial(declaration, command).is_none())
+    pub(super) fn may_read_all_keys(
+        &self,
+        selection: Selection,
+        declaration: &Declaration,
+        command: &Command,
+    ) -> bool {
+        self.selectors
+            .iter()
+            .any(|it| it.reads_all_keys() && it.denial(selection, declaration, command).is_none())
     }
 
     /// Whether the user may subscribe to a channel or a channel pattern.

@@ -3,7 +3,7 @@
 use rcsim_protocol::Command;
 
 use crate::command_table::{DataHandler, Declaration};
-use crate::data::keyspace::Bytes;
+use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
 
 /// A client that is blocked on keys.
@@ -14,6 +14,7 @@ pub(crate) struct KeyWait {
     /// The blocking command; `run` retries it when a key changes.
     pub(crate) command: Command,
     pub(crate) run: DataHandler,
+    pub(crate) database: DatabaseId,
     /// The keys that the client waits on, each with its change count at the last check.
     pub(crate) keys: Vec<(Bytes, u64)>,
     /// The Unix time in ms at which the wait times out; `None` for no timeout.

@@ -121,14 +121,14 @@ impl Server {
     pub(crate) fn unwatch_all(&mut self, connection: ConnectionId, data: &mut Data) {
         let Some(session) = self.clients.session_mut(connection) else { return };
         for watch in std::mem::take(&mut session.watched) {
-            data.unwatch(&watch.key);
+            data.unwatch(watch.database, &watch.key);
         }
     }
 
     /// Removes a client from the clients that are blocked on keys.
     pub(crate) fn end_key_wait(&mut self, connection: ConnectionId, data: &mut Data) {
         if let Some(wait) = self.clients.key_waits.take(connection) {
-            wait.keys.iter().for_each(|(key, _)| data.unwatch(key));
+            wait.keys.iter().for_each(|(key, _)| data.unwatch(wait.database, key));
         }
     }
 

@@ -216,16 +216,19 @@ impl Server {
         cx: &mut Context<'_>,
     ) {
         let protocol = self.clients.session(connection).map_or(2, |session| session.protocol);
-        self.stats.count_reply(&reply, if protocol == 3 { RespVersion::Resp3 } else { RespVersion::Resp2 });
+        let protocol = if protocol == 3 { RespVersion::Resp3 } else { RespVersion::Resp2 };
+        self.stats.count_reply(&reply, protocol);
         let Some(session) = self.clients.session_mut(connection) else { return };
         let Some(reply) = session.replies.add(reply) else { return };
+        let is_limited = session.output_limit(&self.settings).is_some();
+        self.count_reply_for_slot(connection, &reply, protocol);
         if parts.data.is_attached(connection) {
             parts.data.report_dropped_replica(connection, ReplicaDropped::Answered, cx);
             return self.drop_client(connection, parts, cx);
         }
-        match session.output_limit(&self.settings) {
-            None => cx.effects.post(Effect::Client(connection, ClientOutput::Reply(reply))),
-            Some(_) => self.send_reply(connection, reply, cx),
+        match is_limited {
+            false => cx.effects.post(Effect::Client(connection, ClientOutput::Reply(reply))),
+            true => self.send_reply(connection, reply, cx),
         }
     }
 

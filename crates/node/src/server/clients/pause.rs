@@ -19,6 +19,10 @@ pub(crate) enum PausePurpose {
     SlotMigration,
 }
 
+/// The names of the purposes in INFO, in the order of the variants.
+const REASONS: [&str; 4] =
+    ["client_pause", "failover_in_progress", "shutdown_in_progress", "slot_migration_in_progress"];
+
 /// The commands that a client pause holds back, ordered from mild to strict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Paused {
@@ -83,6 +87,19 @@ impl Pause {
 }
 
 impl Server {
+    /// For INFO: the reason and the kind of the strictest pause, and the ms until its end (DV-118).
+    pub(in crate::server) fn describe_pause(&self) -> (&'static str, &'static str, i64) {
+        let asked = REASONS.into_iter().zip(self.clients.pause.asked);
+        let asked = asked.filter_map(|(reason, pause)| Some((reason, pause?)));
+        asked.max_by_key(|(_, pause)| (pause.what, pause.until)).map_or(
+            ("none", "none", 0),
+            |(reason, pause)| {
+                let kind = if pause.what == Paused::All { "all" } else { "write" };
+                (reason, kind, (pause.until - self.clock.cached_ms).max(0))
+            },
+        )
+    }
+
     /// Pauses clients until this Unix time in ms. Key expiry and eviction stop meanwhile.
     pub(crate) fn pause_clients(&mut self, purpose: PausePurpose, what: Paused, until: i64, data: &mut Data) {
         self.clients.pause.begin(purpose, what, until, self.clock.cached_ms);

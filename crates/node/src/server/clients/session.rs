@@ -9,7 +9,7 @@ use rcsim_protocol::{Command, Offset};
 
 use super::output_buffer::OutputBuffer;
 use super::{Replies, Subscribed, Transaction};
-use crate::data::keyspace::Bytes;
+use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::server::acl::DEFAULT;
 use crate::server::commands::client::LibraryInfo;
 use crate::server::tracking::ClientTracking;
@@ -40,6 +40,8 @@ pub(crate) struct Session {
     pub(crate) output: OutputBuffer,
     /// The connection closes after the reply to the current command.
     pub(crate) is_closing: bool,
+    /// The database that the client has selected (DV-57).
+    pub(crate) database: DatabaseId,
     /// The client has sent READONLY (CM-3).
     pub(crate) read_only: bool,
     /// The client has sent ASKING, which applies to its next command or transaction (RD-14).
@@ -71,6 +73,7 @@ pub(crate) struct Session {
 /// A key that a client has watched with WATCH.
 #[derive(Clone, Debug)]
 pub(crate) struct Watch {
+    pub(crate) database: DatabaseId,
     pub(crate) key: Bytes,
     /// The key's change count at the time of WATCH.
     pub(crate) changes: u64,
@@ -162,6 +165,7 @@ impl Session {
             replies: Replies::new(),
             output: OutputBuffer::default(),
             is_closing: false,
+            database: DatabaseId::FIRST,
             read_only: false,
             asking: false,
             authenticated,

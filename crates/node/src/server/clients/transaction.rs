@@ -8,6 +8,7 @@ use rcsim_protocol::Command;
 
 use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
+use crate::data::keyspace::DatabaseId;
 
 /// The commands of a transaction.
 #[derive(Clone, Debug, Default)]
@@ -17,6 +18,8 @@ pub(crate) struct Transaction {
     flags: Flags,
     /// The flags that at least one queued command lacks.
     lacking: Flags,
+    /// The database of the last queued SELECT, for the ACL checks of the commands after it.
+    pub(crate) selected: Option<DatabaseId>,
     /// A command could not be queued, so EXEC will fail with EXECABORT (RD-13).
     pub(crate) aborted: bool,
 }

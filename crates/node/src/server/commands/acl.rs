@@ -89,7 +89,7 @@ impl Server {
         None
     }
 
-    pub(crate) fn acl_dryrun(&self, command: &Command) -> ReplyResult {
+    pub(crate) fn acl_dryrun(&self, command: &Command, data: &Data) -> ReplyResult {
         let user = word(command, 2);
         if !self.acl.has(user) {
             return Err(Reply::err(format_args!("User '{}' not found", argument_for_error(command, 2))));
@@ -100,7 +100,7 @@ impl Server {
         if !find::satisfies_arity(declaration.arity, inner.len()) {
             return Err(wrong_arity(declaration.name));
         }
-        let denial = self.acl.denial(user, declaration, &inner);
+        let denial = self.acl.denial(user, self.selection(data.keyspace().id()), declaration, &inner);
         Ok(denial.map_or_else(Reply::ok, |denial| Reply::bulk(denial.dry_run_text())))
     }
 

@@ -12,6 +12,8 @@ use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
 use crate::context::Context;
 use crate::data::Data;
+use crate::data::databases::named_databases;
+use crate::data::keyspace::DatabaseId;
 use crate::input::ConnectionId;
 use crate::server::acl::denial::Denial;
 use crate::server::clients::{Paused, Session, Transaction};
@@ -69,6 +71,22 @@ impl<'a> CheckedCommand<'a> {
         CheckedCommand { declaration, command, transaction, flags, lacking, session, from_replica: false }
     }
 
+    /// The command, or for EXEC all queued commands, each with the database in which it will run.
+    fn commands_with_databases(
+        &self,
+        data: &Data,
+    ) -> impl Iterator<Item = (DatabaseId, (&'static Declaration, &'a Command))> + Clone {
+        let transaction = self.transaction.filter(|_| self.declaration.name == "exec");
+        let queued =
+            transaction.map_or(&[][..], Transaction::queued).iter().map(|(row, queued)| (*row, queued));
+        let commands =
+            transaction.is_none().then_some((self.declaration, self.command)).into_iter().chain(queued);
+        commands.scan(self.session.database, |database, (declaration, command)| {
+            *database = data.selected_by(command).unwrap_or(*database);
+            Some((*database, (declaration, command)))
+        })
+    }
+
     fn is_one_of(&self, names: &[&str]) -> bool {
         names.contains(&self.declaration.name)
     }
@@ -107,7 +125,9 @@ impl Server {
         if let Some(error) = refusal {
             return Admission::Refuse(error);
         }
-        if let Some(denial) = self.acl.denial(session.user(), declaration, command) {
+        let database = request.transaction.and_then(|open| open.selected).unwrap_or(session.database);
+        if let Some(denial) = self.acl.denial(session.user(), self.selection(database), declaration, command)
+        {
             return Admission::Forbid(denial);
         }
         if let Some(elsewhere) = self.redirect_for_command(&request, parts.data, parts.cluster, cx) {
@@ -229,24 +249,21 @@ impl Server {
             is_shard_channel: request.declaration.flags.any(Flags::PUBSUB)
                 || (request.flags.any(Flags::PUBSUB) && self.has(Change::ExecKnowsShardChannels)),
             needs_keys: !(request.is_queued() && self.has(Change::QueueingIgnoresKeys)),
+            leaves_database: self.has(Change::DatabasesAreCounted)
+                && request.commands_with_databases(data).any(|(database, (declaration, command))| {
+                    declaration.name == "move"
+                        || declaration.name == "copy"
+                            && named_databases(command).any(|(_, number)| number != i64::from(database.0))
+                }),
         };
-        match request.transaction {
-            Some(transaction) if request.declaration.name == "exec" => {
-                let queued = transaction.queued().iter();
-                let keys = queued.flat_map(|(declaration, command)| declaration.keys.of(command));
-                self.redirect_for_keys(keys, command, data, cluster, cx)
-            }
-            _ => match request.declaration.keys.only(request.command) {
-                Some(key) => self.redirect_for_keys(std::iter::once(key), command, data, cluster, cx),
-                None => self.redirect_for_keys(
-                    request.declaration.keys.of(request.command),
-                    command,
-                    data,
-                    cluster,
-                    cx,
-                ),
-            },
+        if let Some(key) = request.declaration.keys.only(request.command) {
+            let keys = std::iter::once((request.session.database, key));
+            return self.redirect_for_keys(keys, command, data, cluster, cx);
         }
+        let keys = request.commands_with_databases(data).flat_map(|(database, (declaration, command))| {
+            declaration.keys.of(command).map(move |key| (database, key))
+        });
+        self.redirect_for_keys(keys, command, data, cluster, cx)
     }
 
     /// Refuses writes and PING with MISCONF after a failed AOF write or RDB save (AO-11).

@@ -7,10 +7,13 @@ use std::net::IpAddr;
 
 use rcsim_protocol::{Change, Command, Reply};
 
+use crate::data::Data;
+use crate::data::keyspace::DatabaseId;
 use crate::input::ConnectionId;
 use crate::server::Server;
+use crate::server::acl::Selection;
 use crate::server::clients::Session;
-use crate::text::arguments::{ReplyResult, not_simulated, required_integer, wrong_arity};
+use crate::text::arguments::{ReplyResult, required_integer, wrong_arity};
 
 impl Server {
     /// LOLWUT: only the line with the version, which is all that 7.0 prints. Other versions draw a picture above it.
@@ -36,23 +39,31 @@ impl Server {
         })
     }
 
-    pub(crate) fn select_command(&self, command: &Command) -> ReplyResult {
-        match i32::try_from(required_integer(command, 1)?) {
-            Ok(0) => Ok(Reply::ok()),
-            Ok(number)
-                if self.has(Change::DatabasesAreCounted)
-                    && (1..self.settings.cluster_databases).contains(&number) =>
-            {
-                Err(not_simulated("a database other than 0"))
-            }
-            Ok(_) if self.has(Change::DatabasesAreCounted) => Err(Reply::err("DB index is out of range")),
-            Ok(_) => Err(Reply::err("SELECT is not allowed in cluster mode")),
-            Err(_) => Err(Reply::err(format_args!(
+    pub(crate) fn select_command(
+        &mut self,
+        connection: ConnectionId,
+        command: &Command,
+        data: &Data,
+    ) -> Option<Reply> {
+        if let Some(database) = data.selected_by(command) {
+            return self.update_session(connection, |session| session.database = database);
+        }
+        Some(match required_integer(command, 1).map(i32::try_from) {
+            Err(error) => error,
+            Ok(Ok(_)) if self.has(Change::DatabasesAreCounted) => Reply::err("DB index is out of range"),
+            Ok(Ok(_)) => Reply::err("SELECT is not allowed in cluster mode"),
+            Ok(Err(_)) => Reply::err(format_args!(
                 "value is out of range, value must between {} and {}",
                 i32::MIN,
                 i32::MAX
-            ))),
-        }
+            )),
+        })
+    }
+
+    /// A selected database, as the ACL needs to know it.
+    #[inline]
+    pub(in crate::server) fn selection(&self, database: DatabaseId) -> Selection {
+        Selection { database, count: self.settings.cluster_databases.into() }
     }
 
     pub(crate) fn readonly_command(&mut self, connection: ConnectionId) -> Option<Reply> {

@@ -1,8 +1,8 @@
-//! The DEBUG subcommands that the cluster tests of Redis need. `admission` has already checked `enable-debug-command`.
+//! The DEBUG subcommands that the cluster tests of Redis and Valkey need. `admission` has already checked
+//! `enable-debug-command`.
 //!
 //! Rules: PK-5, CL-27, CM-37.
 
-use rcsim_protocol::bus::MessageKind;
 use rcsim_protocol::{Command, Reply};
 
 use crate::cluster::Cluster;
@@ -11,9 +11,8 @@ use crate::data::Data;
 use crate::data::commands::digest::{digest, digest_of_all};
 use crate::effect::Effect;
 use crate::server::Server;
-use crate::text::arguments::{ReplyResult, required_integer, subcommand_syntax_error, word};
+use crate::text::arguments::{ReplyResult, parse_switch, subcommand_syntax_error, word};
 use crate::text::wording::help;
-use crate::text::words::leading_integer;
 
 const HELP: &[&str] = &[
     "DEBUG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
@@ -25,6 +24,8 @@ const HELP: &[&str] = &[
     "    Output a hex signature of the values of all the specified keys.",
     "DROP-CLUSTER-PACKET-FILTER <packet-type>",
     "    Drop all packets that match the filtered type. Set to -1 allow all packets.",
+    "LOG <message>",
+    "    Accepted and ignored: a simulated node has no log.",
     "POPULATE <count> [<prefix>] [<size>]",
     "    Create <count> string keys named key:<num>. If <prefix> is specified then",
     "    it is used instead of the 'key' prefix. These are not propagated to",
@@ -49,7 +50,7 @@ impl Server {
         match command.len() {
             2 if command.is(1, "help") => return Ok(help(HELP, self.version())),
             2 if command.is(1, "digest") => {
-                return Ok(Reply::simple(digest_of_all(data.keyspace().entries(), self.version())));
+                return Ok(Reply::simple(digest_of_all(data.keyspace(), self.version())));
             }
             2.. if command.is(1, "digest-value") => {
                 // An expired key that is not deleted yet still counts.
@@ -57,18 +58,13 @@ impl Server {
                 return Ok(Reply::Array(command.words().skip(2).map(digest).collect()));
             }
             3..=5 if command.is(1, "populate") => data.populate(command)?,
-            3 if command.is(1, "set-active-expire") => {
-                let flag = String::from_utf8_lossy(word(command, 2));
-                data.set_active_expire(leading_integer(&flag) != 0);
-            }
+            3 if command.is(1, "set-active-expire") => data.set_active_expire(parse_switch(command, 2)),
+            // A node has no log.
+            3 if command.is(1, "log") => {}
             5 if command.is(1, "clusterlink") && command.is(2, "kill") => {
                 cluster.kill_links(command, cx)?;
             }
-            3 if command.is(1, "drop-cluster-packet-filter") => {
-                // A number that is no message type ends the filter (PK-5).
-                let kind = u16::try_from(required_integer(command, 2)?).ok();
-                cluster.drop_messages(kind.and_then(MessageKind::from_number));
-            }
+            3 if cluster.set_debug_switch(command)? => {}
             // The reply, and all other output of this event loop turn, comes after the sleep.
             3 if command.is(1, "sleep") => {
                 self.slept_us = parse_seconds_as_micros(word(command, 2));

@@ -9,7 +9,7 @@ use crate::cluster::Cluster;
 use crate::command_table::Declaration;
 use crate::context::Context;
 use crate::data::Data;
-use crate::data::keyspace::Bytes;
+use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
 use crate::server::acl::DEFAULT;
 use crate::server::acl::denial::Denial;
@@ -203,7 +203,7 @@ impl Server {
         self.stop_tracking(connection, data);
         let authenticated = self.acl.needs_no_authentication();
         let session = self.clients.session_mut(connection)?;
-        (session.read_only, session.asking) = (false, false);
+        (session.read_only, session.asking, session.database) = (false, false, DatabaseId::FIRST);
         (session.protocol, session.replies.mode) = (2, ReplyMode::On);
         (session.authenticated, session.user) = (authenticated, None);
         session.name.clear();

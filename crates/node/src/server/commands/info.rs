@@ -103,13 +103,13 @@ impl Server {
 
     fn format_keyspace_section(&self, data: &Data) -> String {
         let mut text = String::new();
-        if !data.keyspace().is_empty() {
-            let (keys, expires) = (data.keyspace().len(), data.keyspace().expiring_len());
+        for database in data.keyspace().databases().filter(|database| !database.is_empty()) {
+            let (id, keys, expires) = (database.id(), database.len(), database.expiring_len());
             // A TTL can be as large as an i64, so the sum needs 128 bits.
             let left = |at: i64| i128::from(at.saturating_sub(self.clock.cached_ms).max(0));
-            let left: i128 = data.keyspace().expiry_times().map(left).sum();
+            let left: i128 = database.expiry_times().map(left).sum();
             let average = left.checked_div(expires as i128).unwrap_or(0);
-            write!(text, "db0:keys={keys},expires={expires},avg_ttl={average}\r\n")
+            write!(text, "db{id}:keys={keys},expires={expires},avg_ttl={average}\r\n")
                 .expect("a string takes all");
         }
         text

@@ -79,6 +79,7 @@ impl Server {
             declaration,
             command: data.resolve_dollar_ids(command),
             run,
+            database: data.keyspace().id(),
             keys,
             until_ms,
         };
@@ -103,7 +104,8 @@ impl Server {
                 return;
             };
             let keyspace = parts.data.keyspace();
-            let is_touched = wait.keys.iter().any(|(key, seen)| keyspace.changes(key) != *seen);
+            let is_touched =
+                wait.keys.iter().any(|(key, seen)| keyspace.changes(wait.database, key) != *seen);
             index = if is_touched && self.retry_blocked_command(index, parts, cx) { 0 } else { index + 1 };
         }
     }
@@ -115,14 +117,15 @@ impl Server {
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) -> bool {
-        let KeyWait { connection, declaration, command, run, .. } =
+        let KeyWait { connection, declaration, command, run, database, .. } =
             self.clients.key_waits.all()[index].clone();
+        parts.data.select(database);
         parts.data.set_protocol(self.clients.session(connection).map_or(2, |session| session.protocol));
         let reply = parts.data.execute(run, declaration.flags.any(Flags::READONLY), &command);
         self.notify_key_changes(None, parts, cx);
         let keyspace = parts.data.keyspace();
         for (key, seen) in self.clients.key_waits.keys_mut(index) {
-            *seen = keyspace.changes(key);
+            *seen = keyspace.changes(database, key);
         }
         let reply = match reply {
             // Later versions run the command again with all its checks, so a migrated stream gives ASK (DV-122).
@@ -173,6 +176,7 @@ impl Server {
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) {
+        self.count_unblocked_for_slot(connection, &reply);
         self.end_key_wait(connection, parts.data);
         self.answer(connection, reply, parts, cx);
         self.clients.key_waits.free(connection);

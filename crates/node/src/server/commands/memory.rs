@@ -2,7 +2,7 @@
 //!
 //! The figures are the estimate that is compared with `maxmemory`; there is no fragmentation.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply};
 
 use super::info::memory::{MemoryFigures, format_percent_number};
 use crate::data::Data;
@@ -48,26 +48,36 @@ impl Server {
 
     pub(crate) fn memory_stats(&self, data: &Data) -> ReplyResult {
         let MemoryFigures { used, peak, startup, dataset } = self.measure_memory(data);
-        let keys = data.keyspace().len() as u64;
+        let keys = data.keyspace().total_keys();
         let integer = |value: u64| Reply::Integer(value.cast_signed());
         let share = |part, whole| Reply::Double(format_percent_number(part, whole).into());
         let one = || Reply::Double("1".into());
+        let filled = data.keyspace().databases().filter(|database| !database.is_empty());
+        let databases: Vec<_> = filled.map(|it| (format!("db.{}", it.id()), it.len() as u64)).collect();
         let mut fields = vec![
             ("peak.allocated", integer(peak)),
             ("total.allocated", integer(used)),
             ("startup.allocated", integer(startup)),
+            ("replication.backlog", integer(0)),
             ("clients.slaves", integer(0)),
             ("clients.normal", integer(0)),
+            ("cluster.links", integer(0)),
+            ("aof.buffer", integer(0)),
             ("lua.caches", integer(self.scripts.cache_usage().1)),
             ("functions.caches", integer(data.keyspace().functions().memory())),
         ];
-        if keys > 0 {
-            let overhead =
-                [("overhead.hashtable.main", used - startup - dataset), ("overhead.hashtable.expires", 0)];
-            fields.push(("db.0", map(overhead.map(|(name, value)| (name, integer(value))).into())));
+        for (name, own_keys) in &databases {
+            let main = (used - startup - dataset) * own_keys / keys;
+            let overhead = [("overhead.hashtable.main", main), ("overhead.hashtable.expires", 0)];
+            fields.push((name, map(overhead.map(|(name, value)| (name, integer(value))).into())));
         }
+        let later = |name| self.has(Change::MemoryStatsShowTables).then(|| (name, integer(0)));
+        fields.extend(
+            ["overhead.db.hashtable.lut", "overhead.db.hashtable.rehashing"].into_iter().filter_map(later),
+        );
+        fields.push(("overhead.total", integer(used - dataset)));
+        fields.extend(later("db.dict.rehashing.count"));
         fields.extend([
-            ("overhead.total", integer(used - dataset)),
             ("keys.count", integer(keys)),
             ("keys.bytes-per-key", integer((used - startup).checked_div(keys).unwrap_or(0))),
             ("dataset.bytes", integer(dataset)),
@@ -76,6 +86,9 @@ impl Server {
             ("allocator.allocated", integer(used)),
             ("allocator.active", integer(used)),
             ("allocator.resident", integer(used)),
+        ]);
+        fields.extend(later("allocator.muzzy"));
+        fields.extend([
             ("allocator-fragmentation.ratio", one()),
             ("allocator-fragmentation.bytes", integer(0)),
             ("allocator-rss.ratio", one()),
@@ -89,6 +102,6 @@ impl Server {
     }
 }
 
-fn map(fields: Vec<(&'static str, Reply)>) -> Reply {
+fn map(fields: Vec<(&str, Reply)>) -> Reply {
     Reply::Map(fields.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
 }

@@ -37,6 +37,7 @@ use crate::command_table::flags::Flags;
 use crate::command_table::{CommandTable, Declaration, find};
 use crate::context::Context;
 use crate::data::Data;
+use crate::data::keyspace::DatabaseId;
 use crate::input::ConnectionId;
 use crate::server::{LowerParts, Server};
 use admission::Admission;
@@ -144,7 +145,8 @@ impl Server {
         self.reset_per_command_state(connection, declaration.name == "asking", parts, cx);
     }
 
-    /// Prepares the data for a command's handler: its random numbers, the RESP version, and whether it touches keys.
+    /// Prepares the data for a command's handler: its database, its random numbers, the RESP version, and whether it
+    /// touches keys.
     #[inline]
     pub(crate) fn begin_call<'a>(
         &self,
@@ -154,18 +156,19 @@ impl Server {
         data: &mut Data,
         cx: &mut Context<'_>,
     ) -> Call<'a> {
-        let (keys_before, changes_before) = (data.keyspace().len() as u64, data.changes());
+        let (keys_before, changes_before) = (data.keyspace().total_keys(), data.changes());
         data.seed_lfu_increments(cx);
         if declaration.flags.any(Flags::CHANCE) {
             data.seed_random_picks(cx.chance.bits());
         }
         let session = self.clients.session(connection);
+        data.select(session.map_or(DatabaseId::FIRST, |session| session.database));
         let (protocol, is_untouched) = session.map_or((2, false), |it| (it.protocol, it.leaves_untouched));
         data.set_protocol(self.scripts.protocol().unwrap_or(protocol));
         if declaration.flags.any(Flags::KEY_PATTERNS) {
-            data.set_may_read_all_keys(
-                session.is_none_or(|it| self.acl.may_read_all_keys(it.user(), declaration, command)),
-            );
+            data.set_may_read_all_keys(session.is_none_or(|it| {
+                self.acl.may_read_all_keys(it.user(), self.selection(it.database), declaration, command)
+            }));
         }
         let is_no_use =
             self.settings.maxmemory_policy.counts_only_writes() && !declaration.flags.any(Flags::WRITE);
@@ -204,7 +207,7 @@ impl Server {
             && self.clients.are_writes_recorded(connection)
         {
             let (key, keyspace) = (declaration.keys.of(command).next(), parts.data.keyspace());
-            let gone = keys_before.saturating_sub(keyspace.len() as u64);
+            let gone = keys_before.saturating_sub(keyspace.total_keys());
             let ends = key.and_then(|key| keyspace.get(key)?.expires_at_ms).is_some();
             cx.emit(Event::KeysChanged { slot: key.map(key_slot), gone, ends });
         }

@@ -28,7 +28,8 @@ impl Server {
     ) {
         if !self.clients.monitors().is_empty() && !declaration.flags.any(Flags::ADMIN) {
             let session = self.clients.session(connection);
-            let client = session.map(|session| session.remote.to_string()).unwrap_or_default();
+            let client =
+                session.map(|session| format!("{} {}", session.database, session.remote)).unwrap_or_default();
             self.monitored.push(format_monitor_line(command, &client, self.clock.now_ms));
         }
     }
@@ -45,7 +46,7 @@ impl Server {
 
 /// Formats a MONITOR line, such as `1700000000.123000 [0 127.0.0.1:40000] "SET" "a" "1"`.
 fn format_monitor_line(command: &Command, client: &str, now_ms: i64) -> String {
-    let mut line = format!("{}.{:03}000 [0 {client}]", now_ms.div_euclid(1000), now_ms.rem_euclid(1000));
+    let mut line = format!("{}.{:03}000 [{client}]", now_ms.div_euclid(1000), now_ms.rem_euclid(1000));
     for (index, word) in command.words().enumerate() {
         let word = if is_secret(command, index) { b"(redacted)" } else { word };
         line.push_str(" \"");
@@ -74,8 +75,8 @@ mod tests {
     fn words_are_quoted() {
         let command = Command::new([&b"set"[..], b"a b", b"\x00\xff\r\n\t\\\"\x07\x08"]);
         let expected = r#"1797952707.005000 [0 127.0.0.1:4] "set" "a b" "\x00\xff\r\n\t\\\"\a\b""#;
-        assert_eq!(format_monitor_line(&command, "127.0.0.1:4", 1_797_952_707_005), expected);
-        let secret = format_monitor_line(&Command::new(["AUTH", "x"]), "c", 0);
+        assert_eq!(format_monitor_line(&command, "0 127.0.0.1:4", 1_797_952_707_005), expected);
+        let secret = format_monitor_line(&Command::new(["AUTH", "x"]), "0 c", 0);
         assert_eq!(secret, r#"0.000000 [0 c] "AUTH" "(redacted)""#);
     }
 }

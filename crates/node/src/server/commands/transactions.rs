@@ -13,7 +13,6 @@ use crate::context::Context;
 use crate::data::Data;
 use crate::data::keyspace::Bytes;
 use crate::input::ConnectionId;
-use crate::server::acl::DEFAULT;
 use crate::server::clients::{Transaction, Watch};
 use crate::server::{LowerParts, Server};
 
@@ -65,12 +64,12 @@ impl Server {
         let mut watched: Vec<Watch> = Vec::new();
         for key in command.words().skip(1) {
             let mut known = session.watched.iter().chain(&watched);
-            if known.any(|watch| &*watch.key == key) {
+            if known.any(|watch| &*watch.key == key && watch.database == session.database) {
                 continue;
             }
             let key = Bytes::from(key);
             let was_expired = data.keyspace().get(&key).is_some_and(|entry| data.counts_as_expired(entry));
-            watched.push(Watch { changes: data.watch(&key), key, was_expired });
+            watched.push(Watch { changes: data.watch(&key), database: session.database, key, was_expired });
         }
         self.clients.session_mut(connection)?.watched.extend(watched);
         Some(Reply::ok())
@@ -81,7 +80,10 @@ impl Server {
     fn has_watched_key_changed_or_expired(&self, watched: &[Watch], data: &Data) -> bool {
         let has_expired = |watch: &Watch| {
             !watch.was_expired
-                && data.keyspace().get(&watch.key).is_some_and(|entry| data.counts_as_expired(entry))
+                && data
+                    .keyspace()
+                    .get_in(watch.database, &watch.key)
+                    .is_some_and(|entry| data.counts_as_expired(entry))
         };
         self.has_watched_key_changed(watched, data) || watched.iter().any(has_expired)
     }
@@ -90,9 +92,10 @@ impl Server {
     /// count.
     pub(super) fn has_watched_key_changed(&self, watched: &[Watch], data: &Data) -> bool {
         watched.iter().any(|watch| {
-            let changes = data.keyspace().changes(&watch.key) - watch.changes;
-            let expired_before =
-                watch.was_expired && changes == 1 && data.keyspace().get(&watch.key).is_none();
+            let changes = data.keyspace().changes(watch.database, &watch.key) - watch.changes;
+            let expired_before = watch.was_expired
+                && changes == 1
+                && data.keyspace().get_in(watch.database, &watch.key).is_none();
             changes > 0 && !expired_before
         })
     }
@@ -110,12 +113,14 @@ impl Server {
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) {
+        self.count_queued_for_slot(declaration, &command);
         let watched = self.clients.session(connection).map(|session| session.watched.as_slice());
         let is_vain = watched.is_some_and(|watched| self.has_watched_key_changed(watched, parts.data));
         if let Some(transaction) = self.transaction_mut(connection)
             && !transaction.aborted
             && !is_vain
         {
+            transaction.selected = parts.data.selected_by(&command).or(transaction.selected);
             transaction.push(declaration, command);
         }
         self.answer(connection, Reply::simple("QUEUED"), parts, cx);
@@ -247,8 +252,9 @@ impl Server {
         cluster: &Cluster,
         cx: &Context<'_>,
     ) -> Option<Reply> {
-        let user = self.clients.session(connection).map_or(DEFAULT, |session| session.user());
-        let denial = self.acl.denial(user, declaration, command)?;
+        let session = self.clients.session(connection)?;
+        let denial =
+            self.acl.denial(session.user(), self.selection(session.database), declaration, command)?;
         self.log_acl_denial(connection, declaration, &denial, data, cluster, cx);
         Some(denial.reply_in_exec())
     }

@@ -194,7 +194,7 @@ impl Server {
         command: &Command,
     ) -> Option<Denial> {
         let session = self.clients.session(script.connection)?;
-        self.acl.denial(session.user(), declaration, command)
+        self.acl.denial(session.user(), self.selection(session.database), declaration, command)
     }
 
     fn refuse_script_command(

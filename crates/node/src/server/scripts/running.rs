@@ -16,6 +16,7 @@ use super::{LoadedScript, LuaState, ScriptArguments};
 use crate::command_table::CommandTable;
 use crate::context::Context;
 use crate::data::Data;
+use crate::data::keyspace::DatabaseId;
 use crate::effect::Effect;
 use crate::input::ConnectionId;
 use crate::server::Server;
@@ -65,8 +66,8 @@ pub(crate) struct RunningScript {
     pub(super) record: AnswerRecord,
     /// The reply of the MIGRATE that the script has waited for.
     pub(super) migrate_reply: Option<Reply>,
-    /// The READONLY and ASKING flags that are swapped out: the script's while it waits, the client's while it runs.
-    session_flags: (bool, bool),
+    /// READONLY, ASKING and the database that are swapped out: the script's while it waits, the client's while it runs.
+    session_flags: (bool, bool, DatabaseId),
     pub(super) stack: StackTicket,
 }
 
@@ -77,11 +78,12 @@ impl Server {
         self.scripts.waiting.is_some()
     }
 
-    /// Swaps the client's READONLY and ASKING flags with the script's, so that the script cannot change the client's.
+    /// Swaps the client's READONLY, ASKING and database with the script's, so that the script cannot change the client's.
     fn swap_session_flags(&mut self, script: &mut RunningScript) {
         if let Some(session) = self.clients.session_mut(script.connection) {
-            let flags = (session.read_only, session.asking);
-            (session.read_only, session.asking) = std::mem::replace(&mut script.session_flags, flags);
+            let flags = (session.read_only, session.asking, session.database);
+            (session.read_only, session.asking, session.database) =
+                std::mem::replace(&mut script.session_flags, flags);
         }
     }
 
@@ -121,7 +123,9 @@ impl Server {
             clock: ScriptClock::default(),
             record: AnswerRecord::default(),
             migrate_reply: None,
-            session_flags: session.map_or((false, false), |session| (session.read_only, session.asking)),
+            session_flags: session.map_or_else(Default::default, |session| {
+                (session.read_only, session.asking, session.database)
+            }),
             stack: StackTicket::default(),
         })
     }

@@ -9,6 +9,7 @@
 //! | `weights` | a pattern of SORT |
 //! | `policy` | KEEPREF, DELREF or ACKED |
 //! | `filter` | a filter of CLIENT KILL and its value |
+//! | `database` | the number of a database, which may not exist |
 //! | `log-type` | a type of COMMANDLOG |
 
 pub(in crate::differential) const STRINGS: &str = "
@@ -45,6 +46,34 @@ SET key word comparison word PXAT at-ms
 SET key word comparison word comparison word
 SET key word comparison word condition
 SET key word condition comparison word
+";
+
+pub(in crate::differential) const DATABASES: &str = "
+ACL DRYRUN some FLUSHALL
+ACL DRYRUN some GET key
+ACL SETUSER some on nopass ~* +@all db=0,2
+ACL SETUSER some on nopass ~* +@all db=1
+CLUSTER COUNTKEYSINSLOT 15891
+CLUSTER SLOT-STATS SLOTSRANGE 15891 15891
+COPY key key DB database
+COPY key key DB database REPLACE
+DBSIZE
+DEBUG DIGEST
+EVAL redis.call('select',ARGV[1]);return(redis.call('incr',KEYS[1])) 1 key database
+EXEC
+EXEC
+FLUSHDB
+GET key
+MOVE key database
+MOVE key database
+MULTI
+RPUSH key word
+SELECT database
+SELECT database
+SELECT database
+SET key word
+SET key word
+WATCH key
 ";
 
 pub(in crate::differential) const COLLECTIONS: &str = "
@@ -204,6 +233,7 @@ pub(in crate::differential) fn replacements(word: &str) -> Option<&'static [&'st
         "weights" => {
             &["{t}w*", "{t}w*", "{t}w*->f", "{t}w*->", "{t}w1", "w*", "{u}*", "{t*}", "*{t}", "?{t}*"]
         }
+        "database" => &["0", "0", "1", "1", "2", "3", "-1"],
         "policy" => &["KEEPREF", "DELREF", "ACKED", "ACKED"],
         "log-type" => &["slow", "large-request", "LARGE-REPLY", "1"],
         "later-rule" => &[

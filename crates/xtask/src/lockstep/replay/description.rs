@@ -34,6 +34,9 @@ impl Replay<'_> {
         };
         let events: String = self.events.iter().map(|event| format!("{event:?}\n")).collect();
         let table = turn.state.as_ref().map_or("", |state| &state.table);
+        if index == 0 {
+            text += &list("nodes.conf", &String::from_utf8_lossy(self.server.transcript.nodes_conf.as_ref()));
+        }
         text + &list("the model's events", &events)
             + &list("the server's log", &turn.log)
             + &list("the server's table", table)

@@ -9,6 +9,7 @@ use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::Class;
 use crate::data::Data;
+use crate::data::keyspace::DatabaseId;
 use crate::input::ConnectionId;
 use crate::server::Server;
 use crate::server::clients::Session;
@@ -37,8 +38,7 @@ enum Condition {
     /// CAPA: the client has announced all these capabilities; `r` is the only one.
     Capabilities(String),
     Ip(String),
-    /// DB 0, the only database.
-    Database,
+    Database(DatabaseId),
 }
 
 /// The conditions that a client must meet.
@@ -81,7 +81,7 @@ impl ClientFilter {
             Condition::Remote(remote) => *remote == address.to_string(),
             Condition::Ip(ip) => *ip == address.ip().to_string(),
             Condition::Flags(flags) => flags.chars().all(|flag| flag == 'M'),
-            Condition::Database => true,
+            Condition::Database(database) => *database == DatabaseId::FIRST,
             _ => false,
         })
     }
@@ -157,8 +157,12 @@ impl Server {
             "LIB-VER" => Condition::LibraryVersion(value),
             "CAPA" => Condition::Capabilities(letters("capa", "r")?),
             "IP" => Condition::Ip(value),
-            "DB" if number(option)? == 0 => Condition::Database,
-            "DB" => return Err(Reply::err(format_args!("{option} number should be between 0 and 0"))),
+            "DB" => {
+                let count = i64::from(self.settings.cluster_databases);
+                let beyond =
+                    || Reply::err(format_args!("{option} number should be between 0 and {}", count - 1));
+                Condition::Database(DatabaseId::among(number(option)?, count).ok_or_else(beyond)?)
+            }
             _ => return Err(syntax_error()),
         })
     }
@@ -192,7 +196,7 @@ impl Server {
                 Condition::LibraryVersion(number) => is_set_to(&session.claims.library[1], number),
                 Condition::Capabilities(wanted) => wanted.is_empty() || session.claims.follows,
                 Condition::Ip(ip) => *ip == session.remote.ip().to_string(),
-                Condition::Database => true,
+                Condition::Database(database) => *database == session.database,
             })
         };
         let others = self.clients.sessions().filter(|(other, _)| !(filter.skips_caller && *other == caller));

@@ -101,7 +101,8 @@ impl Server {
             )),
             with(Change::ClientsTellAbilities, format!("capa={}", if claims.follows { "r" } else { "" })),
             Some(format!(
-                "db=0 sub={} psub={} ssub={} multi={queued}",
+                "db={} sub={} psub={} ssub={} multi={queued}",
+                session.database,
                 listens(SubscriptionKind::Channel),
                 listens(SubscriptionKind::Pattern),
                 listens(SubscriptionKind::Shard),

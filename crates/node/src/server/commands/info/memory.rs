@@ -24,7 +24,7 @@ impl Server {
             used,
             peak: self.peak_memory.max(used),
             startup: Keyspace::default().memory(),
-            dataset: keyspace.bytes(),
+            dataset: keyspace.total_bytes(),
         }
     }
 

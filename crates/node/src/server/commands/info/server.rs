@@ -51,13 +51,16 @@ impl Server {
         if self.has(Change::ZoneIsReported) {
             names += &format_fields(&[("availability_zone", &self.settings.availability_zone)]);
         }
+        if let Some(until_ms) = self.shutdown_deadline_ms() {
+            names += &format_fields(&[("shutdown_in_milliseconds", &(until_ms - self.clock.cached_ms))]);
+        }
         names
     }
 
     pub(super) fn format_clients_section(&self, data: &Data, cluster: &Cluster) -> String {
         let replicas = data.replica_count();
         let blocked = self.clients.sessions().filter(|(_, session)| session.blocked.is_some()).count();
-        format_fields(&[
+        let mut text = format_fields(&[
             ("connected_clients", &self.clients.len().saturating_sub(replicas)),
             ("cluster_connections", &count_bus_connections(cluster)),
             ("maxclients", &self.settings.maxclients),
@@ -66,7 +69,16 @@ impl Server {
             ("blocked_clients", &blocked),
             ("tracking_clients", &self.tracking.clients),
             ("clients_in_timeout_table", &blocked),
-        ])
+        ]);
+        if self.has(Change::InfoShowsPause) {
+            let (reason, kind, left_ms) = self.describe_pause();
+            text += &format_fields(&[
+                ("paused_reason", &reason),
+                ("paused_actions", &kind),
+                ("paused_timeout_milliseconds", &left_ms),
+            ]);
+        }
+        text
     }
 }
 
