@@ -27,6 +27,7 @@ ruff format --config pyproject.toml --check . "${python_files[@]}"
 mypy
 mypy ../../scripts/client-suites
 mypy ../../scripts/redis-suite
+mypy ../../scripts/bugs-of-binaries.py
 mypy ../../scripts/doctor_trial.py
 mypy ../../scripts/reader_cost.py
 

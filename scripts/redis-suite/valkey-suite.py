@@ -65,6 +65,8 @@ def run_inside(arguments: argparse.Namespace) -> int:
         start_simulation(arguments.rcsim, home, LOGS / kind / f"{name}.rcsim.log")
     command = ["tclsh", "tests/test_helper.tcl", "--single", f"unit/cluster/{name}", "--durable", "--clients", "1"]
     command += ["--baseport", str(FIRST_PORT), "--portcount", str(NODES)]
+    # A simulated node does not listen on IPv6, and the suite does not survive the refused connection.
+    command += ["--tags", "-ipv6"] if kind == "simulated" else []
     ports = {"RCSIM_FIRST_PORT": str(FIRST_PORT), "RCSIM_ORDER_PORT": str(FIRST_PORT + NODES)}
     environment = os.environ | ports | {"TERM": "dumb"}
     return subprocess.run(["timeout", str(LIMIT), *command], cwd=home, env=environment, check=False).returncode
@@ -87,7 +89,7 @@ def run_file(arguments: argparse.Namespace, kind: str, name: str) -> None:
 def run_file_twice_if_needed(arguments: argparse.Namespace, name: str) -> None:
     """The tests have races and real time limits, so a file that fails for no known reason gets a second try."""
     run_file(arguments, "simulated", name)
-    if not os.environ.get("ONCE") and any(not reason for _, reason in failures(name, read_reasons(HERE / "valkey-reasons.txt"))):
+    if any(not reason for _, reason in failures(name, read_reasons(HERE / "valkey-reasons.txt"))):
         run_file(arguments, "simulated", name)
 
 
@@ -100,8 +102,8 @@ def read_log(kind: str, name: str) -> str:
 
 
 def without_numbers(test: str) -> str:
-    """Some names contain a port, or a node that was picked at random."""
-    return re.sub(r"(?<=#)\d+|\b\d{5,}\b", "N", test)
+    """Some names contain a port, an epoch, or a node that was picked at random."""
+    return re.sub(r"(?<=#)\d+|(?<=epoch )\d+|\b\d{5,}\b", "N", test)
 
 
 def passed_tests(kind: str, name: str) -> Counter[str]:
@@ -146,7 +148,9 @@ def compare(names: list[str], table: Path | None) -> int:
 def main() -> int:
     """Returns the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("files", nargs="*", help="test files, without .tcl (default: all, and renew the manual's table)")
+    parser.add_argument(
+        "files", nargs="*", help="test files, without .tcl (default: all, and renew the manual's table)"
+    )
     parser.add_argument("--source", type=Path, required=True, help="the source of Valkey 9.1")
     parser.add_argument("--server", type=Path, required=True, help="valkey-server, with valkey-cli beside it")
     parser.add_argument("--rcsim", type=Path, default=ROOT / "target/release/rcsim")

@@ -10,7 +10,7 @@ namespace eval rcsim {
     variable pid_offset 10000000
     variable paused [dict create]
     # The scenario decides these, and CONFIG SET cannot. Tests that need another value are left out, and so fail.
-    variable fixed {cluster-enabled yes cluster-port 0 tls-cluster no bind 127.0.0.1}
+    variable fixed {cluster-enabled yes cluster-port 0 tls-cluster no}
 
     proc send {port args} {
         set client [valkey 127.0.0.1 $port 0 0]

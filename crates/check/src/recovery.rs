@@ -231,7 +231,9 @@ impl Recovery {
             return;
         }
         let is_torn_behind = why == DamageCause::EndsEarlyBeforeOthers && self.without_power.contains(&place);
-        let (reason, known_as) = match self.bases.foreign(place).filter(|_| why == DamageCause::Snapshot) {
+        // A real server takes a snapshot with an unknown signature for malformed commands.
+        let fits_foreign_base = matches!(why, DamageCause::Snapshot | DamageCause::BadFormat);
+        let (reason, known_as) = match self.bases.foreign(place).filter(|_| fits_foreign_base) {
             Some((writer, reader)) => {
                 (format!("{reader} does not read a base that {writer} wrote"), Some(known::FOREIGN_BASE))
             }

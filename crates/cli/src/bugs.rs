@@ -2,6 +2,7 @@
 
 mod by_version;
 mod of_binary;
+mod seen;
 
 use std::fmt::Write;
 
@@ -69,6 +70,7 @@ fn explain(bug: &Bug) -> String {
     line("In 7.0.15:", bug.presence.word());
     if bug.presence != Presence::No {
         line("Versions:", &by_version::versions_with(bug).join(", "));
+        line("Seen on:", &seen::describe(bug));
     }
     line("Cure:", bug.cured);
     line("Upstream:", if bug.upstream.is_empty() { "none is known" } else { bug.upstream });
@@ -115,6 +117,7 @@ fn object(bug: &Bug) -> Value {
         "not-shown": why,
         "story": story(bug),
         "versions": by_version::presence_object(bug),
+        "seen-on": seen::seen_on(bug),
     })
 }
 

@@ -66,7 +66,7 @@ impl Node {
     }
 
     #[cold]
-    fn run_follow_up_turns(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn run_follow_up_turns(&mut self, cx: &mut Context<'_>) {
         if self.is_suspended() {
             return;
         }

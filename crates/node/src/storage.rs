@@ -50,6 +50,18 @@ impl Node {
                 }
                 return;
             }
+            DiskJob::ConfigOnRequest => {
+                let reply = match result {
+                    Ok(()) => {
+                        self.cluster.emit_saved(true, cx);
+                        Reply::ok()
+                    }
+                    Err(failure) => {
+                        Reply::err(format_args!("error saving the cluster node config: {}", failure.error))
+                    }
+                };
+                self.with_server(|server, parts| server.answer_file_saver(reply, parts, cx));
+            }
             DiskJob::AofFsync => return self.data.handle_aof_fsync_result(result),
             DiskJob::AofRewrite => return self.data.note_aof_rewrite_child_exit(result),
             DiskJob::AofWrite { synced } => {
@@ -70,15 +82,9 @@ impl Node {
             DiskJob::Unlink | DiskJob::AofClose => return,
             DiskJob::SnapshotChild => return self.data.note_bgsave_child_exit(result),
             DiskJob::Snapshot => match self.data.finish_foreground_save(result, cx) {
-                Some(SavePurpose::Save(client)) => {
-                    self.with_server(|server, parts| {
-                        server.answer(
-                            client,
-                            if result.is_ok() { Reply::ok() } else { Reply::error("ERR") },
-                            parts,
-                            cx,
-                        )
-                    });
+                Some(SavePurpose::Save) => {
+                    let reply = if result.is_ok() { Reply::ok() } else { Reply::error("ERR") };
+                    self.with_server(|server, parts| server.answer_file_saver(reply, parts, cx));
                 }
                 Some(SavePurpose::Shutdown) => self.finish_shutdown(result.is_ok(), cx),
                 Some(SavePurpose::Flush) | None => {}
@@ -93,6 +99,9 @@ impl Node {
             && !self.has_exited()
         {
             self.finish_turn(flush, cx);
+            if self.server.has_answered_clients() && !self.has_exited() {
+                self.run_follow_up_turns(cx);
+            }
         }
     }
 }

@@ -19,7 +19,7 @@ use crate::differences::{self, Case};
 use crate::threads::map_on_threads;
 
 /// The seeds with which the model may show a binary's result.
-const MODEL_SEEDS: u64 = 200;
+const MODEL_SEEDS: u64 = 50;
 
 /// The arguments of `cargo xtask scenarios`.
 #[derive(Debug, Args)]
@@ -30,7 +30,7 @@ pub(crate) struct ScenariosArguments {
     #[arg(long, value_name = "PATH", required = true)]
     server: Vec<PathBuf>,
     /// The seeds with which a binary may show the model's result
-    #[arg(long, default_value_t = 10)]
+    #[arg(long, default_value_t = 40)]
     seeds: u64,
     /// The number of runs at the same time; by default the number of processors
     #[arg(long)]

@@ -10,6 +10,7 @@ use rcsim_report::table::{Align, table};
 use rcsim_runner::{Bug, Demonstration, Presence};
 use serde_json::{Value, json};
 
+use super::seen;
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
 use crate::{interrupt, library};
@@ -109,11 +110,12 @@ fn object(bug: &Bug, shown: &ShownBugs) -> Value {
         "cured": bug.cured,
         "not-run": scenario_of(bug).err(),
         "versions": presence_object(bug),
+        "seen-on": seen::seen_on(bug),
     })
 }
 
 fn version_table(shown: &ShownBugs) -> String {
-    let head = ["bug"].into_iter().chain(versions()).chain(["cured in", ""]);
+    let head = ["bug"].into_iter().chain(versions()).chain(["cured in", "seen on the real server", ""]);
     let mut rows: Vec<Vec<String>> = vec![head.map(str::to_owned).collect()];
     for bug in weaknesses() {
         let marks = Version::ALL.iter().map(|(version, ..)| {
@@ -121,15 +123,20 @@ fn version_table(shown: &ShownBugs) -> String {
         });
         // What follows a colon is an explanation, which `rcsim bugs ID` has.
         let cured = bug.cured.split_once(':').map_or(bug.cured, |(version, _)| version);
-        rows.push([bug.id].into_iter().chain(marks).chain([cured, bug.title]).map(str::to_owned).collect());
+        let seen = seen::describe(bug);
+        rows.push(
+            [bug.id].into_iter().chain(marks).chain([cured, &seen, bug.title]).map(str::to_owned).collect(),
+        );
     }
     format!(
         "{}\n\n\
          yes: this version has the bug\n\
          partly: it has a part of it; `rcsim bugs ID` says which\n\
          –: it does not have the bug, and no finding is excused by it\n\
-         *: no run shows it here: the bug has no scenario, or this version needs another timing\n",
-        table(&rows, &vec![Align::Left; rows[0].len()]).join("\n")
+         *: no run shows it here: the bug has no scenario, or this version needs another timing\n\
+         model only: none of these servers has shown it: {}\n",
+        table(&rows, &vec![Align::Left; rows[0].len()]).join("\n"),
+        seen::tried()
     )
 }
 

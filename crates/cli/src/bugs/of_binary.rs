@@ -101,7 +101,7 @@ fn prepare(
     Ok((trial, run))
 }
 
-fn has_several_versions(scenario: &Scenario) -> bool {
+pub(super) fn has_several_versions(scenario: &Scenario) -> bool {
     scenario.cluster.nodes.iter().any(|node| node.version.is_some())
         || scenario.timeline.iter().any(|entry| matches!(entry.action, Action::Upgrade { .. }))
 }

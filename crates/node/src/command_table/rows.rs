@@ -378,7 +378,11 @@ pub(super) const COMMANDS: &[Declaration] = &[
     data("rpushx", -3, "write denyoom fast @list", one("RW insert"), Data::rpushx_command),
     data("sadd", -3, "write denyoom fast @set", one("RW insert"), Data::sadd_command),
     session("save", 1, "admin noscript no_async_loading no_multi", |node, client, _, cx| {
-        node.data.save(client, cx)
+        let refusal = node.data.save(cx);
+        if refusal.is_none() {
+            node.server.wait_for_file(client);
+        }
+        refusal
     }),
     data("scan", -2, "readonly @keyspace", NONE, Data::scan_command)
         .tips("nondeterministic_output request_policy:special"),

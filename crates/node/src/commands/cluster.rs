@@ -1,6 +1,6 @@
 //! CLUSTER: the rows of its subcommands, and the handlers that need more than the cluster protocol.
 //!
-//! Rules: DV-23, DV-61. The other handlers are in `cluster/commands`.
+//! Rules: CM-25, DV-23, DV-61. The other handlers are in `cluster/commands`.
 
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{Change, Command, Reply};
@@ -9,6 +9,7 @@ use crate::command_table::key_places::NONE;
 use crate::command_table::{Declaration, data, server, session};
 use crate::context::Context;
 use crate::data::Data;
+use crate::data::disk::DiskJob;
 use crate::input::ConnectionId;
 use crate::node::Node;
 use crate::text::arguments::ReplyResult;
@@ -36,7 +37,7 @@ pub(crate) const SUBCOMMANDS: &[Declaration] = &[
     server("cluster|replicas", 3, "admin stale", run).tips("nondeterministic_output"),
     server("cluster|replicate", 3, "admin stale no_async_loading", run),
     server("cluster|reset", -2, "admin noscript stale", run),
-    server("cluster|saveconfig", 2, "admin stale no_async_loading", run),
+    session("cluster|saveconfig", 2, "admin stale no_async_loading", saveconfig),
     server("cluster|set-config-epoch", 3, "admin stale no_async_loading", run),
     session("cluster|setslot", -4, "admin stale no_async_loading", setslot),
     server("cluster|shards", 2, "stale", run).tips("nondeterministic_output"),
@@ -87,6 +88,22 @@ pub(crate) const LATER: &[(Change, Declaration)] = &[
 /// Hands a subcommand to the cluster protocol.
 fn run(node: &mut Node, command: &Command, cx: &mut Context<'_>) -> ReplyResult {
     node.with_cluster(|cluster, host| cluster.run_command(command, host, cx))
+}
+
+/// CLUSTER SAVECONFIG: blocks the process until nodes.conf is written. The answer of the disk decides the reply (CM-25).
+fn saveconfig(
+    node: &mut Node,
+    connection: ConnectionId,
+    command: &Command,
+    cx: &mut Context<'_>,
+) -> Option<Reply> {
+    if node.server.is_in_exec_or_script() {
+        return Some(run(node, command, cx).unwrap_or_else(|error| error));
+    }
+    let steps = node.cluster.begin_save(true, cx);
+    node.data.send_blocking_disk_request(DiskJob::ConfigOnRequest, steps, cx);
+    node.server.wait_for_file(connection);
+    None
 }
 
 fn migrateslots(node: &mut Node, command: &Command, cx: &mut Context<'_>) -> ReplyResult {

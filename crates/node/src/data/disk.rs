@@ -91,6 +91,8 @@ pub enum DiskStep {
 pub enum DiskJob {
     /// Saving nodes.conf (BS-4).
     Config,
+    /// Saving nodes.conf for CLUSTER SAVECONFIG, which survives a failure (CM-25).
+    ConfigOnRequest,
     /// Saving the ACL file (ACL SAVE).
     Users,
     /// Writing the AOF buffer to the file (AO-5, AO-6).

@@ -2,12 +2,13 @@
 //!
 //! Rules: DV-58, DV-59, DV-61. The texts were compared with a running Valkey 9.1.2.
 
-use rcsim_observe::reason::SlotMark;
+use rcsim_observe::reason::{SlotMark, SlotMigrationFailure};
 use rcsim_protocol::{Change, Command, NodeId, NodeIx, Reply, Slot, SlotSet};
 
 use super::{AskedSlots, Job, JobEnd, MigrationParts, SlotMigrations};
 use crate::cluster::Cluster;
 use crate::context::Context;
+use crate::data::slot_channel::SlotChannel;
 use crate::input::ConnectionId;
 use crate::text::arguments::{ReplyResult, argument_for_error, integer, parse_slot_argument, syntax_error};
 
@@ -74,6 +75,14 @@ impl SlotMigrations {
         if !command.is(2, "establish") {
             if !STEPS.iter().any(|step| command.is(2, step)) {
                 return Some(syntax_error());
+            }
+            // A simulated peer sends these steps as a stream, so this client is no such peer, and its steps are out of turn.
+            if let Some(job) =
+                self.running_jobs(|job| job.channel() == Some(SlotChannel::Accepted(connection))).pop()
+            {
+                let message = "Unexpected state machine transition".to_owned();
+                self.fail_job_with_message(&job, SlotMigrationFailure::ConnectionLost, message, parts, cx);
+                return None;
             }
             let word = argument_for_error(command, 2).to_uppercase();
             let text = format!("CLUSTER SYNCSLOTS {word} should only be used by slot migration clients");

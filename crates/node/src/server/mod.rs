@@ -85,8 +85,8 @@ pub(crate) struct Server {
     users_error: Option<String>,
     /// The contents of the ACL file (`aclfile`).
     acl_file: Vec<u8>,
-    /// The client whose ACL SAVE waits for the disk.
-    acl_saver: Option<ConnectionId>,
+    /// The clients whose ACL SAVE or CLUSTER SAVECONFIG waits for the disk, in the order of their requests.
+    file_savers: Vec<ConnectionId>,
     clients: Clients,
     /// The transaction that EXEC is executing.
     transaction: Option<RunningTransaction>,
@@ -126,7 +126,7 @@ impl Server {
             acl,
             users_error,
             acl_file: Vec::new(),
-            acl_saver: None,
+            file_savers: Vec::new(),
             settings,
             behaviour,
             clock,

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use rcsim_node::{BusInput, ClientInput, ConnectionId, Effect, Input};
+use rcsim_node::{BusInput, ClientInput, ConnectionId, DiskJob, Effect, Input};
 use rcsim_observe::reason::{CloseCause, OpenCause, SlotMark};
 use rcsim_observe::{Event, NodeView};
 use rcsim_protocol::bus::{Body, Header, Message, MessageKind};
@@ -238,7 +238,6 @@ fn bs_6_what_commands_save() {
         ("CLUSTER BUMPEPOCH", None),
         (&forget, Some(false)),
         ("CLUSTER SETSLOT 0 STABLE", Some(false)),
-        ("CLUSTER SAVECONFIG", Some(true)),
         ("CONFIG SET cluster-replica-no-failover yes", Some(false)),
         ("CONFIG SET cluster-replica-no-failover yes", None),
         ("CLUSTER NODES", None),
@@ -254,6 +253,33 @@ fn bs_6_what_commands_save() {
     let mut replica = Bench::formed(3);
     assert_eq!(replica.ask(&format!("CLUSTER REPLICATE {}", IDS[0])), Reply::ok());
     assert_eq!(replica.saved(), Some(false));
+}
+
+#[test]
+fn cm_25_saveconfig_answers_when_the_disk_has_and_survives_an_error() {
+    for (fails, reply) in [
+        (None, "OK"),
+        (Some(DiskJob::ConfigOnRequest), "ERR error saving the cluster node config: No space left on device"),
+    ] {
+        let mut node = Bench::formed(0);
+        assert_eq!((node.try_ask("CLUSTER SAVECONFIG"), node.saved()), (None, Some(true)));
+        node.serve_disk(fails);
+        assert!(node.replies()[0].to_string().ends_with(reply), "{:?}", node.replies());
+        assert!(!node.effects.iter().any(|effect| matches!(effect, Effect::Exit(_))));
+    }
+}
+
+#[test]
+fn cm_25_a_pipelined_command_is_answered_after_a_command_that_waits_for_the_disk() {
+    for command in ["CLUSTER SAVECONFIG", "SAVE"] {
+        let mut node = Bench::formed(0);
+        node.try_ask(command);
+        let request = std::mem::take(&mut node.effects);
+        node.try_ask("ECHO after");
+        node.effects.extend(request);
+        node.serve_disk(None);
+        assert_eq!(node.replies(), [Reply::ok(), Reply::bulk("after")], "{command}");
+    }
 }
 
 #[test]

@@ -41,7 +41,7 @@ fn dv_57_flushdb_empties_one_database_and_flushall_all() {
     let mut node = member(0);
     run(
         &mut node,
-        &["SET bar 0", "COPY bar bar DB 1", "COPY bar b DB 2", "MOVE bar 3", "SELECT 1", "FLUSHDB"],
+        &["SET bar 0", "COPY bar bar DB 1", "COPY bar {bar}2 DB 2", "MOVE bar 3", "SELECT 1", "FLUSHDB"],
     );
     assert_eq!(keys_by_database(&mut node), ["2:1", "3:1"]);
     assert!(node.ask("CLUSTER FLUSHSLOTS").is_error(), "other databases have keys");
@@ -53,7 +53,7 @@ fn dv_57_flushdb_empties_one_database_and_flushall_all() {
 fn dv_57_keys_expire_and_are_evicted_in_a_database_that_nobody_has_selected() {
     let mut node = member(0);
     run(&mut node, &["SELECT 2", "SET bar v PX 50", "SET b v", "SELECT 0", "DBSIZE"]);
-    node.pass(300);
+    node.tick_after(100);
     assert_eq!(keys_by_database(&mut node), ["2:1"]);
     run(&mut node, &["CONFIG SET maxmemory-policy allkeys-lru maxmemory 1"]);
     assert!(keys_by_database(&mut node).is_empty());

@@ -48,7 +48,11 @@ fn replies_are_those_of_a_real_cluster() {
             Some("lone") => &mut lone,
             _ => panic!("nobody plays {who}"),
         };
-        let reply = python(&node.ask(command));
+        let reply = node.try_ask(command).unwrap_or_else(|| {
+            node.serve_disk(None);
+            node.replies().remove(0)
+        });
+        let reply = python(&reply);
         assert_eq!(comparable(who, command, &reply), comparable(who, command, expected), "{line}");
         compared += 1;
     }

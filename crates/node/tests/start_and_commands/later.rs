@@ -178,7 +178,7 @@ fn dv_75_a_client_may_read_keys_without_using_them() {
 fn dv_4_nodes_conf_is_replaced_by_a_synced_new_file_but_in_7_0() {
     for (version, ..) in Version::ALL {
         let mut bench = Bench::formed_as(0, *version);
-        bench.ask("CLUSTER SAVECONFIG");
+        bench.try_ask("CLUSTER SAVECONFIG");
         let steps = bench.effects.iter().find_map(|effect| match effect {
             Effect::Disk(request) => Some(request.steps.as_slice()),
             _ => None,

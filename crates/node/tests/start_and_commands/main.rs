@@ -40,6 +40,7 @@ mod scripts;
 mod serving;
 mod settings;
 mod shutdown;
+mod slot_imports;
 mod snapshots;
 mod support;
 mod synced_files;

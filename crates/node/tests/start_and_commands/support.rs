@@ -308,7 +308,7 @@ impl Bench {
     /// Whether nodes.conf was written by the last input, and if so, whether durably.
     pub(crate) fn saved(&self) -> Option<bool> {
         self.effects.iter().find_map(|effect| match effect {
-            Effect::Disk(DiskRequest { job: DiskJob::Config, steps, .. }) => {
+            Effect::Disk(DiskRequest { job: DiskJob::Config | DiskJob::ConfigOnRequest, steps, .. }) => {
                 Some(steps.iter().any(|step| matches!(step, DiskStep::Fsync { .. })))
             }
             _ => None,

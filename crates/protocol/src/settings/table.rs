@@ -174,7 +174,7 @@ directives! {
     "cluster-slot-migration-write-pause-timeout" =>
         cluster_slot_migration_write_pause_timeout: i64 = "10000", Milliseconds(0, I64), AtRunTime, DataPath,
         "how long the source of a slot migration pauses writes at most (DV-60)" since Redis86 -;
-    "cluster-databases" => cluster_databases: i32 = "1", Count(1, I32), AtStart, DataPath,
+    "cluster-databases" => cluster_databases: i32 = "1", Count(1, I32), AtStart, Live,
         "how many databases a cluster has (DV-57)" since - Valkey90;
     "availability-zone" => availability_zone: String = "", Text, AtRunTime, Live,
         "the zone that the node reports to clients (DV-109)" since - Valkey80;

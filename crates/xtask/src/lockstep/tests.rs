@@ -40,7 +40,7 @@ fn generated_scenarios_are_valid() {
 fn binary_and_model_agree_in_generated_scenarios() {
     for binary in binaries() {
         // In the last seed a replica of Valkey 9.1 starts with a failed master (DV-18).
-        for seed in [2, 6, 261] {
+        for seed in [2, 18, 261] {
             let scenario = parse(&generator::generate_scenario(seed).to_string());
             let transcripts = record_run(&binary, &scenario, seed).expect("the run ends").0;
             let outcomes = compare_all(&*binary, &transcripts, RuleSet::default());

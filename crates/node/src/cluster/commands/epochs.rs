@@ -1,7 +1,6 @@
 //! SET-CONFIG-EPOCH, BUMPEPOCH, SAVECONFIG.
 //!
-//! Rules: CM-23 … CM-25, EP-3. Unlike in Redis, which replies with an error, a disk error in SAVECONFIG ends the
-//! process.
+//! Rules: CM-23 … CM-25, EP-3.
 
 use rcsim_observe::reason::EpochCause;
 use rcsim_protocol::{Command, Epoch, Reply, Rule};
@@ -42,7 +41,8 @@ impl Cluster {
         Ok(Reply::simple(format!("{word} {}", self.config_epoch())))
     }
 
-    /// CLUSTER SAVECONFIG: writes nodes.conf at once, with fsync (CM-25).
+    /// CLUSTER SAVECONFIG in a transaction or a script, which cannot wait for the disk: unlike in Redis, a disk error then
+    /// ends the process (CM-25).
     pub(super) fn saveconfig_command(&mut self, cx: &mut Context<'_>) -> ReplyResult {
         self.save_config(true, cx);
         Ok(Reply::ok())

@@ -3,6 +3,7 @@
 use rcsim_protocol::bus::{Body, Extensions, GossipEntry, Heartbeat, Message, MessageKind};
 use rcsim_protocol::{AddressIx, Card, Epoch, NodeAddress, NodeFlags, NodeId, NodeIx, Offset, Slot};
 
+use crate::cluster::debug::PacketFilter;
 use crate::cluster::fake::{MASTERS, Network, REPLICAS, SIBLING, TIMEOUT_MS, all_members, all_versions, ip};
 
 /// Makes a heartbeat, or its receiver, differ from a quiet cluster.
@@ -42,7 +43,7 @@ const DEVIATIONS: &[Deviation] = &[
         body(message).extensions =
             Some(Box::new(Extensions { shard: id, forgotten, secret: id, names: None }));
     },
-    |message, network, to| network[to].cluster.drop_messages(Some(message.kind())),
+    |message, network, to| network[to].cluster.debug.filter = PacketFilter::Kind(message.kind()),
     |message, network, to| network[to].cluster.view.set_flags(message.header.sender, NodeFlags::PFAIL, true),
     |_, network, to| network[to].cluster.view.set_address(to, AddressIx::BLANK),
 ];

@@ -6,7 +6,6 @@ use rcsim_protocol::{Change, Command, Reply};
 
 use crate::context::Context;
 use crate::data::{Data, DataHost};
-use crate::input::ConnectionId;
 use crate::text::arguments::{ReplyResult, syntax_error};
 
 impl Data {
@@ -75,11 +74,11 @@ impl Data {
     }
 
     /// SAVE: returns `None` if the save has started; the client is answered when it finishes.
-    pub(crate) fn save(&mut self, connection: ConnectionId, cx: &mut Context<'_>) -> Option<Reply> {
+    pub(crate) fn save(&mut self, cx: &mut Context<'_>) -> Option<Reply> {
         if self.persistence.snapshots.child.is_some() {
             return Some(Reply::err("Background save already in progress"));
         }
-        self.start_save_for_client(connection, cx);
+        self.start_save_for_client(cx);
         None
     }
 }

@@ -14,7 +14,6 @@ use crate::data::rdb::{self, Aux, RecordRef, StreamPosition};
 use crate::data::replication::Snapshot;
 use crate::data::{Data, DataHost};
 use crate::effect::Effect;
-use crate::input::ConnectionId;
 
 /// The temporary files of a background save and of a foreground save.
 const TEMPORARY_OF_CHILD: &str = "temp-bgsave.rdb";
@@ -81,7 +80,7 @@ struct Writing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SavePurpose {
     /// This client sent SAVE, and waits for the reply.
-    Save(ConnectionId),
+    Save,
     /// All keys were flushed.
     Flush,
     /// The process is shutting down.
@@ -302,10 +301,10 @@ impl Data {
     }
 
     /// Runs SAVE; the client gets its reply when the disk has answered.
-    pub(in crate::data) fn start_save_for_client(&mut self, connection: ConnectionId, cx: &mut Context<'_>) {
+    pub(in crate::data) fn start_save_for_client(&mut self, cx: &mut Context<'_>) {
         self.persistence.snapshots.begun += 1;
         let bytes = self.serialise_rdb(self.replication_position(), false);
-        self.save_in_foreground(SavePurpose::Save(connection), bytes, cx);
+        self.save_in_foreground(SavePurpose::Save, bytes, cx);
     }
 
     /// Records that all keys were flushed. With save points configured, the RDB file is replaced in the same turn.

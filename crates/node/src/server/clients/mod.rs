@@ -232,6 +232,33 @@ impl Server {
         }
     }
 
+    /// Notes that a client's reply waits for a blocking write of a file. So do the commands that it has pipelined.
+    pub(crate) fn wait_for_file(&mut self, connection: ConnectionId) {
+        self.file_savers.push(connection);
+        if !self.is_in_exec_or_script() {
+            self.clients.block(connection, Blocked::Disk);
+        }
+    }
+
+    /// Answers the client that has waited longest for the write of a file.
+    pub(crate) fn answer_file_saver(
+        &mut self,
+        reply: Reply,
+        parts: &mut LowerParts<'_>,
+        cx: &mut Context<'_>,
+    ) {
+        let connection = self.file_savers.remove(0);
+        self.answer(connection, reply, parts, cx);
+        if self.clients.session(connection).is_some_and(|session| session.blocked == Some(Blocked::Disk)) {
+            self.clients.key_waits.free(connection);
+        }
+    }
+
+    /// Whether a client has got its reply, and its further commands have not run yet.
+    pub(crate) fn has_answered_clients(&self) -> bool {
+        self.clients.key_waits.has_unblocked()
+    }
+
     /// Whether any client is blocked (on replicas, keys or a pause), or must be resumed or closed at the end of the
     /// turn.
     pub(crate) fn has_waiting_clients(&self) -> bool {

@@ -92,6 +92,8 @@ pub(crate) enum Blocked {
     ForAcks(AckWait),
     /// The client's MIGRATE waits for the target, and blocks the whole process (MG-1).
     Migrating,
+    /// The client's command writes a file, and blocks the whole process.
+    Disk,
     /// The client's script is still running (CM-32).
     Script,
     /// The client is blocked on keys, as in BLPOP.

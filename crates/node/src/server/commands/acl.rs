@@ -84,7 +84,7 @@ impl Server {
             return Some(no_acl_file_error(self.version()));
         }
         let steps = atomic_replace_steps(&self.settings.aclfile, &self.acl.file_text());
-        self.acl_saver = Some(connection);
+        self.wait_for_file(connection);
         data.send_blocking_disk_request(DiskJob::Users, steps, cx);
         None
     }
@@ -256,9 +256,8 @@ impl Server {
         if is_saved {
             self.acl_file = self.acl.file_text().into_bytes();
         }
-        if let Some(connection) = self.acl_saver.take() {
-            let failed = "There was an error trying to save the ACLs. Please check the server logs for more information";
-            self.answer(connection, if is_saved { Reply::ok() } else { Reply::err(failed) }, parts, cx);
-        }
+        let failed =
+            "There was an error trying to save the ACLs. Please check the server logs for more information";
+        self.answer_file_saver(if is_saved { Reply::ok() } else { Reply::err(failed) }, parts, cx);
     }
 }

@@ -9,8 +9,8 @@ use crate::version::release::releases;
 
 stored! {
     LATER:
-    "cluster-slot-stats-enabled" = "no", Choice["no", "yes", "cpu", "net", "mem"] by slot_counters, AtRunTime, DataPath,
-        "count processor time, traffic and memory for each slot (DV-30)" since Redis86 Valkey80;
+    "cluster-slot-stats-enabled" = "no", Choice["no", "yes", "cpu", "net", "mem"] by slot_counters, AtRunTime, Live,
+        "count processor time and traffic for each slot; simulated for Valkey only (DV-30)" since Redis86 Valkey80;
     "cluster-slot-migration-max-archived-tasks" = "32", Count(1, I32), AtRunTime, DataPath,
         "how many finished slot migrations are remembered" since Redis86 - (hidden);
     "cluster-slot-migration-sync-buffer-drain-timeout" = "60000", Milliseconds(0, I64), AtRunTime, DataPath,

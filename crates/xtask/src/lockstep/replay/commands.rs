@@ -64,7 +64,10 @@ impl Replay<'_> {
             return self.step(now_ms, Step::Settings(&settings));
         }
         let own_reply = self.act(now_ms, |model, cx| model.run_command(command, cx))?;
-        // The disk decides the reply to SAVECONFIG.
+        // The disk decides the reply to SAVECONFIG, and a write that fails is not followed by its fsync.
+        if command.is(1, "saveconfig") && reply.is_some_and(Reply::is_error) {
+            self.saves.last_mut().into_iter().for_each(|save| save.is_synced = false);
+        }
         let reply = reply.filter(|_| !command.is(1, "saveconfig"));
         let lines = |reply: Option<&Reply>| text::reply_lines(command, reply?);
         let (Some(model), Some(server)) = (lines(own_reply.as_ref()), lines(reply)) else { return Ok(()) };
