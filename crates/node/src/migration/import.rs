@@ -202,7 +202,7 @@ impl SlotMigrations {
         data.end_import(job.name);
         let has_succeeded = value("state").is_some_and(|index| command.is(index, "success"));
         if let Some(entry) = self.find_running_job(watched) {
-            entry.message = value("message").map(|index| text(command, index).into()).unwrap_or_default();
+            entry.message = value("message").map(|index| text(command, index)).unwrap_or_default();
         }
         let stage = if has_succeeded { JobStage::Succeeded } else { JobStage::Failed };
         self.set_job_stage(job.name, stage, cx);
