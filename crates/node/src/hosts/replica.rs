@@ -54,6 +54,9 @@ impl ReplicaHost for ReplicaHostParts<'_> {
     #[inline]
     fn count_command(&mut self, command: &Command) {
         self.server.count_replicated_command(command);
+        if self.server.counts_slot_usage() {
+            self.cluster.add_slot_usage(self.server.take_slot_usage());
+        }
     }
 
     fn apply_cluster_command(&mut self, command: &Command, data: &mut Data, cx: &mut Context<'_>) {

@@ -83,8 +83,9 @@ impl Server {
         std::mem::take(&mut self.slot_traffic.finished)
     }
 
-    /// Counts the request of a command that MULTI queues.
-    pub(super) fn count_queued_for_slot(&mut self, declaration: &Declaration, command: &Command) {
+    /// Counts the request of a command that MULTI queues, or that comes from the master.
+    #[inline]
+    pub(super) fn count_request_for_slot(&mut self, declaration: &Declaration, command: &Command) {
         if let Some(slot) = self.counts_slot_usage().then(|| slot_of(declaration, command)).flatten() {
             let usage = SlotUsage { bytes_in: command.resp_len(), ..SlotUsage::default() };
             self.slot_traffic.finished.push((slot, usage));

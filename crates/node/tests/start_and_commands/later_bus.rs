@@ -8,6 +8,7 @@ use rcsim_observe::Event;
 use rcsim_protocol::bus::{Body, Extensions, Header, Heartbeat, Message};
 use rcsim_protocol::{Epoch, NodeFlags, NodeId, Reply, Slot, SlotSet, Version};
 
+use super::following::{from_master, stream};
 use crate::commands::plain_header;
 use crate::support::{Bench, IDS, LOCALHOST};
 
@@ -293,6 +294,16 @@ fn dv_30_slot_stats_of_valkey_counts_the_bytes_of_a_slot_until_its_owner_changes
     node.ask("CLUSTER DELSLOTS 5061");
     node.ask("CLUSTER ADDSLOTS 5061");
     assert_eq!(bytes(&mut node), "0 0");
+}
+
+#[test]
+fn dv_30_a_replica_counts_the_commands_of_its_master_for_their_slot() {
+    let mut replica = Bench::formed_as(5, Version::Valkey91);
+    replica.ask("CONFIG SET cluster-slot-stats-enabled yes");
+    from_master(&mut replica, stream(&["SET foo v"]));
+    let stats = replica.ask("CLUSTER SLOT-STATS SLOTSRANGE 12182 12182").to_string();
+    let numbers = stats.split(|letter: char| !letter.is_ascii_digit()).filter(|word| !word.is_empty());
+    assert_eq!(numbers.collect::<Vec<_>>(), ["12182", "1", "0", "29", "0"], "{stats}");
 }
 
 #[test]

@@ -263,10 +263,11 @@ impl Server {
         }
     }
 
-    /// Counts a command from the master's replication stream in `commandstats`.
+    /// Counts a command from the master's replication stream in `commandstats` and for its slot.
     pub(crate) fn count_replicated_command(&mut self, command: &Command) {
         if let Ok(declaration) = CommandTable::of(self.version()).look_up_name(command) {
             self.stats.count_call(declaration.name, false);
+            self.count_request_for_slot(declaration, command);
         }
     }
 }

@@ -113,7 +113,7 @@ impl Server {
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        self.count_queued_for_slot(declaration, &command);
+        self.count_request_for_slot(declaration, &command);
         let watched = self.clients.session(connection).map(|session| session.watched.as_slice());
         let is_vain = watched.is_some_and(|watched| self.has_watched_key_changed(watched, parts.data));
         if let Some(transaction) = self.transaction_mut(connection)
