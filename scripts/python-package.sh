@@ -17,7 +17,7 @@ python3 -m venv "$place/tools"
 python3 -m venv "$place/user"
 export PATH="$place/tools/bin:$PATH" PIP_DISABLE_PIP_VERSION_CHECK=1
 export CARGO_TARGET_DIR="$root/target"
-pip install --quiet 'maturin==1.*' 'mypy==2.*' 'ruff==0.17.*' pytest
+pip install --quiet 'maturin==1.*' 'mypy==2.*' 'ruff==0.17.*' pytest hypothesis
 
 cd packages/python
 # The linter reads every Python file of the repository.
@@ -39,7 +39,7 @@ maturin sdist --out "$root/target/wheels" >"$place/sdist.txt" 2>&1 || { cat "$pl
 cp -r tests "$place/tests"
 cp "$root"/tests/compatibility/test_*.py "$place/tests"
 cd "$place"
-user/bin/pip install --quiet "$(echo "$root"/target/wheels/rcsim-*.whl)[pytest]" pytest-xdist redis valkey
+user/bin/pip install --quiet "$(echo "$root"/target/wheels/rcsim-*.whl)[pytest,hypothesis]" pytest-xdist redis valkey
 user/bin/pytest tests "$@"
 
 # A source distribution can lack a file that the repository has. Its lock file has more packages than it needs, which

@@ -3,14 +3,15 @@
 //   npm run build                                        for this machine
 //   npm run build -- --target aarch64-apple-darwin       for another target of rustup's
 //
-// RCSIM_PROFILE names the Cargo profile (default: release).
+// RCSIM_PROFILE names the Cargo profile (default: release). RCSIM_BINARY names a binary to pack instead of
+// building one; then Rust is not needed.
 //
 // Each run fills one folder of `binaries`, named `<platform>-<arch>` as node names them. For a package with several
 // platforms, build on each of them, and bring the folders together before `npm publish`.
 
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readFileSync, rmSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const here = dirname(fileURLToPath(import.meta.url));
@@ -51,10 +52,10 @@ function checkVersion() {
 checkVersion();
 const at = process.argv.indexOf("--target");
 const target = at > 0 ? process.argv[at + 1] : undefined;
-const binary = buildBinary(target);
+const binary = process.env.RCSIM_BINARY || buildBinary(target);
 const folder = join(here, "binaries", target ? folderOf(target) : `${process.platform}-${process.arch}`);
 mkdirSync(folder, { recursive: true });
-copyFileSync(binary, join(folder, basename(binary)));
+copyFileSync(binary, join(folder, binary.endsWith(".exe") ? "rcsim.exe" : "rcsim"));
 for (const licence of ["LICENSE-MIT", "LICENSE-APACHE"]) {
   copyFileSync(join(root, licence), join(here, licence));
 }

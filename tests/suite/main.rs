@@ -70,6 +70,7 @@ mod linearizability;
 mod long;
 mod long_scripts;
 mod move_walk;
+mod operations;
 mod operator;
 mod outline;
 mod outside;

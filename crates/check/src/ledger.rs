@@ -19,6 +19,7 @@
 mod cause;
 mod key_writes;
 mod place_history;
+mod real_writes;
 mod removals;
 mod slot_migrations;
 mod unserved;
@@ -40,6 +41,7 @@ use crate::facts::claims::Claims;
 use cause::MissingWrite;
 use key_writes::{KeyWrites, Owner};
 use place_history::PlaceHistories;
+use real_writes::RealWrites;
 use unserved::Unserved;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -92,6 +94,7 @@ pub struct WriteLedger {
     has_real_members: bool,
     /// A server binary has evicted keys that no event names, so a missing key proves nothing any more.
     has_missed_eviction: bool,
+    real: RealWrites,
 }
 
 impl WriteLedger {
@@ -126,6 +129,7 @@ impl WriteLedger {
                 self.claims.look_at(place, world);
             }
         }
+        self.real.note_deletion(record, world);
         match record.event {
             Event::KeyEvicted { ref key } => _ = self.evicted.insert(Arc::clone(key), record.at_ns),
             Event::Promoted { .. }
@@ -135,6 +139,7 @@ impl WriteLedger {
             | Event::ConfigEpochChanged { cause: EpochCause::Collision, .. }
             | Event::Reconfigured { was_master: true, .. } => {
                 self.look_at_all(operations, world);
+                self.look_at_real_writes(world);
             }
             Event::SlotsMoved { cause: BindCause::Command | BindCause::Migration, ref slots, .. } => {
                 self.take_in(operations);

@@ -19,17 +19,17 @@ pub(crate) const fn fault_doc(kind: ActionKind) -> FaultDoc {
         ActionKind::Crash => (
             "The process dies as by kill -9: its connections are reset, what it wrote survives.",
             r#"{ "at": "20s", "crash": "n1" }"#,
-            "`restart`; otherwise the node stays dead",
+            "`for`, or `restart`; otherwise the node stays dead",
         ),
         ActionKind::PowerOff => (
             "The host loses power: it does not respond, and data that was not synced is lost.",
             r#"{ "at": "20s", "power-off": "replica-of:n1" }"#,
-            "`restart`; otherwise the host stays off",
+            "`for`, or `restart`; otherwise the host stays off",
         ),
         ActionKind::Stop => (
             "SIGTERM: the process waits for its replicas, writes what it has to, and ends; after `grace` it is killed.",
             r#"{ "at": "20s", "stop": "all", "grace": "10s" }"#,
-            "`restart`; otherwise the node stays down",
+            "`for`, or `restart`; otherwise the node stays down",
         ),
         ActionKind::Restart => (
             "The process starts again, with the disk it left or an empty one, at its old address or a new one.",

@@ -33,6 +33,8 @@ crash n1       also: stop, power-off, pause, resume, restart
 redis-cli -h n4 CLUSTER FAILOVER   an operator types this inside the simulation
 partition n1   n1 on one side, everybody else on the other; heal ends it
 { \"slow\": { \"node\": \"n2\", \"loop\": \"80ms\" } }   whatever a timeline may have
+failover n4    also: rollout, reboot n1, reshard n1 n2 100, move-slot 5061 n2, lose-reply INCR
+story          what has happened, with the connections, errors and lost writes of real clients
 reset          a new cluster, as at the start
 q              end";
 
@@ -59,8 +61,10 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
     }
     let mut ports_file = PortsFile::new(arguments.ports_file.as_deref())?;
     let mut pace = Pace::times(arguments.speed);
-    if let Some(date) = arguments.date {
-        pace = pace.with_real_date(date == StartDate::Real);
+    match arguments.date {
+        Some(StartDate::Machine) => pace = pace.with_machine_date(),
+        Some(date) => pace = pace.with_real_date(date == StartDate::Real),
+        None => {}
     }
     let message = |error: rcsim_gateway::GatewayError| CommandError::Message(error.to_string());
     let first = SocketAddr::new(arguments.bind, arguments.port);
@@ -101,6 +105,13 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
         }
         let news = gateway.take_records();
         print_new(news, gateway.simulation(), &mut printed, terminal.level, &mut output);
+    }
+    if let Some(first) = gateway.lost_writes().unwrap_or_default().first() {
+        let key = String::from_utf8_lossy(&first.key);
+        output.note(format!(
+            "real clients have lost acknowledged writes; the first is {} {key}: {}",
+            first.command, first.why
+        ));
     }
     let verdict = gravest.max(judge(gateway.into_simulation(), &mut output));
     output.finish();
@@ -170,6 +181,7 @@ fn execute_line(line: &str, gateway: &mut Gateway, output: &mut Output) {
     match line.trim() {
         "" => {}
         "?" | "help" => output.result(format!("{HELP}\n")),
+        "story" => output.result(gateway.story().into_iter().map(|line| format!("{line}\n")).collect()),
         "reset" => match gateway.obstacle_to_reset() {
             Some(obstacle) => output.error(obstacle.to_owned()),
             None => gateway.reset(),

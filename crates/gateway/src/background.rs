@@ -12,7 +12,7 @@ use rcsim_protocol::resp::ReplyDecoder;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Distribution, Scenario, Span};
 
-use crate::{Gateway, GatewayError, OrderError, Pace};
+use crate::{Gateway, GatewayError, LostWrite, OrderError, Pace};
 
 /// The one-way latency between the nodes of the default cluster. Its clients are on this machine, and find a write on a
 /// replica as soon as if the servers were there, too.
@@ -34,8 +34,11 @@ pub struct BackgroundGateway {
     order_port: SocketAddr,
     is_stopped: Arc<AtomicBool>,
     /// `None` once it has ended.
-    thread: Option<JoinHandle<Result<Simulation, GatewayError>>>,
+    thread: Option<JoinHandle<Result<Ended, GatewayError>>>,
 }
+
+/// The cluster after its gateway has ended, and the story of its real clients.
+type Ended = (Simulation, Vec<String>);
 
 impl Gateway {
     /// Starts [`default_cluster`] in the background, at free ports.
@@ -84,7 +87,8 @@ impl Gateway {
             while !stop.load(Ordering::Relaxed) {
                 self.turn()?;
             }
-            Ok(self.into_simulation())
+            let story = self.story();
+            Ok((self.into_simulation(), story))
         });
         let thread = thread.expect("the operating system starts a thread");
         Ok(BackgroundGateway { nodes, order_port, is_stopped, thread: Some(thread) })
@@ -134,6 +138,17 @@ impl BackgroundGateway {
         }
     }
 
+    /// The writes that clients saw acknowledged and that are gone: see [`Gateway::lost_writes`].
+    ///
+    /// # Errors
+    /// [`OrderError::Refused`] if rcsim cannot tell.
+    pub fn lost_writes(&self) -> Result<Vec<LostWrite>, OrderError> {
+        let json: Vec<serde_json::Value> =
+            serde_json::from_str(&self.order("lost-writes")?).map_err(io::Error::from)?;
+        let lost: Option<Vec<LostWrite>> = json.iter().map(LostWrite::from_json).collect();
+        Ok(lost.ok_or(io::Error::from(io::ErrorKind::InvalidData))?)
+    }
+
     /// Ends the gateway and returns the cluster, to judge it or to look at its events.
     ///
     /// # Errors
@@ -143,10 +158,10 @@ impl BackgroundGateway {
     /// If the thread of the gateway has panicked.
     pub fn stop(mut self) -> Result<Simulation, GatewayError> {
         let ended = self.end().expect("it runs until now");
-        ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic)).map(|(simulation, _)| simulation)
     }
 
-    fn end(&mut self) -> Option<std::thread::Result<Result<Simulation, GatewayError>>> {
+    fn end(&mut self) -> Option<std::thread::Result<Result<Ended, GatewayError>>> {
         self.is_stopped.store(true, Ordering::Relaxed);
         // The connection wakes the thread, which may sleep until a socket is ready.
         let _wake = TcpStream::connect(self.order_port);
@@ -162,7 +177,10 @@ impl fmt::Debug for BackgroundGateway {
 
 impl Drop for BackgroundGateway {
     fn drop(&mut self) {
-        if let Some(Ok(Ok(simulation))) = self.end() {
+        if let Some(Ok(Ok((simulation, story)))) = self.end() {
+            if std::thread::panicking() && !story.is_empty() {
+                eprintln!("the cluster and its real clients:\n{}", story.join("\n"));
+            }
             // During a panic it prints its report as it is dropped.
             drop(simulation.reporting_panics(true));
         }

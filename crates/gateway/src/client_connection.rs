@@ -187,6 +187,11 @@ impl ClientConnection {
         !self.is_open || self.unanswered > 0 || self.is_syncing
     }
 
+    /// The number of replies that the client still expects.
+    pub(crate) fn expected_replies(&self) -> usize {
+        self.unanswered
+    }
+
     /// Reads and decodes available input; `buffer` is lent.
     pub(crate) fn read(&mut self, buffer: &mut Vec<u8>) {
         buffer.resize(READ_SIZE, 0);

@@ -137,6 +137,13 @@ impl GatewayClients {
         closed
     }
 
+    /// Closes the client's socket of a simulated connection, once the replies so far are sent.
+    pub(crate) fn disconnect_from_node(&mut self, connection: u32) {
+        if let Some(token) = self.tokens.remove(&connection) {
+            self.change(token, ClientConnection::disconnect_from_node);
+        }
+    }
+
     /// The nodes are gone: closes all connections to them once their replies are sent. Those to the order port stay.
     pub(crate) fn disconnect_from_nodes(&mut self) {
         for token in std::mem::take(&mut self.tokens).into_values() {

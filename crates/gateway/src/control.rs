@@ -4,47 +4,205 @@ use std::net::SocketAddr;
 
 use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{ActionSubject, Place, Process, WorldView};
-use rcsim_scenario::{Action, Span, Vocabulary, typed_entry};
+use rcsim_protocol::Reply;
+use rcsim_scenario::{Action, Addition, Address, Span, Target, Vocabulary, When, typed_entry};
 use serde_json::{Value, json};
 
 use crate::Gateway;
+use crate::command_faults::CommandFault;
 use crate::gateway::CLIENTS_NAME;
+use crate::lost_writes::LostWrite;
+use crate::order::{Goal, Order};
 
 /// With time on demand, each `RCSIM` order that changes the cluster advances time by this much, so that connections
 /// to a dead node are closed before the next command.
 const TIME_PER_ORDER: Span = Span::from_millis(100);
+/// The virtual time that an order may take whose reply waits for its end.
+const END_LIMIT: Span = Span::from_secs(600);
+
+/// An order that has begun.
+#[derive(Default)]
+pub(crate) struct Started {
+    /// Set if it changed nothing.
+    remark: Option<String>,
+    /// What its reply waits for, and how long at most.
+    goal: Option<(Goal, Span)>,
+}
+
+impl Started {
+    pub(crate) fn with_remark(remark: String) -> Started {
+        Started { remark: Some(remark), goal: None }
+    }
+
+    pub(crate) fn until(goal: Goal, limit: Span) -> Started {
+        Started { remark: None, goal: Some((goal, limit)) }
+    }
+
+    /// The reply waits for the end of an entry, whose program must exit with `status`.
+    pub(crate) fn until_end_of(id: String, status: i32) -> Started {
+        Started::until(Goal::End { id, status, wants_output: false }, END_LIMIT)
+    }
+}
 
 impl Gateway {
     /// Applies an action to the cluster now: `crash n1`, or a timeline entry without its time, as JSON. Returns a
-    /// remark if the action changed nothing, for example because the node was down already.
+    /// remark if the action changed nothing, for example because the node was down already. An action that takes time
+    /// has only begun.
     ///
     /// # Errors
     /// A one-line description of what is wrong with the action.
     pub fn act(&mut self, line: &str) -> Result<Option<String>, String> {
-        let entry = typed_entry(line)?.ok_or_else(|| format!("there is nothing like \"{}\"", line.trim()))?;
+        self.start_order(line).map(|started| started.remark)
+    }
+
+    /// What has happened to the cluster and to its real clients since the last reset, in sentences.
+    pub fn story(&mut self) -> Vec<String> {
+        let of_clients = self.lost_write_lines().into_iter().chain(self.client_log.lines()).collect();
+        self.story.lines(&self.simulation, of_clients)
+    }
+
+    /// Executes the order of a client. `None` if its reply has to wait for virtual time.
+    pub(crate) fn obey(&mut self, token: usize, order: Order) -> Option<Reply> {
+        let (goal, limit) = match order {
+            Order::Advance(span) => (None, span),
+            Order::Until(goal, limit) => (Some(goal), limit),
+            Order::Time => return Some(Reply::Integer(self.simulation.now().as_millis() as i64)),
+            Order::Nodes => return Some(Reply::bulk(self.description())),
+            Order::Story => return Some(Reply::Array(self.story().into_iter().map(Reply::simple).collect())),
+            Order::Events => return Some(self.story.events(&self.simulation)),
+            Order::LostWrites => {
+                let json =
+                    self.lost_writes().map(|lost| lost.iter().map(LostWrite::to_json).collect::<Value>());
+                return Some(json.map_or_else(Reply::err, |json| Reply::bulk(json.to_string())));
+            }
+            Order::Reset => {
+                let refusal = self.obstacle_to_reset().map(Reply::err);
+                return refusal.or_else(|| {
+                    self.reset();
+                    Some(Reply::ok())
+                });
+            }
+            Order::Do(line) => match self.start_order(&line) {
+                Ok(Started { goal: Some((goal, limit)), .. }) => (Some(goal), limit),
+                Ok(Started { remark: Some(remark), .. }) => {
+                    return Some(Reply::simple(format!("OK, but {remark}")));
+                }
+                Ok(_) => return Some(Reply::ok()),
+                Err(why) => return Some(Reply::err(format_args!("{why}. Try RCSIM HELP."))),
+            },
+        };
+        self.timed_orders.add(token, goal, limit, self.simulation.now());
+        None
+    }
+
+    fn start_order(&mut self, line: &str) -> Result<Started, String> {
+        let words: Vec<&str> = line.split_ascii_whitespace().collect();
+        let started = match self.start_operation(&words) {
+            Some(started) => started?,
+            None => {
+                let entry = entry_of(line, &words)?;
+                if let Some(fault) = CommandFault::of(&entry)? {
+                    fault
+                        .entry_for(&self.listeners[0].node)
+                        .map(|entry| self.read_entry(entry))
+                        .transpose()?;
+                    self.command_faults.add(fault);
+                    return Ok(Started::default());
+                }
+                self.add_entry(entry)?
+            }
+        };
+        if self.pace.is_on_demand() {
+            self.simulation.run_for(TIME_PER_ORDER);
+        }
+        Ok(started)
+    }
+
+    /// Reads a timeline entry, and checks that it is possible here.
+    pub(crate) fn read_entry(&self, entry: Value) -> Result<Addition, String> {
         let vocabulary =
             Vocabulary { real_servers: self.real_servers.is_some(), ..rcsim_runner::vocabulary() };
-        let entry = self.scenario.entry_at(self.simulation.now(), entry, &vocabulary)?;
-        self.simulation.check_real_servers_of(&entry.action)?;
-        if matches!(entry.action, Action::Check(_)) {
-            return Err("a check reports to the verdict of a scenario, which does not exist here; send the command to a node instead".to_owned());
+        let is_rollout = entry.get("rollout").is_some();
+        let addition = self.scenario.addition_at(self.simulation.now(), entry, &vocabulary)?;
+        for action in addition.entries.iter().map(|entry| &entry.action) {
+            self.simulation.check_real_servers_of(action)?;
+            match action {
+                Action::Check(_) if !is_rollout => {
+                    return Err("a check reports to the verdict of a scenario, which does not exist here; send the command to a node instead".to_owned());
+                }
+                Action::Restart { address: Address::New, .. }
+                | Action::Upgrade { address: Address::New, .. }
+                    if is_rollout =>
+                {
+                    return Err(
+                        "real clients cannot reach nodes at new addresses; leave out \"address\"".to_owned()
+                    );
+                }
+                _ if action.program().is_some_and(|program| program.terminal == CLIENTS_NAME) => {
+                    return Err(format!("\"{CLIENTS_NAME}\" are the real clients; no program can run there"));
+                }
+                _ => {}
+            }
         }
-        if entry.action.program().is_some_and(|program| program.terminal == CLIENTS_NAME) {
-            return Err(format!("\"{CLIENTS_NAME}\" are the real clients; no program can run there"));
+        Ok(addition)
+    }
+
+    /// Adds a timeline entry, which acts now unless it has a `when`.
+    pub(crate) fn add_entry(&mut self, mut entry: Value) -> Result<Started, String> {
+        let first_reading = self.read_entry(entry.clone())?;
+        let first = &first_reading.entries[0];
+        if entry.get("id").is_none() {
+            let word = if entry.get("rollout").is_some() { "rollout" } else { first.action.kind().word() };
+            entry["id"] = self.simulation.next_entry_id(word).into();
         }
+        if entry["order"] == "replicas-first" {
+            (entry["rollout"], entry["order"]) =
+                (self.replicas_first(&first_reading).into(), "listed".into());
+        }
+        let addition = self.read_entry(entry)?;
+        let (id, acts_now) = (addition.entries[0].id.clone(), matches!(first.when, When::At(_)));
+        let exit = first.action.program().and_then(|program| program.exit).filter(|_| acts_now);
         // Earlier warnings are not about this action.
         if let Some(servers) = &mut self.real_servers {
             servers.collect_warnings(&mut self.simulation);
         }
         let before = self.processes();
         self.timed_orders.note_fault(&self.simulation);
-        self.simulation.act(entry.action);
+        self.simulation.add_entries(addition)?;
         let warnings = self.simulation.take_real_server_warnings();
-        let remark = if warnings.is_empty() { self.remark(&before) } else { Some(warnings.join("; ")) };
-        if self.pace.is_on_demand() {
-            self.simulation.run_for(TIME_PER_ORDER);
+        Ok(match exit {
+            Some(status) => Started::until_end_of(id, status.into()),
+            None if !warnings.is_empty() => Started::with_remark(warnings.join("; ")),
+            None if acts_now && first_reading.entries.len() == 1 => {
+                Started { remark: self.remark(&before), goal: None }
+            }
+            None => Started::default(),
+        })
+    }
+
+    /// Adds the entry of a fault that a client's command has triggered.
+    pub(crate) fn add_triggered_entry(&mut self, entry: Value) {
+        if let Err(why) = self.add_entry(entry) {
+            let (now_ns, what) =
+                (self.simulation.now().as_nanos(), "trigger a fault that is not possible".to_owned());
+            self.client_log.add_line(crate::client_log::client_line(
+                now_ns,
+                rcsim_report::Symbol::Down,
+                what,
+                why,
+            ));
         }
-        Ok(remark)
+    }
+
+    /// The nodes of a rollout with the present masters last. The scenario only knows the roles at time 0.
+    fn replicas_first(&self, rollout: &Addition) -> Vec<String> {
+        let stopped = rollout.entries.iter().filter_map(|entry| match &entry.action {
+            Action::Stop { who: Target::Node(name), .. } => Some(name.clone()),
+            _ => None,
+        });
+        let (mut names, nodes) = (stopped.collect::<Vec<_>>(), self.simulation.nodes());
+        names.sort_by_key(|name| nodes.iter().any(|node| node.name == *name && node.role == "master"));
+        names
     }
 
     /// The process state of each node.
@@ -94,6 +252,25 @@ impl Gateway {
                 servers.map(|(node, server)| describe(&node, server.address)).collect();
         }
         description.to_string()
+    }
+}
+
+/// The timeline entry that an order stands for.
+fn entry_of(line: &str, words: &[&str]) -> Result<Value, String> {
+    let json: Option<Value> = serde_json::from_str(line).ok();
+    // Orders may wait for something, which other typed entries may not.
+    if let Some(entry) = json.filter(|entry| entry.get("when").is_some()) {
+        return Ok(entry);
+    }
+    match (words.first().map(|word| word.to_ascii_lowercase()).as_deref(), words.get(1..).unwrap_or_default())
+    {
+        (Some("rollout"), []) => Ok(json!({ "rollout": "all" })),
+        (Some("rollout"), [order]) => Ok(json!({ "rollout": "all", "order": order })),
+        (Some("lose-reply"), [command]) => Ok(json!({ "when": { "command": command }, "lose-reply": true })),
+        (Some("lose-reply"), [command, key]) => {
+            Ok(json!({ "when": { "command": command, "key": key }, "lose-reply": true }))
+        }
+        _ => typed_entry(line)?.ok_or_else(|| format!("there is nothing like \"{}\"", line.trim())),
     }
 }
 

@@ -7,14 +7,16 @@ use mio::{Events, Poll, Token};
 use rcsim::{ExternalClient, Received, Simulation};
 use rcsim_observe::{Place, Process, Record, WorldView};
 use rcsim_protocol::{Command, Reply};
-use rcsim_scenario::{Action, CommandLine, Entry, Scenario, Span, State, When};
+use rcsim_scenario::{Scenario, Span};
 
 use crate::GatewayError;
 use crate::client_connection::{ClientConnection, ClientRequest, ReplicaClient};
+use crate::client_log::ClientLog;
 use crate::clients::GatewayClients;
+use crate::command_faults::{CommandFaults, Triggered};
 use crate::node_listener::{DEFAULT_IP, NodeListener, with_listener_addresses};
-use crate::order::Order;
 use crate::order_port;
+use crate::origin::{is_ready, run_until_ready, start, with_client_terminal};
 use crate::pace::Pace;
 use crate::real_servers::{RealServerSockets, address_of_replica};
 use crate::story::Story;
@@ -22,13 +24,6 @@ use crate::timed_orders::TimedOrders;
 
 /// The name by which partitions and cuts refer to all real clients together.
 pub(crate) const CLIENTS_NAME: &str = "guests";
-/// The one-way latency between real clients and nodes, which are on the same machine.
-const CLIENT_LATENCY: Span = Span::from_micros(5);
-
-/// With time on demand, and after a reset, how much virtual time passes at most until the cluster is up, and how often
-/// that is checked.
-const READY_LIMIT: Span = Span::from_secs(60);
-const READY_INTERVAL: Span = Span::from_millis(100);
 /// Simulated events between two looks at the real clock.
 const STEPS_PER_CLOCK: u32 = 32;
 
@@ -39,7 +34,9 @@ pub struct Gateway {
     /// What the cluster is made of, at the start and after a reset.
     origin: (Scenario, u64),
     pub(crate) simulation: Simulation,
-    story: Story,
+    pub(crate) story: Story,
+    pub(crate) client_log: ClientLog,
+    pub(crate) command_faults: CommandFaults,
     /// The run that ended with the last reset.
     ended: Option<Simulation>,
     external_client: ExternalClient,
@@ -97,6 +94,8 @@ impl Gateway {
             origin,
             simulation,
             story: Story::default(),
+            client_log: ClientLog::default(),
+            command_faults: CommandFaults::default(),
             ended: None,
             external_client,
             pace,
@@ -192,6 +191,9 @@ impl Gateway {
     /// The operating system cannot poll the sockets.
     pub fn turn(&mut self) -> Result<(), GatewayError> {
         self.poll_sockets()?;
+        if let Some(unix_ms) = self.pace.key_clock_ms() {
+            self.simulation.set_key_clock(unix_ms);
+        }
         self.catch_up();
         self.accept_clients()?;
         self.clients.activate_watched();
@@ -215,6 +217,7 @@ impl Gateway {
         for connection in self.clients.flush(|it, bytes| simulation.note_unsent_to_client(client, it, bytes))
         {
             self.simulation.close_connection(self.external_client, connection);
+            self.command_faults.forget_connection(connection);
         }
         Ok(())
     }
@@ -241,7 +244,7 @@ impl Gateway {
         }
         run_until_ready(&self.origin.0, &mut simulation);
         self.pace.jump_to(simulation.now().as_nanos());
-        self.story = Story::default();
+        (self.story, self.client_log, self.command_faults) = Default::default();
         self.external_client = external_client;
         self.ended = Some(std::mem::replace(&mut self.simulation, simulation));
     }
@@ -284,6 +287,7 @@ impl Gateway {
             while let Some(socket) = listener.accept_client() {
                 // The last listener has no node behind it, so its clients get no simulated connection.
                 let connection = self.simulation.open(self.external_client, &listener.node).ok();
+                connection.into_iter().for_each(|it| self.client_log.add_connection(it, &listener.node));
                 self.clients.add(socket, connection, self.poll.registry()).map_err(GatewayError::Poll)?;
             }
         }
@@ -304,43 +308,17 @@ impl Gateway {
     fn handle_requests(&mut self, token: usize) -> Result<(), GatewayError> {
         let next = |client: &mut ClientConnection| Some((client.next_request()?, client.connection));
         while let Some((request, connection)) = self.clients.change(token, next).flatten() {
-            let reply = match request {
-                ClientRequest::Send(commands) => {
-                    self.pass_commands(token, connection, commands)?;
-                    continue;
-                }
+            match request {
+                ClientRequest::Send(commands) => self.pass_commands(token, connection, commands)?,
                 ClientRequest::EndInput => {
                     connection.into_iter().for_each(|it| self.simulation.end_input(self.external_client, it));
-                    continue;
                 }
-                ClientRequest::Obey(Order::Advance(span)) => {
-                    self.timed_orders.add(token, None, span, self.simulation.now());
-                    continue;
-                }
-                ClientRequest::Obey(Order::Until(goal, limit)) => {
-                    self.timed_orders.add(token, Some(goal), limit, self.simulation.now());
-                    continue;
-                }
-                ClientRequest::Obey(Order::Time) => {
-                    Reply::Integer((self.simulation.now().as_nanos() / 1_000_000) as i64)
-                }
-                ClientRequest::Obey(Order::Nodes) => Reply::bulk(self.description()),
-                ClientRequest::Obey(Order::Story) => self.story.lines(&self.simulation),
-                ClientRequest::Obey(Order::Events) => self.story.events(&self.simulation),
-                ClientRequest::Obey(Order::Reset) => match self.obstacle_to_reset() {
-                    Some(obstacle) => Reply::err(obstacle),
-                    None => {
-                        self.reset();
-                        Reply::ok()
+                ClientRequest::Obey(order) => {
+                    if let Some(reply) = self.obey(token, order) {
+                        self.answer(token, reply);
                     }
-                },
-                ClientRequest::Obey(Order::Do(line)) => match self.act(&line) {
-                    Ok(None) => Reply::ok(),
-                    Ok(Some(remark)) => Reply::simple(format!("OK, but {remark}")),
-                    Err(why) => Reply::err(format_args!("{why}. Try RCSIM HELP.")),
-                },
-            };
-            self.answer(token, reply);
+                }
+            }
         }
         Ok(())
     }
@@ -361,6 +339,10 @@ impl Gateway {
             }
             return Ok(());
         };
+        if self.command_faults.is_watching() {
+            let expected = self.clients.change(token, |client| client.expected_replies()).unwrap_or_default();
+            self.command_faults.watch(connection, expected.saturating_sub(commands.len()), &commands);
+        }
         let replica = self.replica_address(token, &commands);
         self.simulation.send_pipeline(self.external_client, connection, commands);
         replica.map_or(Ok(()), |address| self.accept_replica(token, connection, address))
@@ -464,7 +446,7 @@ impl Gateway {
         if self.timed_orders.is_empty() {
             return false;
         }
-        let finished = self.timed_orders.take_finished(&self.simulation);
+        let finished = self.timed_orders.take_finished(&self.simulation, &self.story);
         let any = !finished.is_empty();
         for (token, reply) in finished {
             self.answer(token, reply);
@@ -489,18 +471,46 @@ impl Gateway {
             self.deliver_replication_bytes();
             return false;
         }
-        self.pace.note_reply(self.simulation.now().as_nanos());
+        let now_ns = self.simulation.now().as_nanos();
+        self.pace.note_reply(now_ns);
         let mut received = received.into_iter().peekable();
         while let Some(connection) = received.peek().map(Received::connection) {
+            if self.command_faults.expects_replies() {
+                received.next().into_iter().for_each(|it| self.deliver_with_faults(it));
+                continue;
+            }
             let mut same = std::iter::from_fn(|| received.next_if(|it| it.connection() == connection));
             if let Some(token) = self.clients.token_of(connection) {
-                self.clients.change(token, |client| same.by_ref().for_each(|it| client.receive(it)));
+                let logged = same.by_ref().inspect(|it| self.client_log.note(it, now_ns));
+                self.clients.change(token, |client| logged.for_each(|it| client.receive(it)));
             }
             // The client may have disconnected meanwhile.
             same.for_each(drop);
         }
         self.deliver_replication_bytes();
         true
+    }
+
+    /// Passes on a reply unless a fault loses it, and starts the faults that its command triggers.
+    fn deliver_with_faults(&mut self, received: Received) {
+        let (connection, now_ns) = (received.connection(), self.simulation.now().as_nanos());
+        let Some(token) = self.clients.token_of(connection) else { return };
+        let triggered = match &received {
+            Received::Reply(_, reply) => {
+                self.command_faults.note_reply(connection, reply, self.client_log.node_of(connection), now_ns)
+            }
+            _ => Triggered::default(),
+        };
+        triggered.lines.into_iter().for_each(|line| self.client_log.add_line(line));
+        if triggered.loses_reply {
+            self.clients.disconnect_from_node(connection);
+            self.simulation.close_connection(self.external_client, connection);
+            self.command_faults.forget_connection(connection);
+        } else {
+            self.client_log.note(&received, now_ns);
+            self.clients.change(token, |client| client.receive(received));
+        }
+        triggered.entries.into_iter().for_each(|entry| self.add_triggered_entry(entry));
     }
 
     fn deliver_replication_bytes(&mut self) {
@@ -510,55 +520,4 @@ impl Gateway {
             }
         }
     }
-}
-
-fn is_ready(scenario: &Scenario, simulation: &Simulation) -> bool {
-    let has_programs = scenario.timeline.iter().any(|entry| entry.action.program().is_some());
-    let stays_bare = !scenario.cluster.formed && !has_programs;
-    stays_bare || simulation.holds(State::ClusterOk).is_ok()
-}
-
-/// Starts the cluster, with a host for all real clients beside the nodes.
-fn start((scenario, seed): &(Scenario, u64), ip: IpAddr, pace: &Pace) -> (Simulation, ExternalClient) {
-    let simulation = match pace.start_date_ms() {
-        Some(unix_ms) => Simulation::from_scenario_at(scenario, *seed, unix_ms),
-        None => Simulation::from_scenario(scenario, *seed),
-    };
-    let mut simulation = simulation.reporting_panics(false);
-    let external_client = simulation.add_external_client_at(CLIENTS_NAME, ip);
-    simulation.admit_real_clients(external_client, crate::script_stacks::STORE);
-    simulation.set_client_latency(external_client, CLIENT_LATENCY);
-    // Time on demand would not pass for a program that creates the cluster.
-    if pace.is_on_demand() {
-        run_until_ready(scenario, &mut simulation);
-    }
-    (simulation, external_client)
-}
-
-/// Lets virtual time pass until clients can use the cluster.
-fn run_until_ready(scenario: &Scenario, simulation: &mut Simulation) {
-    while !is_ready(scenario, simulation) && simulation.now() < READY_LIMIT {
-        simulation.run_for(READY_INTERVAL);
-    }
-}
-
-/// Adds a terminal for the real clients to the scenario, so that orders can refer to it by name.
-fn with_client_terminal(mut scenario: Scenario) -> Result<Scenario, GatewayError> {
-    let programs = scenario.timeline.iter().filter_map(|entry| entry.action.program());
-    let mut names =
-        programs.map(|program| program.terminal).chain(scenario.clients.iter().map(|it| it.name.as_str()));
-    if names.any(|name| name == CLIENTS_NAME)
-        || scenario.timeline.iter().any(|entry| entry.id == CLIENTS_NAME)
-    {
-        return Err(GatewayError::ReservedName { name: CLIENTS_NAME });
-    }
-    scenario.timeline.push(terminal_entry(CLIENTS_NAME));
-    Ok(scenario)
-}
-
-/// An entry that makes a terminal known by its name, and does nothing.
-fn terminal_entry(name: &str) -> Entry {
-    let (terminal, line) = (name.to_owned(), CommandLine::from_words(&[]));
-    let action = Action::Cli { terminal, line, typed: Vec::new(), exit: None, prints: Vec::new() };
-    Entry { id: name.to_owned(), when: When::At(Span::ZERO), action, must_fire: false }
 }

@@ -17,6 +17,10 @@
 //! | [`Gateway`] | the main loop: sockets, time, replies |
 //! | [`BackgroundGateway`] | the same in a thread of its own, for tests |
 //! | `control` | actions on the cluster, and its description as JSON |
+//! | `operations` | failover, reshard, move-slot and reboot |
+//! | `command_faults` | faults that a client's command triggers |
+//! | `client_log`, `lost_writes` | the clients' side of the story |
+//! | `origin` | starts the cluster, also after a reset |
 //! | `node_listener` | the listening port of each node |
 //! | `clients`, `client_connection`, `output_buffer` | the connections of real clients |
 //! | [`pace`] | maps real time to virtual time |
@@ -32,13 +36,18 @@
 
 mod background;
 mod client_connection;
+mod client_log;
 mod clients;
+mod command_faults;
 mod control;
 mod error;
 mod gateway;
+mod lost_writes;
 mod node_listener;
+mod operations;
 mod order;
 mod order_port;
+mod origin;
 mod output_buffer;
 pub mod pace;
 mod real_servers;
@@ -49,4 +58,5 @@ mod timed_orders;
 pub use background::{BackgroundGateway, default_cluster};
 pub use error::{GatewayError, OrderError};
 pub use gateway::Gateway;
+pub use lost_writes::LostWrite;
 pub use pace::Pace;

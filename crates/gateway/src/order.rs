@@ -2,21 +2,28 @@
 
 use rcsim_observe::event_names;
 use rcsim_protocol::{Command, Reply};
-use rcsim_scenario::{Span, State, nearest};
+use rcsim_scenario::{END_OF, Span, State, nearest};
 
 /// The reply to `RCSIM HELP`.
-const HELP: [&str; 12] = [
+const HELP: [&str; 19] = [
     "RCSIM <order>. Orders are:",
     "crash|stop|power-off|pause|resume|restart <node> …",
     "partition <node> …: these on one side, all others on the other; heal ends it.",
-    "{ … }: an entry of a timeline, without its time.",
+    "reboot <node> …: stops those that run, and starts all again.",
+    "failover <node> [force|takeover]: makes this replica, or a replica of this master, the master.",
+    "reshard <from> <to> <number of slots>, move-slot <slot> <to>: move slots with their keys.",
+    "rollout [ordinal|replicas-first|failover-first]: begins to restart all nodes, one after the other.",
+    "lose-reply <command> [<key>]: the next such command is executed, but its client gets no reply.",
+    "{ … }: an entry of a timeline, without its time or with a \"when\".",
     "A <node> may also be masters, replicas, master-of:{key}, replica-of:n1 …",
     "UNTIL <event or state> [WITHIN <span>]: lets virtual time pass until then, such as promoted or slots-covered.",
+    "UNTIL end-of:<id>: the same until this entry has ended; the reply is the output of its program.",
     "ADVANCE <span>: lets virtual time pass, such as 10s, before the reply.",
     "TIME: the virtual time in milliseconds.",
     "NODES: names, ports, roles and slots, as JSON.",
     "STORY: what has happened since the start or the last reset.",
     "EVENTS: the same as JSON.",
+    "LOST-WRITES: the writes that clients saw acknowledged and that are gone, as JSON.",
     "RESET: a new cluster, as at the start and without data.",
 ];
 
@@ -38,6 +45,8 @@ pub(crate) enum Order {
     Story,
     /// Reply with what has happened, as JSON.
     Events,
+    /// Reply with the lost writes of real clients, as JSON.
+    LostWrites,
     /// Replace the cluster by one as at the start.
     Reset,
     /// Apply an action to the cluster; the text is parsed later.
@@ -45,16 +54,27 @@ pub(crate) enum Order {
 }
 
 /// What a client can wait for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Goal {
     /// An event with this name happens, or has happened since the last fault.
     Event(&'static str),
     /// The cluster is in this state.
     State(State),
+    /// The timeline entry with this id has ended.
+    End {
+        id: String,
+        /// The exit status that its program must have, if it has one.
+        status: i32,
+        /// Whether the reply is the program's output instead of OK.
+        wants_output: bool,
+    },
 }
 
 impl Goal {
     fn of(word: &str) -> Result<Goal, String> {
+        if let Some(id) = word.strip_prefix(END_OF) {
+            return Ok(Goal::End { id: id.to_owned(), status: 0, wants_output: true });
+        }
         let word = word.to_ascii_lowercase();
         let event = || event_names().iter().find(|name| **name == word).map(|name| Goal::Event(name));
         State::from_word(&word).map(Goal::State).or_else(event).ok_or_else(|| {
@@ -72,10 +92,11 @@ impl Goal {
     }
 
     /// Its name in orders.
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn word(&self) -> String {
         match self {
-            Goal::Event(name) => name,
-            Goal::State(state) => state.word(),
+            Goal::Event(name) => (*name).to_owned(),
+            Goal::State(state) => state.word().to_owned(),
+            Goal::End { id, .. } => format!("the end of {id}"),
         }
     }
 }
@@ -101,6 +122,7 @@ impl Order {
             (Some("nodes"), [_]) => Ok(Order::Nodes),
             (Some("story"), [_]) => Ok(Order::Story),
             (Some("events"), [_]) => Ok(Order::Events),
+            (Some("lost-writes"), [_]) => Ok(Order::LostWrites),
             (Some("reset"), [_]) => Ok(Order::Reset),
             (Some("advance"), [_, length]) => span(length).map(Order::Advance),
             (Some("until"), [_, goal, rest @ ..]) => {

@@ -48,6 +48,8 @@ pub struct Pace {
     clocks_moved_ns: u64,
     /// Whether the clocks of the nodes start at the date of this machine.
     has_real_date: bool,
+    /// Whether keys expire by the clock of this machine, however fast virtual time passes.
+    has_machine_date: bool,
 }
 
 impl Pace {
@@ -69,6 +71,7 @@ impl Pace {
             clocks_behind_ns: 0,
             clocks_moved_ns: 0,
             has_real_date: speed > 0,
+            has_machine_date: false,
         }
     }
 
@@ -79,10 +82,22 @@ impl Pace {
         Pace { has_real_date, ..self }
     }
 
+    /// The same, with keys that always expire by the clock of this machine. TIME, stream IDs and the timeouts of blocking
+    /// reads follow that clock too, while failure detection and elections follow virtual time. With a speed of 20 a
+    /// client meets a short outage, and its locks and deadlines keep their meaning.
+    #[must_use]
+    pub fn with_machine_date(self) -> Pace {
+        Pace { has_real_date: true, has_machine_date: true, ..self }
+    }
+
+    /// The Unix time in ms by which keys expire now; `None` if they follow virtual time.
+    pub(crate) fn key_clock_ms(&self) -> Option<i64> {
+        self.has_machine_date.then(|| unix_ms(SystemTime::now()))
+    }
+
     /// The Unix time in ms at which the clocks of the nodes start; `None` for the fixed date.
     pub(crate) fn start_date_ms(&self) -> Option<i64> {
-        let since = self.since_date.duration_since(UNIX_EPOCH).unwrap_or_default();
-        self.has_real_date.then(|| i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
+        self.has_real_date.then(|| unix_ms(self.since_date))
     }
 
     /// Virtual time passes only while a client waits for a reply. A single client that sends one command after the
@@ -214,6 +229,7 @@ impl Pace {
     pub(crate) fn restart(&mut self) {
         *self = Pace {
             skips_stalls: self.skips_stalls,
+            has_machine_date: self.has_machine_date,
             ..Pace::times(self.speed).with_real_date(self.has_real_date)
         };
     }
@@ -244,6 +260,10 @@ impl Pace {
         let after = due_ns.saturating_sub(self.since_ns) / u64::from(self.speed.max(1));
         Duration::from_nanos(after).saturating_sub(self.elapsed()).min(MAX_WAIT)
     }
+}
+
+fn unix_ms(date: SystemTime) -> i64 {
+    i64::try_from(date.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis()).unwrap_or(i64::MAX)
 }
 
 #[cfg(test)]

@@ -1,15 +1,25 @@
 //! What has happened in the cluster since its start, for a client that asks.
 
 use rcsim::Simulation;
-use rcsim_observe::{Event, Record};
+use rcsim_observe::summary::ProgramRun;
+use rcsim_observe::{Event, EventKind, Record};
 use rcsim_protocol::Reply;
+use rcsim_report::escape::in_line;
 use rcsim_report::narration::aligned;
 use rcsim_report::ndjson::event_to_json;
-use rcsim_report::{Interest, Plain, narrate, sentence};
+use rcsim_report::{Explanation, ExplanationRequest, Interest, Plain, StoryLine, Symbol, narrate, sentence};
+use rcsim_scenario::State;
 use serde_json::Value;
+
+use crate::client_log::client_line;
+use crate::order::Goal;
 
 /// The number of events that are kept; the oldest go first.
 const MAX_EVENTS: usize = 10_000;
+/// The number of latest events that are kept whether or not they are interesting, because explanations need them.
+const DETAILED_EVENTS: usize = 5_000;
+/// The number of lines of a failed program that are shown.
+const OUTPUT_LINES: usize = 10;
 /// The width of the seconds in a line.
 const SECOND_DIGITS: usize = 3;
 
@@ -30,7 +40,8 @@ impl Story {
         self.taken.extend(told.cloned());
         // Twice as many may wait, because it takes time to tell which are interesting.
         if self.taken.len() > 2 * MAX_EVENTS {
-            self.taken = interesting(std::mem::take(&mut self.taken), simulation);
+            let latest = self.taken.split_off(self.taken.len() - DETAILED_EVENTS);
+            self.taken = [interesting(std::mem::take(&mut self.taken), simulation), latest].concat();
         }
         records
     }
@@ -55,16 +66,60 @@ impl Story {
         Reply::bulk(events.collect::<Value>().to_string())
     }
 
-    /// The reply to `RCSIM STORY`: sentences, each a line.
-    pub(crate) fn lines(&self, simulation: &Simulation) -> Reply {
+    /// The story of the cluster and of its clients, as lines of text.
+    pub(crate) fn lines(&self, simulation: &Simulation, of_clients: Vec<StoryLine>) -> Vec<String> {
         let records = self.records(simulation);
-        let lines = narrate(&records, &simulation.names(), &simulation.faults(), Interest::Story);
+        let mut lines = narrate(&records, &simulation.names(), &simulation.faults(), Interest::Story);
+        lines.extend(simulation.programs().iter().filter_map(failed_program_line));
+        lines.extend(of_clients);
+        lines.sort_by_key(|line| line.at_ns);
         let notes =
             simulation.settings_without_effect().iter().map(|name| format!("note: {}", without_effect(name)));
-        Reply::Array(
-            aligned(&lines, SECOND_DIGITS, &Plain).into_iter().chain(notes).map(Reply::simple).collect(),
-        )
+        aligned(&lines, SECOND_DIGITS, &Plain).into_iter().chain(notes).collect()
     }
+
+    /// Why a goal was not reached, as `rcsim explain` says it.
+    pub(crate) fn obstacles(&self, goal: &Goal, simulation: &Simulation) -> Vec<String> {
+        let has_dead_node =
+            || simulation.nodes().iter().any(|node| !matches!(node.role, "master" | "replica"));
+        let name = match goal {
+            Goal::Event(name) => name,
+            Goal::State(State::ClusterOk | State::SlotsCovered) if has_dead_node() => {
+                EventKind::Promoted.name()
+            }
+            Goal::State(_) | Goal::End { .. } => return Vec::new(),
+        };
+        // The events inside real servers are not known.
+        if !simulation.real_servers().is_empty() {
+            return Vec::new();
+        }
+        let mut summary = simulation.summary();
+        summary.records.splice(0..0, self.taken.iter().cloned());
+        let explanation =
+            Explanation::of(&summary, ExplanationRequest::Event { name, place: None, until_ns: u64::MAX });
+        // A remark that ends with a colon introduces steps, which the story has.
+        let remarks = explanation.remarks().iter().filter(|remark| !remark.ends_with(':'));
+        let earlier = explanation.happened().then(|| format!("an earlier {name} does not count"));
+        let earlier = earlier.filter(|_| matches!(goal, Goal::Event(_)));
+        earlier.into_iter().chain(remarks.map(|remark| in_line(remark).into_owned())).collect()
+    }
+}
+
+/// The last lines that a program has printed, in one line.
+pub(crate) fn last_output(program: &ProgramRun) -> String {
+    let shown = program.shown();
+    let lines: Vec<&str> = shown.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    match lines.is_empty() {
+        true => "it printed nothing".to_owned(),
+        false => in_line(&lines[lines.len().saturating_sub(OUTPUT_LINES)..].join(" / ")).into_owned(),
+    }
+}
+
+fn failed_program_line(program: &ProgramRun) -> Option<StoryLine> {
+    let end = program.ended.filter(|end| end.status != 0)?;
+    let line =
+        client_line(end.at_ns, Symbol::Down, format!("has failed: {}", program.id), last_output(program));
+    Some(StoryLine { who: vec![program.terminal.clone()], ..line })
 }
 
 fn without_effect(setting: &str) -> String {

@@ -8,9 +8,13 @@ use rcsim_protocol::Reply;
 use rcsim_scenario::Span;
 
 use crate::order::Goal;
+use crate::story::{Story, last_output};
 
 /// The state of the cluster is compared with a goal at this interval of virtual time.
 const STATE_INTERVAL_NS: u64 = 10_000_000;
+
+/// After a restart this much virtual time passes before the reply, so that the new process listens.
+const STARTUP_TIME: Span = Span::from_millis(50);
 
 /// The clients that wait for virtual time to pass.
 #[derive(Debug, Default)]
@@ -22,7 +26,7 @@ pub(crate) struct TimedOrders {
     next_state_check_ns: u64,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct TimedOrder {
     token: usize,
     /// `None` waits for the end of the time.
@@ -57,25 +61,39 @@ impl TimedOrders {
     }
 
     /// The clients whose time or goal is reached, with their replies.
-    pub(crate) fn take_finished(&mut self, simulation: &Simulation) -> Vec<(usize, Reply)> {
+    pub(crate) fn take_finished(&mut self, simulation: &Simulation, story: &Story) -> Vec<(usize, Reply)> {
         let now_ns = simulation.now().as_nanos();
         let checks_states = now_ns >= self.next_state_check_ns;
         if checks_states {
             self.next_state_check_ns = now_ns + STATE_INTERVAL_NS;
         }
         let mut finished = Vec::new();
-        for order in std::mem::take(&mut self.waiting) {
+        for mut order in std::mem::take(&mut self.waiting) {
             let is_over = now_ns >= order.end_ns;
-            let reached = match order.goal {
+            let reached = match &order.goal {
                 None => is_over.then(Reply::ok),
-                Some(Goal::State(_)) if !checks_states && !is_over => None,
+                Some(Goal::State(_) | Goal::End { .. }) if !checks_states && !is_over => None,
+                // An entry that ends processes for a time ends with their restart.
+                Some(Goal::End { id, .. })
+                    if simulation.has_entry_ended(&format!("{id}-restart")) == Some(true) =>
+                {
+                    (order.goal, order.end_ns) = (None, now_ns + STARTUP_TIME.as_nanos());
+                    None
+                }
                 Some(goal) => match self.holds(goal, simulation) {
-                    Ok(()) => Some(Reply::ok()),
-                    Err(why) if is_over => Some(Reply::err(format_args!(
-                        "{} was not reached within {}: {why}",
-                        goal.word(),
-                        order.limit
-                    ))),
+                    Ok(reply) => Some(reply),
+                    Err(why) if is_over => {
+                        let why = [why]
+                            .into_iter()
+                            .chain(story.obstacles(goal, simulation))
+                            .collect::<Vec<_>>()
+                            .join("; ");
+                        Some(Reply::err(format_args!(
+                            "{} was not reached within {}: {why}",
+                            goal.word(),
+                            order.limit
+                        )))
+                    }
                     Err(_) => None,
                 },
             };
@@ -87,14 +105,18 @@ impl TimedOrders {
         finished
     }
 
-    fn holds(&mut self, goal: Goal, simulation: &Simulation) -> Result<(), String> {
+    /// The reply if the goal is reached; otherwise the reason.
+    fn holds(&mut self, goal: &Goal, simulation: &Simulation) -> Result<Reply, String> {
         let name = match goal {
-            Goal::State(state) => return simulation.holds(state),
-            Goal::Event(name) => name,
+            Goal::State(state) => return simulation.holds(*state).map(|()| Reply::ok()),
+            Goal::End { id, status, wants_output } => {
+                return reply_at_end(id, *status, *wants_output, simulation);
+            }
+            Goal::Event(name) => *name,
         };
         let count = event_count(name, simulation);
         let seen = self.seen.insert(name, count).unwrap_or(0);
-        if count > seen { Ok(()) } else { Err("it did not happen".to_owned()) }
+        if count > seen { Ok(Reply::ok()) } else { Err("it did not happen".to_owned()) }
     }
 
     /// The cluster is replaced: clients that wait for an event get an error.
@@ -109,4 +131,22 @@ impl TimedOrders {
 fn event_count(name: &str, simulation: &Simulation) -> u64 {
     let real = if name == EventKind::Promoted.name() { simulation.real_promotions() } else { 0 };
     simulation.event_counts().get(name).copied().unwrap_or(0) + real
+}
+
+/// The reply if a timeline entry has ended. A rollout ends with its mark `ID-done`, a fault with `for` with `ID-restart`.
+fn reply_at_end(id: &str, status: i32, wants_output: bool, simulation: &Simulation) -> Result<Reply, String> {
+    let last_step =
+        ["-done", "-restart", ""].iter().find_map(|step| simulation.has_entry_ended(&format!("{id}{step}")));
+    match (last_step, simulation.programs().iter().rfind(|program| program.id == id)) {
+        (None, _) => Ok(Reply::err(format_args!("no entry of the timeline has the id \"{id}\""))),
+        (Some(false), _) => Err("it is still under way".to_owned()),
+        (Some(true), Some(program)) => {
+            Ok(match program.ended.map(|end| end.status).filter(|it| *it != status) {
+                Some(other) => Reply::err(format_args!("{id} exited with {other}: {}", last_output(program))),
+                None if wants_output => Reply::bulk(program.standard_output()),
+                None => Reply::ok(),
+            })
+        }
+        (Some(true), None) => Ok(Reply::ok()),
+    }
 }

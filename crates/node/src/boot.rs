@@ -35,6 +35,8 @@ pub struct Boot {
     pub config: Option<Vec<u8>>,
     /// The other files on the disk, such as the RDB file and the AOF.
     pub files: Files,
+    /// The time by which keys expire, if it is set from outside: see [`Node::set_key_clock`].
+    pub key_clock_ms: Option<i64>,
     /// The server version, and the safeguards that are switched off.
     pub behaviour: Behaviour,
 }
@@ -88,6 +90,7 @@ impl Node {
         let settings = effective_settings(boot.settings, boot.port, boot.cport);
         let saved = nodes_conf::load(boot.config.as_deref(), boot.behaviour)?;
         let mut node = Node::from_config(settings, boot.behaviour, saved.as_ref(), cx);
+        boot.key_clock_ms.into_iter().for_each(|unix_ms| node.set_key_clock(unix_ms));
         node.cluster.start(saved.is_none(), cx);
         node.server.load_acl_file_at_startup(boot.files.get(&node.settings.aclfile));
         if let Some(found) = node.data.start_loading(&boot.files, node.cluster.am_master(), cx).transpose() {

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
+use rcsim_observe::{Event, KeyWrite};
 use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Command, Reply, Settings};
 
@@ -94,6 +94,8 @@ pub enum Effect {
     },
     /// An event that records a decision or a refusal, for checkers and reports.
     Event(Event),
+    /// A client whose writes are recorded has changed a key.
+    KeyWritten(ConnectionId, Box<KeyWrite>),
     /// The process ends.
     Exit(ExitCause),
 }

@@ -61,7 +61,7 @@ impl Node {
         replication_id: ReplicationId,
         now_ms: i64,
     ) -> Node {
-        let (settings, clock) = (Arc::new(settings), Clock { now_ms, cached_ms: now_ms });
+        let (settings, clock) = (Arc::new(settings), Clock::at(now_ms));
         Node {
             cluster: Cluster::new(Arc::clone(&settings), behaviour, clock, me, flags),
             data: Data::new(Arc::clone(&settings), behaviour, clock, replication_id),
@@ -105,6 +105,12 @@ impl Node {
     pub(crate) fn set_cached_ms(&mut self, cached_ms: i64) {
         self.event_loop.clock.cached_ms = cached_ms;
         self.cluster.set_clock(self.event_loop.clock);
+        self.event_loop.share_clock(&mut self.data, &mut self.server, &mut self.migrations);
+    }
+
+    /// Sets the Unix time in ms by which keys expire from now on, whatever the host's clock shows.
+    pub fn set_key_clock(&mut self, unix_ms: i64) {
+        self.event_loop.clock.key_clock_ms = std::num::NonZeroI64::new(unix_ms);
         self.event_loop.share_clock(&mut self.data, &mut self.server, &mut self.migrations);
     }
 

@@ -174,6 +174,11 @@ impl Observed {
         }
     }
 
+    /// The state of a key on this node, even if the key has expired.
+    pub fn key_state(&self, database: u32, key: &[u8]) -> Option<rcsim_observe::KeyState> {
+        self.0.data.keyspace().state_in(DatabaseId(database), key)
+    }
+
     /// A copy of a key's value on this node, of any type.
     pub fn stored_value(&self, key: &[u8]) -> Option<StoredValue> {
         self.0.data.keyspace().get_in(DatabaseId::FIRST, key).map(|entry| StoredValue::from(&entry.value))

@@ -14,6 +14,7 @@ use crate::blind_spot::BlindSpot;
 use crate::data::{DataPoint, StoredData, StoredValue};
 use crate::event::EventKind;
 use crate::history::Operation;
+use crate::key_write::KeyState;
 use crate::record::Place;
 
 /// The state of a process.
@@ -97,6 +98,14 @@ pub trait WorldView {
     fn has_address(&self, place: Place, address: AddressIx) -> bool;
     /// The value of a key, as the node there has it in memory.
     fn stored_value(&self, place: Place, key: &[u8]) -> Option<StoredValue>;
+    /// The state of a key at a simulated node, even if it has expired; `None` if it is missing, and for a server binary.
+    fn key_state(&self, _place: Place, _database: u32, _key: &[u8]) -> Option<KeyState> {
+        None
+    }
+    /// The Unix time in ms by which the node there judges TTLs.
+    fn key_clock_ms(&self, _place: Place) -> i64 {
+        0
+    }
     /// The value of a key that holds a string, as the node there has it.
     fn value(&self, place: Place, key: &[u8]) -> Option<Vec<u8>> {
         if let Some(StoredValue::Text(text)) = self.stored_value(place, key) { Some(text) } else { None }

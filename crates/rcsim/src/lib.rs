@@ -49,6 +49,7 @@
 //! With the feature `binaries`, nodes can run unmodified binaries of Redis or Valkey instead of the model; see the module
 //! of that name.
 
+mod added_entries;
 #[cfg(feature = "binaries")]
 pub mod binaries;
 mod builder;

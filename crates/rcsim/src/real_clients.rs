@@ -1,5 +1,7 @@
 //! Real clients: an external client whose connections stand for sockets. `rcsim-gateway` owns the sockets.
 
+use rcsim_observe::MissingWrite;
+use rcsim_scenario::Span;
 use rcsim_world::{ConnectionStatus, ExternalClient, StackStore};
 
 use crate::Simulation;
@@ -30,6 +32,19 @@ impl Simulation {
     /// numbers of their connections. They come after the replies of [`Simulation::received`].
     pub fn take_replication_bytes(&mut self) -> Vec<(u32, Vec<u8>)> {
         self.run.world_mut().take_replication_bytes()
+    }
+
+    /// The writes of real clients that the owners of their slots do not have now, whether or not their replies arrived.
+    /// With a time if there were so many writes that those before it are no longer followed.
+    pub fn missing_real_writes(&mut self) -> (Vec<MissingWrite>, Option<Span>) {
+        let (missing, forgotten_until_ns) = self.run.missing_real_writes();
+        (missing, forgotten_until_ns.map(Span::from_nanos))
+    }
+
+    /// Makes keys expire by this Unix time in ms until the next call, however much virtual time passes. TIME, stream IDs
+    /// and the timeouts of blocking reads follow it too. Server binaries ignore it.
+    pub fn set_key_clock(&mut self, unix_ms: i64) {
+        self.run.world_mut().set_key_clock(unix_ms);
     }
 
     /// The directives that CONFIG SET has changed although they have no effect in a simulation, each once and in order.

@@ -420,6 +420,9 @@ pub(crate) fn every_event() -> Vec<Event> {
             first: 77,
             why: SlotMigrationFailure::ConnectionLost,
         },
+        Event::ProbeFailed { failures: 3, answered: true, restarts: true },
+        Event::ZoneAtRisk { zone: "b".into(), masters: 2, all_masters: 3, whole_shard: Some(node) },
+        Event::ZoneRiskEnded { zone: "b".into() },
     ]
 }
 

@@ -53,6 +53,7 @@ plain! {
     Slot: it => it.number();
     AddressIx: it => it.0;
     MessageKind: it => it.name();
+    Arc<str>: it => &**it;
     Arc<[u8]>: it => String::from_utf8_lossy(it);
 }
 
@@ -248,6 +249,9 @@ pub fn fields(event: &Event, names: &Names) -> Map<String, Value> {
         KeysChanged { slot, gone, ends }
         MaxmemoryReached { limit, evicts }
         KeyEvicted { key }
+        ProbeFailed { failures, answered, restarts }
+        ZoneAtRisk { zone, masters, all_masters, whole_shard }
+        ZoneRiskEnded { zone }
     }
     fields.map
 }

@@ -10,6 +10,7 @@ mod later;
 mod membership;
 mod memory;
 mod migration;
+mod operations;
 mod persistence;
 mod process;
 mod replication;
@@ -20,6 +21,7 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{Event, Names};
 
 use crate::paint::Style;
+pub(crate) use operations::zone_risk;
 
 /// The level of detail. Each level includes the previous ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -131,6 +133,7 @@ pub fn sentence(event: &Event, names: &Names, faults: &[FaultLedger]) -> Sentenc
         Topic::Migration => migration::migration(event, names),
         Topic::Memory => memory::memory(event),
         Topic::Later => later::later(event, names),
+        Topic::Operations => operations::operations(event, names),
     }
 }
 

@@ -7,11 +7,14 @@ mod idle_faults;
 mod membership;
 mod violations;
 
-use rcsim_observe::{BinaryReport, FindingKind, LossCause, Summary, Verdict};
+use std::collections::BTreeMap;
+
+use rcsim_observe::{BinaryReport, Event, FindingKind, LossCause, Summary, Verdict};
 
 use crate::ending::remarks;
 use crate::narration::enumerated;
 use crate::paint::Style;
+use crate::sentence::zone_risk;
 pub use membership::Membership;
 pub use violations::violation_in_words;
 
@@ -38,6 +41,7 @@ impl VerdictText {
         concerns.extend(violations::known_weaknesses(run));
         concerns.extend(ending.clause);
         concerns.extend(membership.clauses(&run.names));
+        concerns.extend(zones_at_risk(run));
         let mut details = idle_faults::next_steps(&idle, run.verdict);
         details.extend(ending.lines);
         if !run.losses.is_empty() {
@@ -128,6 +132,17 @@ fn why_passed(run: &Summary, allowed: &[String]) -> String {
         ([], false) => "every finding is a known weakness of real servers".to_owned(),
         _ => format!("the scenario expects or allows that {}", enumerated(allowed)),
     }
+}
+
+/// The zones whose loss would stop the cluster at the end of the run.
+fn zones_at_risk(run: &Summary) -> Vec<String> {
+    let mut risks = BTreeMap::new();
+    for record in &run.records {
+        if let Event::ZoneAtRisk { zone, .. } | Event::ZoneRiskEnded { zone } = &record.event {
+            risks.insert(zone, zone_risk(&record.event, &run.names));
+        }
+    }
+    risks.into_values().flatten().collect()
 }
 
 fn has_undecided_expectation(run: &Summary) -> bool {

@@ -10,7 +10,7 @@
 mod summary;
 
 use rcsim_engine::{Engine, Nanos, Schedule};
-use rcsim_observe::{Finding, Observer, Operation, Record, Unjudged};
+use rcsim_observe::{Finding, MissingWrite, Observer, Operation, Record, Unjudged};
 use rcsim_scenario::{Pacing, Scenario};
 use rcsim_world::{CommandResult, ServerError, Servers, World, WorldEvent, start_with_servers};
 
@@ -209,6 +209,15 @@ impl JudgedRun {
         self.judge.findings()
     }
 
+    /// The writes of real clients that are gone now, and the time in ns before which writes are no longer followed.
+    pub fn missing_real_writes(&mut self) -> (Vec<MissingWrite>, Option<u64>) {
+        // A write by a blocked client has no record, so it may still be in the journal.
+        self.check_results(&mut ());
+        let (view, ledger) = (self.engine.world().at(self.engine.now().0), self.judge.ledger_mut());
+        ledger.look_at_real_writes(&view);
+        (ledger.missing_real_writes(), ledger.real_writes_forgotten_until_ns())
+    }
+
     /// Removes and returns the result of the `command` action with this number; `None` while it has none.
     pub fn take_command_result(&mut self, entry: u32) -> Option<CommandResult> {
         let index = self.replies.iter().position(|reply| reply.entry == entry)?;
@@ -293,8 +302,12 @@ impl JudgedRun {
         let (world, _) = self.engine.parts();
         let (records, edges) = (world.take_records(), world.take_entry_starts_and_ends());
         let (commands, due_checks) = (world.take_command_results(), world.take_due_checks());
+        let mut writes = world.take_key_writes().into_iter().peekable();
         let view = world.at(now_ns);
-        for record in &records {
+        for (index, record) in records.iter().enumerate() {
+            while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {
+                self.judge.ledger_mut().note_write(write, &view);
+            }
             self.judge.observe(record, &self.operations, &view);
             self.failovers.observe(record, &view);
             if let Some(expectations) = &mut self.expectations {
@@ -302,6 +315,7 @@ impl JudgedRun {
             }
             observer.record(record, &view);
         }
+        writes.for_each(|(_, write)| self.judge.ledger_mut().note_write(write, &view));
         self.judge.collect_findings();
         match &mut self.expectations {
             Some(expectations) => {

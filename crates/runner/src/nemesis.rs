@@ -3,8 +3,12 @@
 //! So the faults can be written out as a scenario, edited and shrunk. Each fault has its own random stream, by
 //! number, so that a longer plan begins with the same faults as a shorter one.
 
+use std::collections::BTreeMap;
+
 use rcsim_engine::{Stream, Streams};
-use rcsim_scenario::{Action, Entry, Nemesis, NemesisFault, NodeOverride, Scenario, Span, When};
+use rcsim_scenario::{
+    Action, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Scenario, Span, Target, When,
+};
 
 use crate::random_fault::FaultGenerator;
 
@@ -19,14 +23,27 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     let mut planned = scenario.clone();
     let Some(nemesis) = planned.nemesis.take() else { return planned };
     let (streams, nodes) = (Streams::new(seed), planned.node_names());
+    let zones = (nemesis.unit == FaultUnit::Zone).then(|| planned.cluster.nodes_by_zone());
+    let units = zones.as_ref().map_or_else(|| nodes.clone(), |zones| zones.keys().cloned().collect());
     let generator = FaultGenerator {
-        nodes: &nodes,
+        nodes: &units,
         versions: &nemesis.versions,
         max_loop_delay_ms: 150,
         max_loss_percent: 30,
     };
-    let max_victims = nemesis.max_victims(planned.cluster.masters);
-    planned.timeline.extend(plan_faults(&nemesis, generator, max_victims, &streams));
+    let max_victims =
+        nemesis.max_victims(zones.as_ref().map_or(planned.cluster.masters, |it| it.len() as u16));
+    let is_allowed = |unit: &usize| {
+        let members =
+            zones.as_ref().map_or(std::slice::from_ref(&units[*unit]), |zones| &zones[&units[*unit]]);
+        members.iter().all(|node| may_hit(&nemesis, node))
+    };
+    let allowed: Vec<usize> = (0..units.len()).filter(is_allowed).collect();
+    let mut entries = plan_faults(&nemesis, generator, (&allowed, max_victims), &streams);
+    if let Some(zones) = &zones {
+        entries.iter_mut().for_each(|entry| replace_zones_by_nodes(&mut entry.action, zones));
+    }
+    planned.timeline.extend(entries);
     for name in &nodes {
         let version = generator.pick_version(&mut streams.stream("nemesis-version", &[name]));
         let overrides = &mut planned.cluster.nodes;
@@ -37,6 +54,30 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
         }
     }
     planned
+}
+
+fn may_hit(nemesis: &Nemesis, node: &str) -> bool {
+    let is_node = |target: &Target| matches!(target, Target::Node(name) if name == node);
+    match &nemesis.nodes {
+        None | Some(Target::All) => true,
+        Some(Target::List(targets)) => targets.iter().any(is_node),
+        Some(target) => is_node(target),
+    }
+}
+
+/// Changes an action that was generated with the names of zones in place of nodes.
+fn replace_zones_by_nodes(action: &mut Action, zones: &BTreeMap<String, Vec<String>>) {
+    let nodes = |target: &Target| match target {
+        Target::Node(zone) => zones[zone].iter().cloned().map(Target::Node).collect(),
+        other => vec![other.clone()],
+    };
+    if let Action::Partition { groups, .. } = action {
+        return groups.iter_mut().for_each(|group| *group = group.iter().flat_map(nodes).collect());
+    }
+    for target in action.targets_mut() {
+        let mut members = nodes(target);
+        *target = if members.len() == 1 { members.remove(0) } else { Target::List(members) };
+    }
 }
 
 /// The timeline entry for an action of the fault with this number.
@@ -55,7 +96,7 @@ struct ActiveFault {
 fn plan_faults(
     nemesis: &Nemesis,
     generator: FaultGenerator<'_>,
-    max_victims: usize,
+    (allowed, max_victims): (&[usize], usize),
     streams: &Streams,
 ) -> Vec<Entry> {
     let (mut entries, mut active) = (Vec::new(), Vec::<ActiveFault>::new());
@@ -77,7 +118,7 @@ fn plan_faults(
             continue;
         }
         let kind = pick_kind(&nemesis.faults, &mut stream);
-        let mut victims = pick_candidates(generator.nodes.len(), &active, max_victims, &mut stream);
+        let mut victims = pick_candidates(allowed, &active, max_victims, &mut stream);
         let Some(fault) = generator.generate(kind, &victims, Span::from_nanos(length_ns), &mut stream) else {
             continue;
         };
@@ -105,15 +146,15 @@ fn pick_kind(weights: &[(NemesisFault, u32)], stream: &mut Stream) -> NemesisFau
     weights[0].0
 }
 
-/// Picks nodes without an active fault, in random order: as many as may get one without exceeding `max_victims`.
+/// Picks allowed nodes without an active fault, in random order: as many as may get one without exceeding `max_victims`.
 fn pick_candidates(
-    nodes: usize,
+    allowed: &[usize],
     active: &[ActiveFault],
     max_victims: usize,
     stream: &mut Stream,
 ) -> Vec<usize> {
     let victims: Vec<usize> = active.iter().flat_map(|fault| fault.victims.iter().copied()).collect();
-    let mut healthy: Vec<usize> = (0..nodes).filter(|node| !victims.contains(node)).collect();
+    let mut healthy: Vec<usize> = allowed.iter().copied().filter(|node| !victims.contains(node)).collect();
     stream.shuffle(&mut healthy);
     healthy.truncate(max_victims.saturating_sub(victims.len()));
     healthy

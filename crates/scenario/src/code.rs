@@ -96,6 +96,9 @@ codes! {
         "The target selects a replica, but this master has none.";
     NO_EFFECT = "RC0503", "a setting without effect",
         "The setting is known and its value is allowed, but what it controls is not simulated.";
+    ZONE_AT_RISK = "RC0504", "a zone whose loss stops the cluster",
+        "The zone has half of the masters or more, so that no election is possible without it; or it has all nodes of a \
+         shard.";
     NOT_YAML = "RC0601", "not YAML",
         "Compose files and files of valkey-fuzzer are YAML, with anchors, aliases and merges; only compose files may have \
          several documents and the tags !reset and !override.";

@@ -24,7 +24,7 @@ pub(crate) const LARGE_OPERATION_KEYS: u32 = 10_000;
 pub(crate) const MOST_KEYS_IN_LARGE_OPERATIONS: u64 = 100_000_000;
 
 /// The longest duration: ten years. Sums of several still fit into the 584 years that a clock can count.
-const LONGEST_DURATION: Span = Span::from_secs(10 * 365 * 86_400);
+pub(crate) const LONGEST_DURATION: Span = Span::from_secs(10 * 365 * 86_400);
 /// The longest latency, fsync or turn of an event loop. The end of a run waits for multiples of them.
 pub(crate) const LONGEST_DELAY: Span = Span::from_secs(86_400);
 

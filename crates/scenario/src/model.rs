@@ -14,13 +14,17 @@ mod expectation;
 mod lesson;
 mod log;
 mod nemesis;
+mod probe;
 mod quantity;
 mod quantity_text;
+mod reference;
+mod rollout;
 mod script;
 mod server_call;
 mod target;
 mod timeline;
 mod traffic;
+mod zones;
 
 pub use action::{Action, ActionKind, Address, DiskContents, FsyncFault, ProgramSpec};
 pub use client::{ClientSpec, Pacing, Profile, ReadsFrom, Spread, Wait, Workload};
@@ -34,11 +38,14 @@ pub use event::EventFilter;
 pub use expectation::{Anchor, Count, Edge, Expectation, FaultRef, NodeRole, State};
 pub use lesson::{Answer, LessonStep, Moment, Question};
 pub use log::LogMoment;
-pub use nemesis::{Nemesis, NemesisFault};
+pub use nemesis::{FaultUnit, Nemesis, NemesisFault};
+pub use probe::{LivenessProbe, ProbeCheck};
 pub use quantity::{Bandwidth, Ppm, Rate, Ratio, Shift, Span};
 pub use quantity_text::QuantityError;
-pub(crate) use script::{LATE_LOOKUP, SERVERS};
-pub use script::{Script, ScriptError};
+pub use reference::{END_OF, RestartChange, TARGETS_OF, followed_id};
+pub(crate) use rollout::{ROLLOUT, Readiness, ReadyState, Rollout, RolloutAddress, RolloutOrder};
+pub(crate) use script::{LATE_LOOKUP, SERVERS, shell_quoted};
+pub use script::{NODE_VARIABLE, Script, ScriptError};
 pub(crate) use server_call::absolute;
 pub use server_call::{
     AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, ServerCall, StartingServers, TOOL_VARIABLE,
@@ -53,6 +60,7 @@ use crate::json::Json;
 use crate::keys::{completed, object, optional, required, with_default, words};
 use crate::table::ValueKind;
 pub use traffic::Traffic;
+pub use zones::Zones;
 
 object! {
     /// One scenario: with a seed and the version of rcsim it determines a run.
@@ -127,7 +135,17 @@ impl Scenario {
     /// This scenario as JSON text; [`parse`](crate::parse) reads it back to an equal value. Default values are left out. Ids
     /// are always written, so that they do not change when an entry is removed.
     pub fn to_json(&self) -> String {
-        Json::Object(self.write_keys()).print()
+        let mut keys = self.write_keys();
+        if let Some((_, Json::List(entries))) = keys.iter_mut().find(|(key, _)| key == "timeline") {
+            for (json, entry) in entries.iter_mut().zip(&self.timeline) {
+                if let (Json::Object(keys), Some(change)) =
+                    (json, self.cluster.restart_changes.get(&entry.id))
+                {
+                    keys.extend(change.write_keys());
+                }
+            }
+        }
+        Json::Object(keys).print()
     }
 
     /// The names of all nodes, in the order of [`Cluster::members`].

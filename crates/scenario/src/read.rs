@@ -11,14 +11,19 @@ mod expect;
 mod fault;
 mod lesson;
 mod nemesis;
+mod restart;
+mod rollout;
 mod root;
 mod target;
 mod timeline;
+mod zones;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use rcsim_protocol::Version;
 
 use crate::diagnostic::Diagnostics;
-use crate::model::{Anchor, Entry, Span};
+use crate::model::{Anchor, Entry, Member, RestartChange, Span};
 use crate::source::TreeNode;
 use crate::suggest::nearest;
 
@@ -45,6 +50,18 @@ pub(crate) struct Reading<'a> {
     pub(crate) nodes: Option<Vec<String>>,
     /// The same names, for lookups.
     node_names: BTreeSet<String>,
+    /// The nodes with their roles at time 0.
+    members: Vec<Member>,
+    /// The nodes of each zone.
+    zones: BTreeMap<String, Vec<String>>,
+    /// The server version of the cluster.
+    version: Version,
+    /// The ids of the timeline's entries.
+    entry_ids: BTreeSet<String>,
+    /// For each entry that is read as several: the id of the last of them, whose start is the end of the entry.
+    pub(crate) last_steps: BTreeMap<String, String>,
+    /// The further changes of `restart` entries, by id.
+    restart_changes: BTreeMap<String, RestartChange>,
     /// The names of all clients.
     pub(crate) clients: BTreeSet<String>,
     /// The names of all terminals.
@@ -69,6 +86,12 @@ impl<'a> Reading<'a> {
             diagnostics,
             nodes: None,
             node_names: BTreeSet::new(),
+            members: Vec::new(),
+            zones: BTreeMap::new(),
+            version: Version::default(),
+            entry_ids: BTreeSet::new(),
+            last_steps: BTreeMap::new(),
+            restart_changes: BTreeMap::new(),
             clients: BTreeSet::new(),
             terminals: BTreeSet::new(),
             has_replicas: true,

@@ -248,7 +248,7 @@ fn plain_definitions() -> Vec<(&'static str, Json)> {
         (
             "target",
             pattern(
-                "^(\\*|((replicas?|master|one)-of:|expendable:)*([a-zA-Z][a-zA-Z0-9_,-]*|[0-9]+|.*\\{.*))$",
+                "^(\\*|((replicas?|master|one)-of:|expendable:|zone:|targets-of:)*([a-zA-Z][a-zA-Z0-9_,-]*|[0-9]+|.*\\{.*))$",
                 "The selected nodes or clients.",
             ),
         ),

@@ -17,6 +17,7 @@ pub(crate) use value::{quantile, seed};
 pub(crate) fn check(node: &TreeNode, kind: &ValueKind, diagnostics: &mut Diagnostics) {
     match kind {
         _ if diagnostics.is_full() => {}
+        ValueKind::Or(_, list @ ValueKind::List(..)) if is_list(node) => check(node, list, diagnostics),
         ValueKind::Or(plain, other) if !is_object(node) => value::check_or(node, plain, other, diagnostics),
         ValueKind::Or(_, other) => check(node, other, diagnostics),
         ValueKind::Object(object) => check_object(node, object, diagnostics),

@@ -1,10 +1,13 @@
 //! Parses actions that users type, such as `crash n1`.
 
+use std::collections::BTreeMap;
+
 use rcsim_protocol::version::ServerFamily;
 use serde_json::{Value, json};
 
 use crate::diagnostic::{Diagnostics, Severity};
-use crate::model::{ActionKind, Entry, Scenario, Span, When};
+use crate::limits::LONGEST_DURATION;
+use crate::model::{ActionKind, Entry, RestartChange, Scenario, Span, When};
 use crate::read::Vocabulary;
 
 /// Actions that consist of a word and node names; and other words for them.
@@ -22,6 +25,15 @@ const HEAL: [&str; 3] = ["heal", "reconnect", "unpartition"];
 
 /// The keys of an entry that define its time.
 const TIMES: [&str; 7] = ["at", "when", "every", "from", "to", "times", "after"];
+
+/// The entries that one added entry stands for, such as the steps of a rollout.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Addition {
+    /// The first has the id and the time of the added entry.
+    pub entries: Vec<Entry>,
+    /// The further changes of the `restart` entries among them, by id.
+    pub restart_changes: BTreeMap<String, RestartChange>,
+}
 
 /// Parses a line to a timeline entry without a time: `crash n1 n2`, `kill n1`, `pause n1 for 10s`, `partition n1`, `heal`,
 /// `redis-cli -h n1 PING`, or an entry as JSON. `None` for other lines. Node names are not checked.
@@ -84,8 +96,40 @@ impl Scenario {
     pub fn entry_at(&self, at: Span, mut entry: Value, vocabulary: &Vocabulary<'_>) -> Result<Entry, String> {
         entry["at"] = at.to_string().into();
         // The time may be after the end of the scenario, because an interactive run continues.
-        let mut whole =
-            Scenario { until: self.until.max(at.saturating_add(Span::from_secs(1))), ..self.clone() };
+        let mut added =
+            self.read_addition(&entry, self.until.max(at.saturating_add(Span::from_secs(1))), vocabulary)?;
+        match added.entries.pop() {
+            Some(entry) if added.entries.is_empty() && added.restart_changes.is_empty() => Ok(entry),
+            _ => {
+                Err("only a single, plain action is possible here; a scenario file can have this one"
+                    .to_owned())
+            }
+        }
+    }
+
+    /// Reads an entry that is added while this scenario runs. It acts at `now`, unless it has a `when`.
+    ///
+    /// # Errors
+    /// The first error with its help, in one line.
+    pub fn addition_at(
+        &self,
+        now: Span,
+        mut entry: Value,
+        vocabulary: &Vocabulary<'_>,
+    ) -> Result<Addition, String> {
+        if entry.get("when").is_none() {
+            entry["at"] = now.to_string().into();
+        }
+        self.read_addition(&entry, LONGEST_DURATION, vocabulary)
+    }
+
+    fn read_addition(
+        &self,
+        entry: &Value,
+        until: Span,
+        vocabulary: &Vocabulary<'_>,
+    ) -> Result<Addition, String> {
+        let mut whole = Scenario { until, ..self.clone() };
         // With the later end, a periodic entry could exceed the limit for its rounds.
         for other in &mut whole.timeline {
             if let When::Every { times, .. } = &mut other.when {
@@ -95,7 +139,9 @@ impl Scenario {
         let option = ("timeline.+", &*entry.to_string());
         let read = crate::parse_with(&whole.to_json(), "the scenario", vocabulary, &[option]);
         let mut whole = read.map_err(|wrong| first_error(&wrong))?;
-        Ok(whole.timeline.pop().expect("the option is an entry"))
+        let mut restart_changes = whole.cluster.restart_changes;
+        restart_changes.retain(|id, _| !self.cluster.restart_changes.contains_key(id));
+        Ok(Addition { entries: whole.timeline.split_off(self.timeline.len()), restart_changes })
     }
 }
 

@@ -5,7 +5,12 @@ use std::net::IpAddr;
 use rcsim_protocol::SLOT_COUNT;
 
 use crate::limits::DEEPEST_TARGET;
-use crate::model::{ActionKind, Anchor, Edge, FaultRef, QuantityError, SlotRange, SlotRef, Target};
+use crate::model::{
+    ActionKind, Anchor, Edge, FaultRef, QuantityError, SlotRange, SlotRef, TARGETS_OF, Target,
+};
+
+/// Before the name of a zone in a target.
+pub(crate) const ZONE: &str = "zone:";
 
 /// The target words that stand alone.
 pub(crate) const TARGET_WORDS: [(&str, Target); 8] = [
@@ -33,7 +38,7 @@ pub(crate) fn is_host_name(text: &str) -> bool {
     !text.is_empty() && text.chars().all(allowed) && text.parse::<IpAddr>().is_err()
 }
 
-/// Parses a target. Names become [`Target::Node`]; clients are recognised later.
+/// Parses a target. Names become [`Target::Node`]; clients and zones are recognised later.
 pub(crate) fn target(text: &str) -> Result<Target, QuantityError> {
     if let Some((_, target)) = TARGET_WORDS.iter().find(|(word, _)| *word == text) {
         return Ok(target.clone());
@@ -60,7 +65,7 @@ pub(crate) fn target(text: &str) -> Result<Target, QuantityError> {
     if let Some(rest) = text.strip_prefix("expendable:") {
         return Ok(Target::Expendable(Box::new(several(text, rest)?)));
     }
-    match is_name(text) {
+    match is_name([ZONE, TARGETS_OF].iter().find_map(|prefix| text.strip_prefix(prefix)).unwrap_or(text)) {
         true => Ok(Target::Node(text.to_owned())),
         false => Err(refusal(text)),
     }
@@ -81,6 +86,7 @@ fn master_of(text: &str, rest: &str) -> Result<Target, QuantityError> {
 fn single(whole: &str, text: &str) -> Result<Target, QuantityError> {
     let inner = target(text).map_err(|_| refusal(whole))?;
     match inner {
+        Target::Node(name) if name.starts_with(ZONE) => Err(refusal(whole)),
         Target::Node(_)
         | Target::MasterOf(_)
         | Target::MasterOfNode(_)
@@ -107,7 +113,7 @@ fn refusal(text: &str) -> QuantityError {
         message: format!("cannot read \"{text}\" as a target"),
         help: "a target is a name (\"n1\"), one, minority, majority, masters, replicas, all, *, it, \
                \"master-of:{user42}\", \"master-of:5460\", \"master-of:n4\", \"replica-of:n1\", \
-               \"replicas-of:n1\", \"one-of:masters\", \"expendable:one\", or a list of these"
+               \"replicas-of:n1\", \"one-of:masters\", \"expendable:one\", \"zone:a\", or a list of these"
             .to_owned(),
     }
 }

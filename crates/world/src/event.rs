@@ -2,6 +2,7 @@
 
 use rcsim_binary::{RequestId, SocketId};
 use rcsim_devices::{HostIx, NetworkEvent};
+use rcsim_engine::Nanos;
 use rcsim_node::{ConnectionId, Work};
 use rcsim_observe::Place;
 
@@ -66,6 +67,34 @@ pub enum WorldEvent {
     EndFault {
         /// Index of the fault in the list of started faults.
         fault: u32,
+    },
+    /// The liveness probe of a node takes its next step.
+    Probe {
+        /// The node.
+        place: Place,
+        /// The step.
+        step: ProbeStep,
+    },
+    /// The zones are compared with the roles of the nodes.
+    CheckZones,
+}
+
+/// A step of a liveness probe.
+#[derive(Clone, Copy, Debug)]
+pub enum ProbeStep {
+    /// Sends the probe's command.
+    Ask,
+    /// The time for the reply is over.
+    Judge,
+    /// The process has got SIGTERM.
+    AwaitExit {
+        /// The end of its grace period.
+        kill_at: Nanos,
+    },
+    /// Starts a new process.
+    Start {
+        /// Counts the processes of the host; nothing is started if another one has run meanwhile.
+        incarnation: u32,
     },
 }
 

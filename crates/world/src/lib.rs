@@ -27,6 +27,7 @@ mod faults;
 mod host;
 mod io;
 mod payload;
+mod probes;
 mod quantities;
 pub mod real_servers;
 mod servers;
@@ -35,6 +36,7 @@ mod terminals;
 mod timeline;
 mod view;
 mod world;
+mod zones;
 
 pub use event::{Wakeup, WorldEvent};
 pub use host::DiskTrap;

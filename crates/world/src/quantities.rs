@@ -5,7 +5,8 @@ use rcsim_scenario::{self as scenario, Ratio};
 
 /// The longest one-way latency of the scenario's network without faults, in ns.
 pub fn longest_latency_ns(scenario: &scenario::Scenario) -> u64 {
-    duration_sampler(&scenario.network.latency).maximum().0
+    let latencies = std::iter::once(&scenario.network.latency).chain(&scenario.network.between_zones);
+    latencies.map(|latency| duration_sampler(latency).maximum().0).max().unwrap_or_default()
 }
 
 /// Builds a sampler for a distribution of durations. Panics on an invalid one, which a validated scenario never has.

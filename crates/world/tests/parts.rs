@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules of `src`, from the bottom up. Each may use only the modules before it.
-const LAYERS: [&str; 14] = [
+const LAYERS: [&str; 16] = [
     "payload",
     "quantities",
     "event",
@@ -19,12 +19,14 @@ const LAYERS: [&str; 14] = [
     "terminals",
     "real_servers",
     "faults",
+    "probes",
+    "zones",
     "setup",
     "world",
 ];
 
 /// The types that hold the state of a part, each with the file that declares it.
-const STATE_TYPES: [(&str, &str); 17] = [
+const STATE_TYPES: [(&str, &str); 19] = [
     ("servers/binaries.rs", "Binaries"),
     ("world/mod.rs", "World"),
     ("io/addresses.rs", "Addresses"),
@@ -42,6 +44,8 @@ const STATE_TYPES: [(&str, &str); 17] = [
     ("terminals/terminal.rs", "Terminal"),
     ("real_servers/mod.rs", "RealServers"),
     ("faults/mod.rs", "Faults"),
+    ("probes.rs", "Probes"),
+    ("zones.rs", "Zones"),
 ];
 
 const MAX_WORLD_METHODS: usize = 80;

@@ -9,8 +9,10 @@ import {
   type Description,
   type Key,
   keySlot,
+  type LostWrite,
   ownsSlot,
   readEvents,
+  readLostWrites,
   readNodes,
 } from "./node.js";
 import { Server } from "./server.js";
@@ -49,7 +51,43 @@ export interface ClusterOptions {
   speed?: number;
   /** The port of the first node; the others follow. 0, the default, takes any free ports. */
   port?: number;
+  /**
+   * The clock of the nodes. It starts at the `"real"` date, or with speed 0 at a `"fixed"` one, and then follows virtual
+   * time. With `"machine"`, keys always expire by the clock of this machine.
+   */
+  date?: "real" | "fixed" | "machine";
 }
+
+/** How nodes are restarted one after the other: the keys of `rollout` in a scenario. */
+export interface RolloutOptions {
+  /** Names, or a zone such as `"zone:a"`; by default all nodes. */
+  nodes?: string | string[];
+  order?: "ordinal" | "listed" | "replicas-first" | "failover-first";
+  /** A script that runs before each node gets its SIGTERM. */
+  preStop?: string;
+  grace?: Span;
+  /** The time from the end of a process to the start of the next one. */
+  away?: Span;
+  disk?: "kept" | "empty";
+  version?: string;
+  settings?: Record<string, string | number>;
+  /** What must hold after a restart, before the next node is stopped. */
+  ready?: "started" | "cluster-ok" | "synced" | "healthy" | { sh: string; every?: string; timeout?: string };
+  minReady?: Span;
+  /** With `false` the rollout only begins, and takes its virtual time while clients work. */
+  wait?: boolean;
+}
+
+/** A rollout that has begun. */
+export interface Rollout {
+  /** Whether its last node is ready. It lets no time pass. */
+  done(): Promise<boolean>;
+  /** Lets virtual time pass until it is done; rejects with a `NotReachedError` if it has stalled. */
+  wait(): Promise<void>;
+}
+
+/** The virtual time that a program or a rollout may take while a test waits for it. */
+const END_LIMIT = "10min";
 
 /**
  * A cluster of simulated nodes with real ports on this machine. It is empty again after `reset`, and ends with `close`,
@@ -60,6 +98,9 @@ export class Cluster implements AsyncDisposable {
   /** Where the test asks for the cluster. */
   readonly #place = new CallPlace();
   #running: { server: Server; startupNodes: readonly Address[] } | undefined;
+
+  /** The number of entries that this object has named. */
+  #namedEntries = 0;
 
   /** @internal */
   constructor(options: ClusterOptions = {}) {
@@ -118,18 +159,18 @@ export class Cluster implements AsyncDisposable {
 
   // ---- faults ------------------------------------------------------------------------------------------------------
 
-  /** Kills processes, as by `kill -9`. */
-  async crash(...targets: Target[]): Promise<void> {
+  /** Kills processes, as by `kill -9`. With `{ for: "5s" }` they start again. */
+  async crash(...targets: (Target | Lasting)[]): Promise<void> {
     await this.#break("crash", targets);
   }
 
-  /** Ends processes in an orderly way, as by SIGTERM. */
-  async stop(...targets: Target[]): Promise<void> {
+  /** Ends processes in an orderly way, as by SIGTERM. With `{ for: "5s" }` they start again. */
+  async stop(...targets: (Target | Lasting)[]): Promise<void> {
     await this.#break("stop", targets);
   }
 
-  /** Takes the power from machines: what is not yet on the disk is lost. */
-  async powerOff(...targets: Target[]): Promise<void> {
+  /** Takes the power from machines: what is not yet on the disk is lost. With `{ for: "5s" }` they start again. */
+  async powerOff(...targets: (Target | Lasting)[]): Promise<void> {
     await this.#break("power-off", targets);
   }
 
@@ -143,8 +184,13 @@ export class Cluster implements AsyncDisposable {
     await this.#break("resume", targets);
   }
 
-  /** Starts processes that have ended; those that run are stopped first. */
+  /** Starts processes that have ended; those that run are stopped first, as by SIGTERM. */
   async restart(...targets: Target[]): Promise<void> {
+    await this.#act(["reboot", ...readTargets(targets).names].join(" "));
+  }
+
+  /** Starts processes that have ended; those that run are left alone. */
+  async startNodes(...targets: Target[]): Promise<void> {
     await this.#break("restart", targets);
   }
 
@@ -159,6 +205,57 @@ export class Cluster implements AsyncDisposable {
   /** Ends all partitions. */
   async heal(): Promise<void> {
     await this.#act({ heal: true });
+  }
+
+  /** Lets a node execute the next such command, and then closes the connection instead of passing on the reply. */
+  async loseReply(command: string, which: { key?: string; nth?: number } = {}): Promise<void> {
+    await this.#act({ when: { command, ...which }, "lose-reply": true });
+  }
+
+  // ---- operations: each lets virtual time pass until it is done ----------------------------------------------------
+
+  /** Makes a replica the master, by CLUSTER FAILOVER. For a master, its first replica takes over. */
+  async failover(target: Target, { mode }: { mode?: "force" | "takeover" } = {}): Promise<void> {
+    await this.#act(["failover", ...readTargets([target]).names, ...(mode ? [mode] : [])].join(" "));
+  }
+
+  /** Moves this number of slots with their keys, by `redis-cli --cluster reshard`. */
+  async reshard(from: Target, to: Target, slots: number): Promise<void> {
+    await this.#act(["reshard", ...readTargets([from, to]).names, String(slots)].join(" "));
+  }
+
+  /** Moves a slot, or that of a key, with all its keys to another master. */
+  async moveSlot(slot: number | { key: Key }, to: Target): Promise<void> {
+    const number = typeof slot === "number" ? slot : keySlot(slot.key);
+    await this.#act(["move-slot", String(number), ...readTargets([to]).names].join(" "));
+  }
+
+  /** Restarts nodes one after the other. */
+  async rollout(options: RolloutOptions = {}): Promise<Rollout> {
+    const { nodes = "all", wait = true, preStop, grace, away, minReady, ...others } = options;
+    const [graceText, awayText, readyText] = [grace, away, minReady].map((span) => span === undefined ? span : spanText(span));
+    const id = this.#nameEntry("rollout");
+    const times = { grace: graceText, away: awayText, "min-ready": readyText };
+    await this.#act({ rollout: nodes, id, "pre-stop": preStop, ...times, ...others });
+    const rollout: Rollout = {
+      wait: () => this.until(`end-of:${id}`, { within: END_LIMIT }),
+      done: () => this.until(`end-of:${id}`, { within: 0 }).then(() => true, falseIfNotReached),
+    };
+    if (wait) {
+      await rollout.wait();
+    }
+    return rollout;
+  }
+
+  /**
+   * Runs redis-cli inside the simulation, such as `"--cluster check n1"`, and returns its output.
+   *
+   * @throws OrderError if it has failed; the message has its last lines.
+   */
+  async cli(line: string): Promise<string> {
+    const id = this.#nameEntry("cli");
+    await this.#order({ cli: line, id });
+    return this.#order(`until end-of:${id} within ${END_LIMIT}`);
   }
 
   /**
@@ -227,7 +324,12 @@ export class Cluster implements AsyncDisposable {
     return name === undefined ? events : events.filter((event) => event.name === name);
   }
 
-  /** What has happened since the start or the last reset, in sentences. */
+  /** The writes that clients saw acknowledged since the start or the last reset, and that are gone now. */
+  async lostWrites(): Promise<LostWrite[]> {
+    return readLostWrites(await this.#order("lost-writes"));
+  }
+
+  /** What has happened to the cluster and its clients since the start or the last reset, in sentences. */
   async story(): Promise<string> {
     return this.#order("story");
   }
@@ -241,6 +343,11 @@ export class Cluster implements AsyncDisposable {
     return this.#running;
   }
 
+  #nameEntry(word: string): string {
+    this.#namedEntries += 1;
+    return `${word}${String(this.#namedEntries)}`;
+  }
+
   async #nodes(): Promise<ClusterNode[]> {
     return readNodes(JSON.parse(await this.#order("nodes")) as Description);
   }
@@ -251,7 +358,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   /** Changes the cluster. A fault without effect is a warning: the test may have named the wrong node. */
-  async #act(entry: object): Promise<void> {
+  async #act(entry: string | object): Promise<void> {
     const place = new CallPlace();
     const reply = await this.#order(entry);
     if (reply !== "OK") {
@@ -286,7 +393,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
 }
 
 function serverArguments(options: ClusterOptions): { arguments: string[]; scenario: string | undefined } {
-  const { scenario, masters, replicas, version, settings = {}, set = {}, seed, speed = 1, port = 0 } = options;
+  const { scenario, masters, replicas, version, settings = {}, set = {}, seed, speed = 1, port = 0, date } = options;
   const values = {
     "cluster.masters": masters,
     "cluster.replicas": replicas,
@@ -302,6 +409,9 @@ function serverArguments(options: ClusterOptions): { arguments: string[]; scenar
   }
   if (seed !== undefined) {
     words.push(`--seed=${String(seed)}`);
+  }
+  if (date !== undefined) {
+    words.push(`--date=${date}`);
   }
   if (typeof scenario === "string") {
     words.push("--", scenario);
@@ -332,6 +442,13 @@ function readTargets(targets: (Target | Lasting)[]): { names: string[]; lasting:
     throw new TypeError('name a node, such as "n1" or { masterOf: "key" }');
   }
   return { names, lasting };
+}
+
+function falseIfNotReached(error: unknown): false {
+  if (error instanceof NotReachedError) {
+    return false;
+  }
+  throw error;
 }
 
 function spanText(span: Span): string {

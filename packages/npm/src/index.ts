@@ -12,6 +12,15 @@
  */
 
 export { findBinary } from "./binary.js";
-export { type Cluster, type ClusterOptions, type Lasting, type Span, type Target, startCluster } from "./cluster.js";
+export {
+  type Cluster,
+  type ClusterOptions,
+  type Lasting,
+  type Rollout,
+  type RolloutOptions,
+  type Span,
+  type Target,
+  startCluster,
+} from "./cluster.js";
 export { NotReachedError, OrderError, RcsimError, ServerError } from "./errors.js";
-export { type Address, type ClusterEvent, type ClusterNode, type Key, keySlot } from "./node.js";
+export { type Address, type ClusterEvent, type ClusterNode, type Key, type LostWrite, keySlot } from "./node.js";

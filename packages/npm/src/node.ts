@@ -1,4 +1,4 @@
-/** What a test can ask about the cluster: its nodes, and its events. */
+/** What a test can ask about the cluster: its nodes, its events and its lost writes. */
 
 /** What clients take as a key. */
 export type Key = string | number | Uint8Array;
@@ -34,6 +34,26 @@ export interface ClusterEvent {
   readonly details: Readonly<Record<string, unknown>>;
 }
 
+/** A write that a client saw acknowledged, and that the node which serves its key does not have. */
+export interface LostWrite {
+  /** The key as text; `keyBytes` has all its bytes. */
+  readonly key: string;
+  readonly keyBytes: Uint8Array;
+  readonly database: number;
+  /** Such as `SET`. For a script it is the command that the script has called. */
+  readonly command: string;
+  /** Virtual milliseconds since the start of the cluster. */
+  readonly time: number;
+  /** The name of the node that acknowledged it. */
+  readonly node: string;
+  /** Why it is gone, as one word such as `isolated-master`. */
+  readonly cause: string;
+  /** The same as a sentence. */
+  readonly why: string;
+  /** Settings and commands that would have made the loss less likely. */
+  readonly remedies: readonly string[];
+}
+
 /** The reply to `RCSIM nodes`, and the file of `--ports-file`. */
 export interface Description {
   nodes: (Omit<ClusterNode, "slots"> & { slots: string })[];
@@ -52,6 +72,14 @@ export function readNodes(description: Description): ClusterNode[] {
 export function readEvents(text: string): ClusterEvent[] {
   const events = JSON.parse(text) as { at_ms: number; event: string; node: string | null }[];
   return events.map(({ at_ms: time, event: name, node, ...details }) => ({ time, name, node, details }));
+}
+
+/** Reads the reply to `RCSIM lost-writes`. */
+export function readLostWrites(text: string): LostWrite[] {
+  const writes = JSON.parse(text) as (Omit<LostWrite, "keyBytes" | "time"> & { key_hex: string; at_ms: number })[];
+  return writes.map(({ key, key_hex: hex, database, command, at_ms: time, node, cause, why, remedies }) => {
+    return { key, keyBytes: Buffer.from(hex, "hex"), database, command, time, node, cause, why, remedies };
+  });
 }
 
 /** Whether this master has the slot. */

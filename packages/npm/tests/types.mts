@@ -8,8 +8,8 @@ export async function use(): Promise<ClusterEvent[]> {
   await using cluster: Cluster = await startCluster({ masters: 5, settings: { "cluster-node-timeout": "2s" } });
   await cluster.crash({ masterOf: "order" }, "n4");
   await cluster.pause(await cluster.node("n2"), { for: "5s" });
-  // @ts-expect-error a crash has no end of its own
-  await cluster.crash("n1", { for: "5s" });
+  // @ts-expect-error a restart has no end of its own
+  await cluster.restart("n1", { for: "5s" });
   // @ts-expect-error the keys are in camelCase
   await cluster.crash({ master_of: "order" });
   await cluster.until("promoted", { within: 10_000 });

@@ -47,6 +47,7 @@ impl NodeBench {
     pub(crate) fn newcomer(&mut self, name: &str, settings: &Settings) {
         let party = self.add_party(name);
         let boot = Boot {
+            key_clock_ms: None,
             behaviour: rcsim_protocol::Behaviour::default(),
             settings: settings.clone(),
             port: PORT,

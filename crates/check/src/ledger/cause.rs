@@ -4,7 +4,7 @@ use rcsim_observe::{LossCause, Place, WorldView};
 use rcsim_protocol::settings::AppendFsync;
 use rcsim_protocol::{Settings, Slot};
 
-use super::key_writes::{AcknowledgedWrite, MissedWrite};
+use super::key_writes::{AcknowledgedWrite, MissedWrite, REAL_CLIENT};
 use super::place_history::{PlaceHistories, Promotion, PromotionKind};
 use super::slot_migrations::SlotMigration;
 
@@ -62,8 +62,8 @@ impl PlaceHistories {
 
     fn cause(&self, ack: &AcknowledgedWrite, owner: Place, slot: Slot, world: &dyn WorldView) -> LossCause {
         let Some(by) = ack.by else { return LossCause::Unknown };
-        // The reply may have arrived after the deletion.
-        if self.was_deleted(slot, ack.invoked_ns) {
+        // The reply may have arrived after the deletion. The deletions of a real client's keys are known one by one.
+        if ack.client != REAL_CLIENT && self.was_deleted(slot, ack.invoked_ns) {
             return LossCause::Deleted;
         }
         if by != owner && self.moves.was_taken_back(slot, by, ack.at_ns) {

@@ -4,10 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use litemap::LiteMap;
-use rcsim_observe::{Loss, LossCause, Operation, OperationKind, OperationOutcome, Place, WorldView};
+use rcsim_observe::{
+    Loss, LossCause, Operation, OperationKind, OperationOutcome, Place, RecordedWrite, WorldView,
+};
 
 use super::removals::Removals;
 use crate::change::{ChangeKind, Contents, KeyUses, ValueChange};
+
+/// Stands for all real clients in [`AcknowledgedWrite::client`].
+pub(super) const REAL_CLIENT: u32 = u32::MAX;
 
 #[derive(Clone, Debug)]
 pub(super) struct AcknowledgedWrite {
@@ -37,6 +42,22 @@ struct LossRecord {
 }
 
 impl AcknowledgedWrite {
+    /// The write of a real client, as far as the cause of its loss depends on it.
+    pub(super) fn of_real_client(recorded: &RecordedWrite, was_found: bool) -> AcknowledgedWrite {
+        AcknowledgedWrite {
+            client: REAL_CLIENT,
+            command: recorded.write.command,
+            change: ValueChange { kind: ChangeKind::Number, field: None, value: 0, for_ms: None },
+            invoked_ns: recorded.at_ns,
+            at_ns: recorded.at_ns,
+            by: Some(recorded.place),
+            replicas: None,
+            ends_ns: None,
+            was_found,
+            gone: None,
+        }
+    }
+
     /// The same write as if acknowledged by another place at another time.
     pub(super) fn as_if(&self, by: Place, at_ns: u64) -> AcknowledgedWrite {
         AcknowledgedWrite { by: Some(by), at_ns, ..self.clone() }

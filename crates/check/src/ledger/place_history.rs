@@ -273,7 +273,7 @@ impl PlaceHistories {
 }
 
 /// The slots that a node owns in its own view.
-fn own_slots(place: Place, world: &dyn WorldView) -> SlotSet {
+pub(super) fn own_slots(place: Place, world: &dyn WorldView) -> SlotSet {
     let myself = world.node(place).and_then(|node| node.peer(node.me()));
     myself.map_or_else(SlotSet::empty, |myself| myself.slots)
 }

@@ -91,7 +91,8 @@ pub(crate) struct ServeArguments {
     /// Virtual seconds per real second; 0: time passes only while a client waits for a reply
     #[arg(long, default_value_t = 1, value_name = "TIMES", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     pub(crate) speed: u32,
-    /// The date at which the clocks of the nodes start: that of this machine, or a fixed one, which makes runs alike
+    /// The date at which the clocks of the nodes start: that of this machine, or a fixed one, which makes runs alike.
+    /// With `machine`, keys always expire by this machine's clock, however fast virtual time passes
     /// [default: real; with --speed 0 fixed]
     #[arg(long, value_enum, value_name = "DATE")]
     pub(crate) date: Option<StartDate>,
@@ -115,6 +116,7 @@ pub(crate) struct ServeArguments {
 pub(crate) enum StartDate {
     Real,
     Fixed,
+    Machine,
 }
 
 /// The output format of `rcsim serve`.

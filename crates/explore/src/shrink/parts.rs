@@ -3,7 +3,7 @@
 use rcsim_protocol::{Rule, RuleSet};
 use rcsim_scenario::{
     Awaited, ClientSpec, Cluster, ConfigFile, DiskSpec, Entry, NetworkSpec, NodeOverride, ProcessSpec,
-    Profile, Rate, Scenario, Span, When, Wire,
+    Profile, Rate, Scenario, Span, When, Wire, followed_id,
 };
 
 use super::shrink_state::ShrinkState;
@@ -15,16 +15,12 @@ const SMALL_SEEDS: u64 = 5;
 pub(super) fn entries(bench: &mut ShrinkState<'_>) {
     for index in (0..bench.scenario().timeline.len()).rev() {
         let id = &bench.scenario().timeline[index].id;
-        let is_followed = bench.scenario().timeline.iter().any(|entry| follows(entry, id));
+        let is_followed = bench.scenario().timeline.iter().any(|entry| entry.follows(id));
         if is_followed {
             bench.try_out(|scenario| remove_followed(scenario, index));
         }
     }
     bench.thin_out(|scenario| &mut scenario.timeline);
-}
-
-fn follows(entry: &Entry, id: &str) -> bool {
-    matches!(&entry.when, When::Following { since, .. } if since.iter().any(|other| other == id))
 }
 
 fn remove_followed(scenario: &mut Scenario, index: usize) {
@@ -33,9 +29,9 @@ fn remove_followed(scenario: &mut Scenario, index: usize) {
         When::Following { since, .. } => since,
         _ => Vec::new(),
     };
-    for entry in scenario.timeline.iter_mut().filter(|entry| follows(entry, &id)) {
+    for entry in scenario.timeline.iter_mut().filter(|entry| entry.follows(&id)) {
         let When::Following { since, awaits, after, .. } = &mut entry.when else { continue };
-        since.retain(|other| *other != id);
+        since.retain(|other| followed_id(other) != id);
         since.extend(earlier.iter().filter(|other| !since.contains(other)).cloned().collect::<Vec<_>>());
         if since.is_empty() && *awaits == Awaited::Nothing {
             entry.when = When::At(*after);
@@ -162,10 +158,5 @@ fn renumber(scenario: &mut Scenario) {
     let renamed: Vec<(String, String)> =
         scenario.timeline.iter().map(|entry| entry.id.clone()).zip(ids).collect();
     let new = |old: &str| renamed.iter().find(|(id, _)| id == old).map(|(_, new)| new.clone());
-    for entry in &mut scenario.timeline {
-        if let When::Following { since, .. } = &mut entry.when {
-            since.iter_mut().for_each(|id| *id = new(id).unwrap_or_default());
-        }
-        entry.id = new(&entry.id).unwrap_or_default();
-    }
+    scenario.rename_entries(|old| new(old).unwrap_or_default());
 }

@@ -2,6 +2,7 @@
 
 mod disconnects;
 mod limits;
+mod lost_writes;
 mod snapshots;
 
 use std::io::{ErrorKind, Read, Write};

@@ -97,7 +97,7 @@ impl Network {
             chance: &mut chance,
             effects: &mut Effects::new(),
         };
-        let clock = Clock { now_ms: START_MS, cached_ms: START_MS };
+        let clock = Clock::at(START_MS);
         let member = |me: NodeIx| {
             let behaviour = Behaviour { version, ..Behaviour::default() };
             let mut cluster = Cluster::new(Arc::clone(&settings), behaviour, clock, me, NodeFlags::MYSELF);
@@ -140,7 +140,7 @@ impl Network {
         let Network { members, registry, chance, now_ms, in_flight, .. } = self;
         let Member { cluster, host, effects, .. } = &mut members[node.index()];
         let cx = &mut Context { now_ms: *now_ms, registry, chance, effects: &mut Effects::new() };
-        cluster.set_clock(Clock { now_ms: *now_ms, cached_ms: *now_ms });
+        cluster.set_clock(Clock::at(*now_ms));
         step(cluster, host, cx);
         // LP-3: writing to a socket starts another turn.
         loop {

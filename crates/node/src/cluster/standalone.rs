@@ -63,7 +63,7 @@ impl Standalone {
     ) -> Result<Standalone, CorruptConfig> {
         let saved = nodes_conf::load(nodes_conf, behaviour)?;
         let (me, flags) = Cluster::find_or_pick_identity(saved.as_ref(), cx);
-        let clock = Clock { now_ms: cx.now_ms, cached_ms: cx.now_ms };
+        let clock = Clock::at(cx.now_ms);
         let mut cluster = Cluster::new(Arc::new(settings), behaviour, clock, me, flags);
         cluster.fill_table(saved.as_ref(), cx);
         cluster.start(saved.is_none(), cx);
@@ -107,7 +107,7 @@ impl Standalone {
     /// Runs the protocol's part of a command whose arity is right. Returns the reply if the protocol alone decides it.
     /// SETSLOT takes effect at once, without waiting for replicas.
     pub fn run_command(&mut self, command: &Command, cx: &mut Context<'_>) -> Option<Reply> {
-        self.cluster.clock = Clock { now_ms: cx.now_ms, cached_ms: cx.now_ms };
+        self.cluster.clock = Clock::at(cx.now_ms);
         let reply = if command.is(0, "cluster") {
             Some(self.run_cluster_command(command, cx).unwrap_or_else(|error| error))
         } else {

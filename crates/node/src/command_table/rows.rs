@@ -457,7 +457,7 @@ pub(super) const COMMANDS: &[Declaration] = &[
     .keys(all("not_key")),
     data("swapdb", 3, "write fast @keyspace @dangerous", NONE, Data::swapdb_command),
     session("sync", 1, "admin noscript no_async_loading no_multi", replication_command),
-    server("time", 1, "loading stale fast", |_, _, cx| Ok(time_reply(cx.now_ms)))
+    server("time", 1, "loading stale fast", |node, _, cx| Ok(time_reply(node.clock().key_ms_or(cx.now_ms))))
         .tips("nondeterministic_output"),
     data("touch", -2, "readonly fast @keyspace", all("RO"), Data::touch_command)
         .tips("request_policy:multi_shard response_policy:agg_sum"),

@@ -27,6 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
 use indexmap::{IndexMap, IndexSet};
+use rcsim_observe::KeyState;
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{Slot, key_slot};
 
@@ -110,6 +111,21 @@ impl Keyspace {
     /// The entry of a key, even if the key has expired.
     pub fn get(&self, key: &[u8]) -> Option<&KeyEntry> {
         self.entries.get(key).map(|record| &record.entry)
+    }
+
+    /// The digest and the first expiry time of a key, even if the key has expired.
+    pub(crate) fn state_of(&self, key: &[u8]) -> Option<KeyState> {
+        let StoredKey { entry, digest, .. } = self.entries.get(key)?;
+        let expires_ms = entry.expires_at_ms.into_iter().chain(entry.value.next_field_expiry()).min();
+        Some(KeyState {
+            digest: digest::of_key(0, entry, *digest),
+            expires_ms: expires_ms.unwrap_or(i64::MAX),
+        })
+    }
+
+    /// The same in any database.
+    pub(crate) fn state_in(&self, database: DatabaseId, key: &[u8]) -> Option<KeyState> {
+        self.database(database)?.state_of(key)
     }
 
     /// The encoding of the string at a key.

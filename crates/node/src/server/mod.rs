@@ -21,6 +21,7 @@ pub(crate) mod clients;
 pub(crate) mod commands;
 mod invalidations;
 mod key_events;
+mod key_writes;
 mod latency;
 mod redirect;
 pub(crate) mod scripts;

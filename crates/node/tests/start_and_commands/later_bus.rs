@@ -300,10 +300,10 @@ fn dv_30_slot_stats_of_valkey_counts_the_bytes_of_a_slot_until_its_owner_changes
 fn dv_30_a_replica_counts_the_commands_of_its_master_for_their_slot() {
     let mut replica = Bench::formed_as(5, Version::Valkey91);
     replica.ask("CONFIG SET cluster-slot-stats-enabled yes");
-    from_master(&mut replica, stream(&["SET foo v"]));
-    let stats = replica.ask("CLUSTER SLOT-STATS SLOTSRANGE 12182 12182").to_string();
+    from_master(&mut replica, stream(&["SET bar v"]));
+    let stats = replica.ask("CLUSTER SLOT-STATS SLOTSRANGE 5061 5061").to_string();
     let numbers = stats.split(|letter: char| !letter.is_ascii_digit()).filter(|word| !word.is_empty());
-    assert_eq!(numbers.collect::<Vec<_>>(), ["12182", "1", "0", "29", "0"], "{stats}");
+    assert_eq!(numbers.collect::<Vec<_>>(), ["5061", "1", "0", "29", "0"], "{stats}");
 }
 
 #[test]

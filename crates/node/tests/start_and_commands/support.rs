@@ -88,6 +88,7 @@ impl Bench {
         ms: i64,
     ) -> Result<Bench, BootError> {
         let boot = Boot {
+            key_clock_ms: None,
             settings,
             port,
             cport: port + 10000,
@@ -114,15 +115,22 @@ impl Bench {
         files: Files,
     ) -> Result<Bench, BootError> {
         let (config, behaviour) = (config.map(Vec::from), Behaviour { version, ..Behaviour::default() });
-        let boot = Boot { settings, port: 6379, cport: 16379, config, files, behaviour };
+        let boot = Boot { key_clock_ms: None, settings, port: 6379, cport: 16379, config, files, behaviour };
         Bench::build(Dice(1), Registry::new(), |out| Node::boot(boot, out))
     }
 
     /// A process that starts with these files and still loads them.
     pub(crate) fn boot_loading(settings: Settings, config: &str, files: Files) -> Bench {
         let config = Some(config.as_bytes().to_vec());
-        let boot =
-            Boot { settings, port: 6379, cport: 16379, config, files, behaviour: Behaviour::default() };
+        let boot = Boot {
+            key_clock_ms: None,
+            settings,
+            port: 6379,
+            cport: 16379,
+            config,
+            files,
+            behaviour: Behaviour::default(),
+        };
         Bench::build(Dice(1), Registry::new(), |out| Node::boot(boot, out)).expect("a good file")
     }
 

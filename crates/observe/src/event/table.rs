@@ -470,4 +470,24 @@ declare! {
             why: SlotMigrationFailure = "Why.",
         },
     }
+    /// The platform around the nodes: liveness probes and zones.
+    Operations {
+        /// The node has failed its liveness probe.
+        "probe-failed" ProbeFailed {
+            failures: u32 = "The number of failures in a row.",
+            answered: bool = "Whether a reply came in time.",
+            restarts: bool = "Whether the process gets SIGTERM now, and is started again.",
+        },
+        /// The loss of a zone would stop the cluster: it has half of the masters or more, or a whole shard.
+        "zone-at-risk" ZoneAtRisk {
+            zone: Arc<str> = "The zone.",
+            masters: u32 = "The masters with slots in this zone.",
+            all_masters: u32 = "The masters with slots in the cluster.",
+            whole_shard: Option<NodeIx> = "A master in this zone that has replicas, all of them in this zone.",
+        },
+        /// A zone that was at risk has less than half of the masters again, and no whole shard.
+        "zone-risk-ended" ZoneRiskEnded {
+            zone: Arc<str> = "The zone.",
+        },
+    }
 }

@@ -8,9 +8,10 @@ use super::past::Past;
 
 pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
     let cause = match event {
-        Event::Crashed | Event::PoweredOff | Event::Paused | Event::Resumed | Event::ClockJumped { .. } => {
-            past.struck()
+        Event::Crashed => {
+            past.last_here(|it| matches!(it, Event::ProbeFailed { restarts: true, .. })).max(past.struck())
         }
+        Event::PoweredOff | Event::Paused | Event::Resumed | Event::ClockJumped { .. } => past.struck(),
         // The start has two causes: the timeline entry, and the previous end of the process.
         Event::Started { .. } => return past.struck().into_iter().chain(past.last_end_here()).collect(),
         Event::Exited { why } => return exited(*why, past),
@@ -20,6 +21,14 @@ pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
             past.last(
                 |record| matches!(record.event, Event::FaultStarted { fault: other } if other == *fault),
             )
+        }
+        Event::ProbeFailed { .. } => past
+            .last_here(|event| {
+                matches!(event, Event::LoadingStarted { .. } | Event::StateFail { .. } | Event::Paused)
+            })
+            .max(past.struck()),
+        Event::ZoneAtRisk { .. } | Event::ZoneRiskEnded { .. } => {
+            past.last(|record| matches!(record.event, Event::Promoted { .. } | Event::Reconfigured { .. }))
         }
         Event::FaultStarted { .. } | Event::Healed => None,
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
@@ -52,7 +61,10 @@ fn exited(why: ExitCause, past: &Past<'_>) -> Vec<usize> {
             last(|event| matches!(event, Event::AofError)).max(past.struck_by(ActionKind::Disk))
         }
         ExitCause::UsersCorrupt => None,
-        ExitCause::Shutdown => last(|event| matches!(event, Event::ShutdownWaits)).max(past.struck()),
+        ExitCause::Shutdown => {
+            last(|event| matches!(event, Event::ShutdownWaits | Event::ProbeFailed { restarts: true, .. }))
+                .max(past.struck())
+        }
         ExitCause::WaitInTransaction | ExitCause::DebugCommand => past.command_here(),
         // The cause is unknown; the node's last event shows the state in which it died.
         ExitCause::Assertion | ExitCause::Signal | ExitCause::Watchdog | ExitCause::ErrorStatus => {

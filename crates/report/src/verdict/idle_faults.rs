@@ -16,18 +16,54 @@ const SIGNS: [&str; 3] = ["|", "->", "<->"];
 /// A timeline entry without effect.
 pub(super) struct IdleFault {
     id: String,
+    outcome: &'static str,
     cause: String,
     remedy: &'static str,
 }
 
 /// The entries that had to have an effect and had none.
 pub(super) fn of(run: &Summary) -> Vec<IdleFault> {
-    let idle = (0..).zip(&run.faults).filter(|(_, fault)| fault.must_fire && !fault.fired());
-    idle.map(|(number, fault)| {
-        let (cause, remedy) = diagnose(run, number, fault);
-        IdleFault { id: fault.id.clone(), cause, remedy }
-    })
-    .collect()
+    let mut idle = Vec::new();
+    let mut stalled = Vec::new();
+    for (number, fault) in (0..).zip(&run.faults).filter(|(_, fault)| fault.must_fire && !fault.fired()) {
+        match rollout_of(run, fault).filter(|_| fault.started_ns.is_empty()) {
+            Some(rollout) if stalled.contains(&rollout) => {}
+            Some(rollout) => {
+                stalled.push(rollout);
+                idle.push(unfinished_rollout(run, rollout));
+            }
+            None => {
+                let (cause, remedy) = diagnose(run, number, fault);
+                idle.push(IdleFault { id: fault.id.clone(), outcome: "had no effect", cause, remedy });
+            }
+        }
+    }
+    idle
+}
+
+/// The id of the rollout whose step this is. The steps of `r` for the node `n1` are `r-n1-stop`, `r-n1-restart` and so on.
+fn rollout_of<'a>(run: &Summary, fault: &'a FaultLedger) -> Option<&'a str> {
+    let steps = ["-failover", "-pre-stop", "-restart", "-ready"];
+    let stem = steps.iter().find_map(|step| fault.id.strip_suffix(step))?;
+    let rollout =
+        run.names.places.iter().find_map(|node| stem.strip_suffix(node.as_str())?.strip_suffix('-'))?;
+    run.faults.iter().any(|other| other.id.strip_suffix("-stop") == Some(stem)).then_some(rollout)
+}
+
+fn unfinished_rollout(run: &Summary, rollout: &str) -> IdleFault {
+    let has_begun =
+        |fault: &&FaultLedger| !fault.started_ns.is_empty() && rollout_of(run, fault) == Some(rollout);
+    let last_restart = run.faults.iter().filter(has_begun).rfind(|fault| fault.id.ends_with("-restart"));
+    let cause = match last_restart.and_then(|restart| Some((restart.targets.first()?, restart.started_ns[0])))
+    {
+        Some((node, at_ns)) => {
+            let before = crate::time::length((run.sim_ns - at_ns) / 100_000_000 * 100_000_000);
+            format!("its last restart was that of {node}, {before} before the end of the run")
+        }
+        None => "it had restarted no node at the end of the run".to_owned(),
+    };
+    let remedy = "set a later `until`, or see in the story why the node did not become ready";
+    IdleFault { id: rollout.to_owned(), outcome: "did not finish", cause, remedy }
 }
 
 /// The clause for the verdict.
@@ -54,7 +90,7 @@ pub(super) fn next_steps(idle: &[IdleFault], verdict: Verdict) -> Vec<String> {
 
 impl IdleFault {
     fn statement(&self) -> String {
-        format!("{} had no effect, because {}: {}", self.id, self.cause, self.remedy)
+        format!("{} {}, because {}: {}", self.id, self.outcome, self.cause, self.remedy)
     }
 }
 

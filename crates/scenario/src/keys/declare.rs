@@ -1,7 +1,8 @@
 //! The macros that declare types of the format.
 
 /// Declares a struct that stands in the format as an object; the text behind `=` is its name in messages and in the
-/// documentation. After `where` it says how its keys depend on each other.
+/// documentation. After `where` it says how its keys depend on each other. Fields under `also` have no key, and are read
+/// and written by hand.
 macro_rules! object {
     (
         $(#[doc = $about:literal])+
@@ -9,11 +10,13 @@ macro_rules! object {
         $visibility:vis struct $name:ident = $title:literal $(where [$($rule:expr),+ $(,)?])? {
             $($(#[doc = $doc:literal])* $shown:vis $field:ident: $type:ty = $key:expr,)+
         }
+        $(also { $($(#[doc = $more_doc:literal])+ pub $more:ident: $more_type:ty,)+ })?
     ) => {
         $(#[doc = $about])+
         $(#[derive($($derived),+)])?
         $visibility struct $name {
             $($(#[doc = $doc])* $shown $field: $type,)+
+            $($($(#[doc = $more_doc])+ pub $more: $more_type,)+)?
         }
 
         impl $name {
@@ -43,7 +46,7 @@ macro_rules! object {
             ) -> Option<$name> {
                 let mut keys = $crate::keys::KeyReader::new($name::OBJECT.keys, Some(node), reading);
                 $(let $field = keys.next();)+
-                Some($name { $($field: $field?),+ })
+                Some($name { $($field: $field?,)+ $($($more: Default::default(),)+)? })
             }
 
             fn write(&self, _: &$crate::table::ValueKind) -> Option<$crate::json::Json> {
@@ -227,10 +230,12 @@ macro_rules! words {
     ($(#[doc = $doc:literal])+ $name:ident { $($(#[doc = $about:literal])+ $variant:ident = $word:literal,)+ }) => {
         $(#[doc = $doc])+
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        #[allow(unreachable_pub, reason = "some of these enums are only used while reading")]
         pub enum $name {
             $($(#[doc = $about])+ $variant,)+
         }
 
+        #[allow(unreachable_pub, reason = "as for the enum")]
         impl $name {
             /// Each of them, with its word in the file.
             pub const ALL: &'static [($name, &'static str)] = &[$(($name::$variant, $word)),+];

@@ -8,7 +8,9 @@ use rcsim_protocol::{Rule, RuleSet, Version};
 
 use super::KeyValue;
 use crate::json::Json;
-use crate::model::{Anchor, Bandwidth, Ppm, Rate, Ratio, Shift, SlotRange, Span, Target, Traffic};
+use crate::model::{
+    Anchor, Bandwidth, Edge, FaultRef, Ppm, Rate, Ratio, Shift, SlotRange, Span, Target, Traffic,
+};
 use crate::read::Reading;
 use crate::shape::{quantile, seed};
 use crate::source::TreeNode;
@@ -90,7 +92,6 @@ texts! {
     Rate: ValueKind::Quantity(Quantity::Rate), |text| text.parse().ok(), Rate::to_string;
     Bandwidth: ValueKind::Quantity(Quantity::Bandwidth), |text| text.parse().ok(), Bandwidth::to_string;
     IpAddr: ValueKind::Ip, |text| text.parse().ok(), IpAddr::to_string;
-    Anchor: ValueKind::Anchor, |text| words::anchor(text).ok(), Anchor::to_string;
     Version: ValueKind::Word(&meanings::<_, { Version::ALL.len() }>(Version::ALL)), Version::named, Version::to_string;
     LossCause: ValueKind::Word(&meanings::<_, { LossCause::ALL.len() }>(LossCause::ALL)), LossCause::from_word, |it: &LossCause| it.word();
     Aspect: ValueKind::Word(&meanings::<_, { Aspect::ALL.len() }>(Aspect::ALL)), Aspect::from_word, |it: &Aspect| it.word();
@@ -109,6 +110,23 @@ const fn meanings<T, const COUNT: usize>(
         next += 1;
     }
     words
+}
+
+impl KeyValue for Anchor {
+    const KIND: ValueKind = ValueKind::Anchor;
+
+    fn read(node: &TreeNode, _: &ValueKind, reading: &mut Reading<'_>) -> Option<Anchor> {
+        let anchor = words::anchor(node.text()?).ok()?;
+        let last_step = match &anchor {
+            Anchor { fault: FaultRef::Id(id), edge: Edge::End } => reading.last_steps.get(id),
+            _ => None,
+        };
+        Some(last_step.map_or(anchor, |id| Anchor { fault: FaultRef::Id(id.clone()), edge: Edge::Begin }))
+    }
+
+    fn write(&self, _: &ValueKind) -> Option<Json> {
+        Some(Json::text(self))
+    }
 }
 
 impl KeyValue for Span {

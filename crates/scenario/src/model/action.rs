@@ -6,7 +6,7 @@ pub use rcsim_observe::ActionKind;
 use rcsim_protocol::Version;
 use rcsim_protocol::bus::MessageKind;
 
-use super::action_keys::{Healing, Restarting, WorseLink};
+use super::action_keys::{Crashing, Healing, PoweringOff, Restarting, Stopping, WorseLink};
 use super::{
     Argument, Bandwidth, CommandLine, Distribution, Expectation, Ppm, Ratio, ReplyPattern, Script, Shift,
     Span, Target, Traffic,
@@ -15,7 +15,7 @@ use crate::json::Json;
 use crate::keys::{DeclaredKey, KeyValue, object, optional, required, variants, with_default, words};
 use crate::read::Reading;
 use crate::source::TreeNode;
-use crate::table::{ENDS, KeyRule, NAME, NODES_AND_TERMINALS, PROCESSES, TEXTS, ValueKind};
+use crate::table::{ENDS, KeyRule, NAME, PROCESSES, TEXTS, ValueKind};
 
 const STALL: ValueKind = ValueKind::Word(&[("stall", "does not return before the fault ends")]);
 
@@ -29,21 +29,21 @@ variants! {
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum Action [ActionKind] {
         /// A process dies.
-        Crash(
-            /// The process dies as by `kill -9`: connections are reset, the page cache survives.
-            Target = required("crash", r#""n1""#).of(NODES_AND_TERMINALS)
+        Crash by Crashing(
+            /// Whose process dies, as by `kill -9`: connections are reset, the page cache survives.
+            Target
         ),
         /// A host dies.
-        PowerOff(
-            /// The host dies: black hole, and what was not synced is lost.
-            Target = required("power-off", r#""n1""#)
+        PowerOff by PoweringOff(
+            /// Whose host dies: black hole, and what was not synced is lost.
+            Target
         ),
         /// A process ends by SIGTERM.
-        Stop {
-            /// SIGTERM: the process waits for its replicas, writes what it has to, and ends.
-            who: Target = required("stop", r#""all""#),
+        Stop by Stopping {
+            /// Whose process gets SIGTERM: it waits for its replicas, writes what it has to, and ends.
+            who: Target,
             /// A process that is still there after this is killed.
-            grace: Span = with_default("grace", r#""10s""#, r#""1s""#),
+            grace: Span,
         },
         /// A process starts again.
         Restart by Restarting {
@@ -394,9 +394,7 @@ impl Action {
     pub fn program(&self) -> Option<ProgramSpec<'_>> {
         let (terminal, title, exit, prints) = match self {
             Action::Cli { terminal, line, exit, prints, .. } => (terminal, line.title(), *exit, prints),
-            Action::Script { terminal, script, exit, prints } => {
-                (terminal, format!("sh -c \"{}\"", script.on_one_line()), *exit, prints)
-            }
+            Action::Script { terminal, script, exit, prints } => (terminal, script.title(), *exit, prints),
             _ => return None,
         };
         Some(ProgramSpec { terminal, title, exit, prints })
@@ -436,14 +434,13 @@ impl Action {
 
 #[cfg(test)]
 mod tests {
-    use crate::model::TIMELINE;
     use crate::{Vocabulary, parse};
 
     #[test]
     fn every_key_of_every_action_is_read_and_written() {
-        let tags: Vec<&str> = TIMELINE.variants.iter().map(|variant| variant.tag()).collect();
+        let tags: Vec<&str> = super::Action::VARIANTS.iter().map(|variant| variant.tag()).collect();
         assert_eq!(tags, super::ActionKind::ALL.map(super::ActionKind::word));
-        for variant in TIMELINE.variants {
+        for variant in super::Action::VARIANTS {
             let keys: Vec<String> =
                 variant.keys.iter().map(|key| format!("\"{}\": {}", key.name, key.example)).collect();
             let text = format!(
@@ -457,9 +454,11 @@ mod tests {
 
             let mut action = scenario.timeline[0].action.clone();
             assert_eq!(action.kind().word(), variant.tag());
-            let has_length = variant.key("for").is_some();
+            // The `for` of a fault that ends a process is read as a restart.
+            let has_restart = scenario.timeline.len() > 1;
+            let has_length = variant.key("for").is_some() && !has_restart;
             assert_eq!((action.length().is_some(), action.length_mut().is_some()), (has_length, has_length));
-            for key in variant.keys {
+            for key in variant.keys.iter().filter(|key| !has_restart || key.name != "for") {
                 assert!(written.contains(&format!("\"{}\": ", key.name)), "{} is lost: {written}", key.name);
             }
         }

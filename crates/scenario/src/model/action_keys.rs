@@ -1,14 +1,74 @@
 //! Keys that stand for several variants of [`Action`].
 //!
 //! Released variants cannot get new fields, so `restart` with a `version`, and `network` with `messages` or `count`, are
-//! variants of their own.
+//! variants of their own. `for` on a fault that ends a process, and the further changes of a restart, are only declared
+//! here: `read/restart.rs` reads them.
 
 use rcsim_protocol::Version;
 use rcsim_protocol::bus::MessageKind;
 
 use super::{Action, Address, Bandwidth, DiskContents, Distribution, Ratio, Span, Target, Traffic};
-use crate::keys::{Yes, object, optional, required, same, with_default};
-use crate::table::{ENDS, KeyRule, ValueKind};
+use crate::keys::{DeclaredKey, Yes, object, optional, required, same, with_default};
+use crate::table::{ENDS, KeyRule, NODE_NAME, NODES_AND_TERMINALS, ValueKind};
+
+const fn away() -> DeclaredKey {
+    optional("for", r#""6s""#).means(
+        "How long the process is gone; then it starts again with its disk and its address. Without it, until a `restart`.",
+    )
+}
+
+object! {
+    /// A process dies.
+    pub(super) struct Crashing = "crash" {
+        /// The process dies as by `kill -9`: connections are reset, the page cache survives.
+        who: Target = required("crash", r#""n1""#).of(NODES_AND_TERMINALS),
+        away: Option<Span> = away(),
+    }
+}
+
+object! {
+    /// A host dies.
+    pub(super) struct PoweringOff = "power-off" {
+        /// The host dies: black hole, and what was not synced is lost.
+        who: Target = required("power-off", r#""n1""#),
+        away: Option<Span> = away(),
+    }
+}
+
+object! {
+    /// A process ends by SIGTERM.
+    pub(super) struct Stopping = "stop" {
+        /// SIGTERM: the process waits for its replicas, writes what it has to, and ends.
+        who: Target = required("stop", r#""all""#),
+        /// A process that is still there after this is killed.
+        grace: Span = with_default("grace", r#""10s""#, r#""1s""#),
+        away: Option<Span> = away(),
+    }
+}
+
+/// Converts between an action and its keys, of which the action lacks `away`.
+macro_rules! without_away {
+    ($($keys:ident { $($field:ident),+ } = $variant:ident $fields:tt;)+) => {$(
+        impl From<$keys> for Action {
+            fn from($keys { $($field),+, .. }: $keys) -> Action {
+                Action::$variant $fields
+            }
+        }
+
+        impl From<Action> for $keys {
+            fn from(action: Action) -> $keys {
+                let Action::$variant $fields = action else { unreachable!("{action:?} has other keys") };
+                $keys { $($field),+, away: None }
+            }
+        }
+    )+};
+}
+
+without_away! {
+    Crashing { who } = Crash(who);
+    PoweringOff { who } = PowerOff(who);
+    Stopping { who, grace } = Stop { who, grace };
+}
 
 object! {
     /// A process starts again.
@@ -22,12 +82,31 @@ object! {
         address: Address = with_default("address", r#""same""#, r#""new""#),
         /// Its server version from now on. Without it, as before.
         version: Option<Version> = optional("version", r#""valkey-9.1""#),
+        /// Settings that change from now on.
+        settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "appendonly": "yes" }"#),
+        /// Instead of `address`: it listens at the address that this node gave up last, if that is free; else at a new one.
+        old_address_of: Option<String> = optional("old-address-of", r#""n2""#).of(NODE_NAME),
     }
 }
 
-same! {
-    Action::Restart { who, disk, address } = Restarting { who, disk, address, version: None },
-    Action::Upgrade { who, disk, address, version } = Restarting { who, disk, address, version: Some(version) },
+impl From<Restarting> for Action {
+    fn from(Restarting { who, disk, address, version, .. }: Restarting) -> Action {
+        match version {
+            Some(version) => Action::Upgrade { who, disk, address, version },
+            None => Action::Restart { who, disk, address },
+        }
+    }
+}
+
+impl From<Action> for Restarting {
+    fn from(action: Action) -> Restarting {
+        let (who, disk, address, version) = match action {
+            Action::Restart { who, disk, address } => (who, disk, address, None),
+            Action::Upgrade { who, disk, address, version } => (who, disk, address, Some(version)),
+            other => unreachable!("{} has other keys", other.kind().word()),
+        };
+        Restarting { who, disk, address, version, settings: Vec::new(), old_address_of: None }
+    }
 }
 
 object! {

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 use rcsim_protocol::{RuleSet, SLOT_COUNT, Version};
 
-use super::{Ppm, Shift, Span};
+use super::{LivenessProbe, Ppm, RestartChange, Shift, Span, Zones};
 use crate::keys::{completed, object, optional, required, with_default, words};
 use crate::table::{KeyRule, NAME, ValueKind};
 
@@ -26,6 +26,9 @@ object! {
         pub names: Vec<String> = with_default("names", "[]", r#"["redis-1", "redis-2", "redis-3"]"#).of(NAMES),
         /// How many empty nodes `e1`.. run beside the cluster without belonging to it.
         pub extra: u16 = with_default("extra", "0", "1").of(ValueKind::Whole(0, 100)),
+        /// The number of zones `a`, `b`, …, over which masters and the nodes of each shard are spread; or the name of the zone
+        /// of each master and replica, in order. `zone:a` is then a target.
+        pub zones: Option<Zones> = optional("zones", "3"),
         /// Whether the cluster is formed and stable at time 0; otherwise all nodes start bare.
         pub formed: bool = with_default("formed", "true", "false"),
         /// Whether the nodes have a redis.conf.
@@ -36,8 +39,13 @@ object! {
         pub version: Version = with_default("version", r#""redis-7.0""#, r#""valkey-9.1""#),
         /// Rules that all nodes do without; `rcsim rules` prints them. The nodes then differ from real servers.
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),
+        /// Restarts the nodes that keep failing it.
+        pub liveness_probe: Option<LivenessProbe> = optional("liveness-probe", r#"{ "every": "5s" }"#),
         /// What is different on single nodes.
         pub nodes: Vec<NodeOverride> = with_default("nodes", "[]", r#"[ { "name": "n4", "clock": { "offset": "-2s" } } ]"#),
+    } also {
+        /// The further changes that `restart` entries make, by the id of the entry.
+        pub restart_changes: BTreeMap<String, RestartChange>,
     }
 }
 
@@ -68,6 +76,8 @@ object! {
         pub version: Option<Version> = optional("version", r#""valkey-9.1""#),
         /// Further rules that this node does without.
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),
+        /// Its zone, instead of the one that `zones` gives it.
+        pub zone: Option<String> = optional("zone", r#""eu-west-1a""#).of(NAME),
         /// How far its wall clock is from virtual time.
         pub clock: ClockSpec = with_default("clock", "{}", r#"{ "drift": "200ppm" }"#),
         /// The slots it owns at time 0 instead of its even share; only for masters of a formed cluster. With `none` it owns none,

@@ -15,6 +15,9 @@ object! {
         /// One-way time of a segment.
         pub latency: Distribution =
             with_default("latency", r#"{ "exponential": { "mean": "850us", "min": "100us" } }"#, r#""1ms""#),
+        /// One-way time between hosts in different zones; without it, `latency`. A client is in the zone of the node that it is
+        /// `near`.
+        pub between_zones: Option<Distribution> = optional("between-zones", r#""2ms""#),
         /// Share of segments that are lost and sent again.
         pub loss: Ratio = with_default("loss", r#""0/1""#, r#""1/100""#),
         /// What each direction of a link carries; without it size costs no time.

@@ -2,7 +2,7 @@
 
 use rcsim_protocol::Version;
 
-use super::{ActionKind, Span};
+use super::{ActionKind, Span, Target};
 use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, required, with_default, words};
 use crate::read::Reading;
@@ -30,6 +30,20 @@ object! {
         /// The servers that the nodes are, drawn for each at the start and again when a fault ends its process. Without
         /// it, the versions of the cluster stay.
         pub versions: Vec<Version> = with_default("versions", "[]", r#"["valkey-8.1", "valkey-9.1"]"#),
+        /// The nodes that faults may hit: names or zones. Without it, all nodes.
+        pub nodes: Option<Target> = optional("nodes", r#"["n1", "n4"]"#),
+        /// What one fault hits.
+        pub unit: FaultUnit = with_default("unit", r#""node""#, r#""zone""#),
+    }
+}
+
+words! {
+    /// The victim of a random fault.
+    FaultUnit {
+        /// one node
+        Node = "node",
+        /// all nodes of one zone; `keep-majority` then keeps more than half of the zones
+        Zone = "zone",
     }
 }
 

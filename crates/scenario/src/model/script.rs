@@ -22,6 +22,17 @@ pub(crate) const SERVERS: [&str; 4] =
 /// A comment line in imported scripts. Such a script may name unknown programs; calling one is still refused.
 pub(crate) const LATE_LOOKUP: &str = "# rcsim: look up programs only when they are called";
 
+/// The start of a comment line that gives a script a title for reports.
+const TITLE: &str = "# rcsim: title: ";
+
+/// The variable that names the node on whose machine a script is meant to run: there `localhost` is that node.
+pub const NODE_VARIABLE: &str = "RCSIM_NODE";
+
+/// A text as one word of a shell.
+pub(crate) fn shell_quoted(text: &str) -> String {
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
 /// A script, with the text that it was read from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Script {
@@ -50,6 +61,21 @@ impl Script {
             Some((word, name)) => Err(ScriptError { at: word.at.clone(), message: refusal(&name) }),
             None => Ok(Script { text: text.to_owned(), commands: Arc::new(commands) }),
         }
+    }
+
+    /// A script that runs as if on the machine of a node, such as a hook in its pod. Reports call it by `title`.
+    ///
+    /// # Errors
+    /// As [`Script::new`].
+    pub fn on_node(node: &str, title: &str, text: &str) -> Result<Script, ScriptError> {
+        let node = shell_quoted(node);
+        Script::new(&format!("{TITLE}{title}\nexport NODE={node} {NODE_VARIABLE}={node}\n{text}"))
+    }
+
+    /// How reports call it.
+    pub fn title(&self) -> String {
+        let given = self.text.lines().next().and_then(|line| line.strip_prefix(TITLE));
+        given.map_or_else(|| format!("sh -c \"{}\"", self.on_one_line()), str::to_owned)
     }
 
     /// Its text without line ends, for titles.

@@ -1,10 +1,10 @@
 //! Timeline entries.
 
 use super::event::{about, reason};
-use super::{Action, EventFilter, Span, State, Target};
+use super::{Action, EventFilter, ROLLOUT, Span, State, Target};
 use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, with_default};
-use crate::table::{KeyRule, NAME, Union, ValueKind};
+use crate::table::{KeyRule, NAME, TEXTS, Union, ValueKind};
 
 /// One entry of the timeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,7 +58,7 @@ pub enum When {
     },
     /// Once, when something comes about after other entries have acted.
     Following {
-        /// The ids of these entries; without any, it waits from time 0 on.
+        /// The ids of these entries, each with `end-of:` in front if its end is meant; without any, it waits from time 0 on.
         since: Vec<String>,
         /// What it waits for, once all of them have acted.
         awaits: Awaited,
@@ -142,8 +142,9 @@ object! {
         /// 100 ms.
         states: Vec<State> = optional("states", r#"["slots-covered", "replicas-attached"]"#)
             .of(ValueKind::List(1, &<State as KeyValue>::KIND)),
-        /// Ids of other entries. Only what comes after all of them have acted counts.
-        since: Vec<String> = optional("since", r#"["crash-1"]"#).of(ValueKind::List(1, &NAME)),
+        /// Ids of other entries. Only what comes after all of them have acted counts. `end-of:ID` waits for the end of an entry:
+        /// of its fault, its program or its rollout, or until the processes that it stops have exited.
+        since: Vec<String> = optional("since", r#"["crash-1"]"#).of(TEXTS),
         /// How long it waits at most, from time 0 or from the last entry of `since` on. Then the entry acts all the same.
         within: Option<Span> = optional("within", r#""30s""#),
     }
@@ -154,7 +155,15 @@ pub(crate) static TIMELINE: Union = Union {
     doc: EntryKeys::OBJECT.doc,
     common: EntryKeys::OBJECT.keys,
     rules: EntryKeys::OBJECT.rules,
-    variants: Action::VARIANTS,
+    variants: &{
+        let mut variants = [ROLLOUT; Action::VARIANTS.len() + 1];
+        let mut next = 0;
+        while next < Action::VARIANTS.len() {
+            variants[next] = Action::VARIANTS[next];
+            next += 1;
+        }
+        variants
+    },
 };
 
 impl EntryKeys {

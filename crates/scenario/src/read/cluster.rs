@@ -9,12 +9,14 @@ use super::{Placed, Reading};
 use crate::code;
 use crate::diagnostic::Diagnostic;
 use crate::keys::KeyValue;
-use crate::model::{ActionKind, Cluster, Member, MemberRole, NodeOverride, SlotRange};
+use crate::model::{ActionKind, Cluster, Member, MemberRole, NodeOverride, SlotRange, Span};
 use crate::source::{Field, TreeNode};
 use crate::{settings, words};
 
 /// The largest number of nodes in one simulation.
 const MOST_NODES: u32 = 2_000;
+/// The shortest interval of a liveness probe.
+const SHORTEST_PROBE: Span = Span::from_millis(100);
 
 impl Reading<'_> {
     /// Reads the cluster; `None` if its nodes cannot be told.
@@ -43,10 +45,22 @@ impl Reading<'_> {
                 cluster.nodes.push(read);
             }
         }
+        self.check_zones(node, &cluster);
+        self.check_probe(node, &cluster);
         self.check_slots(overrides, &cluster);
         self.check_hosts(overrides, &cluster, &plain);
         self.check_versions(node, overrides, &cluster);
         Some(cluster)
+    }
+
+    fn check_probe(&mut self, node: &TreeNode, cluster: &Cluster) {
+        let every = node.get("liveness-probe").and_then(|probe| probe.get("every"));
+        if let Some(every) =
+            every.filter(|_| cluster.liveness_probe.is_some_and(|it| it.every < SHORTEST_PROBE))
+        {
+            let message = format!("the interval of a probe must be at least {SHORTEST_PROBE}");
+            self.diagnostics.error(code::OUT_OF_RANGE, every.place, message).at(&every.pointer);
+        }
     }
 
     /// There is one name for each node, and no two nodes share one.

@@ -3,7 +3,7 @@
 use super::Reading;
 use crate::code;
 use crate::limits::MOST_DRAWS;
-use crate::model::{Nemesis, Span};
+use crate::model::{FaultUnit, Nemesis, Span, Target};
 use crate::source::TreeNode;
 
 impl Reading<'_> {
@@ -17,6 +17,14 @@ impl Reading<'_> {
         }
         if self.accepted(node, &["from", "to", "gap"]) {
             self.check_draws(node, nemesis);
+        }
+        if let (Some(target), Some(place)) = (&nemesis.nodes, node.get("nodes")) {
+            let nodes = self.named_nodes(target, place).unwrap_or_default();
+            let mut nodes: Vec<Target> = nodes.into_iter().map(Target::Node).collect();
+            nemesis.nodes = if nodes.len() > 1 { Some(Target::List(nodes)) } else { nodes.pop() };
+        }
+        if let Some(unit) = node.get("unit").filter(|_| nemesis.unit == FaultUnit::Zone) {
+            self.require_zones(unit);
         }
         if let Some(faults) = node.get("faults").filter(|_| nemesis.faults.is_empty()) {
             let message = "every family of faults has weight 0".to_owned();

@@ -19,7 +19,9 @@ pub(crate) fn scenario(
     let elements = |key: &str| root.get(key).map(TreeNode::elements).unwrap_or_default();
     let cluster = root.get("cluster").map_or_else(|| Some(Cluster::default()), |node| reading.cluster(node));
     if let Some(cluster) = &cluster {
-        reading.nodes = Some(cluster.members().into_iter().map(|member| member.name).collect());
+        (reading.members, reading.zones) = (cluster.members(), cluster.nodes_by_zone());
+        reading.version = cluster.version;
+        reading.nodes = Some(reading.members.iter().map(|member| member.name.clone()).collect());
         reading.node_names = reading.nodes.iter().flatten().cloned().collect();
         reading.has_replicas = cluster.replicas > 0 || !cluster.formed;
     }
@@ -30,11 +32,16 @@ pub(crate) fn scenario(
     let named = root.get("name").and_then(TreeNode::text).is_none().then(|| root.with("name", ""));
     let mut scenario = Scenario::read(named.as_ref().unwrap_or(root), &Scenario::KIND, &mut reading)?;
 
+    scenario.cluster.restart_changes = std::mem::take(&mut reading.restart_changes);
     let until = reading.accepted(root, &["until"]).then_some(scenario.until);
     reading.check_writers(elements("clients"), &scenario.clients);
     reading.check_operation_sizes(elements("clients"), &scenario.clients, until);
     if let (Some(node), Some(nemesis), Some(until)) = (root.get("nemesis"), &mut scenario.nemesis, until) {
         reading.complete_nemesis(node, nemesis, until);
+    }
+    if let Some(latency) = root.get("network").and_then(|network| network.get("between-zones")) {
+        reading.check_delays(latency);
+        reading.require_zones(latency);
     }
     reading.check_lesson(elements("lesson"), until);
     let (entries, bounds) = (std::mem::take(&mut reading.entries), std::mem::take(&mut reading.bounds));

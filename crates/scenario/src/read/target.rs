@@ -2,7 +2,7 @@
 
 use super::{Reading, did_you_mean};
 use crate::code;
-use crate::model::Target;
+use crate::model::{TARGETS_OF, Target};
 use crate::source::TreeNode;
 use crate::table::{Allowed, ValueKind};
 use crate::words::{self, TARGET_WORDS};
@@ -19,15 +19,17 @@ impl<'a> Reading<'a> {
 
     /// The members of a target that may be a list.
     pub(crate) fn targets(&mut self, node: &TreeNode, kind: &ValueKind) -> Option<Vec<Target>> {
-        if node.text().is_some() {
-            return self.one_target(node, kind).map(|target| vec![target]);
-        }
-        let members: Vec<_> = node.elements().iter().map(|element| self.one_target(element, kind)).collect();
-        members.into_iter().collect::<Option<Vec<_>>>().filter(|members| !members.is_empty())
+        let nodes = if node.text().is_some() { std::slice::from_ref(node) } else { node.elements() };
+        let read: Vec<_> = nodes.iter().map(|element| self.one_target(element, kind)).collect();
+        let flat =
+            |target| if let Target::List(nodes_of_zone) = target { nodes_of_zone } else { vec![target] };
+        let members: Vec<_> =
+            read.into_iter().collect::<Option<Vec<_>>>()?.into_iter().flat_map(flat).collect();
+        Some(members).filter(|members| !members.is_empty())
     }
 
     fn one_target(&mut self, node: &TreeNode, kind: &ValueKind) -> Option<Target> {
-        let target = words::target(node.text()?).ok()?;
+        let target = self.resolve_zones(node, words::target(node.text()?).ok()?)?;
         let target = self.named(target);
         self.check_known(node, &target);
         if let ValueKind::Target(allowed) = kind {
@@ -57,7 +59,10 @@ impl<'a> Reading<'a> {
     fn check_known(&mut self, place: &TreeNode, target: &Target) {
         match target {
             Target::Node(name) if self.is_real_server(name) => (),
-            Target::Node(name) => self.check_node(place, name, true),
+            Target::Node(name) => match name.strip_prefix(TARGETS_OF) {
+                Some(id) => self.check_entry_id(place, id),
+                None => self.check_node(place, name, true),
+            },
             Target::MasterOfNode(inner) => self.check_known(place, inner),
             Target::ReplicaOf(inner) | Target::ReplicasOf(inner) => {
                 self.check_known(place, inner);

@@ -2,14 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::restart::restart_id;
+use super::rollout::{done_id, terminal_name};
 use super::{CurrentEntry, Placed, Reading, did_you_mean};
 use crate::code;
 use crate::json::Json;
 use crate::keys::{KeyValue, default};
-use crate::model::{Action, ActionKind, Entry, EntryKeys, TIMELINE, When};
+use crate::model::{
+    Action, ActionKind, END_OF, Entry, EntryKeys, ROLLOUT, Rollout, TIMELINE, When, followed_id,
+};
 use crate::shape::variant_of;
-use crate::source::{TextRange, TreeNode};
+use crate::source::{TextRange, TreeData, TreeNode};
 use crate::table::{Need, ValueKind};
+
+const ID_HELP: &str = "it is the \"id\" of another entry, or what reports call it: \"crash-1\"";
 
 impl KeyValue for Entry {
     const KIND: ValueKind = ValueKind::Union(|| &TIMELINE);
@@ -24,10 +30,19 @@ impl KeyValue for Entry {
 
     fn read_all(list: &TreeNode, _: &ValueKind, reading: &mut Reading<'_>) -> Option<Vec<Entry>> {
         let ids = reading.ids(list.elements());
-        let pairs = list.elements().iter().zip(ids).enumerate();
-        let read: Vec<Placed> = pairs
-            .map(|(index, (node, id))| Placed { node: node.clone(), entry: reading.entry(node, id, index) })
-            .collect();
+        reading.name_entries(list.elements(), &ids);
+        let mut read = Vec::new();
+        for (node, id) in list.elements().iter().zip(ids) {
+            let mut entries = reading.entries(node, id, read.len()).unwrap_or_default().into_iter();
+            read.push(Placed { node: node.clone(), entry: entries.next() });
+            for entry in entries {
+                reading.check_step_id(&entry.id, node);
+                // Without keys: a diagnostic about a step points at the whole entry that it comes from.
+                let node =
+                    TreeNode { place: node.place, pointer: node.pointer.clone(), data: TreeData::Null };
+                read.push(Placed { node, entry: Some(entry) });
+            }
+        }
         reading.check_since(&read);
         let complete = read.iter().map(|placed| placed.entry.clone()).collect();
         reading.entries.extend(read);
@@ -35,8 +50,20 @@ impl KeyValue for Entry {
     }
 }
 
+/// Whether an entry ends processes for a time, after which they start again.
+fn has_restart(node: &TreeNode) -> bool {
+    let kind = variant_of(node, &TIMELINE).and_then(|variant| ActionKind::from_word(variant.tag()));
+    matches!(kind, Some(ActionKind::Crash | ActionKind::PowerOff | ActionKind::Stop))
+        && node.get("for").is_some()
+}
+
+fn is_rollout(node: &TreeNode) -> bool {
+    variant_of(node, &TIMELINE).is_some_and(|variant| variant.tag() == ROLLOUT.tag())
+}
+
 impl Reading<'_> {
-    fn entry(&mut self, node: &TreeNode, id: Option<String>, index: usize) -> Option<Entry> {
+    /// The entries that one element of the timeline stands for. The first has its id and its time.
+    fn entries(&mut self, node: &TreeNode, id: Option<String>, index: usize) -> Option<Vec<Entry>> {
         let tag = variant_of(node, &TIMELINE)?.tag();
         let keys = EntryKeys::read(node, &EntryKeys::KIND, self);
         let trigger = node.get("when");
@@ -46,13 +73,69 @@ impl Reading<'_> {
         }
         let is_triggered = trigger.is_some_and(|trigger| trigger.get("event").is_some());
         self.entry = Some(CurrentEntry { index, is_triggered });
-        let action = Action::read_variant(tag, node, self);
+        let (action, rollout) = match is_rollout(node) {
+            true => (Some(Action::Check(Vec::new())), Some(Rollout::read(node, &Rollout::KIND, self))),
+            false => (Action::read_variant(tag, node, self), None),
+        };
         self.entry = None;
         if let (Some(action), Some(value)) = (&action, node.get(tag)) {
             self.check_action(action, value);
         }
+        self.check_restart_settings(node);
         let keys = keys?;
-        Some(Entry { id: id?, must_fire: keys.must_fire, when: keys.when()?, action: action? })
+        let mut entry = Entry { id: id?, must_fire: keys.must_fire, when: keys.when()?, action: action? };
+        self.follow_last_steps(&mut entry.when);
+        if let Some(rollout) = rollout {
+            return self.expand_rollout(&rollout?, entry, node);
+        }
+        if entry.action.kind() == ActionKind::Restart {
+            self.read_restart_change(&entry.id, node);
+        }
+        let restart = match node.get("for").filter(|_| has_restart(node)) {
+            Some(length) => Some(self.restart_after(&entry, length)?),
+            None => None,
+        };
+        Some(std::iter::once(entry).chain(restart).collect())
+    }
+
+    /// Learns the ids of all entries, and which of them are read as several.
+    fn name_entries(&mut self, nodes: &[TreeNode], ids: &[Option<String>]) {
+        for (node, id) in nodes.iter().zip(ids).filter_map(|(node, id)| Some((node, id.as_ref()?))) {
+            self.entry_ids.insert(id.clone());
+            if is_rollout(node) {
+                self.last_steps.insert(id.clone(), done_id(id));
+                self.terminals.insert(terminal_name(id));
+            } else if has_restart(node) {
+                self.last_steps.insert(id.clone(), restart_id(id));
+            }
+        }
+    }
+
+    /// Replaces the end of an entry that is read as several by the last of them.
+    fn follow_last_steps(&self, when: &mut When) {
+        let When::Following { since, .. } = when else { return };
+        for other in since {
+            if let Some(last_step) = other.strip_prefix(END_OF).and_then(|id| self.last_steps.get(id)) {
+                other.clone_from(last_step);
+            }
+        }
+    }
+
+    fn check_step_id(&mut self, id: &str, node: &TreeNode) {
+        if !self.entry_ids.insert(id.to_owned()) {
+            let message = format!("a step of this entry gets the id \"{id}\", which is taken");
+            let error = self.diagnostics.error(code::NAME_TWICE, node.place, message).at(&node.pointer);
+            error.help("give one of the two entries another \"id\"");
+        }
+    }
+
+    /// An entry must have this id.
+    pub(super) fn check_entry_id(&mut self, place: &TreeNode, id: &str) {
+        if !self.entry_ids.contains(id) && !self.diagnostics.is_full() {
+            let message = format!("no entry of the timeline has the id \"{id}\"");
+            let help = did_you_mean(id, self.entry_ids.iter().map(String::as_str), ID_HELP);
+            self.diagnostics.error(code::UNKNOWN_FAULT, place.place, message).at(&place.pointer).help(help);
+        }
     }
 
     /// An entry waits for an event or for states.
@@ -78,18 +161,19 @@ impl Reading<'_> {
         for (placed, entry) in entries.iter().zip(&complete) {
             let since = placed.node.get("when").and_then(|when| when.get("since"));
             for name in since.map(TreeNode::elements).unwrap_or_default() {
-                let Some(id) = name.text().filter(|id| !acting.contains(id)) else { continue };
+                let Some(text) = name.text() else { continue };
+                let last_step = text.strip_prefix(END_OF).and_then(|id| self.last_steps.get(id));
+                let id = followed_id(text);
+                if acting.contains(last_step.map_or(id, String::as_str)) {
+                    continue;
+                }
                 if self.diagnostics.is_full() {
                     return;
                 }
                 let (message, help) = match ids.contains(id) {
                     false => (
                         format!("no entry of the timeline has the id \"{id}\""),
-                        did_you_mean(
-                            id,
-                            complete.iter().map(|entry| entry.id.as_str()),
-                            "it is the \"id\" of another entry, or what reports call it: \"crash-1\"",
-                        ),
+                        did_you_mean(id, complete.iter().map(|entry| entry.id.as_str()), ID_HELP),
                     ),
                     true => (
                         format!("\"{}\" and \"{id}\" never act: they wait for each other", entry.id),
@@ -134,17 +218,17 @@ impl Reading<'_> {
             let Some(id) = value.text() else { continue };
             self.check_id(id, value, *taken.entry(id).or_insert(value.place));
         }
-        let mut numbers = [0_u32; ActionKind::ALL.len()];
-        let mut next = |kind: ActionKind| loop {
-            let number = &mut numbers[kind as usize];
+        let mut numbers: BTreeMap<&str, u32> = BTreeMap::new();
+        let mut next = |word: &'static str| loop {
+            let number = numbers.entry(word).or_default();
             *number += 1;
-            let id = format!("{}-{number}", kind.word());
+            let id = format!("{word}-{number}");
             if !taken.contains_key(id.as_str()) {
                 return id;
             }
         };
-        let kind = |node: &TreeNode| ActionKind::from_word(variant_of(node, &TIMELINE)?.tag());
-        nodes.iter().map(|node| given(node).or_else(|| kind(node).map(&mut next))).collect()
+        let word = |node: &TreeNode| Some(variant_of(node, &TIMELINE)?.tag());
+        nodes.iter().map(|node| given(node).or_else(|| word(node).map(&mut next))).collect()
     }
 
     /// Checks an id that the file gives; `first` is the place of its first use.
@@ -168,7 +252,7 @@ fn acting_ids<'e>(entries: &[&'e Entry]) -> BTreeSet<&'e str> {
     for (index, entry) in entries.iter().enumerate() {
         if let When::Following { since, .. } = &entry.when {
             missing[index] = since.len();
-            since.iter().for_each(|id| followers.entry(id).or_default().push(index));
+            since.iter().for_each(|id| followers.entry(followed_id(id)).or_default().push(index));
         }
     }
     let mut ready: Vec<usize> = (0..entries.len()).filter(|index| missing[*index] == 0).collect();

@@ -105,6 +105,7 @@ pub(super) fn check_or(node: &TreeNode, plain: &ValueKind, other: &ValueKind, di
         return check(node, plain, diagnostics);
     }
     let object = match other {
+        ValueKind::List(..) => return wrong_kind(node, &format!("{} or a list", wanted(plain)), diagnostics),
         ValueKind::Object(object) => object.name,
         ValueKind::Union(union) => union().name,
         _ => "object",

@@ -307,6 +307,7 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         version: back.then_some(Version::Valkey91),
         without: RuleSet::from_iter(back.then_some(Rule::DataAge)),
         clock: ClockSpec { offset: Shift { back, by }, drift: Ppm(ppm) },
+        zone: back.then(|| "eu-west-1a".to_owned()),
         slots: None,
         replica_of: Some("n2".to_owned()),
         address: Some([172, 19, 0, 2].into()),
@@ -329,6 +330,9 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         replicas: 1,
         names: Vec::new(),
         extra,
+        zones: Some(rcsim_scenario::Zones::Count(3)),
+        liveness_probe: None,
+        restart_changes: std::collections::BTreeMap::new(),
         formed: true,
         config_file: if extra == 0 { ConfigFile::Writable } else { ConfigFile::ReadOnly },
         settings: vec![("cluster-node-timeout".to_owned(), timeout.to_string())],
@@ -348,6 +352,12 @@ fn nemesis() -> impl Strategy<Value = Nemesis> {
             gap: (short, short.saturating_add(more)),
             length: (short, short.saturating_add(more)),
             at_most_at_once,
+            nodes: keep_majority.then(|| Target::Node("n1".to_owned())),
+            unit: if weight % 2 == 0 {
+                rcsim_scenario::FaultUnit::Zone
+            } else {
+                rcsim_scenario::FaultUnit::Node
+            },
             keep_majority,
             versions: if keep_majority { vec![Version::Valkey81, Version::Redis8] } else { Vec::new() },
         },
@@ -411,7 +421,12 @@ fn scenario() -> impl Strategy<Value = Scenario> {
             ClientSpec { near: Some("n1".to_owned()), ..ClientSpec::named("c2") },
             busy_client(),
         ],
-        network: NetworkSpec { latency: devices.0, loss: devices.1, bandwidth: None },
+        network: NetworkSpec {
+            between_zones: Some(devices.0.clone()),
+            latency: devices.0,
+            loss: devices.1,
+            bandwidth: None,
+        },
         disk: DiskSpec { fsync: devices.2 },
         process: ProcessSpec { load_per_key: Span::from_millis(1), ..ProcessSpec::default() },
         timeline: plan.0,

@@ -4,28 +4,36 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_scenario::Entry;
 
-/// A generator of timeline entry IDs that avoids the IDs used by the scenario.
+/// The IDs of all timeline entries, and a generator of further ones.
 #[derive(Clone, Debug)]
-pub(super) struct EntryIds {
-    planned: BTreeSet<String>,
+pub(crate) struct EntryIds {
+    taken: BTreeSet<String>,
     /// The last number used for each kind of action, such as `crash`.
-    numbers: BTreeMap<&'static str, u32>,
+    numbers: BTreeMap<String, u32>,
 }
 
 impl EntryIds {
     pub(super) fn new(planned: &[Entry]) -> EntryIds {
-        EntryIds { planned: planned.iter().map(|entry| entry.id.clone()).collect(), numbers: BTreeMap::new() }
+        EntryIds { taken: planned.iter().map(|entry| entry.id.clone()).collect(), numbers: BTreeMap::new() }
     }
 
-    /// Returns the next unused ID for an action, such as `crash-2`.
-    pub(super) fn next_id(&mut self, word: &'static str) -> String {
-        let number = self.numbers.entry(word).or_default();
+    /// Returns the next ID for an action that no entry has taken, such as `crash-2`.
+    pub(crate) fn next_id(&mut self, word: &str) -> String {
+        let number = self.numbers.entry(word.to_owned()).or_insert(1);
         loop {
-            *number += 1;
             let id = format!("{word}-{number}");
-            if !self.planned.contains(&id) {
+            if !self.taken.contains(&id) {
                 return id;
             }
+            *number += 1;
         }
+    }
+
+    pub(super) fn is_taken(&self, id: &str) -> bool {
+        self.taken.contains(id)
+    }
+
+    pub(super) fn take(&mut self, id: &str) {
+        self.taken.insert(id.to_owned());
     }
 }

@@ -16,10 +16,11 @@ mod process;
 use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::Command;
-use rcsim_scenario::{Action, Argument, Entry, Span, Target, When};
+use rcsim_scenario::{Action, Addition, Argument, Entry, Span, Target, When};
 
 use crate::clients::Clients;
 use crate::event::WorldEvent;
+use crate::io::Io;
 use crate::terminals::{Terminals, expand_argument};
 use crate::timeline::ClusterContext;
 use crate::view::EntryRun;
@@ -92,10 +93,11 @@ impl Faults {
     /// Appends an action to the timeline with a new ID, such as `crash-2`, and executes it now. Returns its index.
     pub(crate) fn append_and_execute(&mut self, action: Action, cx: &mut FaultContext<'_>) -> usize {
         let ClusterContext { io, ledger, schedule, .. } = &mut cx.cluster;
-        let (entry, timeline) = (io.scenario.timeline.len(), &mut io.scenario.timeline);
-        let id = self.entry_ids.get_or_insert_with(|| EntryIds::new(timeline)).next_id(action.kind().word());
+        let (entry, ids) = (io.scenario.timeline.len(), self.entry_ids(io));
+        let id = ids.next_id(action.kind().word());
+        ids.take(&id);
         ledger.add_entry(&action);
-        timeline.push(Entry {
+        io.scenario.timeline.push(Entry {
             id,
             when: When::At(Span::from_nanos(schedule.now().0)),
             action,
@@ -103,6 +105,37 @@ impl Faults {
         });
         self.execute_entry(EntryRun::first(entry), cx);
         entry
+    }
+
+    /// Appends entries that only follow each other to the timeline, and executes the first if it has a time.
+    pub(crate) fn append_entries(
+        &mut self,
+        addition: Addition,
+        cx: &mut FaultContext<'_>,
+    ) -> Result<(), String> {
+        let ClusterContext { io, ledger, triggers, schedule, .. } = &mut cx.cluster;
+        let (first, ids) = (io.scenario.timeline.len(), self.entry_ids(io));
+        if let Some(entry) = addition.entries.iter().find(|entry| ids.is_taken(&entry.id)) {
+            return Err(format!("the id \"{}\" is taken", entry.id));
+        }
+        for entry in &addition.entries {
+            ids.take(&entry.id);
+            ledger.add_entry(&entry.action);
+        }
+        io.scenario.timeline.extend(addition.entries);
+        io.scenario.cluster.restart_changes.extend(addition.restart_changes);
+        triggers.add_entries(first, &io.scenario.timeline);
+        let is_due = matches!(io.scenario.timeline[first].when, When::At(_));
+        triggers.schedule_entries(first + usize::from(is_due), &io.scenario, schedule);
+        if is_due {
+            self.execute_entry(EntryRun::first(first), cx);
+        }
+        Ok(())
+    }
+
+    /// The IDs of the timeline's entries.
+    pub(crate) fn entry_ids(&mut self, io: &Io) -> &mut EntryIds {
+        self.entry_ids.get_or_insert_with(|| EntryIds::new(&io.scenario.timeline))
     }
 
     /// Undoes a fault, unless it has already ended. `index` is its position in the list of started faults.
@@ -265,6 +298,7 @@ fn select_target_hosts(who: &Target, run: EntryRun, cx: &mut ClusterContext<'_>)
         false
     });
     cx.ledger.record_targets(run.entry, &hosts, cx.io);
+    cx.io.last_targets.insert(cx.io.scenario.timeline[run.entry].id.clone(), hosts.clone());
     hosts
 }
 

@@ -27,13 +27,17 @@ pub(super) fn crash_targets(who: &Target, run: EntryRun, cx: &mut FaultContext<'
 
 /// Sends SIGTERM to the target nodes. The returned steps send SIGKILL after the grace period.
 pub(super) fn terminate_targets(who: &Target, run: EntryRun, cx: &mut ClusterContext<'_>) -> Vec<Undo> {
+    let mut places = select_target_nodes(who, run, cx);
+    places.retain(|place| !cx.hosts[*place].machine().is_down());
+    cx.triggers.end_entry_with_processes(run.entry, &places);
     let mut kills = Vec::new();
-    for place in select_target_nodes(who, run, cx) {
-        let machine = cx.hosts[place].machine();
-        if !machine.is_down() {
-            kills.push(Undo::KillIfRunning(place, machine.incarnation()));
-            cx.host(place).terminate();
-            cx.ledger.count_effect(run.entry, "processes", 1);
+    for place in places {
+        kills.push(Undo::KillIfRunning(place, cx.hosts[place].machine().incarnation()));
+        cx.host(place).terminate();
+        cx.ledger.count_effect(run.entry, "processes", 1);
+        // A process that was still starting ends without an event.
+        if cx.hosts[place].machine().is_down() {
+            cx.triggers.note_process_end(place, &cx.io.scenario, cx.schedule);
         }
     }
     kills
@@ -57,9 +61,12 @@ pub(super) fn restart_targets(
     run: EntryRun,
     cx: &mut ClusterContext<'_>,
 ) {
+    let scenario = &cx.io.scenario;
+    let change =
+        scenario.cluster.restart_changes.get(&scenario.timeline[run.entry].id).cloned().unwrap_or_default();
     for place in select_target_nodes(who, run, cx) {
         if cx.hosts[place].machine().is_down() {
-            cx.host(place).restart(disk, address, version);
+            cx.host(place).restart(disk, address, version, &change);
             cx.ledger.count_effect(run.entry, "processes", 1);
         }
     }

@@ -12,6 +12,9 @@ use crate::io::{CommandResult, Io, host_of};
 /// The IDs of console connections start here, far above the IDs of network connections.
 const FIRST_CONSOLE_CONNECTION: u32 = 1 << 31;
 
+/// The IDs of the console connections of liveness probes start here.
+const FIRST_PROBE_CONNECTION: u32 = 3 << 30;
+
 /// A console command that waits for its reply.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PendingCommand {
@@ -23,6 +26,10 @@ pub(super) struct PendingCommand {
 /// The connection ID for the console command with this serial number. Each command gets its own connection.
 pub(super) fn console_connection(serial: u32) -> ConnectionId {
     ConnectionId(FIRST_CONSOLE_CONNECTION + serial)
+}
+
+pub(super) fn probe_connection(attempt: u32) -> ConnectionId {
+    ConnectionId(FIRST_PROBE_CONNECTION + attempt)
 }
 
 #[inline]
@@ -44,6 +51,12 @@ impl PendingCommand {
 }
 
 impl Machine {
+    /// Takes the reply to this attempt of the liveness probe, if it has come.
+    pub(crate) fn take_probe_reply(&mut self, attempt: u32) -> Option<Reply> {
+        let (connection, reply) = *self.probe_reply.take()?;
+        (connection == probe_connection(attempt)).then_some(reply)
+    }
+
     /// Reports all console commands that still wait for a reply as unanswered.
     pub(crate) fn abandon_console_commands(&mut self, place: Place, io: &mut Io) {
         for (_, command) in std::mem::take(&mut self.console_commands) {
@@ -55,6 +68,10 @@ impl Machine {
 impl HostContext<'_> {
     /// Reports the reply to a console command. Returns `false` if the command was already answered.
     pub(super) fn answer_console(&mut self, connection: ConnectionId, reply: Reply) -> bool {
+        if connection.0 >= FIRST_PROBE_CONNECTION {
+            self.machine.probe_reply = Some(Box::new((connection, reply)));
+            return true;
+        }
         let Some(command) = self.machine.console_commands.remove(&connection) else { return false };
         command.report_result(Some(reply), self.place(), self.io);
         true

@@ -7,9 +7,9 @@ use rcsim_engine::Span;
 use rcsim_node::{Context, LongRunning, Node};
 use rcsim_observe::Event;
 use rcsim_protocol::{Command, ReplicationId, Version};
-use rcsim_scenario::{Address, DiskContents};
+use rcsim_scenario::{Address, DiskContents, RestartChange};
 
-use super::console::{PendingCommand, console_connection};
+use super::console::{PendingCommand, console_connection, probe_connection};
 use super::context::{HostContext, PowerLossDamage};
 use super::machine::ProcessState;
 use super::{HostProcess, HostedBinary, ModelProcess, ServerProcess, Socket};
@@ -111,6 +111,11 @@ impl<'a> HostHandle<'a> {
         self.call_process(|process, cx| process.run_console_command(connection, command, cx));
     }
 
+    /// Sends the command of a liveness probe directly to the process. `attempt` must differ from command to command.
+    pub(crate) fn send_probe(&mut self, attempt: u32, command: Command) {
+        self.call_process(|process, cx| process.run_console_command(probe_connection(attempt), command, cx));
+    }
+
     // ---- starting a process -----------------------------------------------------------------------------------
 
     /// Starts a process on a host that has none. The process boots after the usual startup time.
@@ -125,15 +130,24 @@ impl<'a> HostHandle<'a> {
         self.cx.schedule.after(startup_time, WorldEvent::Boot { place, incarnation });
     }
 
-    /// Powers on a host that has no process and starts one, optionally with another disk, IP address or server version.
-    pub(crate) fn restart(&mut self, disk: DiskContents, address: Address, version: Option<Version>) {
+    /// Powers on a host that has no process and starts one, optionally with another disk, IP address, server version or
+    /// settings.
+    pub(crate) fn restart(
+        &mut self,
+        disk: DiskContents,
+        address: Address,
+        version: Option<Version>,
+        change: &RestartChange,
+    ) {
         let (host, cx) = (host_of(self.cx.place()), &mut self.cx);
         if !std::mem::replace(&mut cx.machine.has_power, true) {
             cx.io.network.power_on(host);
         }
         cx.machine.prepare_disk_for_restart(disk);
-        if address == Address::New {
-            cx.io.addresses.change_ip(host);
+        let heir_of =
+            change.old_address_of.as_ref().and_then(|name| cx.io.directory.find_node(name)).map(host_of);
+        if address == Address::New || heir_of.is_some() {
+            cx.io.addresses.change_ip(host, heir_of);
             cx.io.register_host_names();
         }
         if let Some(version) = version {
@@ -142,6 +156,17 @@ impl<'a> HostHandle<'a> {
             settings.change_version(cx.machine.behaviour.version, version);
             cx.set_settings(settings);
             cx.machine.behaviour.version = version;
+        }
+        if !change.settings.is_empty() {
+            cx.io.binaries.change_settings(cx.place(), &change.settings, &cx.io.scenario);
+            let mut settings = cx.machine.settings.clone();
+            for (name, value) in
+                change.settings.iter().filter(|(name, _)| !cx.io.binaries.lacks_setting(cx.place(), name))
+            {
+                // The scenario was checked for one version; a node of another one runs without a setting that it lacks.
+                _ = settings.set(name, value);
+            }
+            cx.set_settings(settings);
         }
         self.start_process();
     }

@@ -5,7 +5,7 @@ use rcsim_devices::{Disk, DiskFault, DiskFaultId, PowerLoss, WallClock};
 use rcsim_engine::{Nanos, Span, Stream, Streams};
 use rcsim_node::{Chance, ConnectionId, Files};
 use rcsim_observe::{CrashReport, Process};
-use rcsim_protocol::{Behaviour, Settings};
+use rcsim_protocol::{Behaviour, Reply, Settings};
 use rcsim_scenario::DiskContents;
 
 use super::config_volume::ConfigVolume;
@@ -53,6 +53,8 @@ pub(crate) struct Machine {
     /// The time at which the last stall of a process ended.
     pub(super) last_stall_end: Nanos,
     pub(super) console_commands: LiteMap<ConnectionId, PendingCommand>,
+    /// The last reply to the liveness probe, with its connection.
+    pub(super) probe_reply: Option<Box<(ConnectionId, Reply)>>,
     /// `None` unless the host's binary starts from a redis.conf.
     pub(super) config_volume: Option<Box<ConfigVolume>>,
     /// The report of a binary that has crashed, until the next process boots.
@@ -140,6 +142,7 @@ impl Machine {
             inputs_while_paused: 0,
             last_stall_end: Nanos::ZERO,
             console_commands: LiteMap::new(),
+            probe_reply: None,
             config_volume: None,
             crash_report: None,
         }

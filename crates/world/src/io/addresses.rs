@@ -44,6 +44,8 @@ pub(crate) struct Addresses {
     published: LiteMap<SocketAddr, (HostIx, u16)>,
     /// IP addresses that were given up, each with the host that had it last.
     former: LiteMap<IpAddr, HostIx>,
+    /// The previous IP address of each host that has moved.
+    last_given_up: LiteMap<HostIx, IpAddr>,
     /// The number of IP address changes so far, over all hosts.
     moves: u32,
     /// True while host 0 has 10.0.0.1, host 1 has 10.0.0.2 and so on, so that lookups need no table.
@@ -66,13 +68,19 @@ impl Addresses {
         replace_or_append(&mut self.ips, host.0 as usize, ip);
     }
 
-    /// Moves a host to an IP address in another network.
-    pub(crate) fn change_ip(&mut self, host: HostIx) {
+    /// Moves a host to the address that `heir_of` gave up last, if no host has it; else to one in another network.
+    pub(crate) fn change_ip(&mut self, host: HostIx, heir_of: Option<HostIx>) {
+        let is_free = |ip: &IpAddr| self.hosts.get(&ip_as_integer(*ip)).is_none_or(Vec::is_empty);
+        let inherited = heir_of.and_then(|other| self.last_given_up.get(&other).copied()).filter(is_free);
         let old = self.ip(host);
         if let Some(hosts) = self.hosts.get_mut(&ip_as_integer(old)) {
             hosts.retain(|other| *other != host);
         }
         self.former.insert(old, host);
+        self.last_given_up.insert(host, old);
+        if inherited.is_some() {
+            return self.assign_ip(host, inherited);
+        }
         loop {
             self.moves += 1;
             let ip = default_ip(host.0, self.moves);

@@ -112,6 +112,11 @@ impl Directory {
         self.real_clients = Some((host, stacks));
     }
 
+    /// The host that carries the connections of real clients, if there are any.
+    pub(crate) fn host_of_real_clients(&self) -> Option<HostIx> {
+        self.real_clients.map(|(host, _)| host)
+    }
+
     /// The store for the stacks of Lua scripts if this host carries the connections of real clients, else `None`.
     pub(crate) fn script_stacks_of_real_clients(&self, host: HostIx) -> Option<StackStore> {
         self.real_clients.filter(|(own, _)| *own == host).map(|(_, stacks)| stacks)

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{Event, Fsync, Operation, Packet, Place, Record};
+use rcsim_observe::{Event, Fsync, Operation, Packet, Place, Record, RecordedWrite};
 use rcsim_protocol::Reply;
 use rcsim_scenario::Edge;
 
@@ -42,6 +42,8 @@ pub(crate) struct Journal {
     pub(crate) records: Vec<Record>,
     /// The client operations that have finished.
     pub(crate) operations: Vec<Operation>,
+    /// The writes of clients without a history, each with the length of `records` at that moment.
+    pub(crate) key_writes: Vec<(usize, RecordedWrite)>,
     pub(crate) command_results: Vec<CommandResult>,
     pub(crate) entry_edges: Vec<EntryEdge>,
     /// Timeline indexes of the `check` entries whose expectations have to be evaluated now.

@@ -26,7 +26,7 @@ mod socket_use;
 use std::net::{IpAddr, SocketAddr};
 
 use rcsim_devices::{ConnId, End, HostIx, Network, Path, Sent};
-use rcsim_engine::{Span, Streams};
+use rcsim_engine::{Nanos, Span, Streams};
 use rcsim_node::Effects;
 use rcsim_observe::{Packet, Place};
 use rcsim_protocol::Registry;
@@ -68,6 +68,12 @@ pub(crate) struct Io {
     pub(crate) effects: Effects,
     reply_batch: ReplyBatch,
     pub(crate) binaries: Binaries,
+    /// The hosts that each timeline entry selected when it last acted, by the entry's ID.
+    pub(crate) last_targets: std::collections::BTreeMap<String, Vec<HostIx>>,
+    /// The Unix time in ms by which keys expire, if it is set from outside.
+    pub(crate) key_clock_ms: Option<i64>,
+    /// The Unix time in ms that a correct clock shows at virtual time 0.
+    pub(crate) start_ms: i64,
     /// Turns off the fast paths for messages and timers, so that a test can compare them with the general path.
     #[cfg(test)]
     pub(crate) forbids_fast_paths: bool,
@@ -94,6 +100,9 @@ impl Io {
             effects: Effects::new(),
             reply_batch: ReplyBatch::default(),
             binaries,
+            last_targets: std::collections::BTreeMap::new(),
+            key_clock_ms: None,
+            start_ms: 0,
             #[cfg(test)]
             forbids_fast_paths: false,
         }
@@ -113,6 +122,12 @@ impl Io {
         return !self.forbids_fast_paths;
         #[cfg(not(test))]
         true
+    }
+
+    /// The time for keys on a host whose clock shows `wall_ms`, if it is set from outside. A wrong clock stays wrong.
+    #[inline]
+    pub(crate) fn key_clock_of_host(&self, wall_ms: i64, now: Nanos) -> Option<i64> {
+        Some(self.key_clock_ms? + wall_ms - self.start_ms - (now.0 / 1_000_000) as i64)
     }
 
     /// Adds a host to the network. If `ip` is `None`, the host gets a free IP address.

@@ -43,6 +43,8 @@ struct NodeServer {
     binary: Option<Arc<dyn Binary>>,
     /// The version that the scenario has last given the node.
     named_version: Option<Version>,
+    /// The settings that restarts have changed, in order.
+    changed_settings: Vec<(String, String)>,
     configuration: Configuration,
     extra_arguments: Vec<String>,
     log: Vec<u8>,
@@ -93,7 +95,8 @@ impl Binaries {
         let known_release = Release::of_server(&identity.product, &identity.release);
         let release =
             known_release.unwrap_or(Release::closest_to_server(&identity.product, &identity.release));
-        node.configuration = Configuration::new(settings_of_node(scenario, &node.name), release);
+        node.configuration =
+            Configuration::new(settings_of_node(scenario, &node.name, &node.changed_settings), release);
         let server = format!("{} {}", identity.product, identity.release);
         for setting in node.configuration.unknown_settings.clone() {
             self.add_note(format!("{server} has no setting {setting}, so it runs without it."));
@@ -114,6 +117,20 @@ impl Binaries {
             ));
         }
         closest
+    }
+
+    /// Changes settings for the next processes of a node's binary.
+    pub(crate) fn change_settings(
+        &mut self,
+        place: Place,
+        settings: &[(String, String)],
+        scenario: &Scenario,
+    ) {
+        let Some(node) = self.nodes.get_mut(place.index()) else { return };
+        node.changed_settings.extend_from_slice(settings);
+        if let Some(version) = node.named_version {
+            self.select_server(place, version, scenario);
+        }
     }
 
     /// The binary of a node's running or next process; `None` for the model.

@@ -50,11 +50,16 @@ pub(super) struct Configuration {
     pub(super) unknown_settings: Vec<&'static str>,
 }
 
-/// The settings that the scenario gives a node. A setting of the node replaces the same setting of the cluster.
-pub(super) fn settings_of_node<'a>(scenario: &'a Scenario, node: &str) -> Vec<(&'static str, &'a str)> {
+/// The settings that the scenario gives a node. A setting of the node replaces the same setting of the cluster, and a
+/// `changed` one replaces both.
+pub(super) fn settings_of_node<'a>(
+    scenario: &'a Scenario,
+    node: &str,
+    changed: &'a [(String, String)],
+) -> Vec<(&'static str, &'a str)> {
     let own = scenario.cluster.node(node).into_iter().flat_map(|node| &node.settings);
     let mut settings: Vec<(&'static str, &str)> = Vec::new();
-    for (name, value) in scenario.cluster.settings.iter().chain(own) {
+    for (name, value) in scenario.cluster.settings.iter().chain(own).chain(changed) {
         let Some(directive) = Settings::directive(name) else { continue };
         settings.retain(|(earlier, _)| *earlier != directive.name);
         settings.push((directive.name, value));

@@ -73,7 +73,9 @@ fn check_rules_and_settings(scenario: &Scenario, node: &str) -> Result<(), Strin
         ));
     }
     let mut settings = Settings::default();
-    for (name, value) in settings_of_node(scenario, node) {
+    let changes = scenario.cluster.restart_changes.values();
+    let changed = changes.flat_map(|change| settings_of_node(scenario, node, &change.settings));
+    for (name, value) in settings_of_node(scenario, node, &[]).into_iter().chain(changed) {
         settings
             .set(name, value)
             .map_err(|error| format!("{node} has an invalid {name}: {}", error.reason))?;

@@ -36,6 +36,7 @@ pub(crate) fn add_node_hosts(unix_ms: Option<i64>, cx: &mut ClusterContext<'_>) 
     let members = cx.io.scenario.cluster.members();
     let part_of_second = cx.io.streams.stream("part of the second", &[]).below(1_000);
     let start_ms = unix_ms.unwrap_or(WallClock::START_MS + i64::from(part_of_second));
+    cx.io.start_ms = start_ms;
     for member in &members {
         add_node_host(&member.name, start_ms, cx.hosts, cx.io);
     }

@@ -1,8 +1,59 @@
 //! Fills the IDs, addresses and ports of nodes into the commands and command lines of a scenario.
 
+use std::collections::BTreeMap;
+
 use rcsim_scenario::{Argument, CommandLine};
 
 use crate::io::{Io, host_of};
+use crate::timeline::ClusterContext;
+
+/// The port and the password of a node, which a script on its machine finds in its environment.
+pub(super) struct NodeAccess {
+    pub(super) port: u16,
+    pub(super) password: Option<String>,
+}
+
+impl NodeAccess {
+    pub(super) fn of_all_nodes(cx: &ClusterContext<'_>) -> BTreeMap<String, NodeAccess> {
+        let access = |place| {
+            let password =
+                Some(cx.hosts[place].machine().settings().requirepass.clone()).filter(|it| !it.is_empty());
+            let access = NodeAccess { port: cx.io.addresses.ports(place).client, password };
+            (cx.io.directory.name(host_of(place)).to_owned(), access)
+        };
+        cx.io.directory.places().map(access).collect()
+    }
+}
+
+/// Rewrites a call of redis-cli, program name included, for a script that runs as if on the machine of `node`.
+pub(super) fn as_on_node(
+    mut words: Vec<String>,
+    node: &str,
+    port: impl Fn(&str) -> Option<u16>,
+) -> Vec<String> {
+    let is_local = |host: &str| ["localhost", "127.0.0.1"].contains(&host);
+    let position = |option: &str| words.iter().position(|word| word == option);
+    match (position("--cluster"), position("-h"), position("-u")) {
+        (Some(manager), ..) => {
+            for word in &mut words[manager..] {
+                if let Some((_, port)) = word.split_once(':').filter(|(host, _)| is_local(host)) {
+                    *word = format!("{node}:{port}");
+                }
+            }
+        }
+        (None, Some(option), _) => {
+            words
+                .iter_mut()
+                .skip(option + 1)
+                .take(1)
+                .filter(|host| is_local(host))
+                .for_each(|it| *it = node.to_owned());
+        }
+        (None, None, None) => _ = words.splice(1..1, ["-h".to_owned(), node.to_owned()]),
+        (None, None, Some(_)) => {}
+    }
+    add_missing_ports(words, port)
+}
 
 /// Splits a command line into words, replacing references such as `{id-of:n1}` by their current values.
 pub(super) fn expand_command_line(line: &CommandLine, io: &Io) -> Vec<String> {
@@ -48,6 +99,17 @@ fn add_missing_ports(mut words: Vec<String>, port: impl Fn(&str) -> Option<u16>)
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn on_a_node_localhost_is_that_node() {
+        let port = |name: &str| (name == "n1").then_some(7000);
+        let words =
+            |line: &str| as_on_node(line.split(' ').map(str::to_owned).collect(), "n1", port).join(" ");
+        assert_eq!(words("redis-cli ping"), "redis-cli -h n1 -p 7000 ping");
+        assert_eq!(words("redis-cli -h localhost -p 6379 ping"), "redis-cli -h n1 -p 6379 ping");
+        assert_eq!(words("redis-cli -h 10.0.0.2 ping"), "redis-cli -h 10.0.0.2 ping");
+        assert_eq!(words("redis-cli --cluster check 127.0.0.1:7000"), "redis-cli --cluster check n1:7000");
+    }
 
     #[test]
     fn a_node_name_without_a_port_gets_the_port_of_that_node() {

@@ -17,10 +17,12 @@ use rcsim_protocol::Version;
 use rcsim_protocol::version::ServerFamily;
 use rcsim_scenario::compose::AbsentServers;
 use rcsim_scenario::{
-    AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, Script, ServerCall, StartingServers, TOOL_VARIABLE,
+    AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, NODE_VARIABLE, Script, ServerCall, StartingServers,
+    TOOL_VARIABLE,
 };
 use rcsim_shell::{Call, DETACHED, Ending, Interpreter, Machine, RunningCall, STAYS, Signal, Writer};
 
+use super::command_line::{NodeAccess, as_on_node};
 use crate::io::Io;
 use crate::timeline::ClusterContext;
 
@@ -38,6 +40,8 @@ struct TerminalMachine {
     /// The IP addresses of all nodes, by host name.
     hosts: Arc<BTreeMap<String, IpAddr>>,
     own: IpAddr,
+    /// The nodes by name, for scripts that run as if on a node's machine.
+    nodes: Arc<BTreeMap<String, NodeAccess>>,
     /// The ports of the servers that the script has started, each with its last process ID.
     servers: Arc<Mutex<BTreeMap<u16, u32>>>,
     starting: Arc<StartingServers>,
@@ -45,7 +49,8 @@ struct TerminalMachine {
 }
 
 /// Wraps a shell script in a program that runs on this terminal. The exit status is that of the script's last command.
-pub(super) fn script_as_program(script: &Script, terminal: HostIx, io: &Io) -> Program {
+pub(super) fn script_as_program(script: &Script, terminal: HostIx, cx: &ClusterContext<'_>) -> Program {
+    let (io, nodes) = (&*cx.io, Arc::new(NodeAccess::of_all_nodes(cx)));
     let (text, is_bash) = (Arc::<str>::from(script.to_string()), script.is_bash());
     let (hosts, own) = (Arc::new(io.registry.host_names().clone()), io.addresses.ip(terminal));
     Program::new(move |shell| {
@@ -55,6 +60,7 @@ pub(super) fn script_as_program(script: &Script, terminal: HostIx, io: &Io) -> P
             shell,
             hosts,
             own,
+            nodes: Arc::clone(&nodes),
             servers: Arc::default(),
             starting: Arc::default(),
             absent: Arc::default(),
@@ -218,13 +224,19 @@ impl TerminalMachine {
             (call.out)(&output);
             return 0;
         }
-        let words = remove_tls_options(&call.words);
+        let mut words = remove_tls_options(&call.words);
+        let mut environment = CliEnvironment::default();
+        if let Some((node, access)) =
+            call.environment.get(NODE_VARIABLE).and_then(|it| self.nodes.get_key_value(it))
+        {
+            words = as_on_node(words, node, |name| Some(self.nodes.get(name)?.port));
+            access.password.iter().for_each(|password| environment.set("REDISCLI_AUTH", password));
+        }
         if let Some(option) = unsupported_option(&words) {
             call.refuse(&format!("the option {option} of {} is not simulated", words[0]));
             return 2;
         }
         let Call { environment: variables, input, out, err, .. } = call;
-        let mut environment = CliEnvironment::default();
         for (name, value) in &variables {
             environment.set(name, value);
         }

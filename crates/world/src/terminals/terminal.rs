@@ -152,7 +152,7 @@ impl Terminal {
             (Action::Cli { line, typed, .. }, None) => {
                 (redis_cli_at_terminal(&expand_command_line(line, cx.io), typed), title)
             }
-            (Action::Script { script, .. }, _) => (script_as_program(script, self.host, cx.io), title),
+            (Action::Script { script, .. }, _) => (script_as_program(script, self.host, cx), title),
             _ => panic!("entry {entry} was queued at a terminal but is not a program"),
         };
         self.incarnation += 1;

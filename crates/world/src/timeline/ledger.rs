@@ -27,6 +27,7 @@ pub(crate) struct Ledger {
 #[derive(Clone, Debug, Default)]
 struct EntryEffects {
     started_ns: Vec<u64>,
+    has_ended: bool,
     targets: Vec<String>,
     counts: BTreeMap<&'static str, u64>,
     network_rules: Vec<RuleId>,
@@ -58,6 +59,15 @@ impl Ledger {
 
     pub(super) fn record_start(&mut self, entry: usize, now: Nanos) {
         self.entries[entry].started_ns.push(now.0);
+    }
+
+    pub(super) fn record_end(&mut self, entry: usize) {
+        self.entries[entry].has_ended = true;
+    }
+
+    /// Whether an execution of the entry has ended.
+    pub(crate) fn has_ended(&self, entry: usize) -> bool {
+        self.entries[entry].has_ended
     }
 
     /// Adds `amount` to a named counter of an entry, such as `connections_reset`.

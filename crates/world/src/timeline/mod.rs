@@ -48,6 +48,8 @@ impl ClusterContext<'_> {
 
     /// Records in the journal that the fault or program of a timeline entry ends now.
     pub(crate) fn record_entry_end(&mut self, entry: usize) {
+        self.ledger.record_end(entry);
+        self.triggers.on_entry_end(entry, &self.io.scenario, self.schedule);
         self.record_entry_start_or_end(entry, Edge::End, |fault| Event::FaultEnded { fault });
     }
 

@@ -7,7 +7,7 @@ use rcsim_devices::HostIx;
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::NodeIx;
-use rcsim_scenario::{Awaited, Entry, EventFilter, Scenario, Target, When};
+use rcsim_scenario::{Awaited, END_OF, Entry, EventFilter, Scenario, Target, When, followed_id};
 
 use crate::event::{Schedule, WorldEvent};
 use crate::host::{EventListener, HostList};
@@ -26,6 +26,10 @@ pub(crate) struct Triggers {
     followers: BTreeMap<u32, Follower>,
     /// For each entry that has not run yet, the entries that must come after it, in ascending order.
     followers_by_predecessor: BTreeMap<usize, Vec<u32>>,
+    /// The same for the entries that must come after the end of an entry.
+    followers_by_ending: BTreeMap<usize, Vec<u32>>,
+    /// The `stop` entries whose end others wait for, each with the nodes whose process has not exited yet.
+    stopping: Vec<(usize, Vec<Place>)>,
 }
 
 /// A timeline entry that starts to wait for its condition once certain other entries have run.
@@ -60,34 +64,45 @@ pub(crate) struct TriggerEvent<'a> {
 impl Triggers {
     pub(crate) fn new(timeline: &[Entry]) -> Triggers {
         let mut triggers = Triggers::default();
-        let indexes: BTreeMap<&str, usize> =
-            timeline.iter().enumerate().rev().map(|(index, entry)| (entry.id.as_str(), index)).collect();
-        for (entry, Entry { when, .. }) in (0..).zip(timeline) {
-            if let Some((filter, remaining)) = when.event() {
-                let waiters = triggers.event_waiters.entry(filter.name.clone()).or_default();
-                waiters.push(EventWaiter { entry, filter, remaining });
-            }
-            let When::Following { since, .. } = when else { continue };
-            let predecessors = since.iter().filter_map(|id| indexes.get(id.as_str()));
-            for predecessor in predecessors.clone() {
-                triggers.followers_by_predecessor.entry(*predecessor).or_default().push(entry);
-            }
-            let follower = Follower { pending_predecessors: predecessors.count(), waiting_since: None };
-            triggers.followers.insert(entry, follower);
-        }
+        triggers.add_entries(0, timeline);
         triggers
     }
 
-    /// Schedules the entries that have a fixed time, and starts the wait of entries that have no predecessor.
-    pub(crate) fn schedule_initial_entries(&mut self, scenario: &Scenario, schedule: &mut Schedule) {
-        for (entry, Entry { when, .. }) in (0..).zip(&scenario.timeline) {
+    /// Adds the entries from index `first` on. They can only follow each other.
+    pub(crate) fn add_entries(&mut self, first: usize, timeline: &[Entry]) {
+        let added = || timeline.iter().enumerate().skip(first);
+        let indexes: BTreeMap<&str, usize> =
+            added().rev().map(|(index, entry)| (entry.id.as_str(), index)).collect();
+        for (entry, when) in added().map(|(index, entry)| (index as u32, &entry.when)) {
+            if let Some((filter, remaining)) = when.event() {
+                let waiters = self.event_waiters.entry(filter.name.clone()).or_default();
+                waiters.push(EventWaiter { entry, filter, remaining });
+            }
+            let When::Following { since, .. } = when else { continue };
+            let predecessors = since.iter().filter_map(|id| Some((id, indexes.get(followed_id(id))?)));
+            for (id, predecessor) in predecessors.clone() {
+                let followers = match id.starts_with(END_OF) {
+                    true => &mut self.followers_by_ending,
+                    false => &mut self.followers_by_predecessor,
+                };
+                followers.entry(*predecessor).or_default().push(entry);
+            }
+            self.followers
+                .insert(entry, Follower { pending_predecessors: predecessors.count(), waiting_since: None });
+        }
+    }
+
+    /// From index `first` on: schedules the entries that have a fixed time, and starts the wait of entries that have no
+    /// predecessor.
+    pub(crate) fn schedule_entries(&mut self, first: usize, scenario: &Scenario, schedule: &mut Schedule) {
+        for (entry, Entry { when, .. }) in (first as u32..).zip(&scenario.timeline[first..]) {
             let at = match when {
                 When::At(at) | When::Every { from: at, .. } => Nanos(at.as_nanos()),
                 When::On { .. } | When::OnEvent { .. } | When::Following { .. } => continue,
             };
             schedule.at(at, WorldEvent::ExecuteEntry { entry, trigger_host: None, round: 0 });
         }
-        for (entry, follower) in &mut self.followers {
+        for (entry, follower) in self.followers.range_mut(first as u32..) {
             follower.start_waiting_if_ready(&scenario.timeline[*entry as usize].when, *entry, schedule);
         }
     }
@@ -95,7 +110,33 @@ impl Triggers {
     /// Schedules the consequences of running an entry: its next repetition, and the entries that come after it.
     pub(crate) fn on_entry_run(&mut self, run: EntryRun, scenario: &Scenario, schedule: &mut Schedule) {
         schedule_next_repetition(run, scenario, schedule);
-        for entry in self.followers_by_predecessor.remove(&run.entry).unwrap_or_default() {
+        let followers = self.followers_by_predecessor.remove(&run.entry);
+        self.release_followers(followers.unwrap_or_default(), scenario, schedule);
+    }
+
+    /// Schedules the entries that come after the end of an entry.
+    pub(crate) fn on_entry_end(&mut self, entry: usize, scenario: &Scenario, schedule: &mut Schedule) {
+        let followers = self.followers_by_ending.remove(&entry);
+        self.release_followers(followers.unwrap_or_default(), scenario, schedule);
+    }
+
+    /// For its followers, a `stop` entry ends as soon as these processes have exited, not with its grace period.
+    pub(crate) fn end_entry_with_processes(&mut self, entry: usize, places: &[Place]) {
+        if !places.is_empty() && self.followers_by_ending.contains_key(&entry) {
+            self.stopping.push((entry, places.to_vec()));
+        }
+    }
+
+    /// Notes that a node's process is gone.
+    pub(crate) fn note_process_end(&mut self, place: Place, scenario: &Scenario, schedule: &mut Schedule) {
+        self.stopping.iter_mut().for_each(|(_, places)| places.retain(|other| *other != place));
+        for (entry, _) in self.stopping.extract_if(.., |(_, places)| places.is_empty()).collect::<Vec<_>>() {
+            self.on_entry_end(entry, scenario, schedule);
+        }
+    }
+
+    fn release_followers(&mut self, entries: Vec<u32>, scenario: &Scenario, schedule: &mut Schedule) {
+        for entry in entries {
             let Some(follower) = self.followers.get_mut(&entry) else { continue };
             follower.pending_predecessors -= 1;
             follower.start_waiting_if_ready(&scenario.timeline[entry as usize].when, entry, schedule);
@@ -176,6 +217,9 @@ impl EventListener for Triggers {
         io: &Io,
         schedule: &mut Schedule,
     ) {
+        if let (Event::Exited { .. } | Event::Crashed | Event::PoweredOff, Some(place)) = (event, place) {
+            self.note_process_end(place, &io.scenario, schedule);
+        }
         let (name, host) = (event.name(), place.map(host_of));
         if self.event_waiters.contains_key(name) {
             let event = TriggerEvent { name, host, about: event.about(), reason: event.reason() };

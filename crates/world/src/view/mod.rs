@@ -17,7 +17,9 @@ mod targets;
 use std::net::{IpAddr, SocketAddr};
 
 use rcsim_engine::Nanos;
-use rcsim_observe::{CrashReport, NodeView, Operation, Place, Process, StoredData, StoredValue, WorldView};
+use rcsim_observe::{
+    CrashReport, KeyState, NodeView, Operation, Place, Process, StoredData, StoredValue, WorldView,
+};
 use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx};
 
 pub use self::binaries::BinariesView;
@@ -155,6 +157,15 @@ impl WorldView for At<'_> {
 
     fn stored_value(&self, place: Place, key: &[u8]) -> Option<StoredValue> {
         self.hosts[place].stored_value(key)
+    }
+
+    fn key_state(&self, place: Place, database: u32, key: &[u8]) -> Option<KeyState> {
+        self.hosts[place].model_process()?.key_state(database, key)
+    }
+
+    fn key_clock_ms(&self, place: Place) -> i64 {
+        let wall_ms = self.machine(place).clock().wall_ms(self.now);
+        self.io.key_clock_of_host(wall_ms, self.now).unwrap_or(wall_ms)
     }
 
     fn unfinished_operations(&self) -> Vec<Operation> {

@@ -7,7 +7,7 @@ use rcsim_devices::HostIx;
 use rcsim_engine::Stream;
 use rcsim_observe::Place;
 use rcsim_protocol::{Slot, key_slot};
-use rcsim_scenario::{Action, SlotRef, Target};
+use rcsim_scenario::{Action, SlotRef, TARGETS_OF, Target};
 
 use super::Members;
 use crate::io::{HostRole, Io, host_of};
@@ -48,7 +48,10 @@ impl Members<'_> {
         };
         let pick_one = |hosts: &[HostIx]| Vec::from_iter(run.random_stream(self.io()).pick(hosts).copied());
         match target {
-            Target::Node(name) => named(name, |it| matches!(it, HostRole::Node(_) | HostRole::RealServer(_))),
+            Target::Node(name) => match name.strip_prefix(TARGETS_OF) {
+                Some(id) => self.io().last_targets.get(id).cloned().unwrap_or_default(),
+                None => named(name, |it| matches!(it, HostRole::Node(_) | HostRole::RealServer(_))),
+            },
             Target::Client(name) => named(name, |it| matches!(it, HostRole::Client(_))),
             Target::Terminal(name) => {
                 named(name, |it| matches!(it, HostRole::Terminal(_) | HostRole::RealServer(_)))

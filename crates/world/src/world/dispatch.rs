@@ -50,6 +50,14 @@ impl EventHandler for World {
                 let (faults, mut cx) = self.split_into_parts(schedule);
                 faults.end_fault(fault as usize, &mut cx);
             }
+            WorldEvent::Probe { place, step } => {
+                let World { hosts, io, triggers, ledger, probes, .. } = self;
+                probes.take_step(place, step, &mut ClusterContext { hosts, io, triggers, ledger, schedule });
+            }
+            WorldEvent::CheckZones => {
+                let World { hosts, io, triggers, ledger, zones, .. } = self;
+                zones.check(&mut ClusterContext { hosts, io, triggers, ledger, schedule });
+            }
         }
     }
 }

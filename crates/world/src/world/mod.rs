@@ -15,19 +15,21 @@ use std::net::{IpAddr, SocketAddr};
 use rcsim_client::Program;
 use rcsim_engine::Nanos;
 use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
-use rcsim_observe::{ClientFailure, DetailKinds, Details, Operation, Packet, Place, Record};
+use rcsim_observe::{ClientFailure, DetailKinds, Details, Operation, Packet, Place, Record, RecordedWrite};
 use rcsim_protocol::resp::CommandDecoder;
-use rcsim_scenario::{Action, CommandLine, Scenario, State, Target};
+use rcsim_scenario::{Action, Addition, CommandLine, Scenario, State, Target};
 
 use crate::clients::Clients;
 use crate::event::Schedule;
 use crate::faults::Faults;
 use crate::host::{DiskTrap, Hosts};
 use crate::io::{CommandResult, EntryEdge, Io, RealServer, WireEncoder, host_of};
+use crate::probes::Probes;
 use crate::real_servers::{RealServers, RealServersHandle};
 use crate::terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle, Terminals};
 use crate::timeline::{ClusterContext, Ledger, Triggers};
 use crate::view::{At, BinariesView};
+use crate::zones::Zones;
 pub use start::{start, start_at, start_with_servers};
 
 /// A running simulation of a scenario.
@@ -41,6 +43,8 @@ pub struct World {
     triggers: Triggers,
     ledger: Ledger,
     faults: Faults,
+    probes: Probes,
+    zones: Zones,
     capture_encoder: WireEncoder,
 }
 
@@ -62,6 +66,13 @@ impl World {
         if !self.io.journal.operations.is_empty() {
             history.append(&mut self.io.journal.operations);
         }
+    }
+
+    /// Takes the writes of clients without a history since the last call. Each comes with the number of records that were
+    /// before it. They are only recorded once real clients are admitted.
+    #[inline]
+    pub fn take_key_writes(&mut self) -> Vec<(usize, RecordedWrite)> {
+        take(&mut self.io.journal.key_writes)
     }
 
     /// Takes the commands of timeline entries that have been answered or abandoned since the last call.
@@ -212,6 +223,25 @@ impl World {
         faults.append_and_execute(action, &mut cx) as u32
     }
 
+    /// An ID for an entry that is added during the run, such as `rollout-2`.
+    pub fn next_entry_id(&mut self, word: &str) -> String {
+        self.faults.entry_ids(&self.io).next_id(word)
+    }
+
+    /// Appends entries to the timeline. The first one is executed now, unless it waits for something.
+    ///
+    /// # Errors
+    /// One of their IDs is taken.
+    pub fn add_entries(&mut self, addition: Addition, schedule: &mut Schedule) -> Result<(), String> {
+        let (faults, mut cx) = self.split_into_parts(schedule);
+        faults.append_entries(addition, &mut cx)
+    }
+
+    /// Whether the timeline entry with this ID has ended; `None` if there is no such entry.
+    pub fn has_entry_ended(&self, id: &str) -> Option<bool> {
+        Some(self.ledger.has_ended(self.io.scenario.timeline.iter().rposition(|entry| entry.id == id)?))
+    }
+
     /// Ends all active faults; killed processes stay down. Returns whether any fault was active.
     pub fn heal_all_faults_at_end(&mut self, schedule: &mut Schedule) -> bool {
         let (faults, mut cx) = self.split_into_parts(schedule);
@@ -290,6 +320,11 @@ impl World {
     /// occupies the terminal with this name, where programs then never start.
     pub fn add_external_client(&mut self, name: &str, ip: Option<IpAddr>) -> ExternalClient {
         self.terminals.add_external_client(name, ip, &mut self.io)
+    }
+
+    /// Makes all keys expire by this Unix time in ms until the next call, instead of by the clocks of their hosts.
+    pub fn set_key_clock(&mut self, unix_ms: i64) {
+        self.io.key_clock_ms = Some(unix_ms);
     }
 
     /// Borrows an external client, in order to connect, send and receive.

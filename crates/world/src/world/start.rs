@@ -8,11 +8,13 @@ use crate::clients::Clients;
 use crate::faults::Faults;
 use crate::host::Hosts;
 use crate::io::{Io, WireEncoder};
+use crate::probes::Probes;
 use crate::real_servers::RealServers;
 use crate::servers::{Binaries, ServerError, Servers};
 use crate::setup::{self, Readiness, WarmUp};
 use crate::terminals::Terminals;
 use crate::timeline::{ClusterContext, Ledger, Triggers};
+use crate::zones::Zones;
 
 /// The time that nodes get for the commands at the end of a warm-up.
 const LAST_COMMANDS_TIME: Span = Span::from_millis(50);
@@ -63,6 +65,8 @@ fn create_hosts(io: Io, unix_ms: Option<i64>) -> Engine<World> {
         terminals: Terminals::default(),
         real_servers: RealServers::default(),
         faults: Faults::default(),
+        probes: Probes::default(),
+        zones: Zones::default(),
         capture_encoder: WireEncoder::default(),
     });
     setup::add_node_hosts(unix_ms, &mut cluster_of(&mut engine));
@@ -76,7 +80,9 @@ fn start_scenario(mut engine: Engine<World>, scenario: &Scenario) -> Engine<Worl
     world.hosts.start_prefetching(schedule);
     world.clients = Clients::start(&mut world.io, schedule);
     world.terminals = Terminals::for_timeline(&mut world.io);
-    world.triggers.schedule_initial_entries(scenario, schedule);
+    world.triggers.schedule_entries(0, scenario, schedule);
+    engine.parts().0.zones = Zones::start(&mut cluster_of(&mut engine));
+    engine.parts().0.probes = Probes::start(&mut cluster_of(&mut engine));
     engine
 }
 

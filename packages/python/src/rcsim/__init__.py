@@ -9,9 +9,9 @@ With pytest there is the fixture `redis_cluster`; elsewhere:
 """
 
 from .binary import find_binary
-from .cluster import Cluster, Span, Target
+from .cluster import Cluster, Rollout, Span, Target
 from .errors import Error, NoEffectWarning, NotReachedError, OrderError, ServerError
-from .node import Address, Event, Key, Node, key_slot
+from .node import Address, Event, Key, LostWrite, Node, key_slot
 
 __all__ = [
     "Address",
@@ -19,10 +19,12 @@ __all__ = [
     "Error",
     "Event",
     "Key",
+    "LostWrite",
     "NoEffectWarning",
     "Node",
     "NotReachedError",
     "OrderError",
+    "Rollout",
     "ServerError",
     "Span",
     "Target",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
 import os
 import sys
@@ -10,11 +11,11 @@ import warnings
 from collections.abc import Mapping
 from datetime import timedelta
 from types import TracebackType
-from typing import Any, Union
+from typing import Any, Literal, Union
 
 from .connection import RefusedError
 from .errors import Error, NoEffectWarning, NotReachedError, OrderError
-from .node import Address, Event, Key, Node, key_slot
+from .node import Address, Event, Key, LostWrite, Node, key_slot
 from .server import Server
 
 # pytest shows the line of the test that has failed, not those below it here.
@@ -24,6 +25,32 @@ __tracebackhide__ = True
 Span = Union[str, int, float, timedelta]
 # A name, a role, or another word for nodes that scenarios know, such as "replica-of:n1".
 Target = Union[str, Node]
+
+# The virtual time that a program or a rollout may take while a test waits for it.
+_END_LIMIT = "10min"
+
+
+class Rollout:
+    """A rollout that has begun."""
+
+    def __init__(self, cluster: Cluster, name: str) -> None:
+        self._cluster, self._name = cluster, name
+
+    def done(self) -> bool:
+        """Whether its last node is ready. It lets no time pass."""
+        try:
+            self.wait(within="0s")
+        except NotReachedError:
+            return False
+        return True
+
+    def wait(self, within: Span = _END_LIMIT) -> None:
+        """Lets virtual time pass until it is done, as fast as this machine can.
+
+        Raises:
+            NotReachedError: it has stalled, because a node does not become ready.
+        """
+        self._cluster.until(f"end-of:{self._name}", within)
 
 
 class Cluster:
@@ -44,6 +71,7 @@ class Cluster:
         seed: int | None = None,
         speed: int = 1,
         port: int = 0,
+        date: Literal["real", "fixed", "machine"] | None = None,
     ) -> None:
         """Starts a cluster: by default of three masters with a replica each.
 
@@ -58,15 +86,20 @@ class Cluster:
             speed: virtual seconds for each real one. With 0 time passes only while a client waits, and in `advance`
                 and `until`.
             port: the port of the first node; the others follow. 0 takes any free ports.
+            date: the clock of the nodes. It starts at the `real` date, or with speed 0 at a `fixed` one, and then
+                follows virtual time. With `machine`, keys always expire by the clock of this machine.
         """
         values = scenario_values(masters, replicas, version, settings, set)
         arguments = [f"--speed={speed}", *(f"--set={path}={_value(value)}" for path, value in values.items())]
         if seed is not None:
             arguments.append(f"--seed={seed}")
+        if date is not None:
+            arguments.append(f"--date={date}")
         if scenario is not None and not isinstance(scenario, Mapping):
             arguments += ["--", os.fspath(scenario)]
         text = json.dumps(scenario) if isinstance(scenario, Mapping) else None
         self._server = Server(arguments, text, port)
+        self._numbers = itertools.count(1)
         addresses = [Address(host=it["host"], port=it["port"]) for it in self._server.description["nodes"]]
         #: The address of every node: `[ClusterNode(**address) for address in cluster.startup_nodes]`.
         self.startup_nodes: list[Address] = addresses
@@ -114,17 +147,35 @@ class Cluster:
     # Nodes are meant by name ("n1"), by role ("masters", "replicas"), or by a key: `master_of="order"` is the master
     # that has this key, `replica_of="order"` a replica of it.
 
-    def crash(self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None) -> None:
-        """Kills processes, as by `kill -9`."""
-        self._act({"crash": _targets(nodes, master_of, replica_of)})
+    def crash(
+        self,
+        *nodes: Target,
+        master_of: Key | None = None,
+        replica_of: Key | None = None,
+        for_: Span | None = None,
+    ) -> None:
+        """Kills processes, as by `kill -9`. With `for_` they start again."""
+        self._act({"crash": _targets(nodes, master_of, replica_of)}, for_)
 
-    def stop(self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None) -> None:
-        """Ends processes in an orderly way, as by SIGTERM."""
-        self._act({"stop": _targets(nodes, master_of, replica_of)})
+    def stop(
+        self,
+        *nodes: Target,
+        master_of: Key | None = None,
+        replica_of: Key | None = None,
+        for_: Span | None = None,
+    ) -> None:
+        """Ends processes in an orderly way, as by SIGTERM. With `for_` they start again."""
+        self._act({"stop": _targets(nodes, master_of, replica_of)}, for_)
 
-    def power_off(self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None) -> None:
-        """Takes the power from machines: what is not yet on the disk is lost."""
-        self._act({"power-off": _targets(nodes, master_of, replica_of)})
+    def power_off(
+        self,
+        *nodes: Target,
+        master_of: Key | None = None,
+        replica_of: Key | None = None,
+        for_: Span | None = None,
+    ) -> None:
+        """Takes the power from machines: what is not yet on the disk is lost. With `for_` they start again."""
+        self._act({"power-off": _targets(nodes, master_of, replica_of)}, for_)
 
     def pause(
         self,
@@ -141,8 +192,12 @@ class Cluster:
         self._act({"resume": _targets(nodes, master_of, replica_of)})
 
     def restart(self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None) -> None:
-        """Starts processes that have ended; those that run are stopped first."""
-        self._act({"restart": _targets(nodes, master_of, replica_of)})
+        """Starts processes that have ended; those that run are stopped first, as by SIGTERM."""
+        self._act(" ".join(["reboot", *_targets(nodes, master_of, replica_of)]))
+
+    def start(self, *nodes: Target) -> None:
+        """Starts processes that have ended; those that run are left alone."""
+        self._act({"restart": _targets(nodes, None, None)})
 
     def partition(
         self,
@@ -160,6 +215,58 @@ class Cluster:
     def heal(self) -> None:
         """Ends all partitions."""
         self._act({"heal": True})
+
+    def lose_reply(self, command: str, key: str | None = None, nth: int = 1) -> None:
+        """Lets a node execute the next such command, and then closes the connection instead of passing on the reply."""
+        self._act(
+            {"when": {"command": command, "nth": nth, **({} if key is None else {"key": key})}, "lose-reply": True}
+        )
+
+    # ---- operations -----------------------------------------------------------------------------------------------
+    # Each lets virtual time pass until it is done.
+
+    def failover(
+        self, *node: Target, master_of: Key | None = None, mode: Literal["force", "takeover"] | None = None
+    ) -> None:
+        """Makes a replica the master, by CLUSTER FAILOVER. For a master, its first replica takes over."""
+        self._act(" ".join(["failover", *_targets(node, master_of, None), *([mode] if mode else [])]))
+
+    def reshard(self, source: Target, target: Target, slots: int) -> None:
+        """Moves this number of slots with their keys, by `redis-cli --cluster reshard`."""
+        self._act(f"reshard {_name(source)} {_name(target)} {slots}")
+
+    def move_slot(self, *, to: Target, slot: int | None = None, key: Key | None = None) -> None:
+        """Moves a slot, or that of a key, with all its keys to another master."""
+        if (slot is None) == (key is None):
+            raise TypeError("name either a slot or a key")
+        self._act(f"move-slot {slot if key is None else key_slot(key)} {_name(to)}")
+
+    def rollout(self, *nodes: Target, wait: bool = True, **options: Any) -> Rollout:
+        """Restarts these nodes, or all, one after the other.
+
+        Args:
+            nodes: names, or a zone such as `"zone:a"`.
+            wait: with False it returns at once, and the rollout takes its virtual time while clients work.
+            options: the keys of `rollout` in a scenario, such as `order="failover-first"`, `away="2s"` or `pre_stop`.
+        """
+        name = f"rollout{next(self._numbers)}"
+        keys = {key.replace("_", "-"): value for key, value in options.items()}
+        keys.update({key: _span(keys[key]) for key in ("away", "grace", "min-ready") if key in keys})
+        self._act({"rollout": [_name(node) for node in nodes] or "all", "id": name, **keys})
+        rollout = Rollout(self, name)
+        if wait:
+            rollout.wait()
+        return rollout
+
+    def cli(self, arguments: str) -> str:
+        """Runs redis-cli inside the simulation, such as `"--cluster check n1"`, and returns its output.
+
+        Raises:
+            OrderError: it has failed; the message has its last lines.
+        """
+        name = f"cli{next(self._numbers)}"
+        self.order({"cli": arguments, "id": name})
+        return self.order(f"until end-of:{name} within {_END_LIMIT}")
 
     def order(self, order: str | Mapping[str, Any]) -> str:
         """Gives the server an order and returns its reply: `"crash n1"`, or an entry of a timeline as a dict.
@@ -225,12 +332,16 @@ class Cluster:
         events = [Event.read(event) for event in json.loads(self.order("events"))]
         return [event for event in events if name in (None, event.name)]
 
+    def lost_writes(self) -> list[LostWrite]:
+        """The writes that clients saw acknowledged since the start or the last reset, and that are gone now."""
+        return [LostWrite.read(write) for write in json.loads(self.order("lost-writes"))]
+
     def story(self) -> str:
-        """What has happened since the start or the last reset, in sentences."""
+        """What has happened to the cluster and its clients since the start or the last reset, in sentences."""
         return self.order("story")
 
-    def _act(self, entry: dict[str, Any], length: Span | None = None) -> None:
-        if length is not None:
+    def _act(self, entry: str | dict[str, Any], length: Span | None = None) -> None:
+        if length is not None and not isinstance(entry, str):
             entry["for"] = _span(length)
         reply = self.order(entry)
         if reply != "OK":
@@ -253,8 +364,12 @@ def scenario_values(
     return values
 
 
+def _name(node: Target) -> str:
+    return node.name if isinstance(node, Node) else node
+
+
 def _targets(nodes: tuple[Target, ...], master_of: Key | None, replica_of: Key | None) -> list[str]:
-    targets = [node.name if isinstance(node, Node) else node for node in nodes]
+    targets = [_name(node) for node in nodes]
     # By slot, because a key may have any bytes.
     if master_of is not None:
         targets.append(f"master-of:{key_slot(master_of)}")

@@ -1,4 +1,4 @@
-"""What a test can ask about the cluster: its nodes, and its events."""
+"""What a test can ask about the cluster: its nodes, its events and its lost writes."""
 
 from __future__ import annotations
 
@@ -65,6 +65,33 @@ class Event:
         """Reads an element of the reply to `RCSIM events`."""
         details = {key: value for key, value in event.items() if key not in ("at_ms", "event", "node")}
         return cls(time=event["at_ms"] / 1000, name=event["event"], node=event["node"], details=details)
+
+
+@dataclass(frozen=True)
+class LostWrite:
+    """A write that a client saw acknowledged, and that the node which serves its key does not have."""
+
+    key: bytes
+    #: Such as `SET`. For a script it is the command that the script has called.
+    command: str
+    #: Virtual seconds since the start of the cluster.
+    time: float
+    #: The name of the node that acknowledged it.
+    node: str
+    #: Why it is gone, as one word such as `isolated-master`.
+    cause: str
+    #: The same as a sentence.
+    why: str
+    #: Settings and commands that would have made the loss less likely.
+    remedies: tuple[str, ...]
+    database: int
+
+    @classmethod
+    def read(cls, write: dict[str, Any]) -> LostWrite:
+        """Reads an element of the reply to `RCSIM lost-writes`."""
+        same = {name: write[name] for name in ("command", "node", "cause", "why", "database")}
+        key, time = bytes.fromhex(write["key_hex"]), write["at_ms"] / 1000
+        return cls(key=key, time=time, remedies=tuple(write["remedies"]), **same)
 
 
 def key_slot(key: Key) -> int:

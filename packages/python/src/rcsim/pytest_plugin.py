@@ -14,7 +14,7 @@ from .errors import Error
 _USED = pytest.StashKey[Cluster]()
 
 _MARKER = (
-    "redis_cluster(scenario=None, *, masters, replicas, version, settings, set, seed, speed): "
+    "redis_cluster(scenario=None, *, masters, replicas, version, settings, set, seed, speed, date): "
     "this test needs a cluster of its own; the arguments are those of rcsim.Cluster"
 )
 
@@ -26,6 +26,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "scenario": "file or name of the scenario of the fixture redis_cluster",
         "seed": "seed of the fixture redis_cluster",
         "speed": "virtual seconds for each real one; 0: only while a client waits",
+        "date": "clock of the nodes: real, fixed, or machine to let keys expire by this machine's clock",
     }
     for name, text in texts.items():
         group.addoption(f"--rcsim-{name}", metavar=name.upper(), help=text)
@@ -81,7 +82,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
 def _options(config: pytest.Config) -> dict[str, Any]:
     """The arguments of the cluster from the command line, else from the configuration file."""
     options: dict[str, Any] = {}
-    for name, read in (("scenario", str), ("seed", _whole), ("speed", _whole)):
+    for name, read in (("scenario", str), ("seed", _whole), ("speed", _whole), ("date", str)):
         text = config.getoption(f"rcsim_{name}") or config.getini(f"rcsim_{name}")
         if text:
             options[name] = read(text)

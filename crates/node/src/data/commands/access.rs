@@ -285,7 +285,7 @@ impl Data {
 
     /// Whether an entry counts as expired. Replayed commands never see a key as expired.
     pub(crate) fn counts_as_expired(&self, entry: &KeyEntry) -> bool {
-        !self.execution.replayed && entry.is_expired(self.clock.cached_ms)
+        !self.execution.replayed && entry.is_expired(self.clock.key_ms())
     }
 
     fn expire_if_due(&mut self, key: &[u8]) -> bool {
@@ -306,7 +306,7 @@ impl Data {
 
     /// Whether setting this expiry time deletes the key immediately: only on a master, and only for a time in the past.
     pub(in crate::data) fn expires_immediately(&self, until: i64) -> bool {
-        until <= self.clock.cached_ms && self.replication.link == MasterLink::Off && !self.execution.replayed
+        until <= self.clock.key_ms() && self.replication.link == MasterLink::Off && !self.execution.replayed
     }
 
     /// Whether this node may delete expired keys: only a master does, and not while its clients are paused (RP-32, MF-9).
@@ -344,7 +344,7 @@ impl Data {
     /// The earliest expired key. Keys in a slot that is being imported are skipped: their source master expires them
     /// (DV-58).
     fn next_expired_key(&self) -> Option<Bytes> {
-        let now_ms = self.clock.cached_ms;
+        let now_ms = self.clock.key_ms();
         let mut expired = self.keyspace.expiring().take_while(|(at, _)| *at < now_ms);
         expired.find(|(_, key)| !self.is_key_being_imported(key)).map(|(_, key)| Bytes::clone(key))
     }

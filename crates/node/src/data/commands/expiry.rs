@@ -131,7 +131,7 @@ impl Data {
         let (key, conditions) = (word(command, 1), Conditions::parse(command, 3..command.len())?);
         let number = required_integer(command, expiry.index)?;
         let until =
-            expiry.to_unix_ms(number, self.clock.cached_ms).ok_or_else(|| invalid_expire_time(command))?;
+            expiry.to_unix_ms(number, self.clock.key_ms()).ok_or_else(|| invalid_expire_time(command))?;
         let Some(entry) = self.look_up(key) else { return Ok(Reply::Integer(0)) };
         if !conditions.are_met(entry.expires_at_ms, until) {
             return Ok(Reply::Integer(0));
@@ -160,12 +160,12 @@ impl Data {
     }
 
     pub(crate) fn ttl_command(&mut self, command: &Command) -> ReplyResult {
-        let now = self.clock.cached_ms;
+        let now = self.clock.key_ms();
         self.expiry_reply(command, |until| ((until - now).max(0) + 500) / 1000)
     }
 
     pub(crate) fn pttl_command(&mut self, command: &Command) -> ReplyResult {
-        let now = self.clock.cached_ms;
+        let now = self.clock.key_ms();
         self.expiry_reply(command, |until| (until - now).max(0))
     }
 

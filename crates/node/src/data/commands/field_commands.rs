@@ -60,7 +60,7 @@ impl Data {
 
     fn expire_fields(&mut self, command: &Command, expiry: Expiry) -> ReplyResult {
         let (key, version) = (word(command, 1), self.behaviour.version);
-        let time = parse_field_expiry(command, expiry, self.clock.cached_ms, version);
+        let time = parse_field_expiry(command, expiry, self.clock.key_ms(), version);
         let rest = parse_conditions_and_fields(command, version);
         let parsed = if version.has(Change::OwnFieldTtlSyntax) {
             rest.and_then(|rest| Ok((time?, rest)))
@@ -110,12 +110,12 @@ impl Data {
     }
 
     pub(crate) fn httl_command(&mut self, command: &Command) -> ReplyResult {
-        let (now_ms, rounding) = (self.clock.cached_ms, self.ttl_rounding_offset_ms());
+        let (now_ms, rounding) = (self.clock.key_ms(), self.ttl_rounding_offset_ms());
         self.field_expiry_reply(command, |at_ms| (at_ms - now_ms + rounding) / 1000)
     }
 
     pub(crate) fn hpttl_command(&mut self, command: &Command) -> ReplyResult {
-        let now_ms = self.clock.cached_ms;
+        let now_ms = self.clock.key_ms();
         self.field_expiry_reply(command, |at_ms| at_ms - now_ms)
     }
 
@@ -134,7 +134,7 @@ impl Data {
     }
 
     fn field_expiry_reply(&mut self, command: &Command, form: impl Fn(i64) -> i64) -> ReplyResult {
-        let (key, now_ms) = (word(command, 1), self.clock.cached_ms);
+        let (key, now_ms) = (word(command, 1), self.clock.key_ms());
         let (fields, exists) =
             self.check_arguments_and_key_type(key, parse_fields(command, self.behaviour.version, true))?;
         let hash = self.keyspace.hash(key).filter(|_| exists);
@@ -183,7 +183,7 @@ impl Data {
 
     pub(crate) fn hgetex_command(&mut self, command: &Command) -> ReplyResult {
         let (key, version) = (word(command, 1), self.behaviour.version);
-        let parsed = FieldAccess::Get.read(command, self.clock.cached_ms, version);
+        let parsed = FieldAccess::Get.read(command, self.clock.key_ms(), version);
         if version.has(Change::OwnFieldTtlPropagation) {
             // In Valkey the lookup counts as a keyspace hit or miss.
             self.begin_reading_sources();
@@ -248,8 +248,7 @@ impl Data {
 
     pub(crate) fn hsetex_command(&mut self, command: &Command) -> ReplyResult {
         let (key, version, limits) = (word(command, 1), self.behaviour.version, self.hash_limits());
-        let (options, pairs) =
-            FieldAccess::Set.read(command, self.clock.cached_ms, self.behaviour.version)?;
+        let (options, pairs) = FieldAccess::Set.read(command, self.clock.key_ms(), self.behaviour.version)?;
         let exists = self.collection::<HashValue>(key)?.is_some();
         if options.key_exists == Some(!exists) {
             return Ok(Reply::Integer(0));
@@ -367,7 +366,7 @@ impl Data {
     fn parse_optional_expiry(&self, command: &Command, options: &FieldOptions) -> Result<Option<i64>, Reply> {
         options
             .expiry
-            .map(|expiry| parse_field_expiry(command, expiry, self.clock.cached_ms, self.behaviour.version))
+            .map(|expiry| parse_field_expiry(command, expiry, self.clock.key_ms(), self.behaviour.version))
             .transpose()
     }
 

@@ -13,7 +13,7 @@ impl Data {
     /// The current time for checking field TTLs, in Unix ms; `i64::MIN` for replayed commands, so that nothing counts as
     /// expired.
     pub(super) fn field_expiry_now_ms(&self) -> i64 {
-        if self.is_replayed() { i64::MIN } else { self.clock.cached_ms }
+        if self.is_replayed() { i64::MIN } else { self.clock.key_ms() }
     }
 
     /// The given fields that have expired but are not deleted yet.
@@ -91,7 +91,7 @@ impl Data {
 
     #[inline(never)]
     fn delete_due_fields(&mut self, cx: &mut Context<'_>) {
-        let now_ms = self.clock.cached_ms;
+        let now_ms = self.clock.key_ms();
         if !self.may_delete_expired() || self.only_expires_on_access {
             return;
         }

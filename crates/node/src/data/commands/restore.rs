@@ -67,7 +67,7 @@ impl Data {
         let value = self.packed(rdb::restore(word(command, 3), self.behaviour.version).map_err(Reply::err)?);
         let relative = time > 0 && !options.absolute;
         // As in Redis, a huge TTL overflows to a time in the past.
-        let until = if relative { self.clock.cached_ms.wrapping_add(time) } else { time };
+        let until = if relative { self.clock.key_ms().wrapping_add(time) } else { time };
         let expires_at_ms = (time > 0).then_some(until);
         let replaced = self.keyspace.remove(key).is_some();
         if expires_at_ms.is_some_and(|until| self.expires_immediately(until)) {

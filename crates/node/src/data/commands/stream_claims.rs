@@ -81,7 +81,7 @@ impl Data {
     /// `XCLAIM key group consumer min-idle-time id... [option...]`
     pub(crate) fn xclaim_command(&mut self, command: &Command) -> ReplyResult {
         let (key, group, consumer) = (word(command, 1), word(command, 2), word(command, 3));
-        let now_ms = self.clock.cached_ms;
+        let now_ms = self.clock.key_ms();
         self.begin_reading_sources();
         if self.collection::<StreamValue>(key)?.and_then(|stream| stream.group(group)).is_none() {
             return Err(no_key_or_group_error(key, group));
@@ -161,7 +161,7 @@ impl Data {
             }
             index += 1;
         }
-        let now_ms = self.clock.cached_ms;
+        let now_ms = self.clock.key_ms();
         if !has_group? {
             return Err(no_key_or_group_error(key, group));
         }

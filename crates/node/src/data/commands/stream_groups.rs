@@ -155,7 +155,7 @@ impl Data {
 
     fn xgroup_createconsumer(&mut self, command: &Command) -> ReplyResult {
         self.look_up_xgroup_stream(command, true)?;
-        let now_ms = self.clock.cached_ms;
+        let now_ms = self.clock.key_ms();
         let created = self.edit(word(command, 2), |stream: &mut StreamValue| {
             usize::from(stream.create_consumer(word(command, 3), word(command, 4), now_ms))
         });
@@ -190,7 +190,7 @@ impl Data {
 
     /// `XPENDING key group [[IDLE ms] first last count [consumer]]`
     pub(crate) fn xpending_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, name, now_ms) = (word(command, 1), word(command, 2), self.clock.cached_ms);
+        let (key, name, now_ms) = (word(command, 1), word(command, 2), self.clock.key_ms());
         let query = PendingQuery::parse(command)?;
         let stream = self.collection::<StreamValue>(key)?;
         let group =

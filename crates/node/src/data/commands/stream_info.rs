@@ -71,7 +71,7 @@ impl Data {
     fn xinfo_stream(&mut self, command: &Command) -> ReplyResult {
         let version = self.behaviour.version;
         let mut stream = self.look_up_xinfo_stream(command)?.clone();
-        stream.producers.forget_expired(self.clock.cached_ms as u64);
+        stream.producers.forget_expired(self.clock.key_ms() as u64);
         let most = match command.len() {
             3 => None,
             4 if command.is(3, "full") => Some(10),
@@ -131,7 +131,7 @@ impl Data {
     }
 
     fn xinfo_consumers(&mut self, command: &Command) -> ReplyResult {
-        let (now_ms, knows_activity) = (self.clock.cached_ms, self.behaviour.has(Change::ConsumersAreActive));
+        let (now_ms, knows_activity) = (self.clock.key_ms(), self.behaviour.has(Change::ConsumersAreActive));
         let (key, name) = (word(command, 2), word(command, 3));
         let group =
             self.look_up_xinfo_stream(command)?.group(name).ok_or_else(|| no_such_group_error(name, key))?;

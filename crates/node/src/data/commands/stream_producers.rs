@@ -83,7 +83,7 @@ impl Data {
         given: Option<EntryId>,
     ) -> Option<EntryId> {
         let now_ms =
-            if self.is_replayed() { given.map_or(0, |id| id.ms) } else { self.clock.cached_ms as u64 };
+            if self.is_replayed() { given.map_or(0, |id| id.ms) } else { self.clock.key_ms() as u64 };
         self.edit_producers(key, |producers| {
             producers.forget_expired(now_ms);
             let entry = producers.find(producer, id);
@@ -132,7 +132,7 @@ impl Data {
         self.look_up_existing_stream(key)?
             .get(entry)
             .ok_or_else(|| Reply::err("No such message in stream"))?;
-        let now_ms = if self.is_replayed() { entry.ms } else { self.clock.cached_ms as u64 };
+        let now_ms = if self.is_replayed() { entry.ms } else { self.clock.key_ms() as u64 };
         let known = self.edit_producers(key, |producers| {
             producers.forget_expired(now_ms);
             producers.find(producer, id)

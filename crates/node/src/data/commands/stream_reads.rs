@@ -221,7 +221,7 @@ impl Data {
                 .zip(value_index("group"))
                 .and_then(|(stream, index)| stream.group(word(command, index)));
             let idle =
-                group.map(|group| group.pending_since(self.clock.cached_ms.saturating_sub(min_idle_ms)));
+                group.map(|group| group.pending_since(self.clock.key_ms().saturating_sub(min_idle_ms)));
             idle.into_iter().flatten().any(|(id, _)| stream.is_some_and(|stream| stream.get(id).is_some()))
         })
     }
@@ -240,7 +240,7 @@ impl Data {
                 needs_no_ack,
                 most,
                 min_idle_ms: query.min_idle_ms,
-                now_ms: self.clock.cached_ms,
+                now_ms: self.clock.key_ms(),
                 version: self.behaviour.version,
             });
             let entries = match (reader, from) {

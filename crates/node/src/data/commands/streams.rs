@@ -188,7 +188,7 @@ impl Data {
                 "The stream has exhausted the last possible ID, unable to add more items",
             ));
         }
-        let id = options.id.resolve(last, self.clock.cached_ms).ok_or_else(|| {
+        let id = options.id.resolve(last, self.clock.key_ms()).ok_or_else(|| {
             Reply::err("The ID specified in XADD is equal or smaller than the target stream top item")
         })?;
         let (mut trimmed, producer_limits) = (0, self.default_producer_limits());

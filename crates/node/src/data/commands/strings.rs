@@ -45,7 +45,7 @@ impl Data {
             SetOptions::default()
         };
         let (key, value) = (word(command, 1), word(command, 2));
-        let until = options.expiry.map(|expiry| expiry.time(command, self.clock.cached_ms)).transpose()?;
+        let until = options.expiry.map(|expiry| expiry.time(command, self.clock.key_ms())).transpose()?;
         let old = if options.get { Some(bulk(self.read_old_string(key)?)) } else { None };
         if self.frequency_rules().is_some() {
             // Under LFU, overwriting a key counts as an access to it.
@@ -110,7 +110,7 @@ impl Data {
     }
 
     fn set_with_ttl(&mut self, command: &Command, expiry: Expiry) -> ReplyResult {
-        let until = expiry.time(command, self.clock.cached_ms)?;
+        let until = expiry.time(command, self.clock.key_ms())?;
         let (key, value) = (word(command, 1), word(command, 3));
         let entry = KeyEntry { value: Value::String(value.into()), expires_at_ms: Some(until) };
         self.look_up(key);
@@ -148,11 +148,11 @@ impl Data {
             return Err(syntax_error());
         }
         if let Some(expiry) = expiry.filter(|_| self.behaviour.has(Change::GetexChecksExpiryFirst)) {
-            expiry.time(command, self.clock.cached_ms)?;
+            expiry.time(command, self.clock.key_ms())?;
         }
         let Some(value) = self.read_old_string(key)? else { return Ok(Reply::Null) };
         if let Some(expiry) = expiry {
-            let until = expiry.time(command, self.clock.cached_ms)?;
+            let until = expiry.time(command, self.clock.key_ms())?;
             self.set_expiry_or_delete(key, until, &[]);
         } else if persist && self.keyspace.get(key).is_some_and(|entry| entry.expires_at_ms.is_some()) {
             self.keyspace.set_expiry(key, None);
@@ -209,7 +209,7 @@ impl Data {
         let options = Some(parse_set_options(command, end, self.behaviour.version)?)
             .filter(|options| !options.get && options.comparison.is_none())
             .ok_or_else(syntax_error)?;
-        let until = options.expiry.map(|expiry| expiry.time(command, self.clock.cached_ms)).transpose()?;
+        let until = options.expiry.map(|expiry| expiry.time(command, self.clock.key_ms())).transpose()?;
         let places = (2..end).step_by(2);
         let is_conditional = options.only_new || options.only_old;
         if is_conditional

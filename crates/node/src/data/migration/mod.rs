@@ -130,7 +130,10 @@ impl Data {
     /// Builds the RESTORE-ASKING command for a key, with its remaining TTL in ms (MG-4).
     fn build_restore_command(&self, key: &[u8], replace: bool) -> Option<Command> {
         let entry = self.keyspace.get(key)?;
-        let left = entry.expires_at_ms.map_or(0, |at| (at - self.clock.now_ms).max(1)).to_string();
+        let left = entry
+            .expires_at_ms
+            .map_or(0, |at| (at - self.clock.key_ms_or(self.clock.now_ms)).max(1))
+            .to_string();
         let payload = rdb::dump(&entry.value, &*self.settings, self.behaviour.version);
         let words = [&b"RESTORE-ASKING"[..], key, left.as_bytes(), &payload];
         Some(Command::new(words.into_iter().chain(replace.then_some(&b"REPLACE"[..]))))

@@ -41,7 +41,7 @@ impl Data {
         cx: &mut Context<'_>,
     ) -> Result<Option<Source>, DataDamage> {
         let names = FileNames::new(&self.settings);
-        let skip_before_ms = is_master.then_some(self.clock.now_ms);
+        let skip_before_ms = is_master.then_some(self.clock.key_ms_or(self.clock.now_ms));
         let (files, source) =
             read_data_files(disk, &names, &self.settings, skip_before_ms, self.behaviour.version)?;
         let log = &mut self.persistence.log;

@@ -220,6 +220,7 @@ impl Server {
         self.stats.count_reply(&reply, protocol);
         let Some(session) = self.clients.session_mut(connection) else { return };
         let Some(reply) = session.replies.add(reply) else { return };
+        session.sent_replies += 1;
         let is_limited = session.output_limit(&self.settings).is_some();
         self.count_reply_for_slot(connection, &reply, protocol);
         if parts.data.is_attached(connection) {
@@ -334,8 +335,9 @@ impl Server {
 
     /// Starts an array reply: the next `length` replies to this client become its elements.
     pub(super) fn begin_array(&mut self, connection: ConnectionId, length: usize, cx: &mut Context<'_>) {
-        let session = self.clients.session_mut(connection);
-        if let Some(reply) = session.and_then(|session| session.replies.begin_array(length)) {
+        let Some(session) = self.clients.session_mut(connection) else { return };
+        if let Some(reply) = session.replies.begin_array(length) {
+            session.sent_replies += 1;
             cx.effects.post(Effect::Client(connection, ClientOutput::Reply(reply)));
         }
     }

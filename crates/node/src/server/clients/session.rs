@@ -37,6 +37,8 @@ pub(crate) struct Session {
     /// CLIENT NO-TOUCH is on: reads do not update a key's LRU or LFU data (DV-75).
     pub(crate) leaves_untouched: bool,
     pub(crate) replies: Replies,
+    /// The number of complete replies and messages so far.
+    pub(in crate::server) sent_replies: u64,
     pub(crate) output: OutputBuffer,
     /// The connection closes after the reply to the current command.
     pub(crate) is_closing: bool,
@@ -165,6 +167,7 @@ impl Session {
             is_kept: false,
             leaves_untouched: false,
             replies: Replies::new(),
+            sent_replies: 0,
             output: OutputBuffer::default(),
             is_closing: false,
             database: DatabaseId::FIRST,

@@ -64,7 +64,7 @@ impl Server {
         data: &mut Data,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
-        let until_ms = match limit(command, cx.now_ms) {
+        let until_ms = match limit(command, self.clock.key_ms_or(cx.now_ms)) {
             Ok(until_ms) => until_ms,
             Err(error) => return Some(error),
         };
@@ -121,7 +121,9 @@ impl Server {
             self.clients.key_waits.all()[index].clone();
         parts.data.select(database);
         parts.data.set_protocol(self.clients.session(connection).map_or(2, |session| session.protocol));
+        let before = self.read_keys_before(connection, declaration, &command, parts.data);
         let reply = parts.data.execute(run, declaration.flags.any(Flags::READONLY), &command);
+        self.report_key_writes(connection, (declaration, &command), before, parts.data, cx);
         self.notify_key_changes(None, parts, cx);
         let keyspace = parts.data.keyspace();
         for (key, seen) in self.clients.key_waits.keys_mut(index) {
@@ -201,7 +203,8 @@ impl Server {
         if self.has(Change::GroupReadsClaim) {
             self.serve_claiming_readers(parts, cx);
         }
-        let is_late = |wait: &&KeyWait| wait.until_ms.is_some_and(|until_ms| until_ms < cx.now_ms);
+        let now_ms = self.clock.key_ms_or(cx.now_ms);
+        let is_late = |wait: &&KeyWait| wait.until_ms.is_some_and(|until_ms| until_ms < now_ms);
         let waits = self.clients.key_waits.all();
         for connection in waits.iter().filter(is_late).map(|wait| wait.connection).collect::<Vec<_>>() {
             self.abort_key_wait(connection, None, parts, cx);

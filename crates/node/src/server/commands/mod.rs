@@ -39,6 +39,7 @@ use crate::context::Context;
 use crate::data::Data;
 use crate::data::keyspace::DatabaseId;
 use crate::input::ConnectionId;
+use crate::server::key_writes::KeysBefore;
 use crate::server::{LowerParts, Server};
 use admission::Admission;
 
@@ -49,6 +50,7 @@ pub(crate) struct Call<'a> {
     command: &'a Command,
     keys_before: u64,
     changes_before: u64,
+    states_before: KeysBefore,
 }
 
 impl Server {
@@ -173,7 +175,8 @@ impl Server {
         let is_no_use =
             self.settings.maxmemory_policy.counts_only_writes() && !declaration.flags.any(Flags::WRITE);
         data.leave_untouched(is_no_use || is_untouched && declaration.name != "touch");
-        Call { connection, declaration, command, keys_before, changes_before }
+        let states_before = self.read_keys_before(connection, declaration, command, data);
+        Call { connection, declaration, command, keys_before, changes_before, states_before }
     }
 
     /// Follows a command's handler: sends keyspace notifications, and updates tracking, statistics and monitors.
@@ -185,7 +188,8 @@ impl Server {
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        let Call { connection, declaration, command, keys_before, changes_before } = call;
+        let Call { connection, declaration, command, keys_before, changes_before, states_before } = call;
+        self.report_key_writes(connection, (declaration, command), states_before, parts.data, cx);
         let has_failed = reply.is_some_and(Reply::is_error);
         // Commands from the replication stream always touch their keys.
         parts.data.leave_untouched(false);

@@ -32,6 +32,7 @@ impl ModelProcess {
             cport: ports.bus,
             config: machine.disk.read(&machine.settings.cluster_config_file).map(<[u8]>::to_vec),
             files: machine.read_all_files(),
+            key_clock_ms: cx.io.key_clock_of_host(machine.clock.wall_ms(now), now),
             behaviour: machine.behaviour,
         };
         let mut effects = std::mem::take(&mut cx.io.effects);

@@ -11,7 +11,7 @@ use rcsim_devices::{ConnId, End};
 use rcsim_engine::Span;
 use rcsim_node::replication::Feed;
 use rcsim_node::{ClientInput, ClientOutput, ConnectionId, Effect, LinkId};
-use rcsim_observe::Event;
+use rcsim_observe::{Event, KeyWrite, RecordedWrite};
 use rcsim_protocol::bus::{Body, Message, codec};
 use rcsim_protocol::{Epoch, Registry, Reply};
 use rcsim_scenario::Wire;
@@ -101,6 +101,7 @@ impl ModelProcess {
         cx.io.flush_replies(cx.schedule);
         match effect {
             Effect::Event(event) => self.record(event, cx),
+            Effect::KeyWritten(client, write) => self.record_key_write(client, *write, cx),
             Effect::Send(link, message) => self.send_on_link(link, message, cx),
             Effect::Connect(link, to) => self.open_link(link, to, cx),
             Effect::Close(link) => {
@@ -252,6 +253,19 @@ impl ModelProcess {
         } else if let Some(&conn) = self.sockets.clients.get(&client) {
             cx.io.send_reply(conn, reply, cx.schedule);
         }
+    }
+
+    /// Adds a write to the journal if there are real clients, whose writes it may be or replace.
+    fn record_key_write(&self, client: ConnectionId, write: KeyWrite, cx: &mut HostContext<'_>) {
+        let Some(real_clients) = cx.io.directory.host_of_real_clients() else { return };
+        let opener =
+            self.sockets.clients.get(&client).and_then(|conn| cx.io.network.receiver(*conn, End::Opener));
+        let connection = match opener.map(|(host, label)| (host, SocketUse::from_label(label))) {
+            Some((host, Some(SocketUse::ClientSide(number)))) if host == real_clients => Some(number),
+            _ => None,
+        };
+        let recorded = RecordedWrite { write, place: cx.place(), at_ns: cx.now().0, connection };
+        cx.io.journal.key_writes.push((cx.io.journal.records.len(), recorded));
     }
 
     #[inline(never)]

@@ -177,10 +177,18 @@ impl ServerProcess for ModelProcess {
 }
 
 impl ModelProcess {
+    /// The state of a key, even if it has expired.
+    pub(crate) fn key_state(&self, database: u32, key: &[u8]) -> Option<rcsim_observe::KeyState> {
+        self.node.observed().key_state(database, key)
+    }
+
     /// Calls the node, lending it the wall clock time, its random numbers and the buffer for its effects.
     #[inline(always)]
     fn call_node(node: &mut Node, cx: &mut HostContext<'_>, call: impl FnOnce(&mut Node, &mut Context<'_>)) {
         let now_ms = cx.machine.clock.wall_ms(cx.now());
+        if let Some(unix_ms) = cx.io.key_clock_of_host(now_ms, cx.now()) {
+            node.set_key_clock(unix_ms);
+        }
         let (registry, effects) = (&mut cx.io.registry, &mut cx.io.effects);
         call(node, &mut Context { now_ms, registry, chance: &mut cx.machine.random, effects });
     }

@@ -1,0 +1,238 @@
+//! The writes of real clients, of any type, and which of them are lost.
+//!
+//! Each write says what its key was before and after it. So the writes of a key form a tree, in which a write's parent
+//! is the one that left the state which it found. The writes on the path to the present state at the slot's owner are
+//! safe; all others are lost. A state that fits no write proves nothing, and counts as that of the last safe write.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use indexmap::IndexMap;
+use rcsim_observe::{Event, KeyState, MissingWrite, Place, Record, RecordedWrite, WorldView};
+use rcsim_protocol::key_hash::KeyHash;
+use rcsim_protocol::{Slot, key_slot};
+
+use super::key_writes::{AcknowledgedWrite, MissedWrite};
+use super::place_history::own_slots;
+use super::{Server, WriteLedger, cause, open_towards, owner};
+
+/// With more writes than this, the ledger keeps only their losses and begins anew.
+const MOST_WRITES: usize = 1_000_000;
+
+/// The writes of real clients, and of the operators and programs that may change the same keys.
+#[derive(Clone, Debug, Default)]
+pub(super) struct RealWrites {
+    /// The writes of each key, by database.
+    databases: BTreeMap<u32, IndexMap<Arc<[u8]>, KeyHistory, KeyHash>>,
+    count: usize,
+    /// The losses among the writes that are no longer followed.
+    earlier_losses: Vec<MissingWrite>,
+    /// The time in ns at which the ledger last began anew.
+    forgotten_until_ns: Option<u64>,
+}
+
+/// The writes of one key, in the order of their execution; never empty.
+#[derive(Clone, Debug)]
+struct KeyHistory {
+    slot: Slot,
+    versions: Vec<KeyVersion>,
+}
+
+#[derive(Clone, Debug)]
+struct KeyVersion {
+    recorded: RecordedWrite,
+    /// The index of the write that left the state which this one found; `None` for the state before all writes.
+    parent: Option<usize>,
+    /// A flush or an eviction may have removed the key after this write.
+    may_be_deleted: bool,
+    /// Whether the owner of its slot had it at a comparison.
+    was_found: bool,
+    /// Whether it was missing at the last comparison. Only the write of a real client has a `loss` then.
+    is_missing: bool,
+    loss: Option<Box<MissingWrite>>,
+}
+
+/// The state in which a node has a key.
+#[derive(Clone, Copy)]
+struct Sighting {
+    state: Option<KeyState>,
+    /// The Unix time in ms by which the node judges TTLs.
+    clock_ms: i64,
+    place: Place,
+}
+
+impl WriteLedger {
+    /// Adds a write of a real client, an operator or a program.
+    pub fn note_write(&mut self, recorded: RecordedWrite, world: &dyn WorldView) {
+        if self.real.count >= MOST_WRITES {
+            self.look_at_real_writes(world);
+            let mut earlier_losses = self.missing_real_writes();
+            earlier_losses.truncate(MOST_WRITES);
+            self.real = RealWrites {
+                earlier_losses,
+                forgotten_until_ns: Some(recorded.at_ns),
+                ..RealWrites::default()
+            };
+        }
+        self.real.count += 1;
+        let (write, past) = (&recorded.write, &self.past);
+        let seen = Sighting { state: write.before, clock_ms: write.clock_ms, place: recorded.place };
+        let keys = self.real.databases.entry(write.database).or_default();
+        let new = || KeyHistory { slot: key_slot(&write.key), versions: Vec::with_capacity(1) };
+        let history = keys.entry(Arc::clone(&write.key)).or_insert_with(new);
+        let slot = history.slot;
+        let parent = history.find(seen, || past.serves_since(slot, seen.place));
+        let (may_be_deleted, was_found, is_missing) = (false, false, false);
+        history.versions.push(KeyVersion {
+            recorded,
+            parent,
+            may_be_deleted,
+            was_found,
+            is_missing,
+            loss: None,
+        });
+    }
+
+    /// Compares the writes of real clients with the owners of their slots. Slots without an owner are left as they are.
+    pub fn look_at_real_writes(&mut self, world: &dyn WorldView) {
+        if self.real.count == 0 || world.has_real_members() {
+            return;
+        }
+        let (servers, past) = (Server::all(world), &self.past);
+        let mut owners = BTreeMap::new();
+        for (database, keys) in &mut self.real.databases {
+            // The writes of the scenario's clients are not among these, so their keys cannot be judged here.
+            let is_shared = |key: &[u8]| str::from_utf8(key).is_ok_and(|key| self.keys.contains_key(key));
+            for (key, history) in keys.iter_mut().filter(|(key, _)| !is_shared(key)) {
+                let slot = history.slot;
+                let find_owner =
+                    || owner(slot, &self.claims, &servers).map(|it| (it, open_towards(slot, it, world)));
+                let Some((owner, open)) = *owners.entry(slot).or_insert_with(find_owner) else { continue };
+                let state_at = |place| world.key_state(place, *database, key);
+                // If the owner does not have the key, it redirects the client with ASK (RD-8).
+                let place = match open {
+                    Some(Some(target))
+                        if state_at(owner).is_none() && !past.moves.was_replaced(slot, target) =>
+                    {
+                        target
+                    }
+                    Some(_) if state_at(owner).is_none() => continue,
+                    _ => owner,
+                };
+                let seen = Sighting { state: state_at(place), clock_ms: world.key_clock_ms(place), place };
+                let present = history.find(seen, || past.serves_since(slot, place));
+                history.mark_all_but_path_to(present, |version| {
+                    let is_stranded =
+                        past.moves.half_way(slot).any(|it| it != place && state_at(it).is_some());
+                    let missed = MissedWrite { is_overwritten: false, ends_ns: None };
+                    let found = cause::MissingWrite { owner: place, slot, missed, is_stranded };
+                    let KeyVersion { recorded, was_found, .. } = version;
+                    let connection = recorded.connection?;
+                    let cause =
+                        past.explain(&AcknowledgedWrite::of_real_client(recorded, *was_found), found, world);
+                    Some(MissingWrite::new(recorded, connection, (place, world.now_ns()), cause))
+                });
+            }
+        }
+    }
+
+    /// The writes of real clients that were missing at the last comparison, in the order of their execution.
+    pub fn missing_real_writes(&self) -> Vec<MissingWrite> {
+        let versions = self.real.databases.values().flat_map(IndexMap::values).flat_map(|it| &it.versions);
+        let mut losses: Vec<MissingWrite> =
+            versions.filter_map(|version| version.loss.as_deref().cloned()).collect();
+        losses.sort_by_key(|loss| (loss.executed_ns, loss.connection, loss.earlier_replies));
+        [self.real.earlier_losses.clone(), losses].concat()
+    }
+
+    /// The time in ns before which writes of real clients are no longer followed, because there were too many.
+    pub fn real_writes_forgotten_until_ns(&self) -> Option<u64> {
+        self.real.forgotten_until_ns
+    }
+}
+
+impl RealWrites {
+    /// Notes the deletions that name no client's write: evictions and flushes.
+    pub(super) fn note_deletion(&mut self, record: &Record, world: &dyn WorldView) {
+        match (&record.event, record.place) {
+            (Event::KeyEvicted { key }, _) => {
+                self.databases
+                    .values_mut()
+                    .filter_map(|keys| keys.get_mut(key))
+                    .for_each(KeyHistory::allow_deletion);
+            }
+            (Event::KeysChanged { slot: None, .. }, Some(place)) if self.count > 0 => {
+                let (slots, all) =
+                    (own_slots(place, world), self.databases.values_mut().flat_map(IndexMap::values_mut));
+                let is_here = |it: &&mut KeyHistory| slots.contains(it.slot) || it.was_last_written_at(place);
+                all.filter(is_here).for_each(KeyHistory::allow_deletion);
+            }
+            _ => {}
+        }
+    }
+}
+
+impl KeyHistory {
+    /// The index of the write that left this state; `None` for the state before all writes. `serves_since_ns` gives the
+    /// time since which the node has served the slot.
+    fn find(&self, seen: Sighting, serves_since_ns: impl FnOnce() -> u64) -> Option<usize> {
+        let (versions, last) = (&self.versions, self.versions.last()?);
+        if last.recorded.place == seen.place && last.recorded.write.after == seen.state {
+            return Some(versions.len() - 1);
+        }
+        // Two nodes that both serve the slot may reach equal states, as a counter does. Each continues its own writes.
+        let since_ns = serves_since_ns();
+        let mut recent =
+            versions.iter().enumerate().rev().take_while(|(_, it)| it.recorded.at_ns >= since_ns);
+        let own = recent.find(|(_, version)| version.recorded.place == seen.place);
+        if let Some((index, _)) = own.filter(|(_, version)| version.recorded.write.after == seen.state) {
+            return Some(index);
+        }
+        let latest = versions.iter().rposition(|version| !version.is_missing);
+        // The expiry of a field leaves a state that no write has made.
+        let fits = |index: &usize| {
+            let (version, is_latest) = (&versions[*index], Some(*index) == latest);
+            let may_have_changed = version.may_be_deleted || has_expired(version.recorded.write.after, seen);
+            version.recorded.write.after == seen.state
+                || may_have_changed && (seen.state.is_none() || is_latest)
+        };
+        let first = versions[0].recorded.write.before;
+        let is_initial = first == seen.state || seen.state.is_none();
+        match (0..versions.len()).rev().filter(|index| !versions[*index].is_missing).find(fits) {
+            None if !is_initial => {
+                versions.iter().rposition(|it| it.recorded.write.after == seen.state).or(latest)
+            }
+            found => found,
+        }
+    }
+
+    /// Marks the writes on the path to `present` as found, and all others as missing.
+    fn mark_all_but_path_to(
+        &mut self,
+        mut present: Option<usize>,
+        loss: impl Fn(&KeyVersion) -> Option<MissingWrite>,
+    ) {
+        for (index, version) in self.versions.iter_mut().enumerate().rev() {
+            if present == Some(index) {
+                (version.was_found, version.is_missing, version.loss) = (true, false, None);
+                present = version.parent;
+            } else if !version.is_missing {
+                (version.is_missing, version.loss) = (true, loss(version).map(Box::new));
+            }
+        }
+    }
+
+    fn allow_deletion(&mut self) {
+        if let Some(latest) = self.versions.iter_mut().rfind(|version| !version.is_missing) {
+            latest.may_be_deleted = true;
+        }
+    }
+
+    fn was_last_written_at(&self, place: Place) -> bool {
+        self.versions.last().is_some_and(|version| version.recorded.place == place)
+    }
+}
+
+fn has_expired(state: Option<KeyState>, seen: Sighting) -> bool {
+    state.is_some_and(|state| state.expires_ms <= seen.clock_ms)
+}

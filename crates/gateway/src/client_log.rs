@@ -1,0 +1,102 @@
+//! What the real clients have seen: their connections and error replies, as lines for the story.
+
+use std::collections::VecDeque;
+
+use rcsim::Received;
+use rcsim_protocol::Reply;
+use rcsim_report::{Interest, Sentence, StoryLine, Symbol};
+
+use crate::gateway::CLIENTS_NAME;
+
+/// The number of lines that are kept; the oldest go first.
+const MAX_LINES: usize = 10_000;
+/// A line counts as a repetition of one of this many earlier lines, if at most this time lies between them.
+const RECENT_LINES: usize = 32;
+const AGAIN_NS: u64 = 1_000_000_000;
+
+/// The connections of all real clients since the last reset, and the lines about them.
+#[derive(Debug, Default)]
+pub(crate) struct ClientLog {
+    /// Indexed by the number of the simulated connection.
+    connections: Vec<LoggedConnection>,
+    lines: VecDeque<StoryLine>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct LoggedConnection {
+    node: Box<str>,
+    /// The replies and messages that were passed on to the client.
+    replies: u64,
+}
+
+impl ClientLog {
+    /// Notes that a client has dialled a node.
+    pub(crate) fn add_connection(&mut self, connection: u32, node: &str) {
+        let index = connection as usize;
+        self.connections.resize(self.connections.len().max(index + 1), LoggedConnection::default());
+        self.connections[index].node = node.into();
+    }
+
+    /// The name of the node that a connection leads to.
+    pub(crate) fn node_of(&self, connection: u32) -> &str {
+        self.connections.get(connection as usize).map_or("", |it| &it.node)
+    }
+
+    /// The number of replies and messages that the client has got on a connection.
+    pub(crate) fn reply_count(&self, connection: u32) -> u64 {
+        self.connections.get(connection as usize).map_or(0, |it| it.replies)
+    }
+
+    /// Notes what is passed on to a client.
+    pub(crate) fn note(&mut self, received: &Received, at_ns: u64) {
+        let Some(LoggedConnection { node, replies }) =
+            self.connections.get_mut(received.connection() as usize)
+        else {
+            return;
+        };
+        *replies += u64::from(matches!(received, Received::Reply(..)));
+        let (symbol, what, why) = match received {
+            Received::Opened(_) => (Symbol::Rest, format!("connect to {node}"), String::new()),
+            Received::Refused(_) => (Symbol::Down, format!("cannot connect to {node}"), String::new()),
+            Received::Closed(_) => (Symbol::Down, format!("lose a connection to {node}"), String::new()),
+            // Libraries try optional CLIENT subcommands on every connection, and ignore the error.
+            Received::Reply(_, Reply::Error(text)) if !text.ends_with("Try CLIENT HELP.") => {
+                let (code, rest) = text.split_once(' ').unwrap_or((text, ""));
+                (Symbol::Down, format!("get the error {code} from {node}"), rest.to_owned())
+            }
+            Received::Reply(..) => return,
+        };
+        self.add_line(client_line(at_ns, symbol, what, why));
+    }
+
+    /// Adds a line, or counts it as a repetition. Redirections that differ only in their slot are repetitions too.
+    pub(crate) fn add_line(&mut self, line: StoryLine) {
+        let is_redirection =
+            ["MOVED", "ASK"].iter().any(|code| line.sentence.rest.contains(&format!("error {code} ")));
+        let is_same = |other: &&mut StoryLine| {
+            other.sentence.rest == line.sentence.rest
+                && (is_redirection || other.sentence.why == line.sentence.why)
+                && other.last_ns + AGAIN_NS >= line.at_ns
+        };
+        if let Some(earlier) = self.lines.iter_mut().rev().take(RECENT_LINES).find(is_same) {
+            (earlier.again, earlier.last_ns) = (earlier.again + 1, line.at_ns);
+            return;
+        }
+        if self.lines.len() == MAX_LINES {
+            self.lines.pop_front();
+        }
+        self.lines.push_back(line);
+    }
+
+    /// The lines, in order of time.
+    pub(crate) fn lines(&self) -> impl Iterator<Item = StoryLine> {
+        self.lines.iter().cloned()
+    }
+}
+
+/// A line of the story about the real clients. `what` begins with a verb in the plural.
+pub(crate) fn client_line(at_ns: u64, symbol: Symbol, what: String, why: String) -> StoryLine {
+    let sentence =
+        Sentence { symbol, interest: Interest::Story, subjects: Vec::new(), verb: "", rest: what, why };
+    StoryLine { at_ns, last_ns: at_ns, who: vec![CLIENTS_NAME.to_owned()], sentence, again: 0 }
+}

@@ -1,0 +1,63 @@
+//! Reports each change of a key by a client that has no history, so that its loss can be noticed.
+
+use rcsim_observe::{KeyState, KeyWrite};
+use rcsim_protocol::Command;
+
+use crate::command_table::Declaration;
+use crate::context::Context;
+use crate::data::Data;
+use crate::effect::Effect;
+use crate::input::ConnectionId;
+use crate::server::Server;
+
+/// The keys of a write command before it runs, in the order of its arguments; empty if the command is not reported.
+#[derive(Default)]
+pub(super) struct KeysBefore(Vec<Option<KeyState>>);
+
+impl Server {
+    /// Reads the keys of a command that is about to run.
+    #[inline]
+    pub(super) fn read_keys_before(
+        &self,
+        connection: ConnectionId,
+        declaration: &Declaration,
+        command: &Command,
+        data: &Data,
+    ) -> KeysBefore {
+        if !self.clients.are_writes_recorded(connection) || !declaration.is_data_write() {
+            return KeysBefore::default();
+        }
+        KeysBefore(declaration.keys.of(command).map(|key| data.keyspace().state_of(key)).collect())
+    }
+
+    /// Reports the keys that the command has changed.
+    #[inline]
+    pub(super) fn report_key_writes(
+        &self,
+        connection: ConnectionId,
+        (declaration, command): (&Declaration, &Command),
+        KeysBefore(states): KeysBefore,
+        data: &Data,
+        cx: &mut Context<'_>,
+    ) {
+        if states.is_empty() {
+            return;
+        }
+        let earlier_replies = self.clients.session(connection).map_or(0, |session| session.sent_replies);
+        let (keyspace, clock_ms) = (data.keyspace(), self.clock.key_ms());
+        let keys = declaration
+            .keys
+            .of(command)
+            .zip(states)
+            .map(|(key, before)| (key, before, keyspace.state_of(key)));
+        let mut changed: Vec<_> = keys.filter(|(_, before, after)| before != after).collect();
+        // A command may name a key twice.
+        changed.sort_by_key(|(key, ..)| *key);
+        changed.dedup_by_key(|(key, ..)| *key);
+        for (key, before, after) in changed {
+            let (database, key, command) = (keyspace.id().0, key.into(), declaration.name);
+            let write = KeyWrite { database, key, command, before, after, clock_ms, earlier_replies };
+            cx.effects.push(Effect::KeyWritten(connection, Box::new(write)));
+        }
+    }
+}

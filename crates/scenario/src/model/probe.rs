@@ -1,0 +1,36 @@
+//! The liveness probe of the nodes.
+
+use super::Span;
+use crate::keys::{object, with_default, words};
+use crate::table::ValueKind;
+
+object! {
+    /// A command that is sent to each node again and again. A node that keeps failing it is restarted, as by Kubernetes.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub struct LivenessProbe = "liveness probe" {
+        /// What is sent, and which reply passes.
+        pub check: ProbeCheck = with_default("check", r#""ping""#, r#""cluster-ok""#),
+        /// How long a new process is left alone.
+        pub initial_delay: Span = with_default("initial-delay", r#""0s""#, r#""30s""#),
+        /// The interval of the attempts; at least 100 ms.
+        pub every: Span = with_default("every", r#""10s""#, r#""5s""#),
+        /// An attempt without a reply in this time has failed.
+        pub timeout: Span = with_default("timeout", r#""1s""#, r#""5s""#),
+        /// After this many failures in a row the process gets SIGTERM.
+        pub failures: u32 = with_default("failures", "3", "5").of(ValueKind::Whole(1, 1_000_000)),
+        /// A process that is still there this long after the SIGTERM is killed.
+        pub grace: Span = with_default("grace", r#""30s""#, r#""10s""#),
+    }
+}
+
+words! {
+    /// The test of a liveness probe.
+    ProbeCheck {
+        /// PING must return PONG
+        Ping = "ping",
+        /// PING must return PONG, or the error LOADING or MASTERDOWN
+        PingOrLoading = "ping-or-loading",
+        /// CLUSTER INFO must have `cluster_state:ok`
+        ClusterOk = "cluster-ok",
+    }
+}

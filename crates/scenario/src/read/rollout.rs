@@ -1,0 +1,209 @@
+//! Expands a `rollout` into the entries of its steps. For the rollout `r` and the node `n1` their ids are
+//! `r-n1-failover`, `r-n1-pre-stop`, `r-n1-stop`, `r-n1-restart` and `r-n1-ready`, between the marks `r` and `r-done`.
+
+use super::Reading;
+use crate::code;
+use crate::model::{
+    Action, Address, Awaited, END_OF, Entry, EventFilter, MemberRole, Readiness, ReadyState, RestartChange,
+    Rollout, RolloutAddress, RolloutOrder, Script, Span, State, TARGETS_OF, Target, When, shell_quoted,
+};
+use crate::source::TreeNode;
+
+/// Asks the first online replica of a master to take over, and waits until it has. The server gives up after 5 s (MF-2).
+const HAND_OVER: &str = r#"info=$(redis-cli info replication | tr -d '\r')
+replica=$(echo "$info" | grep '^slave[0-9]*:.*state=online' | head -n 1)
+echo "$info" | grep -q '^role:master' || exit 0
+[ -n "$replica" ] || { echo "$NODE has no replica that could take over"; exit 1; }
+redis-cli -h "$(echo "$replica" | cut -d , -f 1 | cut -d = -f 2)" -p "$(echo "$replica" | cut -d , -f 2 | cut -d = -f 2)" cluster failover
+for attempt in $(seq 60); do redis-cli info replication | grep -q '^role:slave' && exit 0; sleep 0.1; done
+echo "$NODE is still a master"; exit 1"#;
+
+/// The id of the mark after the last step of a rollout.
+pub(super) fn done_id(rollout: &str) -> String {
+    format!("{rollout}-done")
+}
+
+/// The terminal of a rollout's scripts.
+pub(super) fn terminal_name(rollout: &str) -> String {
+    format!("{rollout}-hooks")
+}
+
+/// The entries of a rollout so far.
+struct Steps<'a> {
+    id: &'a str,
+    must_fire: bool,
+    entries: Vec<Entry>,
+    /// The element of `since` for the next step, and the delay of that step.
+    next: (String, Span),
+}
+
+impl Reading<'_> {
+    /// The entries for a rollout; `mark` has its id and its time.
+    pub(super) fn expand_rollout(
+        &mut self,
+        rollout: &Rollout,
+        mark: Entry,
+        node: &TreeNode,
+    ) -> Option<Vec<Entry>> {
+        if let Some(every) = node.get("every") {
+            let message = "a rollout cannot be repeated with \"every\"".to_owned();
+            let error = self.diagnostics.error(code::KEYS_EXCLUDE, every.place, message).at(&every.pointer);
+            error.help("add a second rollout with \"when\": { \"since\": [\"end-of:rollout-1\"] }");
+            return None;
+        }
+        let nodes = self.nodes_in_order(rollout, node.get("rollout")?)?;
+        let id = mark.id.clone();
+        let mut steps =
+            Steps { id: &id, must_fire: mark.must_fire, next: (id.clone(), Span::ZERO), entries: vec![mark] };
+        for (index, name) in nodes.iter().enumerate() {
+            let previous = index.checked_sub(1).map(|before| nodes[before].clone());
+            let old_address_of = previous.filter(|_| rollout.address == RolloutAddress::Reused);
+            steps.add_hooks(rollout, name);
+            let restart = steps.add_restart(rollout, name);
+            self.add_restart_change(
+                restart,
+                RestartChange { settings: rollout.settings.clone(), old_address_of },
+            );
+            steps.add_readiness(rollout, name);
+        }
+        steps.add(done_id(&id), Awaited::Nothing, Action::Check(Vec::new()));
+        Some(steps.entries)
+    }
+
+    fn nodes_in_order(&mut self, rollout: &Rollout, place: &TreeNode) -> Option<Vec<String>> {
+        let mut nodes = self.named_nodes(&rollout.nodes, place)?;
+        if rollout.order == RolloutOrder::Listed {
+            return Some(nodes);
+        }
+        let members = self.members.iter().enumerate();
+        let ranks: std::collections::BTreeMap<&str, _> = members
+            .map(|(index, member)| {
+                let is_last =
+                    rollout.order != RolloutOrder::Ordinal && matches!(member.role, MemberRole::Master(_));
+                (&*member.name, (is_last, std::cmp::Reverse(index)))
+            })
+            .collect();
+        nodes.sort_by_key(|name| ranks.get(name.as_str()).copied());
+        Some(nodes)
+    }
+
+    /// The nodes of a target that must be known before the run, each once.
+    pub(super) fn named_nodes(&mut self, target: &Target, place: &TreeNode) -> Option<Vec<String>> {
+        let members =
+            if let Target::List(members) = target { &members[..] } else { std::slice::from_ref(target) };
+        let mut nodes = Vec::new();
+        for member in members {
+            match member {
+                Target::Node(name) if !name.starts_with(TARGETS_OF) => nodes.push(name.clone()),
+                Target::All => nodes.extend(self.nodes.clone()?),
+                other => {
+                    let message =
+                        format!("\"{other}\" is only known during the run; here nodes must be named");
+                    let error = self.diagnostics.error(code::WRONG_TARGET, place.place, message);
+                    error
+                        .at(&place.pointer)
+                        .help("write \"all\", names such as [\"n1\", \"n4\"], or \"zone:a\"");
+                    return None;
+                }
+            }
+        }
+        let mut seen = std::collections::BTreeSet::new();
+        nodes.retain(|name| seen.insert(name.clone()));
+        Some(nodes)
+    }
+}
+
+impl Steps<'_> {
+    fn add_hooks(&mut self, rollout: &Rollout, node: &str) {
+        if rollout.order == RolloutOrder::FailoverFirst {
+            let title = format!("a failover if {node} is a master");
+            self.add_script(node, "failover", &title, &limited(HAND_OVER, false, rollout.grace));
+        }
+        if let Some(script) = &rollout.pre_stop {
+            let text = limited(&script.to_string(), script.is_bash(), rollout.grace);
+            self.add_script(node, "pre-stop", &format!("the pre-stop script of {node}"), &text);
+        }
+    }
+
+    /// Returns the id of the `restart` entry.
+    fn add_restart(&mut self, rollout: &Rollout, node: &str) -> String {
+        let (who, disk) = (Target::Node(node.to_owned()), rollout.disk);
+        let stop = Action::Stop { who: who.clone(), grace: rollout.grace };
+        self.add(self.step_id(node, "stop"), Awaited::Nothing, stop);
+        // A node that is down at its turn is started all the same.
+        self.entries.iter_mut().last().expect("the stop is there").must_fire = false;
+        self.next = (format!("{END_OF}{}", self.next.0), rollout.away);
+        let address = if rollout.address == RolloutAddress::Same { Address::Same } else { Address::New };
+        let restart = match rollout.version {
+            Some(version) => Action::Upgrade { who, disk, address, version },
+            None => Action::Restart { who, disk, address },
+        };
+        self.add(self.step_id(node, "restart"), Awaited::Nothing, restart);
+        self.next.0.clone()
+    }
+
+    fn add_readiness(&mut self, rollout: &Rollout, node: &str) {
+        let here = Some(Target::Node(node.to_owned()));
+        let states = |states: &[State], node| Awaited::States { states: states.to_vec(), node };
+        let synced = [State::ClusterOk, State::ReplicasAttached];
+        let awaited = match &rollout.ready {
+            Readiness::Probe(probe) => {
+                let attempt = limited(&probe.script.to_string(), probe.script.is_bash(), probe.timeout);
+                let pause = seconds(probe.every);
+                let text = format!("sleep {pause}\nuntil {attempt} >/dev/null 2>&1; do sleep {pause}; done");
+                self.add_script(node, "ready", &format!("the readiness probe of {node}"), &text);
+                self.next.1 = rollout.min_ready;
+                return;
+            }
+            Readiness::State(ReadyState::Started) => {
+                let event = EventFilter { name: "started".to_owned(), node: here, about: None, reason: None };
+                Awaited::Event { event, nth: 1 }
+            }
+            Readiness::State(ReadyState::ClusterOk) => states(&[State::ClusterOk], here),
+            Readiness::State(ReadyState::Synced) => states(&synced, here),
+            Readiness::State(ReadyState::Healthy) => {
+                // A state of all nodes says nothing about a node whose process has not started yet.
+                self.add(self.step_id(node, "up"), states(&synced, here), Action::Check(Vec::new()));
+                states(&[State::ClusterOk, State::ReplicasAttached, State::Converged], None)
+            }
+        };
+        self.add(self.step_id(node, "ready"), awaited, Action::Check(Vec::new()));
+        self.next.1 = rollout.min_ready;
+    }
+
+    /// Adds a script; the next step waits for its end.
+    fn add_script(&mut self, node: &str, step: &str, title: &str, text: &str) {
+        let script =
+            Script::on_node(node, title, text).expect("the scripts of users are checked, and quoted");
+        let action =
+            Action::Script { script, terminal: terminal_name(self.id), exit: None, prints: Vec::new() };
+        self.add(self.step_id(node, step), Awaited::Nothing, action);
+        self.next.0.insert_str(0, END_OF);
+    }
+
+    fn add(&mut self, id: String, awaits: Awaited, action: Action) {
+        let (since, after) = std::mem::replace(&mut self.next, (id.clone(), Span::ZERO));
+        let when = When::Following { since: vec![since], awaits, within: None, after };
+        self.entries.push(Entry { id, when, action, must_fire: self.must_fire });
+    }
+
+    fn step_id(&self, node: &str, step: &str) -> String {
+        format!("{}-{node}-{step}", self.id)
+    }
+}
+
+/// A command that runs a script, and kills it after `limit`.
+fn limited(script: &str, is_bash: bool, limit: Span) -> String {
+    format!(
+        "timeout -s KILL {} {} -c {}",
+        seconds(limit),
+        if is_bash { "bash" } else { "sh" },
+        shell_quoted(script)
+    )
+}
+
+/// A duration as `sleep` and `timeout` take it. It is at least 1 ms, because 0 means "no limit" to `timeout`.
+fn seconds(span: Span) -> String {
+    let ms = span.as_millis().max(1);
+    format!("{}.{:03}", ms / 1000, ms % 1000)
+}

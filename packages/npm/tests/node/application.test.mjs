@@ -1,0 +1,73 @@
+// The tests that authors of applications write: lost writes, lost replies, operations, and drawn faults.
+
+import assert from "node:assert/strict";
+import { after, before, beforeEach, test } from "node:test";
+
+import fc from "fast-check";
+import { Redis } from "ioredis";
+import { startCluster } from "rcsim";
+import { applyFault, faults } from "rcsim/fast-check";
+
+let cluster;
+before(async () => {
+  cluster = await startCluster({ date: "machine" });
+});
+beforeEach(() => cluster.reset());
+after(() => cluster.close());
+
+function connect(t) {
+  const client = new Redis.Cluster(cluster.startupNodes);
+  client.on("error", () => undefined);
+  t.after(() => client.disconnect());
+  return client;
+}
+
+test("a write on the minority side is lost, and named", async (t) => {
+  const client = connect(t);
+  await client.hset("order", "state", "new");
+  await cluster.advance("1s");
+  await cluster.partition({ masterOf: "order" }, "guests");
+  await client.hset("order", "state", "paid");
+  await cluster.until("promoted");
+  const lost = (await cluster.lostWrites()).map(({ key, command, cause }) => [key, command, cause]);
+  assert.deepEqual(lost, [["order", "HSET", "isolated-master"]]);
+});
+
+test("ioredis sends an INCR again whose reply was lost", async (t) => {
+  const client = connect(t);
+  await cluster.loseReply("INCR", { key: "visits" });
+  assert.equal(await client.incr("visits"), 2);
+  assert.match(await cluster.story(), /executed twice/);
+});
+
+test("a lock outlives a failover, a slot move and a rollout", async (t) => {
+  const client = connect(t);
+  await client.set("{b}lock", "mine", "EX", 30);
+  await cluster.failover({ masterOf: "b" });
+  await cluster.advance("1s");
+  await cluster.moveSlot({ key: "b" }, "n2");
+  await cluster.reshard("n3", "n2", 5);
+  const rollout = await cluster.rollout({ order: "failover-first", ready: "synced", away: 5000, wait: false });
+  assert.equal(await rollout.done(), false);
+  await rollout.wait();
+  assert.ok((await cluster.time()) > 30_000);
+  assert.match(await cluster.cli("--cluster check n1"), /All 16384 slots covered/);
+  assert.equal(await client.get("{b}lock"), "mine");
+  assert.deepEqual(await cluster.lostWrites(), []);
+});
+
+test("drawn faults shrink to the one that causes a failover", async (t) => {
+  const still = await startCluster({ speed: 0 });
+  t.after(() => still.close());
+  const hasNoFailover = fc.asyncProperty(faults(), async (drawn) => {
+    await still.reset();
+    for (const fault of drawn) {
+      await applyFault(still, fault);
+    }
+    return (await still.events("promoted")).length === 0;
+  });
+  const { counterexample } = await fc.check(hasNoFailover, { seed: 1 });
+  const [[{ kind, node, length }, ...more]] = counterexample;
+  assert.deepEqual([kind, node, more], ["pause", "n1", []]);
+  assert.ok(length > 5000 && length < 10_000, String(length));
+});
