@@ -447,7 +447,7 @@ impl Client {
         let uncertain = attempt.may_have_effect && matches!(outcome, OperationOutcome::Failed(_));
         let outcome = if uncertain { OperationOutcome::Unknown } else { outcome };
         let sequel = self.workload.sequel(&attempt.plan, &outcome);
-        self.rest_after(&attempt, turn);
+        self.rest_after(&attempt, failure.is_some(), turn);
         if let Some((plan, pause_ns)) = sequel {
             let next = self.attempts.add(Attempt::new(plan));
             self.attempts.resume_at(next, turn.now_ns + pause_ns);

@@ -1,7 +1,7 @@
 //! Decides when operations start, and counts those that were due but could not start.
 //!
-//! An operation counts as unanswered if it was due and could not start for longer than the client's patience, just
-//! like the operations that it had to wait for: its user got nothing. A client that does not catch up on lost time
+//! An operation counts as unanswered if it was due and could not start because of operations that failed or outlasted
+//! the client's patience: its user got nothing. A client that does not catch up on lost time
 //! reports such operations when it continues ([`ClientEffect::Skipped`]); those still waiting are in
 //! [`Client::unanswered`].
 
@@ -67,9 +67,14 @@ impl OperationPace {
         }
     }
 
-    /// The same without the first ones, which start now.
-    fn overdue_behind(&self, due_ns: u64, now_ns: u64) -> u64 {
-        self.overdue(due_ns, now_ns).saturating_sub(u64::from(self.burst.max(1)))
+    /// How many operations have been due since `due_ns`, without the first ones, which start at `now_ns`.
+    fn missed(&self, due_ns: u64, now_ns: u64) -> u64 {
+        let beats = now_ns.saturating_sub(due_ns).checked_div(self.interval_ns).unwrap_or(0);
+        beats * u64::from(self.burst.max(1))
+    }
+
+    fn is_overdue(&self, since_ns: u64, now_ns: u64) -> bool {
+        since_ns + self.patience_ns <= now_ns
     }
 }
 
@@ -144,7 +149,9 @@ impl Client {
         if !is_late {
             return due_ns + pace.interval_ns;
         }
-        turn.skip(due_ns, pace.overdue_behind(due_ns, turn.now_ns), stopped);
+        if pace.is_overdue(due_ns, turn.now_ns) {
+            turn.skip(due_ns, pace.missed(due_ns, turn.now_ns), stopped);
+        }
         turn.now_ns + pace.interval_ns
     }
 
@@ -154,14 +161,42 @@ impl Client {
 
     /// Handles the end of an operation. Unless it is an open loop, the client pauses, and skips what was due
     /// meanwhile.
-    pub(super) fn rest_after(&mut self, ended: &Attempt, turn: &mut ClientContext<'_, impl ClientEffects>) {
+    pub(super) fn rest_after(
+        &mut self,
+        ended: &Attempt,
+        has_failed: bool,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
         let Some(due_ns) = self.pacing.due_ns.filter(|_| !self.setup.pace.open) else { return };
         let thought_ns = turn.now_ns + self.setup.pace.think_ns;
         if due_ns < thought_ns {
-            let was_stopped = self.pacing.resumed_ns == Some(turn.now_ns);
-            let failure = || if was_stopped { stopped() } else { ended.waits_for() };
-            turn.skip(due_ns, self.setup.pace.overdue_behind(due_ns, turn.now_ns), failure);
+            let missed = self.setup.pace.missed(due_ns, turn.now_ns);
+            if missed > 0
+                && let Some(failure) = self.held_up_by(ended, has_failed, due_ns, turn.now_ns)
+            {
+                turn.skip(due_ns, missed, || failure);
+            }
             self.pacing.due_ns = Some(thought_ns);
+        }
+    }
+
+    /// Why the client has missed beats since `due_ns`. `None` if it is merely slower than its rate.
+    fn held_up_by(
+        &self,
+        ended: &Attempt,
+        has_failed: bool,
+        due_ns: u64,
+        now_ns: u64,
+    ) -> Option<FailureReason> {
+        let pace = &self.setup.pace;
+        let is_overdue =
+            |attempt: &&Attempt| attempt.invoked_ns.is_some_and(|at| pace.is_overdue(at, now_ns));
+        if self.pacing.resumed_ns == Some(now_ns) {
+            pace.is_overdue(due_ns, now_ns).then(stopped)
+        } else if has_failed || is_overdue(&ended) || pace.is_overdue(due_ns, now_ns) {
+            Some(ended.waits_for())
+        } else {
+            self.attempts.iter().find(is_overdue).map(Attempt::waits_for)
         }
     }
 }

@@ -55,13 +55,21 @@ fn operations_skipped_during_a_hang_stay_unanswered() {
     driver.now_ns = 11 * SECOND;
     let effects = driver.input(ClientEvent::Reply(0, Reply::ok()));
     // The first overdue operation starts now; the others are skipped.
-    assert_eq!(counts(&skipped(&effects)), [(1999, false, 5)]);
+    assert_eq!(counts(&skipped(&effects)), [(2199, false, 5)]);
     assert_eq!(outcomes(&effects), [OperationOutcome::Written]);
     assert_eq!(driver.client.unanswered(driver.now_ns), []);
 
     let (mut driver, _) = ClientDriver::ready(patient, 1);
     driver.now_ns = 990 * MS;
     assert_eq!(skipped(&driver.input(ClientEvent::Reply(0, Reply::ok()))), [], "slow is not stuck");
+}
+
+#[test]
+fn operations_skipped_behind_one_that_fails_are_unanswered_however_soon_it_fails() {
+    let (mut driver, _) = ClientDriver::ready(patient, 1);
+    driver.now_ns = 500 * MS;
+    let effects = driver.input(ClientEvent::Reply(0, error("OOM too much")));
+    assert_eq!(counts(&skipped(&effects)), [(99, false, 5)]);
 }
 
 #[test]
