@@ -70,6 +70,26 @@ fn a_node_that_never_becomes_ready_stalls_the_rollout_and_the_verdict_names_it()
 }
 
 #[test]
+fn a_node_that_exits_after_its_restart_is_the_reason_why_the_rollout_stalls() {
+    let timeline =
+        r#""timeline": [{ "at": "1s", "rollout": "all", "version": "valkey-8.1" }], "until": "20s""#;
+    let reason = VerdictText::of(&run(r#""version": "redis-7.4","#, timeline)).reason;
+    assert!(reason.contains("n6 exited after its restart (a snapshot has the format of another"), "{reason}");
+}
+
+#[test]
+fn every_operation_that_is_due_during_an_outage_counts_against_availability() {
+    for concurrency in [1, 200] {
+        // A shard is gone for half of the run, so the whole cluster is down.
+        let rest = format!(
+            r#""clients": [{{ "name": "app", "concurrency": {concurrency} }}], "until": "20s",
+               "timeline": [{{ "at": "10s", "crash": ["n1", "n4"] }}], "expect": [{{ "availability": "60%" }}]"#
+        );
+        assert_eq!(run("", &rest).verdict, Verdict::Violated, "{concurrency}");
+    }
+}
+
+#[test]
 fn the_scripts_of_a_rollout_talk_to_their_node_and_are_killed_after_the_grace_period() {
     let timeline = r#""timeline": [{ "at": "1s", "rollout": ["n4"], "grace": "2s", "away": "1s",
         "settings": { "maxmemory": "7mb", "requirepass": "new" },

@@ -17,6 +17,8 @@
 //! | `terminals` | hosts that run redis-cli and shell scripts, or carry a client outside the simulation |
 //! | [`real_servers`] | real processes that are members of the cluster |
 //! | `faults` | executes timeline entries, and undoes their faults |
+//! | `probes` | the liveness probe, which restarts nodes that fail it |
+//! | `zones` | the latency between zones, and the zones whose loss would stop the cluster |
 //! | `setup` | the cluster at time 0 |
 //!
 //! The world executes and never judges: the crate `check` decides whether an event is a violation.

@@ -108,7 +108,7 @@ impl Coherence {
 
     fn report(&self, place: Place, problem: &ViewProblem, scene: Scene<'_>, findings: &mut Findings) {
         let ViewProblem { owner, what, is_replica } = problem;
-        let text = format!("In the view of {place} {what}.", place = scene.place_name(place));
+        let text = format!("In the view of {place}, {what}.", place = scene.place_name(place));
         let stays_behind = *is_replica && self.demoted.contains(&(place, *owner));
         let known_as =
             scene.facts.tears.wrong_owner(place, *owner).or(stays_behind.then_some(known::SLOTS_STAY_BEHIND));

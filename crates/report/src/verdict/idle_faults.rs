@@ -7,11 +7,14 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{ActionKind, ActionSubject, Event, Place, Process, Record, Summary, Verdict};
 
 use crate::narration::named;
+use crate::reason_text;
 
 /// Maximum number of entries that get a line of their own.
 const LINES_SHOWN: usize = 5;
 /// The separators between the sides of a network fault in its ledger.
 const SIGNS: [&str; 3] = ["|", "->", "<->"];
+
+const UNFINISHED: &str = "did not finish";
 
 /// A timeline entry without effect.
 pub(super) struct IdleFault {
@@ -54,16 +57,42 @@ fn unfinished_rollout(run: &Summary, rollout: &str) -> IdleFault {
     let has_begun =
         |fault: &&FaultLedger| !fault.started_ns.is_empty() && rollout_of(run, fault) == Some(rollout);
     let last_restart = run.faults.iter().filter(has_begun).rfind(|fault| fault.id.ends_with("-restart"));
-    let cause = match last_restart.and_then(|restart| Some((restart.targets.first()?, restart.started_ns[0])))
+    let last_restart =
+        last_restart.and_then(|restart| Some((restart.targets.first()?, restart.started_ns[0])));
+    let stalled = |cause, remedy| IdleFault { id: rollout.to_owned(), outcome: UNFINISHED, cause, remedy };
+    if let Some((node, at_ns)) = last_restart
+        && let Some(why) = exit_since(run, node, at_ns)
     {
+        let cause = format!("{node} exited after its restart ({why})");
+        return stalled(cause, "check that its new version and settings fit the data on its disk");
+    }
+    let cause = match last_restart {
         Some((node, at_ns)) => {
             let before = crate::time::length((run.sim_ns - at_ns) / 100_000_000 * 100_000_000);
             format!("its last restart was that of {node}, {before} before the end of the run")
         }
         None => "it had restarted no node at the end of the run".to_owned(),
     };
-    let remedy = "set a later `until`, or see in the story why the node did not become ready";
-    IdleFault { id: rollout.to_owned(), outcome: "did not finish", cause, remedy }
+    stalled(cause, "set a later `until`, or see in the story why the node did not become ready")
+}
+
+/// Why a node that is down at the end has exited, if that was after `since_ns`.
+fn exit_since(run: &Summary, node: &String, since_ns: u64) -> Option<String> {
+    let place = *places(run, std::slice::from_ref(node)).first()?;
+    let here = run.records.iter().filter(|record| record.place == Some(place) && record.at_ns >= since_ns);
+    let mut why = None;
+    for record in here {
+        match record.event {
+            Event::Started { .. } => why = None,
+            // The damage is more telling than the exit that follows it.
+            Event::DataDamaged { why: damage, .. } => why = Some(reason_text::damage(damage).to_string()),
+            Event::Exited { why: cause } => {
+                why.get_or_insert_with(|| reason_text::exit(cause).to_string());
+            }
+            _ => {}
+        }
+    }
+    why.filter(|_| process_at(run, place, run.records.len()) == Process::Down)
 }
 
 /// The clause for the verdict.
@@ -83,7 +112,9 @@ pub(super) fn next_steps(idle: &[IdleFault], verdict: Verdict) -> Vec<String> {
     }
     let mut lines: Vec<String> = idle.iter().take(LINES_SHOWN).map(IdleFault::statement).collect();
     lines.extend((idle.len() > LINES_SHOWN).then(|| format!("… and {} more", idle.len() - LINES_SHOWN)));
-    lines.push("next: if a fault may stay without effect, give it `\"must-fire\": false`".to_owned());
+    if idle.iter().any(|fault| fault.outcome != UNFINISHED) {
+        lines.push("next: if a fault may stay without effect, give it `\"must-fire\": false`".to_owned());
+    }
     // The verdict of a vacuous run has named its only fault.
     lines.split_off(usize::from(idle.len() == 1 && verdict == Verdict::Vacuous))
 }
