@@ -172,3 +172,15 @@ fn a_liveness_probe_restarts_a_node_that_hangs_and_leaves_the_others_alone() {
     assert_eq!((nodes(&run, "probe-failed").as_str(), nodes(&run, "started").as_str()), ("n4 n4", "n4"));
     assert_eq!(events(&run, "crashed")[0].1 - events(&run, "probe-failed")[1].1, 3000);
 }
+
+#[test]
+fn the_time_limits_of_liveness_begin_when_a_node_has_loaded_its_data() {
+    // The load takes just over the node timeout, so the node is marked as failed shortly before it responds.
+    let text = r#"{ "name": "x", "cluster": { "replicas": 0, "settings": { "appendonly": "yes" } },
+        "process": { "load-per-key": "100ms" }, "clients": [{ "name": "app", "rate": "100/s", "reads": "0/1" }],
+        "timeline": [{ "at": "6s", "crash": "n1", "for": "1s" }], "until": "80s" }"#;
+    for seed in 1..=4 {
+        let run = rcsim_runner::run(&parse(text, "x.json"), &Options::seeded(seed));
+        assert_eq!(run.verdict, Verdict::Passed, "seed {seed}");
+    }
+}

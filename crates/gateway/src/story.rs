@@ -1,7 +1,7 @@
 //! What has happened in the cluster since its start, for a client that asks.
 
 use rcsim::Simulation;
-use rcsim_observe::summary::ProgramRun;
+use rcsim_observe::summary::{NodeSummary, ProgramRun};
 use rcsim_observe::{Event, EventKind, Record};
 use rcsim_protocol::Reply;
 use rcsim_report::escape::in_line;
@@ -99,10 +99,24 @@ impl Story {
             Explanation::of(&summary, ExplanationRequest::Event { name, place: None, until_ns: u64::MAX });
         // A remark that ends with a colon introduces steps, which the story has.
         let remarks = explanation.remarks().iter().filter(|remark| !remark.ends_with(':'));
+        let mut remarks: Vec<String> = remarks.map(|remark| in_line(remark).into_owned()).collect();
+        // A served cluster records no past states, so the explanation overlooks a shard that is down as a whole.
+        let is_overlooked = name == EventKind::Promoted.name() && explanation.beginnings().is_empty();
+        if let Some(remark) = nodes_without_successor(&summary.nodes).filter(|_| is_overlooked) {
+            remarks = vec![remark];
+        }
         let earlier = explanation.happened().then(|| format!("an earlier {name} does not count"));
         let earlier = earlier.filter(|_| matches!(goal, Goal::Event(_)));
-        earlier.into_iter().chain(remarks.map(|remark| in_line(remark).into_owned())).collect()
+        earlier.into_iter().chain(remarks).collect()
     }
+}
+
+/// Names the nodes that do not run and have no running replica.
+fn nodes_without_successor(nodes: &[NodeSummary]) -> Option<String> {
+    let has_replica = |node: &NodeSummary| nodes.iter().any(|it| it.master.as_ref() == Some(&node.name));
+    let gone = nodes.iter().filter(|node| !matches!(node.role, "master" | "replica") && !has_replica(node));
+    let states: Vec<String> = gone.map(|node| format!("{} is {}", node.name, node.role)).collect();
+    (!states.is_empty()).then(|| format!("{}, without a running replica", states.join(" and ")))
 }
 
 /// The last lines that a program has printed, in one line.

@@ -204,6 +204,7 @@ impl Generator {
             ("timeline-entry", "partition") => layout.partition(random),
             ("timeline-entry", "cli") => json!(commands::draw(commands::CLI, layout, random)),
             ("timeline-entry", "sh") => json!(commands::draw(commands::SCRIPTS, layout, random)),
+            ("timeline-entry", "pre-stop") | ("readiness-probe", "sh") => schema["examples"][0].clone(),
             ("timeline-entry", "types") => json!(["yes"]),
             ("timeline-entry", "command") => commands::command(&commands::draw_raw(layout, random)),
             ("timeline-entry", "pause") if random.percent(15) => json!(random.pick(&["c1", "op1", "it"])),

@@ -178,6 +178,8 @@ impl Disturbances {
 fn is_disturbance(event: &Event) -> bool {
     match event {
         Event::Started { .. } | Event::Resumed | Event::Exited { .. } => true,
+        // A node accepts no bus connections before it has loaded its data (BT-3).
+        Event::DataLoaded { .. } => true,
         Event::ManualFailoverRequested { .. } | Event::IdentityChanged { .. } => true,
         Event::SlotsMoved { cause, .. } => matches!(cause, BindCause::Command | BindCause::Migration),
         Event::SlotOpened { cause, .. } => *cause == OpenCause::Command,

@@ -109,14 +109,16 @@ fn a_program_reads_nodes_events_and_verdicts_as_json() {
     let fixture = Fixture::start("json", &["--format", "json"]);
     let n4 = &fixture.nodes["nodes"][3];
     assert_eq!((&n4["name"], &n4["role"], &n4["master"]), (&"n4".into(), &"replica".into(), &"n1".into()));
-    for (order, expected) in [
-        ("RCSIM crash n1", "+OK"),
-        ("RCSIM until promoted", "+OK"),
-        ("RCSIM reset", "+OK"),
-        ("RCSIM until promoted within 1s", "-ERR promoted was not reached within 1s: it did not happen"),
-    ] {
+    for (order, expected) in
+        [("RCSIM crash n1", "+OK"), ("RCSIM until promoted", "+OK"), ("RCSIM reset", "+OK")]
+    {
         assert_eq!(fixture.order(order), expected, "{order}");
     }
+    let refusal = fixture.order("RCSIM until promoted within 1s");
+    assert!(
+        refusal.starts_with("-ERR promoted was not reached within 1s: it did not happen; nothing"),
+        "{refusal}"
+    );
     let nodes = fixture.nodes.clone();
     let (code, text) = fixture.end();
     let lines: Vec<Value> =

@@ -82,7 +82,7 @@ fn expired_evicted_flushed_and_deleted_keys_are_not_lost() {
         ],
     );
     run(&mut n1, &["RCSIM redis-cli -h n1 DEL {b}deleted", "RCSIM advance 1s"]);
-    assert_eq!(n1.ask("KEYS *"), "{b}again");
+    assert_eq!(n1.ask("KEYS *"), "[{b}again]");
     run(&mut n1, &["RCSIM partition n1"]);
     ["until promoted", "heal", "advance 10s"]
         .iter()
@@ -120,7 +120,7 @@ fn a_command_triggers_a_fault_at_its_node_and_a_failed_wait_says_why() {
     assert!(n1.ask("SET a redirected").contains("MOVED"));
     assert_eq!([n1.ask("SET {b}1 x"), n1.ask("SET {b}2 x")], ["OK", "OK"]);
     let why = cluster.order("until promoted within 10s").expect_err("the shard is gone").to_string();
-    assert!(why.contains("n4"), "{why}");
+    assert!(why.contains("n1 is down and n4 is down, without a running replica"), "{why}");
     let story = cluster.order("story").expect("an order");
     assert!(story.contains("get the error MOVED from n1") && story.contains("n1 n4"), "{story}");
 }

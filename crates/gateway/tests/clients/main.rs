@@ -440,7 +440,8 @@ fn a_client_waits_for_an_event_or_a_state() {
         assert!(early.starts_with("-ERR slots-covered was not reached within 100ms: "), "{early}");
         assert_eq!(orders.ask("RCSIM until promoted"), "OK");
         assert_eq!(orders.ask("RCSIM until slots-covered"), "OK");
-        let again = "-ERR promoted was not reached within 2s: it did not happen";
+        let again =
+            "-ERR promoted was not reached within 2s: it did not happen; an earlier promoted does not count";
         assert_eq!(orders.ask("RCSIM until promoted within 2s"), again, "this was another one");
         let mut n4 = TestClient::connect(ports[3]).expect("n4 listens");
         assert_eq!(n4.ask("SET {b} 1"), "OK");

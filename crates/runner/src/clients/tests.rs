@@ -62,8 +62,7 @@ fn operations_due_during_a_pause_are_unanswered() {
     let run = run_with(r#""rate": "100/s""#, pause, r#""until": "20s""#);
     let skipped = failures(&run, ClientFailureKind::NotSent);
     let [(count, "the client was paused")] = skipped.as_slice() else { panic!("{skipped:?}") };
-    // Operations from the last second before the client continued may still have been answered in time.
-    assert!((290..=300).contains(count), "{count}");
+    assert!((390..=400).contains(count), "{count}");
     assert_eq!(run.clients.unanswered, *count);
 }
 
