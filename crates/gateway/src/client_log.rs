@@ -1,4 +1,4 @@
-//! What the real clients have seen: their connections and error replies, as lines for the story.
+//! The connections and error replies of real clients, as lines for the story.
 
 use std::collections::VecDeque;
 

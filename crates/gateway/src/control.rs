@@ -55,7 +55,7 @@ impl Gateway {
         self.start_order(line).map(|started| started.remark)
     }
 
-    /// What has happened to the cluster and to its real clients since the last reset, in sentences.
+    /// The story of the cluster and of its real clients since the last reset, in sentences.
     pub fn story(&mut self) -> Vec<String> {
         let of_clients = self.lost_write_lines().into_iter().chain(self.client_log.lines()).collect();
         self.story.lines(&self.simulation, of_clients)

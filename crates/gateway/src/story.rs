@@ -78,7 +78,7 @@ impl Story {
         aligned(&lines, SECOND_DIGITS, &Plain).into_iter().chain(notes).collect()
     }
 
-    /// Why a goal was not reached, as `rcsim explain` says it.
+    /// The obstacles to a goal, as `rcsim explain` names them.
     pub(crate) fn obstacles(&self, goal: &Goal, simulation: &Simulation) -> Vec<String> {
         let has_dead_node =
             || simulation.nodes().iter().any(|node| !matches!(node.role, "master" | "replica"));

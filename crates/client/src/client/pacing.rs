@@ -67,7 +67,7 @@ impl OperationPace {
         }
     }
 
-    /// How many operations have been due since `due_ns`, without the first ones, which start at `now_ns`.
+    /// The number of operations that have been due since `due_ns`, without the first ones, which start at `now_ns`.
     fn missed(&self, due_ns: u64, now_ns: u64) -> u64 {
         let beats = now_ns.saturating_sub(due_ns).checked_div(self.interval_ns).unwrap_or(0);
         beats * u64::from(self.burst.max(1))
@@ -180,7 +180,7 @@ impl Client {
         }
     }
 
-    /// Why the client has missed beats since `due_ns`. `None` if it is merely slower than its rate.
+    /// The reason for the beats missed since `due_ns`. `None` if the client is merely slower than its rate.
     fn held_up_by(
         &self,
         ended: &Attempt,

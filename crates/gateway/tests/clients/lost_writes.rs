@@ -1,4 +1,4 @@
-//! Which writes of real clients are reported as lost, and which are not.
+//! Tests for the lost writes of real clients.
 
 use rcsim_gateway::{BackgroundGateway, Gateway, Pace};
 

@@ -76,7 +76,7 @@ fn unfinished_rollout(run: &Summary, rollout: &str) -> IdleFault {
     stalled(cause, "set a later `until`, or see in the story why the node did not become ready")
 }
 
-/// Why a node that is down at the end has exited, if that was after `since_ns`.
+/// The cause of the exit of a node that is down at the end, if it exited after `since_ns`.
 fn exit_since(run: &Summary, node: &String, since_ns: u64) -> Option<String> {
     let place = *places(run, std::slice::from_ref(node)).first()?;
     let here = run.records.iter().filter(|record| record.place == Some(place) && record.at_ns >= since_ns);
