@@ -18,8 +18,8 @@ set -euo pipefail
 from=$PWD
 cd "$(dirname "$0")/.."
 
-redis_py=8.2.1 ioredis=v6.0.0 node_redis=client@6.2.1 valkey_py=6.2.0 glide=2.5.1
-all=(redis-py redis-py-asyncio redis-py-commands ioredis node-redis node-redis-commands redis-py-8 valkey-py valkey-glide)
+redis_py=8.2.1 ioredis=v6.0.0 node_redis=client@6.2.1 valkey_py=6.2.0 glide=2.5.1 coredis=6.8.0
+all=(redis-py redis-py-asyncio redis-py-commands ioredis node-redis node-redis-commands redis-py-8 valkey-py valkey-glide coredis)
 declare -A titles=(
   [redis-py]="redis-py $redis_py, cluster tests"
   [redis-py-asyncio]='the same, asyncio'
@@ -30,6 +30,7 @@ declare -A titles=(
   [redis-py-8]='all the above tests of redis-py, on Redis 8.6'
   [valkey-py]="the same modules of valkey-py $valkey_py, on Valkey 9.1"
   [valkey-glide]="valkey-glide $glide for Python, commands, batches and scans, on Valkey 9.1"
+  [coredis]="coredis $coredis, its tests on six nodes without modules, on Redis 8.6"
 )
 
 fail() {
@@ -197,6 +198,17 @@ run_glide() {
   )
 }
 
+# The import mode makes the tests use the installed package: the sources lack a generated file.
+run_coredis() {
+  local plugins=$PWD/scripts/client-suites
+  (
+    cd "$sources/coredis"
+    PYTHONPATH=$plugins "$sources/coredis-venv/bin/pytest" -p six_nodes_only --override-ini addopts= --import-mode append \
+      --no-docker --timeout 60 --quiet --tb short --junitxml "$1" \
+      --ignore tests/commands/test_vector_sets.py tests/cluster tests/commands tests/test_*.py
+  )
+}
+
 # $1 the folder, $2 the file for the results, then arguments of mocha
 run_mocha() {
   local folder=$1 results=$2
@@ -217,6 +229,7 @@ run_suite() {
     redis-py-8) start_cluster "$2" 16379 redis-8 "${REDIS_8:?name a redis-server 8.6}" ;;
     valkey-py) start_cluster "$2" 16379 valkey-9.1 "${VALKEY:?name a valkey-server 9.1}" ;;
     valkey-glide) start_cluster "$2" 7000 valkey-9.1 "${VALKEY:?name a valkey-server 9.1}" cluster-databases=16 ;;
+    coredis) start_cluster "$2" 7000 redis-8 "${REDIS_8:?name a redis-server 8.6}" enable-debug-command=yes ;;
     redis-py*) start_cluster "$2" 16379 ;;
     ioredis) start_cluster "$2" 3000 ;;
     node-redis*) start_docker "$2" ;;
@@ -229,6 +242,7 @@ run_suite() {
     redis-py-8) run_pytest redis "$results" tests/{,test_asyncio/}test_cluster{,_transaction}.py "${modules[@]}" ;;
     valkey-py) run_pytest valkey "$results" tests/{,test_asyncio/}test_cluster.py "${modules[@]}" ;;
     valkey-glide) run_glide "$results" ;;
+    coredis) run_coredis "$results" ;;
     ioredis) TS_NODE_TRANSPILE_ONLY=true NODE_ENV=test run_mocha ioredis "$results" 'test/cluster/**/*.ts' ;;
     node-redis) run_node_redis "$results" lib/cluster/{index,multi-redirect}.spec.ts --grep ^Cluster ;;
     node-redis-commands) run_node_redis "$results" 'lib/commands/*.spec.ts' --grep ' cluster\.' ;;
@@ -297,6 +311,10 @@ if [ -z "$inside" ]; then
       valkey-glide)
         clone valkey-glide valkey-io/valkey-glide "v$glide"
         install_python valkey-glide 'anyio[trio]' psutil "valkey-glide==$glide" "valkey-glide-sync==$glide"
+        ;;
+      coredis)
+        clone coredis alisaifee/coredis "$coredis"
+        install_python coredis 'pytest<9.1' lovely-pytest-docker pytest-{env,lazy-fixtures,mock} beartype redis trio "coredis==$coredis"
         ;;
       ioredis) prepare_node ioredis redis/ioredis "$ioredis" ;;
       node-redis*) prepare_node node-redis redis/node-redis "$node_redis" ;;
