@@ -63,7 +63,7 @@ impl Project<'_> {
             self.machine_addresses().into_iter().filter(|address| !network::is_gateway(self.file, *address))
         {
             let text = address.to_string();
-            let condition = if text != MACHINE.1 {
+            let condition = if text != MACHINE.1 || self.spells_out(MACHINE.1) {
                 format!(
                     "{text} is taken for an address of your machine; on a machine without it the nodes cannot reach each other, \
                          and no cluster forms"
@@ -79,6 +79,16 @@ impl Project<'_> {
             };
             import.assume(condition);
         }
+    }
+
+    /// Whether a setting, a script or a variable has this address as it is, and not a name for it.
+    fn spells_out(&self, address: &str) -> bool {
+        let has_it = |container: &Container<'_>| {
+            container.script_with_files().contains(address)
+                || container.start.environment.iter().any(|(_, value)| value.contains(address))
+        };
+        self.nodes.iter().any(|node| node.configured.settings.cluster_announce_ip == address)
+            || self.containers.iter().any(has_it)
     }
 
     /// Notes a script that spells out an address which Docker gives out in the order in which containers start.

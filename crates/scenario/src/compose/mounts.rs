@@ -66,8 +66,8 @@ pub(super) fn read(service: &TreeNode, declared: &Declared, import: &mut Import<
             && !declared.volumes.contains(name.split(':').next().unwrap_or_default())
         {
             let message = format!("the volume \"{name}\" is not declared under \"volumes\"");
-            let said = import.error(code::NOT_COMPOSE, mount.place, message);
-            if name.contains(['/', '.']) {
+            let said = import.error_once(code::NOT_COMPOSE, mount.place, message);
+            if let Some(said) = said.filter(|_| name.contains(['/', '.'])) {
                 said.help(format!("a path beside the compose file begins with ./, as in ./{name}"));
             }
         }
@@ -103,7 +103,7 @@ fn content(
         Some(FileSource::External) => Some(mount(node.place, &target, Mounted::Lost)),
         None => {
             let message = format!("\"{name}\" is not declared under \"{kind}\"");
-            import.error(code::NOT_COMPOSE, node.place, message);
+            import.error_once(code::NOT_COMPOSE, node.place, message);
             None
         }
     }

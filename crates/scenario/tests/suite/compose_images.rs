@@ -150,3 +150,28 @@ fn a_health_check_that_may_give_up_before_the_cluster_is_up_is_a_condition() {
         assert_eq!(imported.expect("it is imported").conditions.len(), conditions, "{retries} retries");
     }
 }
+
+#[test]
+fn the_condition_for_the_machine_names_what_the_file_has_written() {
+    for (host, condition) in [
+        ("192.168.65.254", "192.168.65.254 is taken for an address"),
+        ("host.docker.internal", "host.docker.internal is taken to resolve"),
+    ] {
+        let main = format!(
+            "services: {{a: {{image: 'redis:7', ports: ['6379:6379', '16379:16379'], \
+             command: 'redis-server --cluster-enabled yes --cluster-announce-ip {host}'}}}}"
+        );
+        let imported = Folder(&[("compose.yaml", &main)]).import(&ComposeProject::default());
+        let conditions = imported.expect(host).conditions;
+        assert!(matches!(&conditions[..], [only] if only.contains(condition)), "{conditions:?}");
+    }
+}
+
+#[test]
+fn an_undeclared_secret_or_volume_of_an_anchor_is_reported_once() {
+    for key in ["secrets: [lost]", "volumes: ['lost:/data']"] {
+        let main = format!("services: {{a: &node {{image: redis, {key}}}, b: *node}}");
+        let said = refusal(&[("compose.yaml", &main)]);
+        assert_eq!(said.matches("is not declared").count(), 1, "{said}");
+    }
+}
