@@ -47,6 +47,7 @@ pub(super) fn scenario(file: &File, name: &str, import: &mut Import<'_>) -> Opti
     project.check_announced(import);
     project.check_creation(import);
     project.check_other_servers(import);
+    project.check_forwards(import);
     check_volumes(&project, import);
     let title = file.name.clone().unwrap_or_else(|| format!("the cluster of {}", base_name(name)));
     let mut scenario = Scenario::named(&title);
@@ -170,9 +171,10 @@ fn use_loopback(project: &mut Project<'_>) {
     };
     let mut local = BTreeSet::new();
     for container in &project.containers {
-        let mut created = container.calls().filter_map(|call| call.created());
-        if created.any(|addresses| !addresses.is_empty() && addresses.iter().all(is_loopback)) {
-            local.insert(container.namespace);
+        let is_local = |addresses: &[String]| !addresses.is_empty() && addresses.iter().all(is_loopback);
+        for call in container.calls().filter(|call| call.created().is_some_and(is_local)) {
+            let forwarded = project.forwarded(container, call.target().1);
+            local.insert(forwarded.map_or(container.namespace, |(namespace, _)| namespace));
         }
     }
     for index in local {
@@ -234,7 +236,7 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
     let (first, others) = pairs.split_first().expect("there is a node");
     let shared: Vec<(String, String)> =
         first.iter().filter(|pair| others.iter().all(|other| other.contains(pair))).cloned().collect();
-    let machines = project.machine_addresses();
+    let (machines, forwards) = (project.machine_addresses(), project.called_forwards());
     let version =
         |node: &ContainerServer| project.containers[node.container].start.version.unwrap_or_default();
     let common = version(&nodes[0]);
@@ -247,7 +249,7 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
             version: Some(version(node)).filter(|version| *version != common),
             address: Some(project.namespaces[container.namespace].address),
             aliases: aliases(project, node, &mut taken),
-            published: project.published_ports(node, &machines),
+            published: project.published_ports(node, &machines, &forwards),
             ephemeral: mounts::kept(&container.start.mounts, &data_folder(node)).is_none(),
             repairs_addresses: container.start.repairs_addresses,
             ..NodeOverride::default()

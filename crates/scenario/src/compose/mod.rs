@@ -18,7 +18,7 @@
 //! | `assumptions` | notes about conditions that the user's machine has to meet |
 //! | `health`, `schedule` | health checks, and the order of `depends_on` |
 //! | `conf`, `modules` | the settings of a server: redis.conf, its includes, the command line, and its modules |
-//! | `network`, `reach` | the addresses of containers; whether nodes can be reached |
+//! | `network`, `reach`, `host_network` | the addresses of containers; whether nodes can be reached |
 //! | `creation`, `earlier_cluster` | the commands that create the cluster by hand, or as a mounted nodes.conf has it |
 //! | `build` | creates the scenario |
 //!
@@ -48,6 +48,7 @@ mod environment;
 mod extends;
 mod file;
 mod health;
+mod host_network;
 mod image;
 mod interpolate;
 mod launch;

@@ -1,13 +1,16 @@
 //! Whether nodes can be reached at the addresses that they announce, and that scripts name.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::cli_call::{CliCall, host_and_port, is_local};
 use super::container::{Container, ContainerServer, Project};
+use super::host_network::LOCALHOST;
 use super::{Import, network, script};
 use crate::code;
 use crate::model::PublishedPort;
+
+const USE_SERVICE_NAMES: &str = "name the services of the nodes, from a container in their network";
 
 /// Where an address leads.
 enum AddressTarget {
@@ -41,7 +44,7 @@ impl Project<'_> {
     }
 
     /// The port of a namespace that a port of the machine leads to.
-    fn published(&self, address: IpAddr, port: u16) -> Option<(usize, u16)> {
+    pub(super) fn published(&self, address: IpAddr, port: u16) -> Option<(usize, u16)> {
         let host = self.namespaces.iter().position(|namespace| namespace.is_host);
         let own = |container: &Container<'_>| {
             let is_open = |it: &&super::ports::Port| {
@@ -70,6 +73,7 @@ impl Project<'_> {
         &self,
         node: &ContainerServer,
         machines: &BTreeSet<IpAddr>,
+        forwards: &BTreeMap<u16, (usize, u16)>,
     ) -> Vec<PublishedPort> {
         let (namespace, settings) = (self.namespace_of(node), &node.configured.settings);
         let own = [settings.port, settings.bus_port()];
@@ -87,6 +91,9 @@ impl Project<'_> {
                     ports.push(PublishedPort { address, port, to: target });
                 }
             }
+        }
+        for (&port, _) in forwards.iter().filter(|(_, to)| **to == (namespace, settings.port)) {
+            ports.push(PublishedPort { address: LOCALHOST, port, to: settings.port });
         }
         for &address in &self.namespaces[namespace].others {
             ports.extend(own.map(|port| PublishedPort { address, port, to: port }));
@@ -166,19 +173,15 @@ impl Project<'_> {
 
     /// The target of a port of `localhost`, as seen from a container.
     fn find_locally(&self, from: &Container<'_>, host: &str, port: u16) -> AddressTarget {
+        if let Some((namespace, target)) = self.forwarded(from, port) {
+            return self.at_port(&[namespace], host, target);
+        }
         let mut servers = self.nodes.iter().chain(&self.others);
         if servers.any(|server| self.namespace_of(server) == from.namespace) {
             return self.at_port(&[from.namespace], host, port);
         }
-        let is_published =
-            self.containers.iter().any(|it| it.service.ports.iter().any(|it| it.published == port));
-        let why = match self.namespaces[from.namespace].is_host && is_published {
-            true => format!(
-                "the published port leads to the node, but the nodes cannot meet at {host}, where each container finds itself"
-            ),
-            false => format!("nothing listens at {host}:{port}, which is the container of redis-cli itself"),
-        };
-        nowhere(why, "name the services of the nodes, from a container in their network")
+        let why = format!("nothing listens at {host}:{port}, which is the container of redis-cli itself");
+        nowhere(why, USE_SERVICE_NAMES)
     }
 
     /// The node at an address, as a container sees it.
@@ -384,6 +387,30 @@ impl Project<'_> {
         }
     }
 
+    /// The target of each address of `--cluster create`, for redis-cli and for the nodes that meet there.
+    fn find_members<'a>(
+        &self,
+        from: &Container<'_>,
+        addresses: &'a [String],
+    ) -> Vec<(&'a String, AddressTarget)> {
+        let with_ports = addresses.iter().filter_map(|address| {
+            let (host, port) = host_and_port(address);
+            Some((address, host, port?))
+        });
+        let ports: Vec<u16> = with_ports.clone().map(|(.., port)| port).collect();
+        let can_meet = self.can_meet_at_localhost(from, &ports);
+        let target = |host: &str, port: u16| {
+            if can_meet || !is_local(host) || self.forwarded(from, port).is_none() {
+                return self.find(from, host, port);
+            }
+            let why = format!(
+                "the published port leads to the node, but the nodes cannot meet at {host}, where each container finds itself"
+            );
+            nowhere(why, USE_SERVICE_NAMES)
+        };
+        with_ports.map(|(address, host, port)| (address, target(host, port))).collect()
+    }
+
     fn check_call(
         &self,
         container: &Container<'_>,
@@ -399,12 +426,7 @@ impl Project<'_> {
             }
         };
         let mut needs_password = false;
-        let mut found = Vec::new();
-        for address in addresses {
-            let (host, port) = host_and_port(address);
-            let Some(port) = port else { continue };
-            found.push((address, self.find(container, host, port)));
-        }
+        let found = self.find_members(container, addresses);
         for (address, destination) in found {
             match destination {
                 AddressTarget::Nowhere { why, help } => {
