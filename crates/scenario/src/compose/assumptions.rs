@@ -133,6 +133,9 @@ impl Project<'_> {
                     "an image that is named only by its digest is taken for {version}; --set cluster.version=... chooses another version"
                 ));
             }
+            if let Some(version) = start.version.filter(|_| image::is_valkey_7(&start.image)) {
+                import.note(format!("{} is a fork of Redis 7.2, and is simulated as {version}", start.image));
+            }
             if start.mounts.iter().any(mounts::Mount::is_on_windows) {
                 import.assume("a mount begins with a drive letter, so your machine is taken for Windows; Docker on Linux refuses such a path".to_owned());
             }

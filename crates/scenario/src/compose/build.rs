@@ -8,7 +8,7 @@ use super::creation::{self, Creation};
 use super::file::File;
 use super::schedule::Planned;
 use super::startup::data_folder;
-use super::{Import, conf, mounts, network, script};
+use super::{Import, conf, image, mounts, network, script};
 use crate::code;
 use crate::model::{Action, Cluster, ConfigFile, Entry, NodeOverride, Scenario, Script, Span, When};
 use crate::words::is_host_name;
@@ -58,6 +58,7 @@ pub(super) fn scenario(file: &File, name: &str, import: &mut Import<'_>) -> Opti
         add_creator(&mut scenario, &script);
     } else if let Some(Creation { script, with_docker }) = creation::by_hand(&project) {
         note_unreached_creation(&project, import);
+        note_old_tool(&project, &script, import);
         if import.creates {
             add_creator(&mut scenario, &script);
         }
@@ -88,6 +89,17 @@ fn note_unreached_creation(project: &Project<'_>, import: &mut Import<'_>) {
             "the script of \"{}\" never gets to its command that creates the cluster: it takes another branch, or a server \
              without & or daemonize holds it up",
             container.service.name
+        ));
+    }
+}
+
+/// Notes that the image of the first node cannot run the suggested command.
+fn note_old_tool(project: &Project<'_>, command: &str, import: &mut Import<'_>) {
+    let name = &project.containers[project.nodes[0].container].start.image;
+    if command.contains("--cluster") && image::is_before_redis_5(name) {
+        import.note(format!(
+            "the redis-cli of {name} has no --cluster: with Docker, create the cluster with the redis-cli of Redis 5 or \
+             later, or with redis-trib.rb"
         ));
     }
 }

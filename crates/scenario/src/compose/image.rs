@@ -108,6 +108,12 @@ pub(super) fn is_before_redis_5(image: &str) -> bool {
     kind != ImageKind::Unknown && tag.starts_with(['3', '4'])
 }
 
+/// Whether this is an image of Valkey 7.2, which has the cluster protocol and the settings of Redis 7.2.
+pub(super) fn is_valkey_7(image: &str) -> bool {
+    let is_valkey = image.rsplit('/').next().is_some_and(|name| name.contains("valkey"));
+    is_valkey && kind(image).1.split(['.', '-', '@']).next() == Some("7")
+}
+
 /// The simulated version that is nearest to the tag of an image. A tag without a number, such as `latest` or `alpine`,
 /// means the newest one. `None` for an unknown image, whose tag is not the version of a server.
 fn version(image: &str) -> Option<Version> {
@@ -125,6 +131,9 @@ fn version(image: &str) -> Option<Version> {
         Some(major) if major <= newest_major => (major, minor.unwrap_or(u32::MAX)),
         _ => (newest_major, u32::MAX),
     };
+    if is_valkey_7(image) {
+        return Some(Version::of_release(ServerFamily::Redis, (7, 2)));
+    }
     if image.rsplit('/').next()?.contains("valkey") {
         return Some(Version::of_release(ServerFamily::Valkey, release));
     }

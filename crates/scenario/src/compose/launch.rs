@@ -44,7 +44,10 @@ pub(super) fn start(
         words.insert(0, path);
     } else if has_entrypoint {
         words = through_entrypoint(words, kind, &start);
-        start.is_unprivileged = words.first().is_some_and(|first| first == default_server(&start));
+        // An image that is built from a plain system has no entrypoint that changes the user.
+        let is_plain = kind == ImageKind::Unknown && service.build.is_some();
+        start.is_unprivileged =
+            !is_plain && words.first().is_some_and(|first| first == default_server(&start));
     }
     // In an image of Redis 3 or 4 the shell translates the call, so that it is not blamed on that image's redis-cli.
     let calls_trib = words.iter().any(|word| word.ends_with("redis-trib.rb"));

@@ -1,6 +1,6 @@
 //! Tests of images that a project builds, and of the conditions that a result depends on.
 
-use rcsim_scenario::compose::{ComposeProject, Imported};
+use rcsim_scenario::compose::{ComposeOptions, ComposeProject, Imported, Surroundings};
 
 use crate::compose_model::{Folder, node, refusal, user_of};
 
@@ -173,5 +173,59 @@ fn an_undeclared_secret_or_volume_of_an_anchor_is_reported_once() {
         let main = format!("services: {{a: &node {{image: redis, {key}}}, b: *node}}");
         let said = refusal(&[("compose.yaml", &main)]);
         assert_eq!(said.matches("is not declared").count(), 1, "{said}");
+    }
+}
+
+#[test]
+fn valkey_7_is_simulated_as_the_redis_that_it_was_forked_from() {
+    for (tag, expected, notes) in
+        [("7.2-alpine", "redis-7.4", 1), ("7", "redis-7.4", 1), ("8", "valkey-8.1", 0)]
+    {
+        let main = node("u").replace("redis:7.0", &format!("valkey/valkey:{tag}"));
+        let imported = Folder(&[("compose.yaml", &main)]).import(&ComposeProject::default()).expect(tag);
+        assert_eq!(imported.scenario.cluster.version.to_string(), expected, "{tag}");
+        assert_eq!(imported.notes.iter().filter(|note| note.contains("fork")).count(), notes, "{tag}");
+    }
+}
+
+#[test]
+fn the_advice_for_redis_4_asks_for_a_later_redis_cli() {
+    for (tag, notes) in [(4, 1), (5, 0)] {
+        let service = format!("{{image: 'redis:{tag}', command: 'redis-server --cluster-enabled yes'}}");
+        let main = format!("services: {{a: &node {service}, b: *node, c: *node}}");
+        let imported = Folder(&[("compose.yaml", &main)]).import(&ComposeProject::default());
+        let said = imported.expect("it is imported").notes;
+        assert_eq!(said.iter().filter(|note| note.contains("has no --cluster")).count(), notes, "{said:?}");
+    }
+}
+
+/// A project whose folder can be listed, so that a missing folder is noticed.
+struct ListedFolder<'f>(Folder<'f>);
+
+impl Surroundings for ListedFolder<'_> {
+    fn read(&self, path: &str) -> Result<String, String> {
+        self.0.read(path)
+    }
+
+    fn list(&self, path: &str) -> Option<Vec<String>> {
+        (path == ".").then(Vec::new)
+    }
+
+    fn variable(&self, _: &str) -> Option<String> {
+        None
+    }
+}
+
+#[test]
+fn a_server_without_the_official_entrypoint_may_write_to_a_new_folder() {
+    let main = "services: {a: {build: ., volumes: ['./logs:/logs'], \
+                command: 'redis-server --cluster-enabled yes --logfile /logs/a.log'}}";
+    for (dockerfile, conditions) in
+        [("FROM redis:7", 1), ("FROM alpine\nRUN apk add redis\nWORKDIR /data", 0)]
+    {
+        let files = [("compose.yaml", main), ("Dockerfile", dockerfile)];
+        let folder = ListedFolder(Folder(&files));
+        let (imported, _) = ComposeProject::default().import(&folder, &ComposeOptions::default());
+        assert_eq!(imported.expect(dockerfile).conditions.len(), conditions, "{dockerfile}");
     }
 }
