@@ -20,12 +20,9 @@ const CONFIRMATION: &str = "RCSIM_ASSUME";
 const LONGEST_REJOIN_DELAY_MS: u64 = 5_000;
 
 impl Import<'_> {
-    /// Records a guess that decides the result.
+    /// Records a guess about the service at this place. It counts only if the chosen cluster has a node there.
     pub(super) fn guess(&mut self, place: TextRange, condition: String) {
-        if !self.conditions.contains(&condition) {
-            self.guesses.push((place, condition.clone()));
-            self.assume(condition);
-        }
+        self.guesses.push((place, condition));
     }
 
     /// Refuses the guesses, unless the user has confirmed them or the import has failed for a certain reason.
@@ -46,15 +43,24 @@ impl Import<'_> {
 
 impl Project<'_> {
     pub(super) fn note_assumptions(&self, import: &mut Import<'_>) {
-        // A guess about an image matters only for the chosen cluster.
-        let places: Vec<TextRange> =
-            self.nodes.iter().map(|node| self.containers[node.container].service.place).collect();
-        import.guesses.retain(|(place, _)| places.contains(place));
+        self.note_guesses(import);
         self.note_machine_addresses(import);
         self.note_dynamic_addresses(import);
         self.note_images_and_owners(import);
         self.note_race(import);
         self.note_short_health_checks(import);
+    }
+
+    /// Turns the guesses about the chosen cluster into conditions, each once, and drops the other guesses.
+    fn note_guesses(&self, import: &mut Import<'_>) {
+        for (place, condition) in std::mem::take(&mut import.guesses) {
+            let is_chosen =
+                self.nodes.iter().any(|node| self.containers[node.container].service.place == place);
+            if is_chosen && !import.conditions.contains(&condition) {
+                import.assume(condition.clone());
+                import.guesses.push((place, condition));
+            }
+        }
     }
 
     fn note_machine_addresses(&self, import: &mut Import<'_>) {

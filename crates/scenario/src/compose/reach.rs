@@ -324,7 +324,7 @@ impl Project<'_> {
         self.published(address, port) == Some((self.namespace_of(node), node.configured.settings.bus_port()))
     }
 
-    /// Checks what nodes announce.
+    /// Checks what nodes announce. Only peers need that address, so a node without peers is not refused for it.
     pub(super) fn check_announced(&self, import: &mut Import<'_>) {
         for node in &self.nodes {
             let container = &self.containers[node.container];
@@ -336,6 +336,9 @@ impl Project<'_> {
             let own = self.namespaces[container.namespace].address.to_string();
             let host =
                 if settings.cluster_announce_ip.is_empty() { &own } else { &settings.cluster_announce_ip };
+            if self.nodes.len() == 1 {
+                return self.note_announced(node, host, port, import);
+            }
             let others_are_elsewhere =
                 self.nodes.iter().any(|other| self.namespace_of(other) != container.namespace);
             let is_loopback =
@@ -374,6 +377,21 @@ impl Project<'_> {
                 import.error(code::NOT_SIMULATED, place, message).help(help);
             }
         }
+    }
+
+    /// Notes an announced address at which containers do not find the only node. The node runs all the same.
+    fn note_announced(&self, node: &ContainerServer, host: &str, port: u16, import: &mut Import<'_>) {
+        let container = &self.containers[node.container];
+        let AddressTarget::Nowhere { why, .. } = self.find(container, host, port) else { return };
+        let own = (container.namespace, node.configured.settings.port);
+        let name = &node.name;
+        import.note(if is_local(host) && self.published(LOCALHOST, port) == Some(own) {
+            format!("\"{name}\" announces {host}:{port}, which only clients on your machine can reach")
+        } else {
+            format!(
+                "\"{name}\" runs without peers, but clients may not find it where it announces itself: {why}"
+            )
+        });
     }
 
     /// Checks what scripts create: that each address leads to a node, and that redis-cli gets what it asks for.

@@ -2,6 +2,7 @@
 
 mod broken;
 mod compose;
+mod compose_conditions;
 mod compose_host_network;
 mod compose_images;
 mod compose_model;
