@@ -107,7 +107,7 @@ const HOUSE: &[Arrows] = &[
     arrows("trace", &["protocol", "observe", "report"], &["etherparse", "pcap-file", "prost", "serde_json"]),
     arrows(
         "lab",
-        &["protocol", "observe", "scenario", "report", "runner"],
+        &["protocol", "observe", "scenario", "report", "runner", "doctor"],
         &["base64", "flate2", "serde_json"],
     ),
     arrows("lab-wasm", &["lab"], &[]),

@@ -32,7 +32,7 @@ pub(crate) fn lab(arguments: &LabArguments, terminal: &Terminal) -> Result<Exit,
     let name = if is_changed { String::new() } else { source.name };
     let start = (name, scenario.to_json(), seed);
     let embedded = library::ALL.iter().map(|scenario| (scenario.name, scenario.text)).collect();
-    let lab = Lab::new(Library { start, embedded });
+    let lab = Lab::new(Library { start, embedded }).sharing_at(arguments.share_url.clone());
     // What the lab cannot show is said here, not only on the page.
     lab.start().map_err(CommandError::Message)?;
     let server = LabServer::open(arguments.port, lab).map_err(CommandError::Message)?;

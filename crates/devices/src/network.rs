@@ -404,6 +404,11 @@ impl<P: Clone> Network<P> {
         self.is_up(from) && self.is_up(to) && !self.rules.blocks(from, to)
     }
 
+    /// Whether a partition or a cut blocks the path from one host to another.
+    pub fn is_cut(&self, from: HostIx, to: HostIx) -> bool {
+        self.rules.blocks(from, to)
+    }
+
     /// Which of these hosts can reach each other now, without those that have no power.
     pub fn reachability(&self, among: &[HostIx]) -> Reachability {
         let up = among.iter().copied().filter(|host| self.is_up(*host)).collect();

@@ -94,7 +94,7 @@ impl Commands<'_> {
 }
 
 /// Shell words that expand to the numbers of the slots.
-fn numbers(slots: &SlotSet) -> String {
+pub(crate) fn numbers(slots: &SlotSet) -> String {
     let word = |(first, last): (rcsim_protocol::Slot, rcsim_protocol::Slot)| match first == last {
         true => first.number().to_string(),
         false => format!("$(seq {} {})", first.number(), last.number()),

@@ -10,6 +10,7 @@
 //! | `step`, `plan` | the steps that may repair the cluster |
 //! | `trial`, `end_state` | one plan in one case, and its result |
 //! | `repair`, `loss`, `prognosis` | the worst result over all cases, with and without a repair |
+//! | `repair_scenario` | a repair as a scenario, for the lab |
 //! | `commands`, `advice`, `report`, `words` | the answer as text |
 
 mod advice;
@@ -28,6 +29,7 @@ mod plan;
 mod prognosis;
 mod recorded_scenario;
 mod repair;
+mod repair_scenario;
 mod report;
 mod risks;
 mod step;

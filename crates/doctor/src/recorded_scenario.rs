@@ -94,7 +94,7 @@ fn final_check(state: &ClusterState, until: Span) -> Option<Entry> {
     Some(entry("open-slots".to_owned(), until - Span::from_secs(5), action))
 }
 
-fn assumptions(state: &ClusterState, case: &Case) -> String {
+pub(crate) fn assumptions(state: &ClusterState, case: &Case) -> String {
     let mut sentences = vec!["The state of a real cluster, without its keys.".to_owned()];
     if state.is_partial() {
         sentences.push("The input leaves out nodes, so this is not the whole cluster.".to_owned());
@@ -322,6 +322,6 @@ pub(crate) fn is_only_a_link_in_doubt(state: &ClusterState) -> bool {
     has_unheard_voter && state.votes() >= state.quorum()
 }
 
-fn entry(id: String, at: Span, action: Action) -> Entry {
+pub(crate) fn entry(id: String, at: Span, action: Action) -> Entry {
     Entry { id, when: When::At(at), action, must_fire: false }
 }

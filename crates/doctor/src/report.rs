@@ -1,6 +1,7 @@
 //! The answer as text: the nodes, what is wrong, what happens without intervention, and the repairs.
 
 use rcsim_report::escape::in_line;
+use rcsim_scenario::Scenario;
 
 use crate::advice::{Adviser, Instruction};
 use crate::cluster_state::{ClusterState, Status};
@@ -10,6 +11,7 @@ use crate::keys::samples;
 use crate::plan::{Means, Strategy, plan};
 use crate::prognosis::prognosis;
 use crate::repair::{Bench, Repair};
+use crate::repair_scenario::repair_scenario;
 use crate::risks::risks;
 use crate::view::Source;
 use crate::words::{about, counted, ranges};
@@ -24,7 +26,7 @@ const COLLECT: &str = "`rcsim doctor --collect` prints a read-only script that g
 
 /// The answer for all clusters of the input, with a line feed after every line.
 pub fn report(clusters: &[ClusterState]) -> String {
-    let mut parts: Vec<String> = clusters.iter().map(answer).collect();
+    let mut parts: Vec<String> = clusters.iter().map(|cluster| answer(cluster).0).collect();
     if clusters.len() > 1 {
         let heading = format!(
             "The input shows {} clusters that have no node in common, or one cluster before and after it was created \
@@ -36,7 +38,19 @@ pub fn report(clusters: &[ClusterState]) -> String {
     parts.join("\n")
 }
 
-fn answer(state: &ClusterState) -> String {
+impl ClusterState {
+    /// The answer for this cluster, and a scenario that carries out each of its repairs.
+    pub fn report_with_repairs(&self) -> (String, Vec<Scenario>) {
+        let (text, repairs) = answer(self);
+        (
+            text,
+            repairs.iter().zip(1..).map(|(repair, number)| repair_scenario(self, repair, number)).collect(),
+        )
+    }
+}
+
+fn answer(state: &ClusterState) -> (String, Vec<Repair>) {
+    let mut repairs = Vec::new();
     let wrong = diagnosis(state);
     let mut sections = vec![nodes(state), section("about the input", state.notes())];
     sections.push(match (wrong.is_empty(), state.is_partial()) {
@@ -57,14 +71,16 @@ fn answer(state: &ClusterState) -> String {
     } else if has_work && state.nodes.len() == 1 {
         sections.push(instructions("what helps (not simulated)", &Adviser(state).for_a_lone_node()));
     } else if has_work {
-        sections.extend(simulated(state, !wrong.is_empty()));
+        let (simulated, found) = simulated(state, !wrong.is_empty());
+        sections.extend(simulated);
+        repairs = found;
     }
     sections.push(section("not in the input", &gaps(state, has_work)));
     sections.retain(|section| !section.is_empty());
-    sections.join("\n")
+    (sections.join("\n"), repairs)
 }
 
-fn simulated(state: &ClusterState, is_broken: bool) -> Vec<String> {
+fn simulated(state: &ClusterState, is_broken: bool) -> (Vec<String>, Vec<Repair>) {
     let samples = samples(state);
     let bench = Bench::new(state, &samples);
     let cases = counted(bench.untreated.len(), "case");
@@ -91,7 +107,7 @@ fn simulated(state: &ClusterState, is_broken: bool) -> Vec<String> {
     });
     if repairs.is_empty() && has_handshakes {
         sections.push(instructions("what helps (not simulated)", &Adviser(state).for_handshakes()));
-        return sections;
+        return (sections, repairs);
     }
     if repairs.is_empty() {
         let none = match state.is_uncreated() {
@@ -101,7 +117,7 @@ fn simulated(state: &ClusterState, is_broken: bool) -> Vec<String> {
             false => "rcsim has found no repair that works in the simulation\n",
         };
         sections.extend(is_broken.then(|| none.to_owned()));
-        return sections;
+        return (sections, repairs);
     }
     let choice = if repairs.len() > 1 { " Take the first one whose conditions hold." } else { "" };
     let method = format!(
@@ -119,7 +135,7 @@ fn simulated(state: &ClusterState, is_broken: bool) -> Vec<String> {
         sections.push(instructions(&title, &Adviser(state).instructions(repair)));
     }
     sections.push(instructions("afterwards", &follow_up(state, &repairs)));
-    sections
+    (sections, repairs)
 }
 
 /// Advice that needs addresses that the input lacks.

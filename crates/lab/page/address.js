@@ -104,6 +104,6 @@ function written(plan) {
  * @param {Json} link
  * @returns {Promise<Plan>}
  */
-async function read({ from, scenario, seed, acts, timeout, version = null }) {
-  return { from, scenario: scenario ?? (await ask({ ask: "open", name: from })).scenario, seed, acts, timeout, version };
+async function read({ from, scenario, seed, acts, timeout, version = null, size, settings, wait }) {
+  return { from, scenario: scenario ?? (await ask({ ask: "open", name: from })).scenario, seed, acts, timeout, version, size, settings, wait };
 }

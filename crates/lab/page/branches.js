@@ -1,6 +1,6 @@
 // The branches of the reader. A branch is a plan (a scenario, a seed, and what the reader did) with the way back.
 
-import { titleOf } from "lab/plan.js";
+import { isChanged, planOf, spanOf, titleOf } from "lab/plan.js";
 
 /** @typedef {import("./lesson.js").Lesson} Lesson */
 /** @typedef {import("./types.js").Plan} Plan */
@@ -11,6 +11,7 @@ import { titleOf } from "lab/plan.js";
  * @property {{ plan: Plan, ms: number }[]} before the plans that undo goes back to, and where the reader was
  * @property {number} ms where the reader was last
  * @property {Lesson} [lesson]
+ * @property {{ report: string, repairs: Plan[] }} [diagnosis] of a pasted cluster
  */
 
 export class Branches {
@@ -52,7 +53,15 @@ export class Branches {
    */
   open(plan) {
     if (this.now && !this.now.plan.acts.length && !this.now.before.length) this.all.splice(this.current, 1);
-    this.all.push({ plan, before: [], ms: 0 });
+    this.add(plan);
+  }
+
+  /**
+   * Adds a plan as a branch of its own, and keeps all others.
+   * @param {Plan} plan
+   */
+  add(plan) {
+    this.all.push({ plan, before: stepsTo(plan), ms: 0 });
     this.current = this.all.length - 1;
     this.beside = null;
   }
@@ -63,7 +72,7 @@ export class Branches {
    * @param {boolean} isLeft
    */
   openBeside(plan, isLeft) {
-    this.beside = { plan, before: [], ms: this.now.ms };
+    this.beside = { plan, before: stepsTo(plan), ms: this.now.ms };
     this.all.splice(this.current + (isLeft ? 0 : 1), 0, this.beside);
     if (isLeft) this.current += 1;
   }
@@ -111,4 +120,14 @@ export class Branches {
     if (last) Object.assign(branch, last);
     return Boolean(last);
   }
+}
+
+/**
+ * The plans that lead to one from a link, for Undo: its scenario, then its settings, then each act.
+ * @param {Plan} plan
+ * @returns {Branch["before"]}
+ */
+function stepsTo(plan) {
+  const acts = plan.acts.map((act, count) => ({ plan: { ...plan, acts: plan.acts.slice(0, count) }, ms: spanOf(act.at) }));
+  return isChanged({ ...plan, acts: [] }) ? [{ plan: planOf(plan), ms: 0 }, ...acts] : acts;
 }

@@ -66,7 +66,27 @@ export class Changes {
     notify(`${clock(at)}: ${wordsOf(entry)}`);
     await this.change((plan) => plan.acts.push({ at: `${at}ms`, ...entry }));
     const { plan, run } = this.screen.stage;
+    if (entry.cli) this.screen.views.showTerminal();
     if (idleActs(plan, run).includes(plan.acts.length - 1)) notify(`This has no effect: ${wordsOf(entry)}. ${whyIdle(entry)}`);
+  }
+
+  /**
+   * Starts again with another number of nodes. The reader's acts named nodes of the old cluster, so they go.
+   * @param {import("./types.js").ClusterSize} size
+   */
+  resize(size) {
+    return this.changeAll((plan) => Object.assign(plan, { size, acts: [] }));
+  }
+
+  /**
+   * Makes a change in a new branch, and shows the two side by side.
+   * @param {(plan: Plan) => void} change
+   */
+  tryOut(change) {
+    const origin = this.branches.now;
+    this.branches.fork();
+    this.branches.beside = origin;
+    return this.change(change, () => this.screen.show(false));
   }
 
   undo() {

@@ -58,3 +58,12 @@ export function clock(ms) {
 export function lasting(ms) {
   return ms < 1000 ? `${Math.floor(ms + 1e-6)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
+
+/**
+ * A number with its noun: "1 write", "3,510 writes".
+ * @param {number} count
+ * @param {string} noun
+ */
+export function counted(count, noun) {
+  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+}

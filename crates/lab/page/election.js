@@ -41,7 +41,7 @@ export function drawElection(parent, run, election, ms) {
     add(svg, "rect", { class: "mark", x: x(candidate.due) - 1, y: 1, width: 2, height: 16 });
     const votes = candidate.granted.filter(([at]) => has(at)).map(([, voter]) => `✓ ${run.nodes[voter]}`);
     const refusals = candidate.denied.filter(([at]) => has(at)).map(([, voter]) => `✗ ${run.nodes[voter]}`);
-    const wait = lasting(Math.max(0, candidate.due - election.from));
+    const wait = lasting(Math.max(0, candidate.due - candidate.scheduled));
     let says = `waits ${wait}, then asks`;
     if (has(candidate.asked)) says = `asked after ${wait}: ${[...votes, ...refusals].join("  ") || "no answer yet"}`;
     else if (over) says = `would have asked after ${wait}: too late`;

@@ -1,5 +1,6 @@
 // The whole run at a glance: a lane for each node, and what happened in it.
 
+import { drawClientLane, drawClientLegend } from "lab/client-lanes.js";
 import { drawCloseUp, electionFor } from "lab/closeup.js";
 import { add, addButton } from "lab/dom.js";
 import { shardColour } from "lab/shards.js";
@@ -15,10 +16,10 @@ const STEPS = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4, 2e4, 3e4,
 /** Symbols of events: up, down, a fault, a broken promise. @type {Record<string, string>} */
 const MARKS = { up: "M0 -5l5 8h-10z", down: "M0 5l5 -8h-10z", fault: "M1 -7l-5 8h4l-2 6l6 -8h-4z", broken: "M0 -6l6 6l-6 6l-6 -6z" };
 
-/** The lanes of a large cluster share this height. */
-const HIGHEST = 220;
-/** In a lower window than this, lanes are lower too: the page is to fit into it. */
-const LOW_WINDOW = 800;
+/** The lanes of the nodes take at most this share of the window's height. */
+const SHARE = 0.14;
+/** The height of a client's lane, and the most clients that get one. */
+const CLIENT_LANE = 12, MOST_CLIENTS = 6;
 /** Lanes that are wider than this have room for a close-up of the elections. */
 const WIDE = 900;
 /** The part of the width that the close-up takes. */
@@ -26,8 +27,7 @@ const CLOSE_UP = 0.3;
 
 /** @param {number} nodes */
 function laneHeight(nodes) {
-  if (nodes > 24) return Math.max(2, Math.min(8, HIGHEST / nodes));
-  return innerHeight < LOW_WINDOW ? 11 : nodes > 12 ? 13 : 17;
+  return Math.min(15, (innerHeight * SHARE) / nodes, innerHeight / 60);
 }
 
 /**
@@ -130,7 +130,9 @@ export class Lanes {
   resize() {
     const { run } = this;
     const lane = (this.lane = laneHeight(run.nodes.length));
-    const height = (this.height = AXIS + lane * run.nodes.length + 2);
+    const clients = run.clients.slice(0, MOST_CLIENTS);
+    const clientsTop = AXIS + lane * run.nodes.length;
+    const height = (this.height = clientsTop + (clients.length && clients.length + 1) * CLIENT_LANE + 2);
     this.width = Math.max(280, this.parent.clientWidth);
     const hasCloseUp = this.width > WIDE && run.elections.length > 0;
     this.right = (this.width - EDGE) * (hasCloseUp ? 1 - CLOSE_UP : 1);
@@ -151,12 +153,18 @@ export class Lanes {
       add(svg, "rect", { class: "election", x: this.x(election.from), y: AXIS, width: Math.max(3, this.x(election.to) - this.x(election.from)), height: height - AXIS });
     }
     run.nodes.forEach((name, place) => this.drawLane(svg, name, place, AXIS + place * lane, lane));
+    clients.forEach(({ name }, client) => {
+      const y = clientsTop + client * CLIENT_LANE;
+      drawName(svg, name, y + CLIENT_LANE / 2);
+      drawClientLane(svg, this, client, y, CLIENT_LANE);
+    });
     if (lane > 8) this.drawMarks(svg, lane);
     if (this.parting !== undefined && this.shows(this.parting, this.parting)) {
       const x = this.x(this.parting);
       add(add(svg, "line", { class: "parting", x1: x, x2: x, y1: AXIS - 4, y2: height }), "title", {}, "Here they part");
     }
     this.later = add(svg, "rect", { class: "later", y: AXIS, height: height - AXIS });
+    if (clients.length) drawClientLegend(svg, GUTTER, height - 3);
     this.cursor = add(svg, "g", { class: "cursor" });
     add(this.cursor, "line", { x1: 0, x2: 0, y1: 14, y2: height });
     add(this.cursor, "path", { d: "M-6 4h12v6l-6 6l-6 -6z" });
@@ -211,7 +219,7 @@ export class Lanes {
    * @param {number} lane
    */
   drawLane(svg, name, place, y, lane) {
-    if (lane > 8) add(svg, "text", { class: "who", x: GUTTER - 8, y: y + lane / 2 + 4 }, name.length > 6 ? `…${name.slice(-5)}` : name);
+    if (lane > 8) drawName(svg, name, y + lane / 2);
     const states = this.history.states[place];
     /** @type {[number, string][]} Kinds of bands, and where each begins. */
     const bands = [];
@@ -261,4 +269,13 @@ export class Lanes {
     this.later?.setAttribute("width", String(Math.max(0, this.right - this.x(ms))));
     this.drawCloseUp();
   }
+}
+
+/**
+ * @param {Element} svg
+ * @param {string} name
+ * @param {number} middle of its lane
+ */
+function drawName(svg, name, middle) {
+  add(svg, "text", { class: "who", x: GUTTER - 8, y: middle + 4 }, name.length > 6 ? `…${name.slice(-5)}` : name);
 }

@@ -5,13 +5,16 @@ import { Branches } from "lab/branches.js";
 import { Changes } from "lab/changes.js";
 import { listen } from "lab/controls.js";
 import { Course } from "lab/course.js";
+import { drawDiagnosis, offerDoctor } from "lab/doctor.js";
 import { byId } from "lab/dom.js";
 import { ask } from "lab/engine.js";
 import { useGlossary } from "lab/glossary.js";
+import { listenForKeySearch } from "lab/key-search.js";
 import { Lecture } from "lab/lecture.js";
 import { drawLegend } from "lab/messages.js";
 import { openNodeMenu } from "lab/node-menu.js";
 import { report } from "lab/notice.js";
+import { offerOperations } from "lab/operate-menu.js";
 import { planOf } from "lab/plan.js";
 import { Questions } from "lab/questions.js";
 import { showCommands } from "lab/recorded-page.js";
@@ -26,12 +29,17 @@ const screen = new Screen(
   branches,
   {
     node: (stage, place, element) => {
-      screen.time.pause();
-      // Side by side, the branch whose node is chosen becomes the current one.
-      branches.choose(branches.all.findIndex((branch) => branch.plan === stage.plan));
-      changes.draw();
+      enter(stage);
       const { servers } = changes;
       openNodeMenu(stage, place, element, { act: (entry) => void changes.act(entry), ask: (question) => void questions.ask(stage, question), servers });
+    },
+    act: (stage, entry) => {
+      enter(stage);
+      void changes.act(entry);
+    },
+    pile: (stage, pile) => {
+      enter(stage);
+      void questions.askLosses(stage, pile, (change) => void changes.tryOut(change));
     },
     belief: (stage, viewer, subject) => void questions.askBelief(stage, viewer, subject),
     role: (stage, place) => void questions.ask(stage, { role: stage.run.nodes[place] }),
@@ -41,6 +49,7 @@ const screen = new Screen(
       questions.close();
       changes.draw();
       course.draw();
+      drawDiagnosis(screen);
       drawCommand(branches.now.plan);
     },
     moved: () => lecture.draw(),
@@ -55,18 +64,31 @@ const course = new Course(screen);
 const lecture = new Lecture(screen);
 const address = new Address(screen, course, lecture);
 
+/**
+ * Stops time for a choice on a stage. Side by side, the branch of that stage becomes the current one.
+ * @param {import("./stage.js").Stage} stage
+ */
+function enter(stage) {
+  screen.time.pause();
+  branches.choose(branches.all.findIndex((branch) => branch.plan === stage.plan));
+  changes.draw();
+}
+
 async function start() {
   const { embed } = Object.fromEntries(new URLSearchParams(location.search));
   if (embed) document.body.dataset.embed = embed;
   listen({ screen, changes, questions, lecture });
   addEventListener("hashchange", () => void address.open().catch(report));
   drawLegend(byId("legend"));
-  offerToShare(branches, address);
   /** @type {Start} */
   const begun = await ask({ ask: "start" });
+  offerToShare(branches, address, begun.shareUrl);
   useGlossary(begun.glossary);
   if (begun.recorded) return openRecorded(planOf(begun), begun.recorded);
   course.offer(begun);
+  offerDoctor(screen);
+  offerOperations(changes);
+  listenForKeySearch(screen);
   changes.offer(begun.servers);
   const isLinked = await address.open().catch((error) => {
     report(error);

@@ -3,7 +3,7 @@
 import { add } from "lab/dom.js";
 
 /** @typedef {import("./types.js").Packet} Packet */
-/** @typedef {import("./ring.js").Point} Point */
+/** @typedef {import("./layout.js").Point} Point */
 
 /** The outline of each kind of message. @type {Record<string, string>} */
 const SHAPES = {

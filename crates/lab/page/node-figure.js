@@ -3,7 +3,7 @@
 import { add } from "lab/dom.js";
 
 /** @typedef {import("./types.js").NodeState} NodeState */
-/** @typedef {import("./ring.js").Point} Point */
+/** @typedef {import("./layout.js").Point} Point */
 
 /**
  * What another node thinks of this one: the name of that node, its opinion as in `NodeState.thinks`, and which part of the node
@@ -20,9 +20,12 @@ import { add } from "lab/dom.js";
  * @property {number | null} left how many ms are left until it asks for votes
  */
 
-/** Where a node stands, and the lowest place for a note. @typedef {{ at: Point, radius: number, bottom: number }} Place */
+/** @typedef {{ at: Point, radius: number }} Place */
 
-/** A short text below a node, and whether it is bad news. @typedef {{ text: string, mark: string }} Note */
+/** A figure is drawn in this size around the origin, and then scaled. @type {Place} */
+const UNIT = { at: { x: 0, y: 0 }, radius: 24 };
+
+/** A short text beside a node, and whether it is bad news. @typedef {{ text: string, mark: string }} Note */
 
 /**
  * A piece of a circle; angles are turns, clockwise from the top.
@@ -42,32 +45,54 @@ function arc(centre, radius, from, to) {
 
 /**
  * @param {Element} group what belongs to this node; a click on it chooses the node
- * @param {Element} note the text below the node, which is apart from it: the name of the group says the same to a screen reader
- * @param {Place} place
+ * @param {Place} where
  * @param {Figure} figure
+ * @returns {Note} for the ring to place; the name of the group says the same to a screen reader
  */
-export function drawFigure(group, note, place, figure) {
-  const { at, radius, bottom } = place;
+export function drawFigure(group, where, figure) {
+  const place = UNIT;
+  const { at, radius } = place;
+  const scale = where.radius / radius;
   const { name, state, colour, suspicions } = figure;
   const runs = state.process === "runs";
   const role = !runs ? state.process : state.master ? "master" : "replica";
   group.setAttribute("class", `node ${role} s${colour}`);
+  group.setAttribute("transform", `translate(${where.at.x} ${where.at.y}) scale(${scale})`);
   group.replaceChildren();
   add(group, "circle", { class: "target", cx: at.x, cy: at.y, r: radius + 12 });
   const around = add(group, "g", { "aria-hidden": "true" });
   add(group, "circle", { class: "body", cx: at.x, cy: at.y, r: role === "master" ? radius : radius - 2 });
-  const size = Math.min(radius * 0.72, (radius * 3.1) / Math.max(3, name.length));
-  if (size >= 8) add(group, "text", { class: "name", x: at.x, y: at.y + size * 0.36, "font-size": size.toFixed(1) }, name);
+  const size = Math.min(radius * (scale < 0.6 ? 0.9 : 0.68), (radius * 2.9) / Math.max(3, name.length));
+  const hasBar = runs && scale >= 0.6;
+  if (size * scale >= 7) add(group, "text", { class: "name", x: at.x, y: at.y + size * 0.36 - (hasBar ? 3 : 0), "font-size": size.toFixed(1) }, name);
+  else add(group, "title", {}, name);
+  if (hasBar) drawData(group, state);
   if (!runs || !state.ok) drawBadge(group, place, state.process);
   const opinion = drawSuspicions(around, place, suspicions);
-  const says = (runs && drawElection(group, place, figure)) || opinion;
-  const below = at.y + radius + 21;
-  const attributes = { class: `note ${says.mark}`, x: at.x, y: below > bottom ? at.y - radius - 14 : below };
-  for (const [key, value] of Object.entries(attributes)) note.setAttribute(key, String(value));
-  note.textContent = says.text;
+  const says = (runs && drawElection(group, place, figure)) || (opinion.text || !runs ? opinion : dataInWords(state));
   const is = { runs: state.master ? "a master" : "a replica", paused: "paused", down: "dead", off: "without power" }[state.process];
   const alarm = runs && !state.ok ? ", sees the cluster down" : "";
   group.setAttribute("aria-label", `${name}, ${is}${alarm}${says.text ? `, ${says.text}` : ""}`);
+  return says;
+}
+
+/**
+ * A bar inside the node: how much of its shard's data it has.
+ * @param {Element} group
+ * @param {NodeState} state
+ */
+function drawData(group, { master, slots, lag, has }) {
+  // The smallest lag leaves a gap that can be seen.
+  const share = master ? Number(slots > 0) : lag ? Math.min(0.85, has / 100) : 1;
+  add(group, "rect", { class: "data-track", x: -12, y: 8, width: 24, height: 5 });
+  add(group, "rect", { class: "data", x: -12, y: 8, width: 24 * share, height: 5 });
+}
+
+/** @param {NodeState} state @returns {Note} */
+function dataInWords({ master, slots, lag, thinks }) {
+  if (master) return { text: slots ? "" : /[^-.]/.test(thinks) ? "no slots" : "not in the cluster", mark: "soft" };
+  const amount = lag < 10_000 ? `${lag} bytes` : `${Math.round(lag / 1000)} kB`;
+  return { text: lag > 0 ? `${amount} behind` : lag < 0 ? "not synced yet" : "", mark: "warn" };
 }
 
 /**

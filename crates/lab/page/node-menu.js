@@ -2,6 +2,7 @@
 
 import { add, addButton, byId } from "lab/dom.js";
 import { drawFaults } from "lab/node-faults.js";
+import { failover, removeNode } from "lab/operations.js";
 import { isRecorded } from "lab/recorded-page.js";
 
 /** @typedef {import("./types.js").Entry} Entry */
@@ -33,6 +34,8 @@ export function openNodeMenu({ run, states }, place, node, { act, ask, servers }
   menu.replaceChildren();
   add(add(menu, "h2", {}, name), "small", {}, ` ${roleOf(state, run.nodes)}`);
   if (!isRecorded()) drawActs(menu, name, state, run.nodes, andClose(act), servers);
+  const member = run.nodes.find((other, index) => other !== name && states[index].process === "runs" && states[index].slots);
+  if (!isRecorded()) drawOperations(menu, name, state, member, andClose(act));
   drawQuestions(menu, name, states, place, andClose(ask));
   menu.showPopover();
   moveBeside(menu, node.getBoundingClientRect());
@@ -68,6 +71,25 @@ function drawActs(menu, name, state, names, act, servers) {
   if (state.process === "paused") addButton(first, "▶ Let it go on", () => act({ resume: name }), { title: "SIGCONT", class: "strong mend" });
   else drawStarts(menu, first, name, act, servers);
   addButton(first, "Mend the network", () => act({ heal: true }), { title: "ends all cuts, and all slow and lossy links" });
+}
+
+/**
+ * The operator's commands for this node.
+ * @param {HTMLElement} menu
+ * @param {string} name
+ * @param {NodeState} state
+ * @param {string | undefined} member another node that runs
+ * @param {(entry: Entry) => void} act
+ */
+function drawOperations(menu, name, state, member, act) {
+  const row = add(menu, "div", { class: "deeds", role: "group", "aria-label": "Operator" });
+  add(row, "span", { "aria-hidden": "true" }, "Operator");
+  if (state.process === "runs" && !state.master) {
+    addButton(row, "Failover", () => act(failover(name, "")), { title: "CLUSTER FAILOVER: it waits for all of its master's data, then asks for votes" });
+    addButton(row, "FORCE", () => act(failover(name, "FORCE")), { title: "CLUSTER FAILOVER FORCE: it does not wait for its master" });
+    addButton(row, "TAKEOVER", () => act(failover(name, "TAKEOVER")), { title: "CLUSTER FAILOVER TAKEOVER: it does not ask for votes either" });
+  }
+  addButton(row, "Remove", () => member && act(removeNode(name, member)), { disabled: !member, title: "redis-cli --cluster del-node: a master has to give its slots away first" });
 }
 
 /**

@@ -18,7 +18,7 @@ function show(text, isError, forMs) {
 
 /** @param {string} text */
 export function notify(text) {
-  show(text, false, 3500);
+  show(text, false, Math.max(3500, 70 * text.length));
 }
 
 /** @param {unknown} error */

@@ -1,6 +1,7 @@
 // What decides a run: a scenario with a seed, and the changes of the reader.
 
-import { lasting } from "lab/dom.js";
+import { clock, lasting } from "lab/dom.js";
+import { lengthOf, lineInWords, sparesOf } from "lab/operations.js";
 
 /** @typedef {import("./types.js").Entry} Entry */
 /** @typedef {import("./types.js").Plan} Plan */
@@ -32,8 +33,44 @@ export function planOf({ from, scenario, seed }) {
  * Whether the reader has changed the scenario.
  * @param {Plan} plan
  */
-export function isChanged({ acts, timeout, version }) {
-  return acts.length > 0 || timeout !== null || version !== null;
+export function isChanged(plan) {
+  return plan.acts.length > 0 || setUpInWords(plan).length > 0;
+}
+
+/**
+ * The changes of the reader that hold for the whole run.
+ * @param {Plan} plan
+ * @returns {string[]}
+ */
+function setUpInWords({ size, timeout, version, settings, wait }) {
+  const all = [
+    size && `${size.masters} masters with ${size.replicas} replica${size.replicas === 1 ? "" : "s"} each${size.zones ? ` in ${size.zones} zones` : ""}`,
+    timeout !== null && `timeout ${lasting(timeout)}`,
+    version,
+    ...Object.entries(settings ?? {}).map((pair) => pair.join(" ")),
+    wait && "WAIT",
+  ];
+  return all.flatMap((words) => (words ? [words] : []));
+}
+
+/**
+ * The description of a run. That of its scenario may no longer be true after a change.
+ * @param {Plan} plan
+ * @param {string | null} description
+ */
+export function aboutOf(plan, description) {
+  if (!isChanged(plan)) return description;
+  const acts = plan.acts.map((act) => `at ${clock(spanOf(act.at))}: ${wordsOf(act)}`);
+  return `"${plan.scenario.name}" with seed ${plan.seed} and your changes:\n${[...setUpInWords(plan), ...acts].join("\n")}`;
+}
+
+/**
+ * @param {Plan} plan
+ * @returns {import("./types.js").ClusterSize}
+ */
+export function sizeOf({ size, scenario }) {
+  const { masters = 3, replicas = 1, zones = 0 } = scenario.cluster ?? {};
+  return size ?? { masters, replicas, zones: Array.isArray(zones) ? new Set(zones).size : zones };
 }
 
 /**
@@ -45,11 +82,16 @@ export function scenarioOf(plan) {
   if (!isChanged(plan)) return plan.scenario;
   const scenario = structuredClone(plan.scenario);
   scenario.timeline = [...(scenario.timeline ?? []), ...plan.acts];
-  const last = Math.max(0, ...plan.acts.map((act) => spanOf(act.at)));
+  const { masters, replicas, zones } = sizeOf(plan);
+  const last = Math.max(0, ...plan.acts.map((act) => spanOf(act.at) + lengthOf(act, masters * (replicas + 1))));
   scenario.until = `${Math.ceil(Math.max(spanOf(scenario.until ?? "60s"), plan.acts.length ? last + AFTER : 0))}ms`;
   // What the scenario expects was said of another run.
   delete scenario.expect;
   delete scenario.lesson;
+  if (plan.size) scenario.cluster = { ...scenario.cluster, masters, replicas, zones: zones || undefined };
+  if (sparesOf(plan.acts) > (scenario.cluster?.extra ?? 0)) scenario.cluster = { ...scenario.cluster, extra: sparesOf(plan.acts) };
+  if (plan.settings) scenario.cluster = { ...scenario.cluster, settings: { ...scenario.cluster?.settings, ...plan.settings } };
+  if (plan.wait) for (const client of scenario.clients ?? []) client.wait ??= { replicas: 1 };
   if (plan.timeout !== null) {
     scenario.cluster = { ...scenario.cluster, settings: { ...scenario.cluster?.settings, "cluster-node-timeout": String(plan.timeout) } };
   }
@@ -58,7 +100,7 @@ export function scenarioOf(plan) {
 }
 
 /** Keys of an entry that say when and how, not what. */
-const DETAILS = ["at", "for", "id"];
+const DETAILS = ["at", "for", "id", "as"];
 
 /**
  * An act in words.
@@ -85,6 +127,10 @@ function deedInWords(word, value, act) {
       return value[1][0] === "*" ? `cut ${value[0]} off` : `cut ${value[0]} – ${value[1]}`;
     case "cut":
       return `cut ${all(value.from)} → ${all(value.to)}`;
+    case "cli":
+      return lineInWords(value);
+    case "rollout":
+      return "rolling restart";
     case "heal":
       return "mend the network";
     case "network":
@@ -125,10 +171,12 @@ export function whyIdle(act) {
  * A branch in a few words: what was done last in it.
  * @param {Plan} plan
  */
-export function titleOf({ acts, scenario, timeout, version }) {
+export function titleOf(plan) {
+  const { acts, scenario } = plan;
   const last = acts.at(-1);
   const done = last ? `${wordsOf(last)}${acts.length > 1 ? ` (+${acts.length - 1})` : ""}` : String(scenario.name);
-  return `${done}${timeout === null ? "" : `, timeout ${lasting(timeout)}`}${version === null ? "" : `, ${version}`}`;
+  // A setting tells a branch from its origin, so it comes before a long name.
+  return (plan.settings || plan.wait ? [...setUpInWords(plan), done] : [done, ...setUpInWords(plan)]).join(", ");
 }
 
 /**

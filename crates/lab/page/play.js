@@ -5,6 +5,9 @@
 /** Lines that were told together within this time are shown when the last of them is true. */
 export const TOGETHER = 300;
 
+/** An event stays in the sentence for at least this long, in real seconds, so that it can be read. */
+const READING = 2;
+
 /** The reader looks at the last event for this long, in ms, before play ends. */
 const LAST_LOOK = 2500;
 
@@ -92,7 +95,7 @@ export class Player {
     // Events of the same moment come one after the other all the same.
     this.dwell += seconds;
     this.ms = Math.min(timeOf(next), this.ms + seconds * this.speed());
-    if (this.ms >= timeOf(next) - 1e-6 && this.dwell >= 0.8) {
+    if (this.ms >= timeOf(next) - 1e-6 && this.dwell >= (this.line < 0 ? 0 : READING)) {
       this.line += 1;
       this.ms = timeOf(next);
       this.dwell = 0;
@@ -102,9 +105,9 @@ export class Player {
 }
 
 /**
- * How many virtual ms pass in a second between two events: a thousand times the gap takes only 1.8 s longer.
+ * How many virtual ms pass in a second between two events: a thousand times the gap takes only 1.2 s longer.
  * @param {number} gap in virtual ms
  */
 function speedThrough(gap) {
-  return gap / (0.9 + 0.6 * Math.log10(1 + gap / 20));
+  return gap / (READING + 0.4 * Math.log10(1 + gap / 20));
 }

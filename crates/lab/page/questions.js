@@ -3,6 +3,7 @@
 import { byId } from "lab/dom.js";
 import { ask } from "lab/engine.js";
 import { report } from "lab/notice.js";
+import { remediesFor } from "lab/remedies.js";
 import { inputOf } from "lab/runs.js";
 import { drawWhy, subjects } from "lab/story.js";
 
@@ -29,6 +30,17 @@ export class Questions {
     } catch (error) {
       report(error);
     }
+  }
+
+  /**
+   * Why a pile of writes is lost, with the settings to try.
+   * @param {Stage} stage
+   * @param {import("./losses.js").Pile} pile
+   * @param {Parameters<typeof remediesFor>[2]} tryOut
+   */
+  async askLosses(stage, pile, tryOut) {
+    await this.ask(stage, { losses: true });
+    byId("why-panel").querySelector("h2")?.after(remediesFor(stage, pile.groups, tryOut));
   }
 
   /** Why the event of the sentence happened. */

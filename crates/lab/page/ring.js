@@ -1,108 +1,96 @@
 // The ring: the places of the nodes, the links from replicas to their masters, and whether the cluster is up.
 
+import { listenForCuts } from "lab/cutting.js";
 import { add } from "lab/dom.js";
+import { layOut } from "lab/layout.js";
 import { drawMessages } from "lab/messages.js";
 import { drawFigure } from "lab/node-figure.js";
+import { Overlay } from "lab/overlay.js";
 import { shardColour } from "lab/shards.js";
 
 /** @typedef {import("./types.js").NodeState} NodeState */
 /** @typedef {import("./types.js").Packet} Packet */
-/** @typedef {{ x: number, y: number }} Point */
+/** @typedef {import("./layout.js").Point} Point */
 
-/** The size of the picture on a phone, in a narrow place, and in one that is twice as wide as high. */
-const PHONE = { width: 400, height: 390 }, NARROW = { width: 560, height: 470 }, WIDE = { width: 760, height: 380 };
-/** A place that is narrower than this is one on a phone, in px. */
-const PHONE_WIDTH = 420;
-/** The space outside the nodes, for their notes. */
-const MARGIN = { x: 34, y: 30 };
+/**
+ * @typedef {import("./overlay.js").Choices & {
+ *   node: (place: number, element: Element) => void,
+ *   split: (side: string[], isOneWay: boolean) => void,
+ * }} Choices
+ */
+
+/** In a larger place than this the picture is enlarged, in px. */
+const NATURAL = { width: 820, height: 440 };
+/** In a lower place than this the picture is reduced, in px. */
+const LOWEST = 290;
 /** While all nodes have waited for less than this part of the node timeout, no suspicion is drawn. */
 const CALM = 0.04;
 
 export class Ring {
   /**
    * @param {HTMLElement} parent
-   * @param {string[]} names
+   * @param {import("./types.js").Run} run
    * @param {number[]} shards
-   * @param {(place: number, element: Element) => void} choose
+   * @param {Choices} choices
    */
-  constructor(parent, names, shards, choose) {
-    this.names = names;
+  constructor(parent, run, shards, choices) {
+    const names = (this.names = run.nodes);
     this.shards = shards;
-    this.choose = choose;
-    this.radius = 0;
-    /** The places of the nodes, clockwise. */
-    this.order = orderOf(shards);
-    this.size = NARROW;
-    /** @type {Point[]} */
-    this.points = [];
+    this.zones = run.zones;
+    this.choices = choices;
+    this.layout = layOut(NATURAL, shards, run.zones);
     this.linksDrawn = "";
-    this.middleDrawn = "";
+    this.statusDrawn = "";
     /** What was drawn last. @type {Parameters<Ring["draw"]> | null} */
     this.last = null;
     /** The messages that were drawn last. @type {Parameters<Ring["drawPackets"]> | null} */
     this.lastPackets = null;
     parent.replaceChildren();
     this.svg = add(parent, "svg", { class: "ring", role: "group", "aria-label": "The nodes" });
+    const below = add(this.svg, "g", { "aria-hidden": "true" });
     this.links = add(this.svg, "g", { class: "links" });
     this.packets = add(this.svg, "g", { class: "packets", "aria-hidden": "true" });
-    this.middle = add(this.svg, "g", { class: "middle" });
+    this.status = add(this.svg, "g", { class: "status" });
     this.nodes = names.map((name, place) => {
       const node = add(this.svg, "g", { class: "node", tabindex: place === 0 ? 0 : -1, role: "button", "aria-haspopup": "dialog", "data-node": name });
-      node.addEventListener("click", () => this.choose(place, node));
+      node.addEventListener("click", () => this.choices.node(place, node));
       node.addEventListener("keydown", (event) => this.key(event, place));
       return node;
     });
-    const notes = add(this.svg, "g", { "aria-hidden": "true" });
-    this.notes = names.map(() => add(notes, "text"));
+    this.overlay = new Overlay(below, add(this.svg, "g"), run);
+    /** @type {import("./node-figure.js").Note[]} */
+    this.notes = [];
     /** What each node was drawn from: only what is new is drawn. @type {string[]} */
     this.drawn = [];
-    this.fitInto(this.size);
-    new ResizeObserver(([{ contentRect }]) => this.fitInto(contentRect)).observe(parent);
+    listenForCuts(/** @type {SVGSVGElement} */ (/** @type {Element} */ (this.svg)), () => this.hosts(), (side, isOneWay) => this.choices.split(side, isOneWay));
+    this.fitInto(parent.clientWidth ? parent.getBoundingClientRect() : NATURAL);
+    const observer = new ResizeObserver(([{ contentRect }]) => {
+      if (!this.svg.isConnected) observer.disconnect();
+      else if (contentRect.width && contentRect.height) this.fitInto(contentRect);
+    });
+    observer.observe(parent);
   }
 
-  get centre() {
-    return { x: this.size.width / 2, y: this.size.height / 2 - 2 };
+  /** The nodes and clients with their positions. @returns {[string, Point][]} */
+  hosts() {
+    const nodes = this.names.map((name, place) => /** @type {[string, Point]} */ ([name, this.layout.points[place]]));
+    const clients = this.overlay.actors.filter(({ kind }) => kind === "client");
+    return [...nodes, ...clients.map(({ name, box }) => /** @type {[string, Point]} */ ([name, box]))];
   }
 
   /**
-   * Gives the picture the shape of its place, so that it fills a wide one too.
+   * Gives the picture the shape of its place.
    * @param {{ width: number, height: number }} place
    */
   fitInto({ width, height }) {
-    const size = sizeFor(width, height);
-    if (this.points.length && Math.abs(size.width - this.size.width) < 2) return;
-    this.size = size;
+    const scale = Math.min(Math.max(0.5, height / LOWEST), Math.max(1, Math.min(width / NATURAL.width, height / NATURAL.height)));
+    const size = { width: Math.round(width / scale), height: Math.round(Math.max(LOWEST, height / scale)) };
     this.svg.setAttribute("viewBox", `0 0 ${size.width} ${size.height}`);
-    this.radius = Math.max(5, Math.min(27, (size.width + size.height) / 2 / this.names.length));
-    this.points = this.pointsOf(this.order);
-    this.linksDrawn = this.middleDrawn = "";
+    this.layout = layOut(size, this.shards, this.zones);
+    this.linksDrawn = this.statusDrawn = "";
     this.drawn = [];
     if (this.last) this.draw(...this.last);
     if (this.lastPackets) this.drawPackets(...this.lastPackets);
-  }
-
-  /**
-   * @param {number[]} order
-   * @returns {Point[]} by place
-   */
-  pointsOf(order) {
-    const { size, centre } = this;
-    const shards = new Set(this.shards).size;
-    // A gap between shards that have replicas.
-    const gap = shards > 1 && shards < order.length ? 0.5 : 0;
-    const turns = order.length + gap * shards;
-    const [wide, high] = [size.width / 2 - this.radius - MARGIN.x, size.height / 2 - this.radius - MARGIN.y];
-    /** @type {Point[]} */
-    const points = [];
-    // The first shard is at the top.
-    let turn = -(order.filter((place) => this.shards[place] === this.shards[order[0]]).length - 1) / 2;
-    order.forEach((place, index) => {
-      if (index && this.shards[place] !== this.shards[order[index - 1]]) turn += gap;
-      const angle = (turn / turns - 0.25) * 2 * Math.PI;
-      points[place] = { x: centre.x + wide * Math.cos(angle), y: centre.y + high * Math.sin(angle) };
-      turn += 1;
-    });
-    return points;
   }
 
   /**
@@ -112,9 +100,10 @@ export class Ring {
    */
   key(event, place) {
     if (event.ctrlKey || event.altKey || event.metaKey) return;
+    const { order } = this.layout;
     const step = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 }[event.key];
-    if (event.key === "Enter" || event.key === " ") this.choose(place, this.nodes[place]);
-    else if (step) this.focus(this.order[(this.order.indexOf(place) + step + this.order.length) % this.order.length]);
+    if (event.key === "Enter" || event.key === " ") this.choices.node(place, this.nodes[place]);
+    else if (step) this.focus(order[(order.indexOf(place) + step + order.length) % order.length]);
     else return;
     event.preventDefault();
     event.stopPropagation();
@@ -129,24 +118,28 @@ export class Ring {
   /**
    * Draws the nodes as they are at a time.
    * @param {NodeState[]} states
-   * @param {number} ms
+   * @param {import("./overlay.js").Scene} scene
    * @param {number} timeout the node timeout
    */
-  draw(states, ms, timeout) {
-    this.last = [states, ms, timeout];
+  draw(states, scene, timeout) {
+    this.last = [states, scene, timeout];
+    const { ms } = scene;
+    const { points, radius } = this.layout;
     this.drawLinks(states);
     this.nodes.forEach((node, place) => {
       const state = states[place];
       const suspicions = this.suspicionsOf(states, place, ms, timeout);
       const stands = state.process === "runs" ? state.stands : null;
       const left = stands && !stands.asked ? Math.max(0, stands.due - ms) : null;
-      const key = JSON.stringify([suspicions, state.process, state.master, state.ok, stands, left === null ? null : Math.round(left / 10)]);
+      const key = JSON.stringify([suspicions, state.process, state.master, state.ok, state.slots > 0, state.lag, state.has, state.slots || state.thinks, stands, left === null ? null : Math.round(left / 10)]);
       if (this.drawn[place] === key) return;
       this.drawn[place] = key;
       const figure = { name: this.names[place], state, colour: shardColour(this.shards, place), suspicions, left };
-      drawFigure(node, this.notes[place], { at: this.points[place], radius: this.radius, bottom: this.size.height - 4 }, figure);
+      this.notes[place] = drawFigure(node, { at: points[place], radius }, figure);
     });
-    this.drawMiddle(states);
+    const choices = { pile: this.choices.pile, zone: this.choices.zone };
+    this.overlay.draw(this.layout, scene, { notes: this.notes, isOff: states.map((state) => state.process === "off") }, choices);
+    this.drawStatus(states);
   }
 
   /** @param {NodeState[]} states */
@@ -156,10 +149,10 @@ export class Ring {
     if (key === this.linksDrawn) return;
     this.linksDrawn = key;
     this.links.replaceChildren();
-    const { centre } = this;
+    const { centre, points } = this.layout;
     links.forEach((master, place) => {
       if (master === null || master === undefined) return;
-      const [from, to] = [this.points[place], this.points[master]];
+      const [from, to] = [points[place], points[master]];
       const half = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
       const bend = `${half.x + (centre.x - half.x) * 0.22} ${half.y + (centre.y - half.y) * 0.22}`;
       add(this.links, "path", { class: `link s${shardColour(this.shards, place)}`, d: `M${from.x} ${from.y}Q${bend} ${to.x} ${to.y}` });
@@ -188,18 +181,18 @@ export class Ring {
   }
 
   /** @param {NodeState[]} states */
-  drawMiddle(states) {
+  drawStatus(states) {
     const running = states.filter((state) => state.process === "runs");
     const up = running.filter((state) => state.ok).length;
     const key = `${up}/${running.length}`;
-    if (key === this.middleDrawn) return;
-    this.middleDrawn = key;
-    this.middle.replaceChildren();
-    const { x, y } = this.centre;
+    if (key === this.statusDrawn) return;
+    this.statusDrawn = key;
+    this.status.replaceChildren();
+    const [x, y] = [10, 20];
     const isUp = up === running.length && up > 0;
     const says = isUp ? "✓ cluster up" : up === 0 ? "✗ cluster down" : "✗ nodes disagree";
-    add(this.middle, "text", { class: `state ${isUp ? "good" : "bad"}`, x, y }, says);
-    add(this.middle, "text", { class: "count", x, y: y + 19 }, `${up} of ${running.length} nodes see it up`);
+    add(this.status, "text", { class: `state ${isUp ? "good" : "bad"}`, x, y }, says);
+    add(this.status, "text", { class: "count", x, y: y + 17 }, `${up} of ${running.length} nodes see it up`);
   }
 
   /**
@@ -209,33 +202,6 @@ export class Ring {
    */
   drawPackets(packets, ms, shown) {
     this.lastPackets = [packets, ms, shown];
-    drawMessages(this.packets, packets, this.points, ms, shown);
+    drawMessages(this.packets, packets, this.layout.points, ms, shown);
   }
-}
-
-/**
- * The size of the picture for a place of this size.
- * @param {number} width
- * @param {number} height
- */
-function sizeFor(width, height) {
-  if (width < PHONE_WIDTH) return PHONE;
-  const [narrow, wide] = [NARROW, WIDE].map((size) => size.width / size.height);
-  const shape = Math.max(narrow, Math.min(wide, width / height));
-  const high = NARROW.height + ((shape - narrow) / (wide - narrow)) * (WIDE.height - NARROW.height);
-  return { width: Math.round(high * shape), height: Math.round(high) };
-}
-
-/**
- * The places of the nodes in their order on the ring: the replicas of a shard are on both sides of its first master.
- * @param {number[]} shards
- * @returns {number[]}
- */
-function orderOf(shards) {
-  const masters = [...new Set(shards)].sort((a, b) => a - b);
-  return masters.flatMap((shard) => {
-    const replicas = shards.flatMap((it, place) => (it === shard && place !== shard ? [place] : []));
-    const half = replicas.length >> 1;
-    return [...replicas.slice(0, half), shard, ...replicas.slice(half)];
-  });
 }

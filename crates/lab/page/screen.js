@@ -1,10 +1,11 @@
 // The runs on the screen, all at the same moment: that of the current branch, and the one beside it if two are compared.
 
 import { Contrast, SIDES } from "lab/contrast.js";
-import { byId, clock } from "lab/dom.js";
+import { byId, clock, counted } from "lab/dom.js";
 import { drawElection, electionAt } from "lab/election.js";
 import { messageName } from "lab/messages.js";
 import { notify } from "lab/notice.js";
+import { aboutOf } from "lab/plan.js";
 import { Player, timeOf } from "lab/play.js";
 import { runOf } from "lab/runs.js";
 import { drawSentence } from "lab/sentence.js";
@@ -112,8 +113,9 @@ export class Screen {
 
   drawTitles() {
     const [one, other] = this.stages;
+    const hasLosses = this.stages.some(({ run }) => run.lost);
     const title = (/** @type {Stage} */ { plan, run }, /** @type {string} */ side) =>
-      `${side}: ${this.branches.titleOf(plan)}${run.lost ? ` · ${run.lost} acknowledged writes are lost at the end` : ""}`;
+      `${side}: ${hasLosses ? `${counted(run.lost, "acknowledged write")} lost · ` : ""}${this.branches.titleOf(plan)}`;
     byId("ring-title").textContent = other ? title(one, SIDES[0]) : "The cluster";
     byId("other-title").textContent = other ? title(other, SIDES[1]) : "";
   }
@@ -123,14 +125,15 @@ export class Screen {
    * @param {Run} run
    */
   drawRun(run) {
-    drawStory(byId("story"), this.time.player.lines, run.about, (index) => this.time.seekLine(index));
+    const about = aboutOf(this.stage.plan, run.about);
+    drawStory(byId("story"), this.time.player.lines, about, (index) => this.time.seekLine(index));
     const time = /** @type {HTMLInputElement} */ (byId("time"));
     time.max = String(this.time.player.end);
     this.electionDrawn = "";
     byId("meaning").textContent = "";
     this.views.begin(run);
-    byId("about").hidden = !run.about;
-    byId("about-text").textContent = run.about;
+    byId("about").hidden = !about;
+    byId("about-text").textContent = about;
     document.title = `${run.name} – rcsim lab`;
     drawVerdict(run);
   }
@@ -142,7 +145,7 @@ export class Screen {
     const lesson = this.branches.lesson;
     if (lesson && time.ms >= lesson.stop) lesson.arrive();
     // A message can be seen for at least half a second of the reader's time.
-    stages.forEach((it) => it.draw(time.ms, Math.max(0.5, time.speed * 0.5)));
+    stages.forEach((it) => it.draw(time.ms, Math.max(0.5, time.speed * 0.5), time.isPlaying));
     byId("clock").textContent = clock(time.ms);
     /** @type {HTMLInputElement} */ (byId("time")).value = String(Math.round(time.ms));
     byId("speed").textContent = time.isPlaying ? speedInWords(time.speed / 1000) : "";
@@ -160,7 +163,7 @@ export class Screen {
   async stepMessage(way) {
     const { stage, time } = this;
     time.pause();
-    const packet = await stage.packets.arrival(time.ms, way);
+    const packet = await stage.traffic.arrival(time.ms, way);
     if (stage !== this.stage) return;
     if (!packet) return notify("There is no message any more.");
     const [, arrives, from, to, kind] = packet;

@@ -13,8 +13,9 @@ import { inputOf } from "lab/runs.js";
 /**
  * @param {Branches} branches
  * @param {Address} address
+ * @param {string | null | undefined} hosted the address of a copy of the lab that others can open
  */
-export function offerToShare(branches, address) {
+export function offerToShare(branches, address, hosted) {
   const onClick = (/** @type {string} */ id, /** @type {() => void} */ action) => {
     byId(id).addEventListener("click", () => {
       byId("share-menu").hidePopover();
@@ -23,7 +24,7 @@ export function offerToShare(branches, address) {
   };
   const svg = () => /** @type {SVGSVGElement} */ (byId("ring").querySelector("svg"));
   onClick("copy-link", async () => {
-    const url = new URL(location.href);
+    const url = new URL(hosted ?? location.href);
     url.hash = await address.fragment();
     await copy(url.href, "The link is copied.");
   });

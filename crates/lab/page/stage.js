@@ -2,11 +2,16 @@
 
 import { byId } from "lab/dom.js";
 import { Lanes } from "lab/lanes.js";
+import { pilesAt } from "lab/losses.js";
 import { Matrix } from "lab/matrix.js";
-import { Packets } from "lab/packets.js";
+import { split } from "lab/operations.js";
+import { MOST_CLIENTS, RequestChoice, drawRequestLines } from "lab/request-choice.js";
 import { Ring } from "lab/ring.js";
 import { inputOf } from "lab/runs.js";
+import { sidesAt } from "lab/sides.js";
+import { drawSlotBar } from "lab/slot-bar.js";
 import { StateHistory } from "lab/states.js";
+import { Traffic } from "lab/traffic.js";
 
 /** @typedef {import("./types.js").Plan} Plan */
 /** @typedef {import("./types.js").Run} Run */
@@ -17,6 +22,8 @@ import { StateHistory } from "lab/states.js";
  * @property {(stage: Stage, place: number, element: Element) => void} node
  * @property {(stage: Stage, viewer: number, subject: number) => void} belief
  * @property {(stage: Stage, place: number) => void} role
+ * @property {(stage: Stage, pile: import("./losses.js").Pile) => void} pile
+ * @property {(stage: Stage, entry: import("./types.js").Entry) => void} act
  * @property {(ms: number) => void} moment
  */
 
@@ -36,13 +43,30 @@ export class Stage {
     this.history = new StateHistory(run);
     this.ms = 0;
     this.shown = 0;
-    this.packets = new Packets(inputOf(plan), run, () => this.drawPackets());
+    this.plays = false;
+    this.side = side;
+    this.traffic = new Traffic(inputOf(plan), run, () => this.isReplaced || this.drawRing());
+    this.requests = new RequestChoice();
+    /** The key that the reader looked for. It is shown until time moves. @type {import("./types.js").KeySearch | null} */
+    this.search = null;
+    /** The last second that was loaded. It stays on the stage while the next one loads. @type {import("./types.js").Period | undefined} */
+    this.period = undefined;
+    /** Whether a later stage draws on this one's ring now. */
+    this.isReplaced = false;
+    if (last) last.isReplaced = true;
     const same = last && hasNodes(last, run) ? last : undefined;
-    const openNode = (/** @type {number} */ place, /** @type {Element} */ element) => choices.node(this, place, element);
-    const isSameRing = same && String(same.history.shards) === String(this.history.shards);
+    /** @type {import("./ring.js").Choices} */
+    const onRing = {
+      node: (place, element) => choices.node(this, place, element),
+      pile: (pile) => choices.pile(this, pile),
+      split: (hosts, isOneWay) => choices.act(this, split(hosts, isOneWay ? "out" : "both")),
+      zone: (zone, isOff) => choices.act(this, { [isOff ? "restart" : "power-off"]: `zone:${zone}` }),
+    };
+    const isSameRing = same && String([same.history.shards, same.run.zones]) === String([this.history.shards, run.zones]);
     /** @type {Ring} */
-    this.ring = (isSameRing && same.ring) || new Ring(byId(`${side}ring`), run.nodes, this.history.shards, openNode);
-    this.ring.choose = openNode;
+    this.ring = (isSameRing && same.ring) || new Ring(byId(`${side}ring`), run, this.history.shards, onRing);
+    this.ring.choices = onRing;
+    this.ring.overlay.drawn = "";
     const explain = (/** @type {string} */ text) => (byId("meaning").textContent = text);
     const askBelief = (/** @type {number} */ viewer, /** @type {number} */ subject) => choices.belief(this, viewer, subject);
     /** @type {Matrix | null} */
@@ -62,19 +86,35 @@ export class Stage {
   /**
    * @param {number} ms
    * @param {number} shown the shortest time for which a message can be seen, in virtual ms
+   * @param {boolean} plays
    */
-  draw(ms, shown) {
+  draw(ms, shown, plays) {
     this.ms = Math.min(ms, this.run.end);
     this.shown = shown;
-    const { states } = this;
-    this.ring.draw(states, this.ms, this.run.timeout);
-    this.drawPackets();
-    this.matrix?.draw(states, this.ms);
+    this.plays = plays;
+    this.drawRing();
+    this.matrix?.draw(this.states, this.ms);
     this.lanes.draw(this.ms);
   }
 
-  drawPackets() {
-    this.ring.drawPackets(this.packets.around(this.ms, this.shown), this.ms, this.shown);
+  drawRing() {
+    const { run, ms, traffic } = this;
+    this.ring.drawPackets(traffic.around(ms, this.shown), ms, this.shown);
+    const period = (this.period = traffic.periodAt(ms) ?? (this.plays ? this.period : undefined));
+    const search = this.search?.ms === ms ? this.search : null;
+    const clients = run.clients.slice(0, MOST_CLIENTS).map((client) => client.name);
+    const earlier = traffic.periodAt(ms - 1000)?.requests.filter((it) => it.to !== null) ?? [];
+    const chosen = this.requests.choose([...earlier, ...(period?.requests ?? [])], clients, ms, this.plays);
+    const requests = search?.request ? [search.request] : chosen;
+    const slots = period?.slots.findLast(([t]) => t <= ms + 1e-6)?.[1];
+    const { slot = null, holders = [] } = search ?? slots ?? {};
+    const terminals = requests.filter((it) => it.sender === "terminal").map(({ who }) => ({ name: who, kind: "redis-cli" }));
+    const hosts = [...clients.map((name) => ({ name, kind: "client" })), ...terminals];
+    const scene = { ms, sides: sidesAt(run, this.history, ms), hosts, requests, piles: pilesAt(run, ms), keys: { slot, holders } };
+    this.ring.draw(this.states, scene, run.timeout);
+    if (this.side) return;
+    drawRequestLines(byId("requests"), run, requests, ms);
+    drawSlotBar(byId("slot-bar"), this, slots?.open ?? [], slot);
   }
 }
 

@@ -15,6 +15,13 @@ export interface Run {
   /** The node timeout. */
   timeout: number;
   nodes: string[];
+  /** By place; extra nodes have none. */
+  zones: (string | null)[];
+  /** From when on which hosts are on which side, and the pairs of sides whose path is cut. */
+  partitions: { t: number; sides: string[][]; cuts: [number, number][] }[];
+  /** The successes and errors of each client by interval, and the periods in which it was blocked. */
+  clients: { name: string; interval: number; ok: number[]; errors: number[]; blocked: [number, number][] }[];
+  lossGroups: LossGroup[];
   lines: Line[];
   faults: Fault[];
   /** The entries of the timeline that had no effect, by their number. */
@@ -33,6 +40,65 @@ export interface Run {
 
 /** When, which node, and what is new of it; of an object, the keys that changed, with `null` for those that are gone. */
 export type Frame = [number, number, Record<string, Json>];
+
+/** Lost writes with the same fate (crates/lab/src/lost_writes.rs). */
+export interface LossGroup {
+  /** The node that acknowledged them. */
+  by: number | null;
+  /** The node that serves their slots without them. */
+  owner: number;
+  count: number;
+  /** Whether they never reached the owner. */
+  isUnreplicated: boolean;
+  gone: number | null;
+  /** By number of the client: times, each with the writes that were acknowledged up to then. */
+  clients: [number, [number, number][]][];
+  causes: [number, string][];
+  example: string;
+  remedies: string[];
+}
+
+/** The traffic of one second (crates/lab/src/traffic.rs). */
+export interface Period {
+  packets: Packet[];
+  requests: ClientRequest[];
+  slots: [number, { open: number[]; slot: number | null; holders: Holder[] }][];
+}
+
+export interface ClientRequest {
+  who: string;
+  sender: "client" | "terminal" | "node";
+  words: string[];
+  from: number;
+  /** `null` while it waits. */
+  to: number | null;
+  hops: { node: number; reply: string | null; isError: boolean }[];
+  /** Larger for redirections and errors. */
+  interest: number;
+}
+
+/** The part of one node in a slot: whether it owns it, migrates it `to` or imports it `from` another, and its keys. */
+export interface Holder {
+  node: number;
+  owns: boolean;
+  to: number | null;
+  from: number | null;
+  count: number;
+  keys: string[];
+}
+
+export interface KeySearch {
+  ms: number;
+  slot: number;
+  holders: Holder[];
+  request: ClientRequest | null;
+}
+
+export interface ClusterSize {
+  masters: number;
+  replicas: number;
+  zones: number;
+}
 
 /** A broken promise. */
 export interface Finding {
@@ -90,6 +156,7 @@ export interface Fault {
 
 export interface Candidate {
   place: number;
+  scheduled: number;
   due: number;
   rank: number;
   offset: number;
@@ -114,6 +181,11 @@ export interface Election {
 export interface NodeState {
   process: "runs" | "paused" | "down" | "off";
   ok: boolean;
+  port: number;
+  /** The bytes that a replica is behind its master; -1 if its data are from another replication stream. */
+  lag: number;
+  /** The percentage of its master's stream that it has. */
+  has: number;
   epoch: number;
   newest: number;
   voted: number;
@@ -181,6 +253,8 @@ export interface Start {
   glossary: [string[], string][];
   /** The versions that a node can be: their names in scenarios, and what they stand for. */
   servers: [string, string][];
+  /** The address at which shared links point. */
+  shareUrl?: string | null;
   /** The page holds one run: the commands that repeat it, and that open it in the lab. */
   recorded?: { again: string; live: string | null; binaries: string[] };
 }
@@ -200,4 +274,9 @@ export interface Plan {
   timeout: number | null;
   /** The version of the servers that the reader chose. */
   version: string | null;
+  size?: ClusterSize;
+  /** Settings of all nodes that the reader chose. */
+  settings?: Record<string, string>;
+  /** Whether all clients follow their writes with WAIT. */
+  wait?: boolean;
 }

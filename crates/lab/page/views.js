@@ -2,16 +2,13 @@
 
 import { add, addButton, byId, clock } from "lab/dom.js";
 import { explanationsFor } from "lab/glossary.js";
-import { shardColour } from "lab/shards.js";
+import { drawOwners, slotTables } from "lab/slot-bar.js";
+import { subjects } from "lab/story.js";
 
 /** @typedef {import("./types.js").Run} Run */
 /** @typedef {import("./types.js").NodeState} NodeState */
 /** @typedef {{ run: Run, states: NodeState[], ms: number, shards: number[], seek: (ms: number) => void, ask: Ask }} Moment */
 /** @typedef {(question: import("./types.js").Question) => void} Ask */
-
-const SLOTS = 16384;
-/** A part with fewer slots has no room for a name. */
-const NAMED = 900;
 
 /** @type {{ id: string, title: string, has: (run: Run) => boolean, draw: (parent: HTMLElement, moment: Moment) => void }[]} */
 const VIEWS = [
@@ -33,6 +30,8 @@ export class Views {
     this.seek = seek;
     this.changed = changed;
     this.chosen = VIEWS[0];
+    /** Whether the reader has chosen a view. Until then the beliefs are shown only while they differ. */
+    this.isPinned = false;
     /** @type {Run | null} */
     this.run = null;
     /** The states from which the view was drawn. @type {unknown[]} */
@@ -46,12 +45,19 @@ export class Views {
     byId("views").replaceChildren();
     for (const view of VIEWS.filter((view) => view.has(run))) {
       const choose = () => {
+        this.isPinned = true;
         this.choose(view);
         this.changed();
       };
       addButton(byId("views"), view.id, choose, { "aria-pressed": "false" });
     }
     this.choose(this.chosen);
+  }
+
+  /** Shows the output of the reader's commands. */
+  showTerminal() {
+    const view = VIEWS.find((it) => it.draw === drawTerminal);
+    if (view && this.run && view.has(this.run)) this.choose(view);
   }
 
   /** @param {typeof VIEWS[0]} view */
@@ -72,6 +78,8 @@ export class Views {
    */
   draw(states, ms, shards) {
     const { run, seek, ask, chosen } = this;
+    const hasDoubts = states.some((state) => state.process !== "runs" || /[PFm]/.test(state.thinks) || Object.keys(state.waits ?? {}).length);
+    byId("beliefs-panel").classList.toggle("calm-beliefs", chosen === VIEWS[0] && !this.isPinned && !hasDoubts);
     if (!run || chosen === VIEWS[0]) return;
     const from = [...states, run.programs.findLast((program) => program.t <= ms)];
     if (from.length === this.drawn.length && from.every((it, index) => it === this.drawn[index])) return;
@@ -89,26 +97,10 @@ export class Views {
  * @param {Moment} moment
  */
 function drawSlots(parent, { run, states, shards }) {
-  /** @type {Map<string, string[]>} */
-  const views = new Map();
-  states.forEach((state, place) => {
-    if (state.process !== "runs") return;
-    const key = JSON.stringify(state.owners);
-    views.set(key, [...(views.get(key) ?? []), run.nodes[place]]);
-  });
-  for (const [key, who] of views) {
+  for (const [owners, who] of slotTables(states, run.nodes)) {
     const view = add(parent, "div", { class: "owners" });
-    add(view, "span", {}, `${who.join(" ")} ${who.length > 1 ? "say" : "says"}`);
-    const bar = add(view, "div");
-    const ranges = Object.entries(/** @type {Record<string, number>} */ (JSON.parse(key)));
-    ranges.forEach(([first, owner], index) => {
-      const end = Number(ranges[index + 1]?.[0] ?? SLOTS);
-      const slots = end - Number(first);
-      const name = owner < 0 ? "no owner" : run.nodes[owner];
-      const colour = owner < 0 ? "" : `s${shardColour(shards, owner)}`;
-      const part = add(bar, "i", { class: colour, title: `${first}-${end - 1} ${name}` }, slots < NAMED ? "" : name);
-      part.style.flex = String(slots);
-    });
+    add(view, "span", {}, `${subjects(who)} ${who.length > 1 ? "say" : "says"}`);
+    drawOwners(view, owners, run.nodes, shards);
   }
 }
 

@@ -189,6 +189,7 @@ impl Election {
         let candidate = |(place, it): (&Place, &CandidateHistory)| {
             json!({
                 "place": place.0,
+                "scheduled": millis(it.candidacy.scheduled_ns()),
                 "due": millis(it.candidacy.due_ns),
                 "rank": it.candidacy.rank,
                 "offset": it.candidacy.offset.0,

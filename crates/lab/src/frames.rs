@@ -8,6 +8,8 @@ use rcsim_observe::{NodeView, PeerView, Place, Process, Record, WorldView};
 use rcsim_protocol::{NodeFlags, NodeIx, SLOT_COUNT, SlotSet};
 use serde_json::{Map, Value, json};
 
+use crate::lag::Lags;
+
 /// A PING that waits for a shorter time than this is no suspicion yet.
 const SHORTEST_WAIT_NS: i64 = 100_000_000;
 
@@ -21,6 +23,7 @@ pub(crate) struct StateFrames {
     claims: Vec<Vec<(Place, SlotSet)>>,
     /// The node timeout of the first node, in ms.
     timeout_ms: u64,
+    lags: Lags,
 }
 
 impl StateFrames {
@@ -37,15 +40,23 @@ impl StateFrames {
         let now_ns = if is_first { 0 } else { world.now_ns() };
         for place in (0..world.place_count()).map(Place) {
             match record {
-                None if !is_first => self.note(place, waits(place, world), now_ns),
+                None if !is_first => {
+                    let mut state = waits(place, world);
+                    state.extend(self.lags.of(place, world));
+                    self.note(place, state, now_ns);
+                }
                 // Only the node that a record speaks of can have changed its mind.
                 Some(record) if !is_first && record.place.is_some_and(|it| it != place) => {}
                 _ => {
                     let mut state = state(place, world);
                     state.extend(self.owners(place, world).map(|owners| ("owners".to_owned(), owners)));
+                    state.extend(self.lags.of(place, world));
                     self.note(place, state, now_ns);
                 }
             }
+        }
+        if record.is_none() {
+            self.lags.sample(world);
         }
     }
 
@@ -165,6 +176,7 @@ fn state(place: Place, world: &dyn WorldView) -> Map<String, Value> {
     let claimant = me.as_ref().and_then(|me| node.peer(me.master?));
     state.extend(object(json!({
         "ok": node.state_ok(),
+        "port": node.settings().port,
         "epoch": claimant.map_or(node.config_epoch(), |master| master.config_epoch).0,
         "newest": node.current_epoch().0,
         "voted": node.last_vote_epoch().0,

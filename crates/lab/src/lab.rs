@@ -4,23 +4,21 @@
 //! a replay, which stands at the last moment whose messages were asked for: the next moment is usually a later one. None
 //! of this changes an answer: the same request always has the same answer.
 
-use rcsim_observe::Packet;
 use rcsim_protocol::version::Version;
 use rcsim_runner::RunReplay;
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{CommandLine, Scenario};
 use serde_json::{Value, json};
 
-use crate::frames::millis;
+use crate::diagnosis::diagnosis;
 use crate::request::{Request, RunInput, scenario};
 use crate::run_json::FinishedRun;
+use crate::traffic::{TrafficReplay, way_of_key};
 use crate::{lesson, questions};
 
 /// Messages are given for at most this long a time, in ns.
 const LONGEST_NS: u64 = 10_000_000_000;
 /// The number of runs that are kept, because the page can show two side by side.
 const KEPT: usize = 2;
-/// More messages than this are not given at once.
-const MOST_PACKETS: usize = 20_000;
 
 /// The default scenario of the lab: its name and its text. Every master has two replicas,
 /// so that one can see which of them wins, and why.
@@ -64,7 +62,8 @@ pub struct Lab {
     library: Library,
     /// The one that was asked about last comes last.
     finished: Vec<FinishedRun>,
-    replays: Vec<(RunInput, RunReplay)>,
+    replays: Vec<(RunInput, TrafficReplay)>,
+    share_url: Option<String>,
 }
 
 impl std::fmt::Debug for Lab {
@@ -77,7 +76,13 @@ impl Lab {
     /// A lab with these scenarios.
     pub fn new(mut library: Library) -> Lab {
         library.embedded.extend(OWN);
-        Lab { library, finished: Vec::new(), replays: Vec::new() }
+        Lab { library, finished: Vec::new(), replays: Vec::new(), share_url: None }
+    }
+
+    /// Makes shared links point at a hosted copy of the lab, instead of at the page itself.
+    #[must_use]
+    pub fn sharing_at(self, share_url: Option<String>) -> Lab {
+        Lab { share_url, ..self }
     }
 
     /// Answers a request, which is a JSON object, with another one: `{ "error": … }` if it cannot be answered. A run is
@@ -104,6 +109,7 @@ impl Lab {
         start["pieces"] = pieces
             .map(|(name, title, about)| json!({ "name": name, "title": title, "about": about }))
             .collect();
+        start["shareUrl"] = json!(self.share_url);
         start["version"] = env!("CARGO_PKG_VERSION").into();
         start["servers"] = Version::ALL.iter().map(|(_, name, title)| json!([name, title])).collect();
         Ok(start)
@@ -129,13 +135,26 @@ impl Lab {
                 let end_ns = self.run(of.clone(), go_on)?.summary.sim_ns;
                 Ok(self.packets(of, from_ns.min(end_ns), until_ns))
             }
+            Request::Key(of, key, (node, port), at_ns) => {
+                let run = &self.run(of.clone(), go_on)?.summary;
+                if !run.names.places.contains(&node) {
+                    return Err(format!("there is no node {node}"));
+                }
+                if CommandLine::from_words(std::slice::from_ref(&key)).nodes().next().is_some() {
+                    return Err(format!(
+                        "the lab cannot look for {key}: redis-cli lines read it as a node's name"
+                    ));
+                }
+                Ok(way_of_key(&of, &key, (&node, port), at_ns.min(run.sim_ns)))
+            }
+            Request::Doctor(text) => diagnosis(&text),
             Request::WhyFinding(of, index) => questions::finding(self.run(of, go_on)?, index),
             Request::Why(of, question, until_ns) => {
                 questions::answer(self.run(of, go_on)?, &question, until_ns)
             }
             Request::Table(of, side, at_ns) => {
                 let at_ns = at_ns.min(self.run(of.clone(), go_on)?.summary.sim_ns);
-                let state = self.replay(&of, at_ns).snapshot(at_ns);
+                let state = RunReplay::new(&of.scenario, of.seed).snapshot(at_ns);
                 let names = &self.run(of, go_on)?.summary.names;
                 Ok(json!({ "lines": rcsim_report::aspect(side, &state, names) }))
             }
@@ -165,12 +184,12 @@ impl Lab {
     }
 
     /// An equal run that has not gone beyond a time.
-    fn replay(&mut self, of: &RunInput, at_ns: u64) -> &mut RunReplay {
+    fn replay(&mut self, of: &RunInput, at_ns: u64) -> &mut TrafficReplay {
         let known =
             self.replays.iter().position(|(known, _)| known == of).map(|known| self.replays.remove(known));
         let fitting = known.filter(|(_, replay)| replay.now_ns() <= at_ns);
         keep(&mut self.replays, KEPT - 1);
-        self.replays.push(fitting.unwrap_or_else(|| (of.clone(), RunReplay::new(&of.scenario, of.seed))));
+        self.replays.push(fitting.unwrap_or_else(|| (of.clone(), TrafficReplay::new(of))));
         &mut self.replays.last_mut().expect("it has just been added").1
     }
 
@@ -178,16 +197,7 @@ impl Lab {
         let end_ns = of.scenario.until.as_nanos();
         let from_ns = from_ns.min(end_ns);
         let until_ns = until_ns.clamp(from_ns, end_ns).min(from_ns + LONGEST_NS);
-        let packets = self.replay(&of, from_ns).packets(from_ns, until_ns);
-        let packet = |packet: &Packet| {
-            let arrives = packet.arrives_ns.map(|at_ns| millis(at_ns as i64));
-            json!([millis(packet.sent_ns as i64), arrives, packet.from.0, packet.to.0, packet.kind.name()])
-        };
-        json!({
-            "from": millis(from_ns as i64),
-            "to": millis(until_ns as i64),
-            "packets": packets.iter().take(MOST_PACKETS).map(packet).collect::<Vec<_>>(),
-        })
+        self.replay(&of, from_ns).period(from_ns, until_ns)
     }
 }
 

@@ -6,6 +6,10 @@
 //! | `request` | what the page may ask |
 //! | `run_json` | a whole run: its story, its elections, and what the nodes believed at each moment |
 //! | `frames` | what each node was and believed, change by change |
+//! | `lag`, `partitions` | the lag of each replica, and the sides of each partition |
+//! | `client_counts`, `lost_writes` | the successes, errors and losses of clients over time |
+//! | `traffic` | the period that the page shows: bus messages, `client_requests`, and `slot_keys` |
+//! | `diagnosis` | a pasted `CLUSTER NODES`, with doctor's answer |
 //! | `elections` | the candidates that wanted to replace a master, their votes, and why the winner won |
 //! | `questions` | why, and why not |
 //! | [`library`] | the embedded scenarios |
@@ -18,16 +22,24 @@
 //! show is that of a scenario and a seed, and `rcsim run` repeats it.
 
 mod answers;
+mod client_counts;
+mod client_requests;
+mod diagnosis;
 mod elections;
 mod frames;
 pub mod lab;
+mod lag;
 pub mod lesson;
 pub mod library;
+mod lost_writes;
 pub mod page;
+mod partitions;
 mod questions;
 mod recording;
 mod request;
 mod run_json;
+mod slot_keys;
+mod traffic;
 
 pub use lab::{Lab, Library};
 pub use recording::{Commands, Recording};

@@ -16,6 +16,7 @@ use crate::frames::StateFrames;
 use crate::lab::plan;
 use crate::lesson::glossary;
 use crate::page;
+use crate::partitions::Partitions;
 use crate::request::RunInput;
 use crate::run_json::FinishedRun;
 
@@ -23,7 +24,7 @@ use crate::run_json::FinishedRun;
 const LOOK_EVERY_NS: u64 = 100_000_000;
 /// Clusters with more nodes than this are looked at less often: each look costs the square of their number.
 const SMALL: u64 = 20;
-/// The ring draws messages for up to this many nodes (`page/packets.js`).
+/// The ring draws messages for up to this many nodes (`page/traffic.js`).
 const NODES_WITH_PACKETS: usize = 40;
 /// The page has the messages of at most this many seconds …
 const SECONDS: usize = 40;
@@ -36,6 +37,7 @@ const SECOND_NS: u64 = 1_000_000_000;
 pub struct Recording {
     pub(crate) frames: StateFrames,
     pub(crate) elections: Elections,
+    pub(crate) partitions: Partitions,
     pub(crate) states: NodeStates,
     sample_every_ns: u64,
 }
@@ -63,6 +65,7 @@ impl Observer for Recording {
     fn record(&mut self, record: &Record, world: &dyn WorldView) {
         self.frames.look(Some(record), world);
         self.elections.look(record, world);
+        self.partitions.look(record, world);
         self.states.record(record, world);
     }
 }
@@ -73,6 +76,7 @@ impl Recording {
         Recording {
             frames: StateFrames::default(),
             elections: Elections::default(),
+            partitions: Partitions::default(),
             states: NodeStates::default(),
             sample_every_ns: LOOK_EVERY_NS * (scenario.node_names().len() as u64 / SMALL).pow(2).max(1),
         }
@@ -88,9 +92,10 @@ impl Recording {
         commands: &Commands,
         go_on: &dyn Fn() -> bool,
     ) -> String {
-        let Recording { frames, elections, states, .. } = self;
+        let Recording { frames, elections, partitions, states, .. } = self;
         let of = RunInput { scenario, seed: run.seed };
-        let run = FinishedRun { of, summary: run, binaries: report.clone(), frames, elections, states };
+        let run =
+            FinishedRun { of, summary: run, binaries: report.clone(), frames, elections, partitions, states };
         let told = run.until(run.summary.sim_ns);
         let mut start = plan("", &run.of.scenario, run.of.seed);
         (start["lessons"], start["pieces"]) = (json!([]), json!([]));

@@ -22,8 +22,12 @@ pub(crate) enum Request {
     Run(RunInput),
     /// An embedded scenario with the steps of its lesson.
     Lesson(String),
-    /// The messages that were sent in a time, in virtual ns.
+    /// The traffic of a period, in virtual ns.
     Packets(RunInput, u64, u64),
+    /// The way to a key at a time in virtual ns, from the node with this name and port.
+    Key(RunInput, String, (String, u16), u64),
+    /// The diagnosis of a pasted text.
+    Doctor(String),
     /// Why a finding of the run came about.
     WhyFinding(RunInput, usize),
     /// Why something is as it is at a time, in virtual ns, or is not.
@@ -66,6 +70,12 @@ impl Request {
             "run" => Request::Run(run_of(&value)?),
             "lesson" => Request::Lesson(word("name")?),
             "packets" => Request::Packets(run_of(&value)?, time("from")?, time("to")?),
+            "key" => {
+                let port = value["port"].as_u64().and_then(|port| u16::try_from(port).ok());
+                let port = port.ok_or("the request needs a \"port\"")?;
+                Request::Key(run_of(&value)?, word("key")?, (word("node")?, port), time("at")?)
+            }
+            "doctor" => Request::Doctor(word("text")?),
             "why" => match value["finding"].as_u64() {
                 Some(finding) => Request::WhyFinding(run_of(&value)?, finding as usize),
                 // Events of the same microsecond as the one that is shown belong to it.

@@ -6,8 +6,11 @@ use rcsim_report::{Interest, NodeStates, RecordedRun, StoryLine, Symbol, Verdict
 use rcsim_runner::{Keep, Options, run_observed};
 use serde_json::{Value, json};
 
+use crate::client_counts::client_counts;
 use crate::elections::Elections;
 use crate::frames::{StateFrames, millis};
+use crate::lost_writes::loss_groups;
+use crate::partitions::Partitions;
 use crate::recording::Recording;
 use crate::request::RunInput;
 
@@ -18,6 +21,7 @@ pub(crate) struct FinishedRun {
     pub(crate) binaries: BinaryReport,
     pub(crate) frames: StateFrames,
     pub(crate) elections: Elections,
+    pub(crate) partitions: Partitions,
     pub(crate) states: NodeStates,
 }
 
@@ -27,8 +31,8 @@ impl FinishedRun {
         let mut recording = Recording::of(&of.scenario);
         let options = Options { keep: Keep::All, ..Options::seeded(of.seed) };
         let summary = run_observed(&of.scenario, &options, go_on, &mut recording);
-        let Recording { frames, elections, states, .. } = recording;
-        FinishedRun { of, summary, binaries: BinaryReport::default(), frames, elections, states }
+        let Recording { frames, elections, partitions, states, .. } = recording;
+        FinishedRun { of, summary, binaries: BinaryReport::default(), frames, elections, partitions, states }
     }
 
     /// The run for explanations.
@@ -46,6 +50,12 @@ impl FinishedRun {
         let run = &self.summary;
         let lines = story(run, Interest::Story);
         let shown = lines.iter().filter(|line| line.at_ns <= end_ns);
+        let losses = loss_groups(run, end_ns);
+        let mut lines: Vec<Value> = shown.map(|line| self.line(line)).collect();
+        let gone = losses.iter().filter(|group| group.gone_ns().is_some_and(|at_ns| at_ns <= end_ns));
+        for line in gone.filter_map(|group| group.line(run)) {
+            lines.insert(lines.partition_point(|other| other["t"].as_f64() <= line["t"].as_f64()), line);
+        }
         let verdict = VerdictText::of(run).with_binaries(&self.binaries);
         let mut told = json!({
             "name": run.scenario,
@@ -58,7 +68,11 @@ impl FinishedRun {
             "end": millis(end_ns as i64),
             "timeout": self.frames.timeout_ms(),
             "nodes": run.names.places,
-            "lines": shown.map(|line| self.line(line)).collect::<Vec<_>>(),
+            "zones": self.of.scenario.cluster.zone_of_each_node(),
+            "lines": lines,
+            "partitions": self.partitions.to_json(end_ns),
+            "clients": client_counts(run, end_ns),
+            "lossGroups": losses.iter().map(|group| group.to_json(run)).collect::<Value>(),
             "faults": self.faults(end_ns),
             "idle": self.idle(),
             "elections": self.elections.to_json(&run.names, end_ns),

@@ -114,6 +114,10 @@ impl NodeView for Observed {
         self.0.data.keyspace().total_in_slot(slot)
     }
 
+    fn keys_in_slot(&self, slot: Slot, most: usize) -> Vec<Vec<u8>> {
+        self.0.data.keyspace().keys_in_slot(slot).take(most).map(|key| key.to_vec()).collect()
+    }
+
     fn accepts_write(&self, slot: Slot) -> bool {
         let serves = self.0.cluster.am_master() && self.0.cluster.owner_of(slot) == Some(self.0.cluster.me());
         serves && self.0.cluster.is_up() && self.0.server.paused().is_none()

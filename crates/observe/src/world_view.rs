@@ -90,6 +90,11 @@ pub trait WorldView {
     fn config_was_unsynced(&self, place: Place) -> bool;
     /// Whether packets from one place reach the other now.
     fn reaches(&self, from: Place, to: Place) -> bool;
+    /// Whether a partition or a cut blocks the path from one host to another, whether or not they have power. Hosts are
+    /// numbered as in [`WorldView::host_addresses`].
+    fn is_path_cut(&self, _from: u32, _to: u32) -> bool {
+        false
+    }
     /// Whether a fault on the path from one place to the other has dropped single messages, which TCP never does.
     fn has_dropped_messages(&self, _from: Place, _to: Place) -> bool {
         false
@@ -206,6 +211,10 @@ pub trait NodeView {
     fn slots_with_keys(&self) -> Vec<Slot>;
     /// How many keys of a slot it has, expired ones included.
     fn key_count(&self, slot: Slot) -> usize;
+    /// The names of at most `most` keys of a slot in database 0, expired ones included; none for a server binary.
+    fn keys_in_slot(&self, _slot: Slot, _most: usize) -> Vec<Vec<u8>> {
+        Vec::new()
+    }
     /// Whether it would accept a write to this slot from a client now.
     fn accepts_write(&self, slot: Slot) -> bool;
     /// All nodes in its table, including itself, in its own order.

@@ -47,7 +47,7 @@ impl Candidacy {
     }
 
     /// When the election was scheduled, in ns.
-    pub(crate) fn scheduled_ns(&self) -> i64 {
+    pub fn scheduled_ns(&self) -> i64 {
         self.scheduled_ns
     }
 
@@ -71,14 +71,16 @@ impl Candidacy {
     /// Why this candidate won against a rival, in sentences. `master` is the name of their master.
     pub fn why_ahead_of(&self, rival: &Candidacy, master: &str, names: &Names) -> String {
         let (name, other) = (names.place(self.place), names.place(rival.place));
-        let since_ns = self.scheduled_ns.min(rival.scheduled_ns);
-        let [wait, other_wait] = [self, rival].map(|it| (it.due_ns - since_ns) / MS);
         if rival.due_ns < self.due_ns {
+            let since_ns = self.scheduled_ns.min(rival.scheduled_ns);
+            let [wait, other_wait] = [self, rival].map(|it| (it.due_ns - since_ns) / MS);
             let failed = if rival.asked_ns.is_some() { "it did not win" } else { "it never asked for votes" };
             return format!(
                 "{other} could have been first, after {other_wait} ms, but {failed}. {name} had to wait {wait} ms."
             );
         }
+        // Each wait counts from the replica's own start, as in the story's line about it.
+        let [wait, other_wait] = [self, rival].map(|it| (it.due_ns - it.scheduled_ns) / MS);
         let reason = self.head_start(rival, master, names);
         format!("{reason}. {name} had to wait {wait} ms, {other} {other_wait} ms.")
     }

@@ -4,7 +4,7 @@
 //! time that is shown. Nothing is judged here.
 
 use rcsim_engine::{Engine, Nanos};
-use rcsim_observe::{Packet, WorldSnapshot};
+use rcsim_observe::{DetailKinds, Details, Packet, WorldSnapshot, WorldView};
 use rcsim_scenario::Scenario;
 use rcsim_world::{ServerError, Servers, World};
 
@@ -49,10 +49,26 @@ impl RunReplay {
         self.engine.parts().0.take_packets()
     }
 
+    /// Records these details from now on, for [`RunReplay::advance`].
+    pub fn record_details(&mut self, kinds: DetailKinds) {
+        self.engine.parts().0.record_details(kinds);
+    }
+
+    /// Goes on to a time, and gives the details that were recorded on the way.
+    pub fn advance(&mut self, until_ns: u64) -> Details {
+        self.go_to(until_ns);
+        self.engine.parts().0.take_details()
+    }
+
+    /// The world at the present time.
+    pub fn view(&self) -> impl WorldView + '_ {
+        self.engine.world().at(self.now_ns())
+    }
+
     /// Goes on to a time, and gives the state of every node there.
     pub fn snapshot(&mut self, at_ns: u64) -> WorldSnapshot {
         self.go_to(at_ns);
-        WorldSnapshot::of(&self.engine.world().at(self.now_ns()))
+        WorldSnapshot::of(&self.view())
     }
 
     /// Goes on to a time. What the world has to tell is taken out, or it would pile up.

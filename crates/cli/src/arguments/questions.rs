@@ -65,6 +65,17 @@ pub(crate) struct LabArguments {
     /// The port on 127.0.0.1; 0: any that is free
     #[arg(long, default_value_t = 7080, value_name = "PORT")]
     pub(crate) port: u16,
+    /// Copied links point at this hosted copy of the one-file lab, so that others can open them
+    #[arg(long, value_name = "URL", value_parser = web_address)]
+    pub(crate) share_url: Option<String>,
+}
+
+fn web_address(text: &str) -> Result<String, String> {
+    let rest = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
+    match rest.is_some_and(|rest| !rest.is_empty() && !rest.contains(char::is_whitespace)) {
+        true => Ok(text.to_owned()),
+        false => Err("give the whole address of the page, such as https://example.org/lab.html".to_owned()),
+    }
 }
 
 pub(super) const SERVE_EXAMPLES: &str = "\

@@ -16,6 +16,7 @@ mod targets;
 
 use std::net::{IpAddr, SocketAddr};
 
+use rcsim_devices::HostIx;
 use rcsim_engine::Nanos;
 use rcsim_observe::{
     CrashReport, KeyState, NodeView, Operation, Place, Process, StoredData, StoredValue, WorldView,
@@ -144,6 +145,10 @@ impl WorldView for At<'_> {
 
     fn reaches(&self, from: Place, to: Place) -> bool {
         self.io.network.reaches(host_of(from), host_of(to))
+    }
+
+    fn is_path_cut(&self, from: u32, to: u32) -> bool {
+        self.io.network.is_cut(HostIx(from), HostIx(to))
     }
 
     fn has_address(&self, place: Place, address: AddressIx) -> bool {

@@ -1,4 +1,5 @@
-// The messages on their way. They are asked for second by second, for the moment that is shown, so that no run carries them.
+// Bus messages, requests of clients, and the keys of a slot. They are asked for second by second, for the moment that is shown,
+// so that no run carries them.
 
 import { ask } from "lab/engine.js";
 
@@ -10,7 +11,7 @@ const PIECE = 1000;
 /** In a larger cluster the messages would cover each other. */
 const MOST_NODES = 40;
 
-export class Packets {
+export class Traffic {
   /**
    * @param {{ scenario: Record<string, import("./types.js").Json>, seed: string }} of
    * @param {Run} run
@@ -20,7 +21,7 @@ export class Packets {
     this.of = of;
     this.run = run;
     this.changed = changed;
-    /** @type {Map<number, Packet[]>} */
+    /** @type {Map<number, import("./types.js").Period>} */
     this.pieces = new Map();
     /** What is asked for now. @type {Promise<void> | null} */
     this.pending = null;
@@ -34,17 +35,25 @@ export class Packets {
    */
   around(ms, before) {
     if (this.run.nodes.length > MOST_NODES) return [];
-    const last = Math.floor(ms / PIECE);
+    const last = Math.floor(Math.max(0, Math.min(ms, this.run.end - 1e-3)) / PIECE);
     const first = Math.max(0, Math.floor((ms - before) / PIECE));
     /** @type {Packet[]} */
     const found = [];
     for (let piece = Math.max(first, last - 2); piece <= last; piece++) {
-      const packets = this.pieces.get(piece);
+      const packets = this.pieces.get(piece)?.packets;
       if (packets) found.push(...packets.filter(([sent]) => sent <= ms && sent > ms - Math.max(before, 400)));
     }
     const missing = [last, last + 1].find((piece) => !this.pieces.has(piece) && piece * PIECE < this.run.end);
     if (missing !== undefined) void this.fetch(missing);
     return found;
+  }
+
+  /**
+   * The second that holds a moment, if it has been loaded. The end of the run belongs to the last second.
+   * @param {number} ms
+   */
+  periodAt(ms) {
+    return this.pieces.get(Math.floor(Math.max(0, Math.min(ms, this.run.end - 1e-3)) / PIECE));
   }
 
   /**
@@ -61,7 +70,7 @@ export class Packets {
         while (!this.pieces.has(it)) await (this.pending ?? this.fetch(it));
       }
       const isNext = (/** @type {number | null} */ at) => at !== null && Math.floor(at / PIECE) === piece && (at - ms) * way > 1e-6;
-      const arrivals = sent.flatMap((it) => this.pieces.get(it) ?? []).filter(([, at]) => isNext(at)).sort((a, b) => ((a[1] ?? 0) - (b[1] ?? 0)) * way);
+      const arrivals = sent.flatMap((it) => this.pieces.get(it)?.packets ?? []).filter(([, at]) => isNext(at)).sort((a, b) => ((a[1] ?? 0) - (b[1] ?? 0)) * way);
       if (arrivals.length) return arrivals[0];
     }
     return null;
@@ -80,10 +89,10 @@ export class Packets {
   async load(piece) {
     try {
       const answer = await ask({ ask: "packets", ...this.of, from: piece * PIECE, to: (piece + 1) * PIECE });
-      this.pieces.set(piece, answer.packets);
+      this.pieces.set(piece, { requests: [], slots: [], ...answer });
     } catch {
       // Without messages the page still shows the run; the next question says what is wrong.
-      this.pieces.set(piece, []);
+      this.pieces.set(piece, { packets: [], requests: [], slots: [] });
     }
   }
 }

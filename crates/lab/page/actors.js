@@ -1,0 +1,88 @@
+// Clients and terminals on the ring, and the way of their requests.
+
+import { add } from "lab/dom.js";
+import { distance, towards } from "lab/layout.js";
+import { LINE, drawBox, drawLines, widthOf } from "lab/room.js";
+
+/** @typedef {import("./room.js").Room} Room */
+/** @typedef {import("./types.js").ClientRequest} ClientRequest */
+/** @typedef {{ name: string, kind: string, box: import("./room.js").Box }} Actor */
+
+const HEIGHT = 2 * LINE + 4;
+/** The room between a node and a client behind its wall, for the arrow of a request. */
+const ARROW = 26;
+const NUMBERS = "①②③④⑤⑥⑦⑧⑨";
+/** A label names at most this many characters of a reply. */
+const LONGEST_REPLY = 14;
+
+/**
+ * Gives each client and terminal a position: in the middle of the ring, or beside its node if it is behind a wall.
+ * @param {Room} room
+ * @param {{ name: string, kind: string }[]} hosts
+ * @param {import("./sides.js").Side[]} sides
+ * @returns {Actor[]}
+ */
+export function placeActors(room, hosts, sides) {
+  const { centre } = room.layout;
+  return hosts.flatMap(({ name, kind }) => {
+    const width = Math.max(widthOf(name), widthOf(kind)) + 10;
+    const home = sides.find((side) => side.isWalled && side.hosts.includes(name))?.places[0];
+    const middle = { ...centre, width, height: HEIGHT };
+    if (home === undefined && room.isFree(middle)) {
+      room.taken.push(middle);
+      return [{ name, kind, box: middle }];
+    }
+    const anchor = home === undefined ? { ...centre, radius: 36 } : { ...room.node(home), radius: room.layout.halo + ARROW };
+    const box = room.take(anchor, width, HEIGHT);
+    return box ? [{ name, kind, box }] : [];
+  });
+}
+
+/** @param {Element} parent @param {Actor} actor */
+export function drawActor(parent, { name, kind, box }) {
+  const group = add(parent, "g", { class: "actor", "data-actor": name });
+  drawBox(group, box, "");
+  drawLines(group, box, [kind, name], "")[0].classList.add("soft");
+}
+
+/**
+ * The result of one hop: the class of its arrow, and the reply in a word or two.
+ * @param {ClientRequest} request
+ * @param {number} index
+ * @param {number} ms
+ * @returns {[string, string]}
+ */
+export function resultOf({ hops, to }, index, ms) {
+  const { reply, isError } = hops[index];
+  if (index === hops.length - 1 && (to === null || to > ms + 1e-6)) return ["waits", "no reply yet"];
+  if (reply === null) return ["refused", "no reply"];
+  if (!isError) return ["answered", reply.length > LONGEST_REPLY ? `${reply.slice(0, LONGEST_REPLY)}…` : reply];
+  const [code] = reply.split(" ");
+  return [code === "MOVED" || code === "ASK" ? "redirected" : "refused", code];
+}
+
+/**
+ * An arrow to each node that was asked, with its reply.
+ * @param {{ arrows: Element, labels: Element }} layers
+ * @param {Room} room
+ * @param {import("./room.js").Anchor} sender
+ * @param {ClientRequest} request
+ * @param {number} ms
+ * @returns {string} the way of the request and its replies, as a path
+ */
+export function drawRequest({ arrows, labels }, room, sender, request, ms) {
+  const { points, radius } = room.layout;
+  const hops = request.hops.slice(0, NUMBERS.length);
+  const ways = hops.map(({ node }, index) => {
+    const [mark, reply] = resultOf(request, index, ms);
+    const [start, end] = [towards(sender, points[node], sender.radius), towards(points[node], sender, radius + 3)];
+    const back = towards(end, start, 9);
+    const [dx, dy] = [(end.y - back.y) / 2, (back.x - end.x) / 2];
+    add(arrows, "path", { class: `arrow ${mark}`, d: `M${start.x} ${start.y}L${back.x} ${back.y}` });
+    add(arrows, "path", { class: `arrow-head ${mark}`, d: `M${end.x} ${end.y}L${back.x + dx} ${back.y + dy}L${back.x - dx} ${back.y - dy}z` });
+    const text = request.sender === "node" ? `moves ${request.words[1]}` : `${hops.length > 1 ? `${NUMBERS[index]} ` : ""}${request.words[0]}: ${reply}`;
+    room.label(labels, { ...towards(start, end, distance(start, end) / 2), radius: 3 }, [text], mark, 32);
+    return `M${start.x} ${start.y}L${end.x} ${end.y}${request.sender === "node" || mark === "waits" ? "" : `L${start.x} ${start.y}`}`;
+  });
+  return ways.join("");
+}

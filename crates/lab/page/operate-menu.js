@@ -1,0 +1,127 @@
+// The menu "Operate": splits, new nodes, resharding, a rollout, any redis-cli line, and the size of the cluster.
+
+import { add, addButton, byId } from "lab/dom.js";
+import { addNode, reshard, split, typed } from "lab/operations.js";
+import { scenarioOf, sizeOf } from "lab/plan.js";
+
+/** @typedef {import("./changes.js").Changes} Changes */
+/** @typedef {import("./stage.js").Stage} Stage */
+/** @typedef {(entry: import("./types.js").Entry) => void} Act */
+
+/** @param {Changes} changes */
+export function offerOperations(changes) {
+  const menu = byId("operate-menu");
+  menu.addEventListener("beforetoggle", (event) => {
+    if (/** @type {ToggleEvent} */ (event).newState !== "open") return;
+    const { stage, time } = changes.screen;
+    time.pause();
+    menu.replaceChildren();
+    /** @type {Act} */
+    const act = (entry) => {
+      menu.hidePopover();
+      void changes.act(entry);
+    };
+    drawSplit(addRow(menu, "Split"), stage, act);
+    drawMembers(addRow(menu, "Nodes"), stage, act);
+    drawReshard(addRow(menu, "Slots"), stage, act);
+    drawCommand(addRow(menu, "redis-cli"), stage, act);
+    drawSize(addRow(menu, "Size"), stage, (size) => {
+      menu.hidePopover();
+      void changes.resize(size);
+    });
+  });
+}
+
+/** @param {HTMLElement} menu @param {string} title */
+function addRow(menu, title) {
+  const row = add(menu, "form", { class: "operation", "aria-label": title });
+  add(row, "h2", {}, title);
+  return row;
+}
+
+/** The button that submits a row. @param {HTMLElement} row @param {string} text @param {() => void} action */
+function addSubmit(row, text, action) {
+  const button = add(row, "button", { type: "submit" }, text);
+  // A page of one file may not submit a form, and in a sandboxed frame it does not even get that event.
+  button.addEventListener("click", (event) => {
+    event.preventDefault();
+    if (/** @type {HTMLFormElement} */ (row).reportValidity()) action();
+  });
+}
+
+/** @param {HTMLElement} row @param {string} label @param {[string, string][]} options */
+function addSelect(row, label, options) {
+  const select = /** @type {HTMLSelectElement} */ (add(add(row, "label", {}, `${label} `), "select"));
+  for (const [value, text] of options) add(select, "option", { value }, text);
+  return select;
+}
+
+/** @param {HTMLElement} row @param {string} label @param {number} value @param {number} min @param {number} max */
+function addNumber(row, label, value, min, max) {
+  return /** @type {HTMLInputElement} */ (add(add(row, "label", {}, `${label} `), "input", { type: "number", value, min, max, required: true }));
+}
+
+/** @param {Stage} stage @param {(state: import("./types.js").NodeState) => unknown} isWanted */
+function running({ run, states }, isWanted) {
+  return run.nodes.filter((_, place) => states[place].process === "runs" && isWanted(states[place]));
+}
+
+/** @param {HTMLElement} row @param {Stage} stage @param {Act} act */
+function drawSplit(row, { run }, act) {
+  const list = add(row, "div", { class: "hosts" });
+  const boxes = [...run.nodes, ...run.clients.map((client) => client.name)].map((name) => {
+    const label = add(list, "label");
+    const box = /** @type {HTMLInputElement} */ (add(label, "input", { type: "checkbox", value: name }));
+    label.append(name);
+    return box;
+  });
+  const way = addSelect(row, "Cut", [["both", "both ways"], ["out", "what these send"], ["in", "what these receive"]]);
+  const length = addSelect(row, "for", [["", "good"], ["5s", "5 s"], ["15s", "15 s"], ["30s", "30 s"]]);
+  const chosen = () => boxes.filter((box) => box.checked).map((box) => box.value);
+  const check = () => boxes[0].setCustomValidity(chosen().length % boxes.length ? "" : "Choose the hosts of one side.");
+  list.addEventListener("change", check);
+  check();
+  addSubmit(row, "Split", () => act({ ...split(chosen(), way.value), ...(length.value && { for: length.value }) }));
+  addButton(row, "Mend the network", () => act({ heal: true }));
+}
+
+/** @param {HTMLElement} row @param {Stage} stage @param {Act} act */
+function drawMembers(row, stage, act) {
+  const [member] = running(stage, (state) => state.slots);
+  const spare = `e${(scenarioOf(stage.plan).cluster?.extra ?? 0) + 1}`;
+  addButton(row, "Add a master", () => act(addNode(spare, member, false)), { disabled: !member, title: "It has no slots until you move some to it" });
+  addButton(row, "Add a replica", () => act(addNode(spare, member, true)), { disabled: !member, title: "It follows the master with the fewest replicas" });
+  addButton(row, "Rolling restart", () => act({ rollout: "all" }), { title: "One node after the other, the last one first" });
+}
+
+/** @param {HTMLElement} row @param {Stage} stage @param {Act} act */
+function drawReshard(row, stage, act) {
+  const options = (/** @type {string[]} */ names) => names.map((name) => /** @type {[string, string]} */ ([name, name]));
+  const slots = addNumber(row, "Move", 100, 1, 16_384);
+  const from = addSelect(row, "from", options(running(stage, (state) => state.slots)));
+  const to = addSelect(row, "to", options(running(stage, (state) => state.master)));
+  to.selectedIndex = to.length - 1;
+  from.required = true;
+  addSubmit(row, "Reshard", () => act(reshard(from.value, to.value, slots.valueAsNumber)));
+}
+
+/** @param {HTMLElement} row @param {Stage} stage @param {Act} act */
+function drawCommand(row, { run }, act) {
+  const attributes = { "aria-label": "The arguments of redis-cli", placeholder: `-c -h ${run.nodes[0]} SET user:42 Ada`, required: true, spellcheck: "false", autocapitalize: "off" };
+  const line = /** @type {HTMLInputElement} */ (add(row, "input", { type: "text", ...attributes }));
+  addSubmit(row, "Run", () => {
+    const words = line.value.trim().replace(/^(redis|valkey)-cli\s+/, "");
+    // No node is at localhost, so a bare command goes to the first node.
+    act(typed(words.startsWith("-") ? words : `-c -h ${run.nodes[0]} -p {port-of:${run.nodes[0]}} ${words}`));
+  });
+}
+
+/** @param {HTMLElement} row @param {Stage} stage @param {(size: import("./types.js").ClusterSize) => void} resize */
+function drawSize(row, { plan }, resize) {
+  const size = sizeOf(plan);
+  const inputs = [addNumber(row, "Masters", size.masters, 1, 200), addNumber(row, "Replicas each", size.replicas, 0, 20), addNumber(row, "Zones", size.zones, 0, 26)];
+  addSubmit(row, "Start again", () => {
+    const [masters, replicas, zones] = inputs.map((input) => input.valueAsNumber);
+    resize({ masters, replicas, zones });
+  });
+}

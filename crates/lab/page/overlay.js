@@ -1,0 +1,166 @@
+// Everything on the ring besides nodes and bus messages: regions, clients, requests, data and notes. They share the free room,
+// so they are drawn together, the most important first.
+
+import { drawActor, drawRequest, placeActors, resultOf } from "lab/actors.js";
+import { drawKeys, drawPile, keysInWords } from "lab/data-boxes.js";
+import { add } from "lab/dom.js";
+import { isRecorded } from "lab/recorded-page.js";
+import { drawWalls, drawZone, labelSides, zonesOf } from "lab/regions.js";
+import { LINE, Room, drawBox, drawLines, widthOf } from "lab/room.js";
+import { calm } from "lab/transport.js";
+
+/** @typedef {import("./layout.js").Layout} Layout */
+/** @typedef {import("./types.js").ClientRequest} ClientRequest */
+
+/**
+ * The data of a moment.
+ * @typedef {object} Scene
+ * @property {number} ms
+ * @property {import("./sides.js").Side[]} sides
+ * @property {{ name: string, kind: string }[]} hosts the clients and the terminal that are shown
+ * @property {ClientRequest[]} requests
+ * @property {import("./losses.js").Pile[]} piles
+ * @property {{ slot: number | null, holders: import("./types.js").Holder[] }} keys
+ */
+
+/**
+ * @typedef {object} Choices
+ * @property {(pile: import("./losses.js").Pile) => void} pile
+ * @property {(zone: string, isOff: boolean) => void} zone
+ */
+
+/** The corner with the state of the cluster (ring.js). */
+const STATUS = { x: 88, y: 22, width: 172, height: 40 };
+/** The time in which a request is seen to travel, in real ms. */
+const TRAVEL = 1000;
+
+export class Overlay {
+  /**
+   * @param {Element} below the layer under the nodes
+   * @param {Element} above the layer over them
+   * @param {Pick<import("./types.js").Run, "nodes" | "zones">} run
+   */
+  constructor(below, above, { nodes, zones }) {
+    this.names = nodes;
+    this.zones = zonesOf(zones);
+    this.below = below;
+    this.travellers = add(above, "g", { "aria-hidden": "true" });
+    this.labels = add(above, "g");
+    this.buttonLayer = add(above, "g");
+    /** Buttons outlive a drawing, so that they keep the focus and a click that has begun. @type {Map<string, HTMLElement>} */
+    this.buttons = new Map();
+    /** @type {Set<string>} */
+    this.shownButtons = new Set();
+    /** @type {import("./actors.js").Actor[]} */
+    this.actors = [];
+    /** @type {ClientRequest[]} */
+    this.travelled = [];
+    this.drawn = "";
+  }
+
+  /**
+   * @param {Layout} layout
+   * @param {Scene} scene
+   * @param {{ notes: import("./node-figure.js").Note[], isOff: boolean[] }} nodes by place
+   * @param {Choices} choices
+   */
+  draw(layout, scene, nodes, choices) {
+    const { ms, sides, hosts, requests, piles, keys } = scene;
+    const results = requests.map((request) => resultOf(request, request.hops.length - 1, ms));
+    const key = JSON.stringify([layout.size, sides, hosts, requests, results, piles.map((pile) => pile.lines), keys, nodes]);
+    if (key === this.drawn) return;
+    this.drawn = key;
+    const { below, labels } = this;
+    below.replaceChildren();
+    labels.replaceChildren();
+    this.shownButtons.clear();
+    const room = new Room(layout);
+    room.taken.push(STATUS);
+    this.actors = placeActors(room, hosts, sides);
+    const isOff = (/** @type {number[]} */ places) => places.every((place) => nodes.isOff[place]);
+    for (const [, places] of this.zones) drawZone(below, layout, places, isOff(places));
+    drawWalls(below, layout, sides, this.actors);
+    this.actors.forEach((actor) => drawActor(labels, actor));
+    piles.forEach((pile, index) => {
+      const button = this.button(`pile ${index}`, `${this.names[pile.place]}: ${pile.lines.join(" ")}`, () => choices.pile(pile));
+      if (!drawPile(button, room, pile)) this.shownButtons.delete(`pile ${index}`);
+    });
+    for (const holder of keys.holders) drawKeys(labels, room, holder.node, keysInWords(keys.slot ?? 0, holder, this.names));
+    labelSides(labels, room, sides);
+    for (const [zone, places] of this.zones) this.drawSwitch(room, zone, places, isOff(places), choices);
+    this.drawRequests(room, requests, ms);
+    // In a large cluster a note that is not beside its node would be taken for another node's.
+    nodes.notes.forEach(({ text, mark }, place) => text && room.label(labels, room.node(place), [text], mark, this.names.length > 20 ? 14 : 56));
+    for (const [name, button] of this.buttons) {
+      if (this.shownButtons.has(name)) continue;
+      button.remove();
+      this.buttons.delete(name);
+    }
+  }
+
+  /**
+   * @param {Room} room
+   * @param {ClientRequest[]} requests
+   * @param {number} ms
+   */
+  drawRequests(room, requests, ms) {
+    for (const request of requests) {
+      const box = this.actors.find((actor) => actor.name === request.who)?.box;
+      const place = this.names.indexOf(request.who);
+      const sender = box ? { ...box, radius: box.height / 2 } : place >= 0 && { ...room.node(place), radius: room.layout.radius };
+      if (!sender) continue;
+      const way = drawRequest({ arrows: this.below, labels: this.labels }, room, sender, request, ms);
+      const isNew = !this.travelled.some((it) => it.who === request.who && it.from === request.from);
+      if (isNew && !calm.matches) this.travel(way);
+    }
+    this.travelled = requests;
+  }
+
+  /** Moves a dot along a path, once. A request is far too fast for the speed of the run. @param {string} way */
+  travel(way) {
+    const dot = add(this.travellers, "circle", { class: "traveller", r: 5 });
+    dot.style.offsetPath = `path("${way}")`;
+    dot.animate({ offsetDistance: ["0%", "100%"] }, TRAVEL).onfinish = () => dot.remove();
+  }
+
+  /**
+   * The name of a zone, which switches its power.
+   * @param {Room} room
+   * @param {string} zone
+   * @param {number[]} places
+   * @param {boolean} isOff
+   * @param {Choices} choices
+   */
+  drawSwitch(room, zone, places, isOff, choices) {
+    const members = room.layout.order.filter((place) => places.includes(place));
+    const text = `zone ${zone}${isRecorded() ? "" : `: switch ${isOff ? "on" : "off"}`}`;
+    const box = room.take(room.node(members[members.length >> 1]), widthOf(text) + 12, LINE + 10);
+    if (!box) return;
+    const parent = isRecorded() ? this.labels : this.button(`zone ${zone}`, text, () => choices.zone(zone, isOff));
+    drawBox(parent, box, "");
+    drawLines(parent, box, [text], "");
+  }
+
+  /**
+   * An empty button for this drawing.
+   * @param {string} name
+   * @param {string} label
+   * @param {() => void} action
+   */
+  button(name, label, action) {
+    const button = this.buttons.get(name) ?? add(this.buttonLayer, "g", { class: "ring-button", role: "button", tabindex: 0 });
+    this.buttons.set(name, button);
+    this.shownButtons.add(name);
+    button.replaceChildren();
+    button.setAttribute("aria-label", label);
+    // A pile that grows is drawn anew between the press and the release, and then there is no click.
+    button.onpointerup = action;
+    button.onkeydown = (event) => {
+      if (event.key !== "Enter" && event.key !== " ") return;
+      event.preventDefault();
+      event.stopPropagation();
+      action();
+    };
+    return button;
+  }
+}

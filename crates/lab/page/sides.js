@@ -1,0 +1,49 @@
+// The sides of a partition at a moment, and their labels.
+
+import { subjects } from "lab/story.js";
+
+/** @typedef {import("./types.js").Run} Run */
+
+/**
+ * @typedef {object} Side
+ * @property {string[]} hosts its nodes, clients and terminals
+ * @property {number[]} places of its nodes
+ * @property {boolean} isWalled every side that has a cut is, except the largest
+ * @property {boolean} isOneWay
+ * @property {string[]} label
+ */
+
+/**
+ * @param {Run} run
+ * @param {import("./states.js").StateHistory} history
+ * @param {number} ms
+ * @returns {Side[]} the sides that have a cut
+ */
+export function sidesAt(run, history, ms) {
+  const partition = run.partitions.findLast(({ t }) => t <= ms + 1e-6);
+  if (!partition) return [];
+  const { sides, cuts, t } = partition;
+  const places = sides.map((hosts) => hosts.map((host) => run.nodes.indexOf(host)).filter((place) => place >= 0));
+  const isCut = (/** @type {number} */ from, /** @type {number} */ to) => cuts.some(([a, b]) => a === from && b === to);
+  const withNodes = places.flatMap((it, side) => (it.length ? [side] : []));
+  const largest = withNodes.reduce((best, side) => (places[side].length > places[best].length ? side : best), withNodes[0]);
+  const isComplete = withNodes.length > 1 && withNodes.every((a) => withNodes.every((b) => a === b || isCut(a, b)));
+  // The majority is that of the masters at the start of the partition: a later failover does not change which side had it.
+  const states = history.at(t);
+  const masters = states.flatMap((state, place) => (state.master && state.slots ? [place] : []));
+  const all = Math.min(masters.length, new Set(masters.map((place) => history.shards[place])).size);
+  const names = (/** @type {number[]} */ others, /** @type {number} */ own) =>
+    others.length === withNodes.filter((it) => it !== own).length ? "the others" : subjects(others.flatMap((side) => places[side].map((place) => run.nodes[place])));
+  return sides.flatMap((hosts, side) => {
+    const [out, into] = [withNodes.filter((it) => isCut(side, it)), withNodes.filter((it) => isCut(it, side))];
+    if (!out.length && !into.length) return [];
+    const isOneWay = String(out) !== String(into);
+    const count = places[side].filter((place) => masters.includes(place) && states[place].process === "runs").length;
+    /** @type {string[]} */
+    let label = [];
+    if (isComplete && places[side].length) label = [2 * count > all ? "majority" : "minority", `${count} of ${all} masters`];
+    else if (side !== largest && !isOneWay) label = [`cut off from ${names(out, side)}`];
+    else if (side !== largest) label = [...(out.length ? [`cannot send to ${names(out, side)}`] : []), ...(into.length ? [`gets nothing from ${names(into, side)}`] : [])];
+    return [{ hosts, places: places[side], isWalled: side !== largest, isOneWay, label }];
+  });
+}
