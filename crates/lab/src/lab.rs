@@ -221,4 +221,6 @@ pub(crate) fn plan(name: &str, scenario: &Scenario, seed: u64) -> Value {
 }
 
 #[cfg(test)]
+mod data_tests;
+#[cfg(test)]
 mod tests;

@@ -4,13 +4,14 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{BinaryReport, Observer, Packet, Record, Summary, WorldView};
+use rcsim_observe::{BinaryReport, Observer, Operation, Packet, Record, Summary, WorldView};
 use rcsim_report::NodeStates;
 use rcsim_runner::{RunReplay, Servers};
 use rcsim_scenario::Scenario;
 use serde_json::{Map, Value, json};
 
 use crate::answers::answers;
+use crate::client_counts::ClientCounts;
 use crate::elections::Elections;
 use crate::frames::StateFrames;
 use crate::lab::plan;
@@ -38,6 +39,7 @@ pub struct Recording {
     pub(crate) frames: StateFrames,
     pub(crate) elections: Elections,
     pub(crate) partitions: Partitions,
+    pub(crate) clients: ClientCounts,
     pub(crate) states: NodeStates,
     sample_every_ns: u64,
 }
@@ -62,6 +64,10 @@ impl Observer for Recording {
         self.states.sample(world);
     }
 
+    fn operations(&mut self, operations: &[Operation]) {
+        self.clients.count(operations);
+    }
+
     fn record(&mut self, record: &Record, world: &dyn WorldView) {
         self.frames.look(Some(record), world);
         self.elections.look(record, world);
@@ -77,6 +83,7 @@ impl Recording {
             frames: StateFrames::default(),
             elections: Elections::default(),
             partitions: Partitions::default(),
+            clients: ClientCounts::of(scenario),
             states: NodeStates::default(),
             sample_every_ns: LOOK_EVERY_NS * (scenario.node_names().len() as u64 / SMALL).pow(2).max(1),
         }
@@ -92,10 +99,18 @@ impl Recording {
         commands: &Commands,
         go_on: &dyn Fn() -> bool,
     ) -> String {
-        let Recording { frames, elections, partitions, states, .. } = self;
+        let Recording { frames, elections, partitions, clients, states, .. } = self;
         let of = RunInput { scenario, seed: run.seed };
-        let run =
-            FinishedRun { of, summary: run, binaries: report.clone(), frames, elections, partitions, states };
+        let run = FinishedRun {
+            of,
+            summary: run,
+            binaries: report.clone(),
+            frames,
+            elections,
+            partitions,
+            clients,
+            states,
+        };
         let told = run.until(run.summary.sim_ns);
         let mut start = plan("", &run.of.scenario, run.of.seed);
         (start["lessons"], start["pieces"]) = (json!([]), json!([]));

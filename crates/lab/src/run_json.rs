@@ -6,7 +6,7 @@ use rcsim_report::{Interest, NodeStates, RecordedRun, StoryLine, Symbol, Verdict
 use rcsim_runner::{Keep, Options, run_observed};
 use serde_json::{Value, json};
 
-use crate::client_counts::client_counts;
+use crate::client_counts::ClientCounts;
 use crate::elections::Elections;
 use crate::frames::{StateFrames, millis};
 use crate::lost_writes::loss_groups;
@@ -22,6 +22,7 @@ pub(crate) struct FinishedRun {
     pub(crate) frames: StateFrames,
     pub(crate) elections: Elections,
     pub(crate) partitions: Partitions,
+    pub(crate) clients: ClientCounts,
     pub(crate) states: NodeStates,
 }
 
@@ -31,8 +32,17 @@ impl FinishedRun {
         let mut recording = Recording::of(&of.scenario);
         let options = Options { keep: Keep::All, ..Options::seeded(of.seed) };
         let summary = run_observed(&of.scenario, &options, go_on, &mut recording);
-        let Recording { frames, elections, partitions, states, .. } = recording;
-        FinishedRun { of, summary, binaries: BinaryReport::default(), frames, elections, partitions, states }
+        let Recording { frames, elections, partitions, clients, states, .. } = recording;
+        FinishedRun {
+            of,
+            summary,
+            binaries: BinaryReport::default(),
+            frames,
+            elections,
+            partitions,
+            clients,
+            states,
+        }
     }
 
     /// The run for explanations.
@@ -71,7 +81,7 @@ impl FinishedRun {
             "zones": self.of.scenario.cluster.zone_of_each_node(),
             "lines": lines,
             "partitions": self.partitions.to_json(end_ns),
-            "clients": client_counts(run, end_ns),
+            "clients": self.clients.to_json(run, end_ns),
             "lossGroups": losses.iter().map(|group| group.to_json(run)).collect::<Value>(),
             "faults": self.faults(end_ns),
             "idle": self.idle(),

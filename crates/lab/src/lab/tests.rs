@@ -4,12 +4,12 @@ use serde_json::{Value, json};
 
 use super::*;
 
-fn lab() -> Lab {
+pub(super) fn lab() -> Lab {
     let embedded = vec![("course/1-x", "{ \"name\": \"x\", \"until\": \"2s\" }")];
     Lab::new(Library { start: ("x".to_owned(), "{ \"name\": \"x\" }".to_owned(), 7), embedded })
 }
 
-fn ask(lab: &mut Lab, request: Value) -> Value {
+pub(super) fn ask(lab: &mut Lab, request: Value) -> Value {
     serde_json::from_str(&lab.answer(&request.to_string(), &|| true)).expect("an answer is JSON")
 }
 
@@ -22,7 +22,7 @@ fn killed() -> Value {
 }
 
 /// All that the frames say of a place at a time.
-fn state(run: &Value, place: u64, ms: f64) -> Value {
+pub(super) fn state(run: &Value, place: u64, ms: f64) -> Value {
     let mut state = json!({});
     for frame in run["frames"].as_array().expect("frames") {
         if frame[0].as_f64() <= Some(ms) && frame[1] == place {
