@@ -69,7 +69,7 @@ export function drawFigure(group, where, figure) {
   if (hasBar) drawData(group, state);
   if (!runs || !state.ok) drawBadge(group, place, state.process);
   const opinion = drawSuspicions(around, place, suspicions);
-  const says = (runs && drawElection(group, place, figure)) || (opinion.text || !runs ? opinion : dataInWords(state));
+  const says = (runs && drawElection(group, place, figure)) || (runs && dataInWords(state).text && opinion.mark !== "bad" ? dataInWords(state) : opinion);
   const is = { runs: state.master ? "a master" : "a replica", paused: "paused", down: "dead", off: "without power" }[state.process];
   const alarm = runs && !state.ok ? ", sees the cluster down" : "";
   group.setAttribute("aria-label", `${name}, ${is}${alarm}${says.text ? `, ${says.text}` : ""}`);
@@ -132,9 +132,9 @@ function drawSuspicions(group, { at, radius }, suspicions) {
     add(piece, "title", {}, `${viewer} ${says}`);
     counts[kind] += 1;
   });
-  if (counts.fail) return { text: `FAIL for ${counts.fail} of ${all}`, mark: "bad" };
-  if (counts.pfail) return { text: `PFAIL for ${counts.pfail} of ${all}`, mark: "warn" };
-  return { text: counts.waiting ? `silent for ${counts.waiting} of ${all}` : "", mark: "" };
+  if (counts.fail) return { text: `FAIL in ${counts.fail} of ${all} views`, mark: "bad" };
+  if (counts.pfail) return { text: `suspected by ${counts.pfail} of ${all}`, mark: "warn" };
+  return { text: counts.waiting ? `${counts.waiting} of ${all} get no answer` : "", mark: "soft" };
 }
 
 /**

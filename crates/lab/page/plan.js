@@ -124,7 +124,7 @@ function deedInWords(word, value, act) {
     case "restart":
       return `start ${value}${act.disk ? ` with an ${act.disk} disk` : ""}${act.version ? ` as ${act.version}` : ""}`;
     case "partition":
-      return value[1][0] === "*" ? `cut ${value[0]} off` : `cut ${value[0]} – ${value[1]}`;
+      return value[1][0] === "*" ? `cut ${value[0].join(", ")} off` : `cut ${value[0]} – ${value[1]}`;
     case "cut":
       return `cut ${all(value.from)} → ${all(value.to)}`;
     case "cli":

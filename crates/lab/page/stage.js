@@ -101,6 +101,7 @@ export class Stage {
     const { run, ms, traffic } = this;
     this.ring.drawPackets(traffic.around(ms, this.shown), ms, this.shown);
     const period = (this.period = traffic.periodAt(ms) ?? (this.plays ? this.period : undefined));
+    byId(`${this.side}ring`).ariaBusy = traffic.isLoading(ms) ? "true" : null;
     const search = this.search?.ms === ms ? this.search : null;
     const clients = run.clients.slice(0, MOST_CLIENTS).map((client) => client.name);
     const earlier = traffic.periodAt(ms - 1000)?.requests.filter((it) => it.to !== null) ?? [];

@@ -56,6 +56,11 @@ export class Traffic {
     return this.pieces.get(Math.floor(Math.max(0, Math.min(ms, this.run.end - 1e-3)) / PIECE));
   }
 
+  /** @param {number} ms */
+  isLoading(ms) {
+    return this.run.nodes.length <= MOST_NODES && !this.periodAt(ms);
+  }
+
   /**
    * The message that arrives next, or that arrived last.
    * @param {number} ms

@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { after, before } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { deflateRawSync } from "node:zlib";
 import { chromium } from "playwright-core";
 
 /** The program under test. */
@@ -43,6 +44,33 @@ export async function startLab(options = []) {
     return ended;
   };
   return { url: String(url), end };
+}
+
+/** A phone, a small laptop, and a large screen. */
+export const SCREENS = [{ width: 390, height: 844 }, { width: 1366, height: 650 }, { width: 1920, height: 1080 }];
+
+/** n1 and its client, which writes 50 times a second, are cut off from 2 s to 9 s. */
+export const ISOLATED = {
+  name: "isolated",
+  cluster: { settings: { "cluster-node-timeout": "3s", "repl-diskless-sync-delay": "0" } },
+  clients: [{ name: "c1", near: "n1", prefix: "iso", group: 100_000, keys: 100_000, reads: "0/1", rate: "50/s", concurrency: 8 }],
+  timeline: [{ at: "2s", partition: [["n1"], ["*"]], for: "7s" }],
+  until: "12s",
+};
+
+/** The same with another number of nodes. @param {number} nodes */
+export function splitCluster(nodes) {
+  return { ...ISOLATED, name: `${nodes} nodes`, cluster: { ...ISOLATED.cluster, masters: nodes / 2 } };
+}
+
+/**
+ * A link as "Share" makes it.
+ * @param {string} url of the lab
+ * @param {object} link
+ */
+export function linkTo(url, link) {
+  const whole = { v: 1, from: "", seed: "1", acts: [], timeout: null, ms: 0, ...link };
+  return `${url}#${deflateRawSync(JSON.stringify(whole)).toString("base64url")}`;
 }
 
 export function startBrowser() {

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { accessibility, goOnTo, kill, labForTests, openPage } from "./browser.js";
+import { SCREENS, accessibility, goOnTo, kill, labForTests, linkTo, openPage, splitCluster } from "./browser.js";
+import { overlaps } from "./overlaps.js";
 
 const lab = labForTests();
 
@@ -48,6 +49,20 @@ test("a small screen has room for the ring, the table, the election and the lane
   await page.close();
 });
 
+test("with 30 nodes nothing overlaps on any screen, and the story has room", async () => {
+  const { page, errors } = await openPage(lab.browser, linkTo(lab.url, { scenario: { ...splitCluster(30), until: "6s" }, ms: 4500 }), { reducedMotion: "reduce" });
+  await page.locator("#ring:not([aria-busy])").waitFor();
+  for (const screen of SCREENS) {
+    const before = await page.locator("#ring svg").getAttribute("viewBox");
+    await page.setViewportSize(screen);
+    await page.waitForFunction((before) => document.querySelector("#ring svg")?.getAttribute("viewBox") !== before, before);
+    assert.deepEqual(await overlaps(page), [], `at ${screen.width}`);
+    assert.ok(((await page.locator("#story").boundingBox())?.height ?? 0) > 20, `the story at ${screen.width}`);
+  }
+  assert.deepEqual(errors, []);
+  await page.close();
+});
+
 test("the ring takes the shape of its place, and messages still begin at their senders", async () => {
   const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   await kill(page, "n1");
@@ -58,8 +73,8 @@ test("the ring takes the shape of its place, and messages still begin at their s
   await page.setViewportSize({ width: 360, height: 740 });
   await page.waitForFunction((before) => document.querySelector("#ring svg")?.getAttribute("viewBox") !== before, before);
   const isAtNode = await page.locator(".trail").first().evaluate((trail) => {
-    const bodies = [...document.querySelectorAll("#ring .body")];
-    return bodies.some((body) => Math.abs(Number(body.getAttribute("cx")) - Number(trail.getAttribute("x1"))) < 0.1);
+    const nodes = [...document.querySelectorAll("#ring .node")];
+    return nodes.some((node) => node.getAttribute("transform")?.startsWith(`translate(${trail.getAttribute("x1")} `));
   });
   assert.ok(isAtNode);
   assert.deepEqual(errors, []);

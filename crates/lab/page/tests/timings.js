@@ -45,7 +45,7 @@ function read(path) {
 async function openCluster(page, name, cluster) {
   await page.evaluate(async ({ name, cluster }) => {
     const { packed } = await import("lab/link.js");
-    const scenario = { name, cluster: { ...cluster, settings: { "cluster-node-timeout": "5s" } }, until: "40s" };
+    const scenario = { name, cluster: { ...cluster, settings: { "cluster-node-timeout": "5s" } }, clients: [{ name: "c1", rate: "50/s" }], until: "40s" };
     location.hash = `#${await packed({ v: 1, from: "", scenario, seed: "1", acts: [], timeout: null, ms: 5000 })}`;
   }, { name, cluster });
   await page.locator("#tabs").getByText(name).waitFor();

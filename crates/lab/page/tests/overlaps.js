@@ -1,0 +1,34 @@
+// Finds what covers something else on the page, or is out of sight.
+
+/**
+ * @param {import("playwright-core").Page} page
+ * @returns {Promise<string[]>} one line for each defect
+ */
+export function overlaps(page) {
+  return page.evaluate(() => {
+    const all = (/** @type {string} */ selector) => [...document.querySelectorAll(selector)].map((it) => ({ text: it.textContent, box: it.getBoundingClientRect() }));
+    const [texts, bodies, [ring]] = [all("#ring .note, #ring .status text"), all("#ring .body"), all("#ring")];
+    const centre = (/** @type {DOMRect} */ box) => [box.x + box.width / 2, box.y + box.height / 2];
+    /** @type {string[]} */
+    const found = [];
+    texts.forEach(({ text, box }, index) => {
+      if (box.left < ring.box.left - 2 || box.right > ring.box.right + 2 || box.bottom > ring.box.bottom + 2) found.push(`"${text}" is cut off`);
+      for (const other of texts.slice(0, index)) {
+        const [wide, high] = [Math.min(box.right, other.box.right) - Math.max(box.left, other.box.left), Math.min(box.bottom, other.box.bottom) - Math.max(box.top, other.box.top)];
+        // The box of a text has room above and below its letters.
+        if (wide > 2 && high > box.height / 3) found.push(`"${text}" covers "${other.text}"`);
+      }
+      for (const body of bodies) {
+        const [x, y] = centre(body.box);
+        if (Math.hypot(Math.max(box.left - x, 0, x - box.right), Math.max(box.top - y, 0, y - box.bottom)) < body.box.width / 2 - 1) found.push(`"${text}" covers a node`);
+      }
+    });
+    bodies.forEach(({ box }, index) => {
+      const touches = (/** @type {{ box: DOMRect }} */ other) => Math.hypot(centre(box)[0] - centre(other.box)[0], centre(box)[1] - centre(other.box)[1]) < box.width;
+      if (bodies.slice(0, index).some(touches)) found.push("two nodes overlap");
+    });
+    if (all("#play")[0].box.bottom > innerHeight) found.push("Play is below the fold");
+    if (document.documentElement.scrollWidth > innerWidth) found.push("the page scrolls sideways");
+    return found;
+  });
+}
