@@ -46,7 +46,7 @@ pub(crate) fn repair_scenario(state: &ClusterState, repair: &Repair, number: usi
         for action in actions {
             scenario.timeline.push(entry(format!("step-{}", scenario.timeline.len() + 1), at, action));
         }
-        at = at + step.pause(state);
+        at += step.pause(state);
     }
     scenario.until = at + settling_time(state);
     scenario

@@ -33,9 +33,11 @@ const KEY_TERMINAL: &str = "key-search";
 pub(crate) struct TrafficReplay {
     run: RunReplay,
     reader: RequestReader,
-    /// The last request of a terminal, and the last key that a node handed over. They stay on the stage for a while.
+    /// The last request of a terminal, the last key that a node handed over, and the last request of each client. They
+    /// stay on the stage for a while.
     last_typed: Option<ClientRequest>,
     last_moved: Option<ClientRequest>,
+    last_of_clients: BTreeMap<String, ClientRequest>,
     /// The slot of the key that a terminal used last.
     typed_slot: Option<Slot>,
 }
@@ -48,7 +50,14 @@ impl TrafficReplay {
         run.record_details(DetailKinds { packets: true, wire, fsyncs: false });
         let reader =
             RequestReader::new(of.scenario.clients.iter().map(|client| client.name.clone()).collect());
-        TrafficReplay { run, reader, last_typed: None, last_moved: None, typed_slot: None }
+        TrafficReplay {
+            run,
+            reader,
+            last_typed: None,
+            last_moved: None,
+            last_of_clients: BTreeMap::new(),
+            typed_slot: None,
+        }
     }
 
     pub(crate) fn now_ns(&self) -> u64 {
@@ -58,8 +67,13 @@ impl TrafficReplay {
     /// The traffic after one time and up to another.
     pub(crate) fn period(&mut self, from_ns: u64, until_ns: u64) -> Value {
         self.skip_to(from_ns);
-        let mut requests: Vec<ClientRequest> =
-            self.last_typed.iter().chain(&self.last_moved).cloned().collect();
+        let mut requests: Vec<ClientRequest> = self
+            .last_typed
+            .iter()
+            .chain(&self.last_moved)
+            .chain(self.last_of_clients.values())
+            .cloned()
+            .collect();
         let (mut packets, mut slots) = (Vec::new(), vec![(from_ns, self.slots())]);
         while self.now_ns() < until_ns {
             let (sent, ended) = self.step(until_ns);
@@ -94,7 +108,7 @@ impl TrafficReplay {
         let ended = self.reader.read(details.wire, &world);
         for request in &ended {
             match request.sender {
-                Sender::Client => {}
+                Sender::Client => _ = self.last_of_clients.insert(request.who.clone(), request.clone()),
                 Sender::Node => self.last_moved = Some(request.clone()),
                 Sender::Terminal => {
                     self.typed_slot = slot_of(request, &world).or(self.typed_slot);

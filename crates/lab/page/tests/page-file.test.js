@@ -63,7 +63,7 @@ test("a run is leafed through, and each event says why, without a server", async
   await page.keyboard.press("Escape");
 
   await page.locator("#views").getByText("Slots").click();
-  assert.match((await page.locator("#view").textContent()) ?? "", /say.*n4n2n3/);
+  assert.match((await page.locator("#view").textContent()) ?? "", /says?n4 0–5460n2 5461–10922n3/);
   await page.locator("#views").getByText("Nodes").click();
   assert.match((await page.locator("#view tr").nth(4).textContent()) ?? "", /n4master/);
   await page.locator("#views").getByText("Terminal").click();

@@ -77,7 +77,7 @@ fn the_requests_of_a_client_have_the_replies_of_their_moment() {
     };
     let early = replies(2_000);
     assert!(early.len() >= 9 && early.iter().all(|hop| *hop == (json!(0), json!("OK"))), "{early:?}");
-    let late = replies(4_500);
+    let late = replies(5_000);
     let is_down =
         |(_, reply): &(Value, Value)| reply.as_str().is_some_and(|it| it.starts_with("CLUSTERDOWN"));
     assert!(!late.is_empty() && late.iter().all(is_down), "{late:?}");
