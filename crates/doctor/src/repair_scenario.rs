@@ -13,7 +13,7 @@ use crate::step::{Call, Step};
 /// The time before the first step, in which the defect can be seen.
 const BEFORE: Span = Span::from_secs(3);
 /// The terminal of the person who repairs.
-const TERMINAL: &str = "you";
+const TERMINAL: &str = "operator";
 
 /// The scenario of the repair with this number, in the most harmless case that fits the input. It has no keys.
 pub(crate) fn repair_scenario(state: &ClusterState, repair: &Repair, number: usize) -> Scenario {

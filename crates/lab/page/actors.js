@@ -80,9 +80,14 @@ export function drawRequest({ arrows, labels }, room, sender, request, ms) {
     const [dx, dy] = [(end.y - back.y) / 2, (back.x - end.x) / 2];
     add(arrows, "path", { class: `arrow ${mark}`, d: `M${start.x} ${start.y}L${back.x} ${back.y}` });
     add(arrows, "path", { class: `arrow-head ${mark}`, d: `M${end.x} ${end.y}L${back.x + dx} ${back.y + dy}L${back.x - dx} ${back.y - dy}z` });
-    const text = request.sender === "node" ? `moves ${request.words[1]}` : `${hops.length > 1 ? `${NUMBERS[index]} ` : ""}${request.words[0]}: ${reply}`;
+    const text = request.sender === "node" ? `moves ${request.words[1]}` : `${hops.length > 1 ? `${NUMBERS[index]} ` : ""}${commandName(request)}: ${reply}`;
     room.label(labels, { ...towards(start, end, distance(start, end) / 2), radius: 3 }, [text], mark, 32);
     return `M${start.x} ${start.y}L${end.x} ${end.y}${request.sender === "node" || mark === "waits" ? "" : `L${start.x} ${start.y}`}`;
   });
   return ways.join("");
+}
+
+/** @param {ClientRequest} request */
+function commandName({ words }) {
+  return words.slice(0, words[0].toUpperCase() === "CLUSTER" ? 2 : 1).join(" ");
 }

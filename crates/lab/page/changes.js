@@ -122,6 +122,7 @@ export class Changes {
       const takeBack = () => void this.change((plan) => plan.acts.splice(index, 1));
       addButton(item, "×", takeBack, { "aria-label": `Take back: ${wordsOf(entry)}` });
     });
+    acts.scrollLeft = acts.scrollWidth;
     /** @type {HTMLButtonElement} */ (byId("undo")).disabled = !before.length;
     /** @type {HTMLInputElement} */ (byId("timeout")).value = String(timeoutOf(plan));
     byId("timeout-now").textContent = lasting(timeoutOf(plan));

@@ -3,11 +3,11 @@
 /** @typedef {import("./types.js").Entry} Entry */
 
 /** The terminal of the reader. */
-const YOU = "you";
+const TERMINAL = "operator";
 
 /** @param {string} line the arguments of redis-cli @returns {Entry} */
 export function typed(line) {
-  return { cli: line, as: YOU };
+  return { cli: line, as: TERMINAL };
 }
 
 /** @param {string} node */

@@ -58,6 +58,7 @@ export class Views {
   showTerminal() {
     const view = VIEWS.find((it) => it.draw === drawTerminal);
     if (view && this.run && view.has(this.run)) this.choose(view);
+    this.changed();
   }
 
   /** @param {typeof VIEWS[0]} view */

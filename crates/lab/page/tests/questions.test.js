@@ -63,7 +63,8 @@ test("an empty place can be asked about: a lane, a shard without a master, a rep
   assert.match(await answer(page, new RegExp(`Why ${loser} did not ask for votes`)), /had the same data|more of n1's data/);
 
   const lanes = (await page.locator("#lanes").boundingBox()) ?? assert.fail("there are lanes");
-  await page.mouse.click(lanes.x + 200, lanes.y + 20 + 17 * 4.5);
+  const name = (await page.locator("#lanes .who").getByText("n5").boundingBox()) ?? assert.fail("n5 has a lane");
+  await page.mouse.click(lanes.x + 200, name.y + name.height / 2);
   await page.getByRole("button", { name: "Why is n5 not a master here?" }).click();
   assert.match(await answer(page, /Why n5 is not a master/), /n5 follows n2/);
   assert.deepEqual(errors, []);
