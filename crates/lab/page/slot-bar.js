@@ -21,7 +21,7 @@ export function slotTables(states, names) {
   const tables = new Map();
   states.forEach((state, place) => {
     if (state.process !== "runs") return;
-    const key = JSON.stringify(state.owners);
+    const key = JSON.stringify(state.owners ?? { 0: -1 });
     tables.set(key, [...(tables.get(key) ?? []), names[place]]);
   });
   return [...tables].sort((a, b) => b[1].length - a[1].length).map(([key, who]) => [JSON.parse(key), who]);

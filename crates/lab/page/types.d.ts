@@ -192,8 +192,8 @@ export interface NodeState {
   master: boolean;
   of: number | null;
   slots: number;
-  /** The owners of the slots as it sees them: the place of the owner by the first slot of each range; -1 without one. */
-  owners: Record<string, number>;
+  /** The owners of the slots as it sees them: the place of the owner by the first slot of each range; -1 without one. Absent until it knows an owner. */
+  owners?: Record<string, number>;
   majority: number;
   /** One letter for each place: o ok, P PFAIL, F FAIL, m meeting, - unknown, . itself. */
   thinks: string;
