@@ -81,7 +81,7 @@ export function drawRequest({ arrows, labels }, room, sender, request, ms) {
     add(arrows, "path", { class: `arrow ${mark}`, d: `M${start.x} ${start.y}L${back.x} ${back.y}` });
     add(arrows, "path", { class: `arrow-head ${mark}`, d: `M${end.x} ${end.y}L${back.x + dx} ${back.y + dy}L${back.x - dx} ${back.y - dy}z` });
     const text = request.sender === "node" ? `moves ${request.words[1]}` : `${hops.length > 1 ? `${NUMBERS[index]} ` : ""}${commandName(request)}: ${reply}`;
-    room.label(labels, { ...towards(start, end, distance(start, end) / 2), radius: 3 }, [text], mark, 32);
+    room.label(labels, { ...towards(start, end, distance(start, end) / 2), radius: 3 }, [text], mark, 56);
     return `M${start.x} ${start.y}L${end.x} ${end.y}${request.sender === "node" || mark === "waits" ? "" : `L${start.x} ${start.y}`}`;
   });
   return ways.join("");

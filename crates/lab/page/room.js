@@ -112,7 +112,11 @@ export function drawLeader(parent, anchor, box) {
  * @param {string} mark
  */
 export function drawLines(parent, centre, lines, mark) {
-  return lines.map((line, index) => add(parent, "text", { class: `note ${mark}`, x: centre.x, y: centre.y + (index - (lines.length - 1) / 2) * LINE + 4 }, line));
+  return lines.map((line, index) => {
+    // A screen reader joins the lines of a button without this space.
+    parent.append(" ");
+    return add(parent, "text", { class: `note ${mark}`, x: centre.x, y: centre.y + (index - (lines.length - 1) / 2) * LINE + 4 }, line);
+  });
 }
 
 /**

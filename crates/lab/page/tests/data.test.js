@@ -35,7 +35,7 @@ test("writes pile up behind a wall, vanish, and a setting saves some in a branch
   const { page, errors } = await open({ scenario: ISOLATED, ms: 4000 });
   const ring = page.locator("#ring");
   await ring.getByText("SET: OK").waitFor();
-  assert.match((await ring.textContent()) ?? "", /minority1 of 3 masters.*majority2 of 3 masters/);
+  assert.match((await ring.textContent()) ?? "", /minority 1 of 3 masters.*majority 2 of 3 masters/);
   assert.match((await ring.locator(".ring-button").getAttribute("aria-label")) ?? "", /^n1: (99|10\d) acknowledged writes that n4 does not have/);
   assert.match(await labelOf(page, "n4"), /behind/);
   assert.match((await page.locator("#requests").textContent()) ?? "", /c1 (19\d|200) answered, 0 errors SET/);
@@ -116,9 +116,11 @@ test("the operator's acts have their effects, and can be undone after a link was
   await seek(page, 15_000);
   await page.locator("#requests").getByText(/SET user:42 Ada → n1: MOVED .* → n6: OK/).waitFor();
   await operate(page, "Rolling restart");
-  await page.locator("#story").getByText(/n6/).last().waitFor();
+  await page.locator("#story").getByText(/n1 (starts|is started)/).waitFor({ state: "attached" });
   assert.match((await page.locator("#about-text").textContent()) ?? "", /your changes:[^]*failover FORCE to n5[^]*rolling restart/);
-  await page.waitForFunction((before) => location.hash !== before, await page.evaluate(() => location.hash));
+  await page.evaluate(() => history.replaceState(null, "", "#"));
+  await seek(page, 16_000);
+  await page.waitForFunction(() => location.hash.length > 20);
   await page.reload();
   await page.locator("#acts li").nth(7).waitFor();
   await changed(page, () => page.locator("#undo").click());
