@@ -10,7 +10,9 @@ import { LINE, drawBox, drawLines, widthOf } from "lab/room.js";
 
 const HEIGHT = 2 * LINE + 4;
 /** The room between a node and a client behind its wall, for the arrow of a request. */
-const ARROW = 26;
+const ARROW = 16;
+/** The room that a wall takes around a client. */
+const WALL = 22;
 const NUMBERS = "①②③④⑤⑥⑦⑧⑨";
 /** A label names at most this many characters of a reply. */
 const LONGEST_REPLY = 14;
@@ -33,8 +35,9 @@ export function placeActors(room, hosts, sides) {
       return [{ name, kind, box: middle }];
     }
     const anchor = home === undefined ? { ...centre, radius: 36 } : { ...room.node(home), radius: room.layout.halo + ARROW };
-    const box = room.take(anchor, width, HEIGHT);
-    return box ? [{ name, kind, box }] : [];
+    const wall = home === undefined ? 0 : WALL;
+    const box = room.take(anchor, width + wall, Math.max(HEIGHT, wall && width + wall));
+    return box ? [{ name, kind, box: { ...box, width, height: HEIGHT } }] : [];
   });
 }
 
@@ -72,15 +75,17 @@ export function resultOf({ hops, to }, index, ms) {
  */
 export function drawRequest({ arrows, labels }, room, sender, request, ms) {
   const { points, radius } = room.layout;
-  const hops = request.hops.slice(0, NUMBERS.length);
+  const { hops } = request;
   const ways = hops.map(({ node }, index) => {
+    // In a loop of redirections only the last visit to each node is drawn.
+    if (hops.findLastIndex((hop) => hop.node === node) !== index) return "";
     const [mark, reply] = resultOf(request, index, ms);
     const [start, end] = [towards(sender, points[node], sender.radius), towards(points[node], sender, radius + 3)];
     const back = towards(end, start, 9);
     const [dx, dy] = [(end.y - back.y) / 2, (back.x - end.x) / 2];
     add(arrows, "path", { class: `arrow ${mark}`, d: `M${start.x} ${start.y}L${back.x} ${back.y}` });
     add(arrows, "path", { class: `arrow-head ${mark}`, d: `M${end.x} ${end.y}L${back.x + dx} ${back.y + dy}L${back.x - dx} ${back.y - dy}z` });
-    const text = request.sender === "node" ? `moves ${request.words[1]}` : `${hops.length > 1 ? `${NUMBERS[index]} ` : ""}${commandName(request)}: ${reply}`;
+    const text = request.sender === "node" ? `moves ${request.words[1]}` : `${hops.length > 1 ? `${NUMBERS[index] ?? `(${index + 1})`} ` : ""}${commandName(request)}: ${reply}`;
     room.label(labels, { ...towards(start, end, distance(start, end) / 2), radius: 3 }, [text], mark, 56);
     return `M${start.x} ${start.y}L${end.x} ${end.y}${request.sender === "node" || mark === "waits" ? "" : `L${start.x} ${start.y}`}`;
   });

@@ -18,7 +18,7 @@ const PADDING = 5;
 export function drawPile(parent, room, { place, isGone, count, share, lines }) {
   const rows = Math.min(BRICK.rows, Math.ceil(count / share / BRICK.perRow));
   const width = Math.max(BRICK.perRow * BRICK.width, ...lines.map(widthOf)) + 2 * PADDING;
-  const box = room.take(room.node(place), width, lines.length * LINE + rows * BRICK.height + 2 * PADDING);
+  const box = room.takeAnywhere(room.node(place), width, lines.length * LINE + rows * BRICK.height + 2 * PADDING);
   if (!box) return false;
   drawLeader(parent, room.node(place), box);
   drawBox(parent, box, isGone ? "lost" : "piled");
@@ -44,6 +44,20 @@ export function keysInWords(slot, { node, owns, to, from, count, keys }, names) 
   return [`slot ${slot} on ${names[node]}`, `(${part})`, ...keys, ...rest];
 }
 
+/** On a phone the ring has no room for keys, and they are listed below it. */
+export const narrow = matchMedia("(max-width: 40rem)");
+
+/**
+ * @param {HTMLElement} parent
+ * @param {string[][]} boxes each from `keysInWords`
+ */
+export function listKeys(parent, boxes) {
+  if (parent.dataset.key === JSON.stringify(boxes)) return;
+  parent.dataset.key = JSON.stringify(boxes);
+  parent.replaceChildren();
+  for (const [title, part, ...keys] of boxes) add(add(parent, "li", {}, `${title} ${part}: `), "b", {}, keys.join(", "));
+}
+
 /**
  * @param {Element} parent
  * @param {Room} room
@@ -51,7 +65,7 @@ export function keysInWords(slot, { node, owns, to, from, count, keys }, names) 
  * @param {string[]} lines from `keysInWords`
  */
 export function drawKeys(parent, room, place, lines) {
-  const box = room.take(room.node(place), Math.max(...lines.map(widthOf)) + 2 * PADDING, lines.length * LINE + PADDING);
+  const box = room.takeAnywhere(room.node(place), Math.max(...lines.map(widthOf)) + 2 * PADDING, lines.length * LINE + PADDING);
   if (!box) return;
   const group = add(parent, "g", { class: "keys", role: "img", "aria-label": lines.join(", ") });
   drawLeader(group, room.node(place), box);

@@ -39,6 +39,10 @@ export class Lesson {
     return this.isAhead ? (this.steps[this.step].t ?? Infinity) : Infinity;
   }
 
+  get speaksOfEpochs() {
+    return this.steps[this.step].says.some((text) => text.includes("epoch"));
+  }
+
   /**
    * @param {Plan} plan
    * @returns {boolean} whether the texts are true of this run

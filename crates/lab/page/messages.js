@@ -18,6 +18,9 @@ const SHAPES = {
   other: "M-4 -4h8v8h-8z",
 };
 
+/** More PINGs and PONGs than this are not drawn at once: they would hide everything else. */
+const MOST_PINGS = 40;
+
 /** Names that say more than those of the protocol. @type {Record<string, string>} */
 const NAMES = { "auth-req": "a request for its vote", "auth-ack": "the vote" };
 
@@ -36,16 +39,19 @@ export function messageName(kind) {
  */
 export function drawMessages(parent, packets, points, ms, shown) {
   parent.replaceChildren();
+  let pings = 0;
   for (const [sent, arrives, from, to, kind] of packets) {
     const takes = Math.max((arrives ?? sent) - sent, shown);
     const part = (ms - sent) / takes;
     if (part < 0 || part > 1 || !points[from] || !points[to]) continue;
+    const isPing = kind === "ping" || kind === "pong";
+    if (isPing && ++pings > MOST_PINGS) continue;
     const isLost = arrives === null;
     // A lost message stops halfway.
     const way = isLost ? Math.min(part, 0.5) : part;
     const [a, b] = [points[from], points[to]];
     const [x, y] = [a.x + (b.x - a.x) * way, a.y + (b.y - a.y) * way];
-    if (!["ping", "pong"].includes(kind)) add(parent, "line", { class: `trail ${kind}`, x1: a.x, y1: a.y, x2: x, y2: y });
+    if (!isPing) add(parent, "line", { class: `trail ${kind}`, x1: a.x, y1: a.y, x2: x, y2: y });
     const shape = isLost ? "lost" : kind;
     add(parent, "path", { class: `packet ${shape}`, d: SHAPES[shape] ?? SHAPES.other, transform: `translate(${x.toFixed(1)} ${y.toFixed(1)})` });
   }

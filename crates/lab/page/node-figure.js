@@ -133,8 +133,10 @@ function drawSuspicions(group, { at, radius }, suspicions) {
     counts[kind] += 1;
   });
   if (counts.fail) return { text: `FAIL in ${counts.fail} of ${all} views`, mark: "bad" };
-  if (counts.pfail) return { text: `suspected by ${counts.pfail} of ${all}`, mark: "warn" };
-  return { text: counts.waiting ? `${counts.waiting} of ${all} get no answer` : "", mark: "soft" };
+  // A single node that is cut off misses all others. A note at each of them would bury the one that matters.
+  const isWorthNoting = (/** @type {number} */ count) => count > all / 10;
+  if (isWorthNoting(counts.pfail)) return { text: `suspected by ${counts.pfail} of ${all}`, mark: "warn" };
+  return { text: counts.waiting > all / 2 ? `${counts.waiting} of ${all} get no answer` : "", mark: "soft" };
 }
 
 /**

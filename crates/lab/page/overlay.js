@@ -2,7 +2,7 @@
 // so they are drawn together, the most important first.
 
 import { drawActor, drawRequest, placeActors, resultOf } from "lab/actors.js";
-import { drawKeys, drawPile, keysInWords } from "lab/data-boxes.js";
+import { drawKeys, drawPile, keysInWords, narrow } from "lab/data-boxes.js";
 import { add } from "lab/dom.js";
 import { isRecorded } from "lab/recorded-page.js";
 import { drawWalls, drawZone, labelSides, zonesOf } from "lab/regions.js";
@@ -21,6 +21,7 @@ import { calm } from "lab/transport.js";
  * @property {ClientRequest[]} requests
  * @property {import("./losses.js").Pile[]} piles
  * @property {{ slot: number | null, holders: import("./types.js").Holder[] }} keys
+ * @property {(number | null)[]} epochs by place: the config epochs that are shown
  */
 
 /**
@@ -65,9 +66,9 @@ export class Overlay {
    * @param {Choices} choices
    */
   draw(layout, scene, nodes, choices) {
-    const { ms, sides, hosts, requests, piles, keys } = scene;
+    const { ms, sides, hosts, requests, piles, keys, epochs } = scene;
     const results = requests.map((request) => resultOf(request, request.hops.length - 1, ms));
-    const key = JSON.stringify([layout.size, sides, hosts, requests, results, piles.map((pile) => pile.lines), keys, nodes]);
+    const key = JSON.stringify([layout.size, sides, hosts, requests, results, piles.map((pile) => pile.lines), keys, epochs, nodes]);
     if (key === this.drawn) return;
     this.drawn = key;
     const { below, labels } = this;
@@ -85,7 +86,8 @@ export class Overlay {
       const button = this.button(`pile ${index}`, `${this.names[pile.place]}: ${pile.lines.join(" ")}`, () => choices.pile(pile));
       if (!drawPile(button, room, pile)) this.shownButtons.delete(`pile ${index}`);
     });
-    for (const holder of keys.holders) drawKeys(labels, room, holder.node, keysInWords(keys.slot ?? 0, holder, this.names));
+    for (const holder of narrow.matches ? [] : keys.holders) drawKeys(labels, room, holder.node, keysInWords(keys.slot ?? 0, holder, this.names));
+    epochs.forEach((epoch, place) => epoch !== null && room.label(labels, room.node(place), [`config epoch ${epoch}`], ""));
     labelSides(labels, room, sides);
     for (const [zone, places] of this.zones) this.drawSwitch(room, zone, places, isOff(places), choices);
     this.drawRequests(room, requests, ms);

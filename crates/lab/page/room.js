@@ -14,6 +14,8 @@ const FONT_SIZE = 12;
 const GAPS = [3, 14, 32, 56, 86, 120];
 /** The directions in which a box is tried, in sixteenths of a turn from the outward one. */
 const TURNS = [0, 1, -1, 2, -2, 3, -3, 4, -4, 5, -5, 6, -6, 7, -7, 8];
+/** The distance between the positions that are tried in the whole picture. */
+const GRID = 8;
 
 const ruler = /** @type {CanvasRenderingContext2D} */ (document.createElement("canvas").getContext("2d"));
 ruler.font = `700 ${FONT_SIZE}px ${getComputedStyle(document.body).fontFamily}`;
@@ -60,6 +62,26 @@ export class Room {
       }
     }
     return null;
+  }
+
+  /**
+   * Like `take`, for a box that must be seen: if there is no room near its anchor, it gets the nearest free position.
+   * @param {Anchor} anchor
+   * @param {number} width
+   * @param {number} height
+   */
+  takeAnywhere(anchor, width, height) {
+    let best = this.take(anchor, width, height);
+    if (best) return best;
+    const { size } = this.layout;
+    for (let y = height / 2 + 2; y < size.height; y += GRID) {
+      for (let x = width / 2 + 2; x < size.width; x += GRID) {
+        const box = { x, y, width, height };
+        if ((!best || distance(anchor, box) < distance(anchor, best)) && this.isFree(box)) best = box;
+      }
+    }
+    if (best) this.taken.push(best);
+    return best;
   }
 
   /** @param {Box} box */

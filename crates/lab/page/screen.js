@@ -144,6 +144,7 @@ export class Screen {
     this.branches.shown.forEach((branch) => (branch.ms = time.ms));
     const lesson = this.branches.lesson;
     if (lesson && time.ms >= lesson.stop) lesson.arrive();
+    stage.showsEpochs = Boolean(lesson?.speaksOfEpochs);
     // A message can be seen for at least half a second of the reader's time.
     stages.forEach((it) => it.draw(time.ms, Math.max(0.5, time.speed * 0.5), time.isPlaying));
     byId("clock").textContent = clock(time.ms);

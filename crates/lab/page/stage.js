@@ -1,5 +1,6 @@
 // One run on the screen: its ring, its table of beliefs and its lanes, all at the same moment. Two can stand side by side.
 
+import { keysInWords, listKeys } from "lab/data-boxes.js";
 import { byId } from "lab/dom.js";
 import { Lanes } from "lab/lanes.js";
 import { pilesAt } from "lab/losses.js";
@@ -44,6 +45,8 @@ export class Stage {
     this.ms = 0;
     this.shown = 0;
     this.plays = false;
+    /** Whether each master has its config epoch beside it. */
+    this.showsEpochs = false;
     this.side = side;
     this.traffic = new Traffic(inputOf(plan), run, () => this.isReplaced || this.drawRing());
     this.requests = new RequestChoice();
@@ -108,13 +111,18 @@ export class Stage {
     const chosen = this.requests.choose([...earlier, ...(period?.requests ?? [])], clients, ms, this.plays);
     const requests = search?.request ? [search.request] : chosen;
     const slots = period?.slots.findLast(([t]) => t <= ms + 1e-6)?.[1];
-    const { slot = null, holders = [] } = search ?? slots ?? {};
+    const { states } = this;
+    const { slot = null, holders: sampled = [] } = search ?? slots ?? {};
+    // Keys are sampled every few ms, and roles are exact.
+    const holders = sampled.filter(({ node }) => states[node].process === "runs").map((it) => ({ ...it, owns: it.owns && states[it.node].master }));
+    const epochs = states.map(({ process, slots, epoch }) => (this.showsEpochs && process === "runs" && slots ? epoch : null));
     const terminals = requests.filter((it) => it.sender === "terminal").map(({ who }) => ({ name: who, kind: "redis-cli" }));
     const hosts = [...clients.map((name) => ({ name, kind: "client" })), ...terminals];
-    const scene = { ms, sides: sidesAt(run, this.history, ms), hosts, requests, piles: pilesAt(run, ms), keys: { slot, holders } };
-    this.ring.draw(this.states, scene, run.timeout);
+    const scene = { ms, sides: sidesAt(run, this.history, ms), hosts, requests, piles: pilesAt(run, ms), keys: { slot, holders }, epochs };
+    this.ring.draw(states, scene, run.timeout);
     if (this.side) return;
     drawRequestLines(byId("requests"), run, requests, ms);
+    listKeys(byId("slot-keys"), holders.map((holder) => keysInWords(slot ?? 0, holder, run.nodes)));
     drawSlotBar(byId("slot-bar"), this, slots?.open ?? [], slot);
   }
 }
