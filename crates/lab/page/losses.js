@@ -47,7 +47,8 @@ export function pilesAt(run, ms) {
     const [first] = groups;
     const count = groups.reduce((sum, group) => sum + countAt(group, ms), 0);
     const writes = counted(count, "acknowledged write");
-    const lines = isGone(first, ms) ? [`✗ ${writes}`, `${count === 1 ? "is" : "are"} lost. Why?`] : [writes, `that ${run.nodes[first.owner]} does not have`];
+    const of = first.by === null ? "" : `of ${run.nodes[first.by]} `;
+    const lines = isGone(first, ms) ? [`✗ ${writes}`, `${of}${count === 1 ? "is" : "are"} lost. Why?`] : [writes, `${of}that ${run.nodes[first.owner]} lacks`];
     const share = count / groups.reduce((sum, group) => sum + group.count, 0);
     return { place: first.by ?? first.owner, isGone: isGone(first, ms), count, share, lines, groups };
   });

@@ -69,5 +69,5 @@ export function drawLegend(parent) {
     add(add(item, "svg", { viewBox: "-10 -10 20 20" }), "path", { class: `packet ${kind}`, d: SHAPES[kind] });
     item.append(` ${word}`);
   }
-  add(parent, "span", {}, "● master  ○ replica");
+  add(parent, "span", {}, "● master  ○ replica  ▬ its data");
 }

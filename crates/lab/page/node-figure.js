@@ -1,6 +1,7 @@
 // The figure of one node on the ring: its role, what the other nodes think of it, and its election.
 
 import { add } from "lab/dom.js";
+import { isMember } from "lab/states.js";
 
 /** @typedef {import("./types.js").NodeState} NodeState */
 /** @typedef {import("./layout.js").Point} Point */
@@ -89,8 +90,9 @@ function drawData(group, { master, slots, lag, has }) {
 }
 
 /** @param {NodeState} state @returns {Note} */
-function dataInWords({ master, slots, lag, thinks }) {
-  if (master) return { text: slots ? "" : /[^-.]/.test(thinks) ? "no slots" : "not in the cluster", mark: "soft" };
+function dataInWords(state) {
+  const { master, slots, lag } = state;
+  if (master) return { text: slots ? "" : isMember(state) ? "no slots" : "not in the cluster", mark: "soft" };
   const amount = lag < 10_000 ? `${lag} bytes` : `${Math.round(lag / 1000)} kB`;
   return { text: lag > 0 ? `${amount} behind` : lag < 0 ? "not synced yet" : "", mark: "warn" };
 }
@@ -136,7 +138,7 @@ function drawSuspicions(group, { at, radius }, suspicions) {
   // A single node that is cut off misses all others. A note at each of them would bury the one that matters.
   const isWorthNoting = (/** @type {number} */ count) => count > all / 10;
   if (isWorthNoting(counts.pfail)) return { text: `suspected by ${counts.pfail} of ${all}`, mark: "warn" };
-  return { text: counts.waiting > all / 2 ? `${counts.waiting} of ${all} get no answer` : "", mark: "soft" };
+  return { text: counts.waiting > all / 2 ? `does not answer ${counts.waiting} of ${all}` : "", mark: "soft" };
 }
 
 /**

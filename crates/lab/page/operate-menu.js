@@ -3,6 +3,7 @@
 import { add, addButton, byId } from "lab/dom.js";
 import { addNode, reshard, split, typed } from "lab/operations.js";
 import { scenarioOf, sizeOf } from "lab/plan.js";
+import { isMember } from "lab/states.js";
 
 /** @typedef {import("./changes.js").Changes} Changes */
 /** @typedef {import("./stage.js").Stage} Stage */
@@ -91,7 +92,9 @@ function drawMembers(row, stage, act) {
   const spare = `e${(scenarioOf(stage.plan).cluster?.extra ?? 0) + 1}`;
   addButton(row, "Add a master", () => act(addNode(spare, member, false)), { disabled: !member, title: "It has no slots until you move some to it" });
   addButton(row, "Add a replica", () => act(addNode(spare, member, true)), { disabled: !member, title: "It follows the master with the fewest replicas" });
-  addButton(row, "Rolling restart", () => act({ rollout: "all" }), { title: "One node after the other, the last one first" });
+  // A node outside the cluster never sees it up, and the rollout would wait for that.
+  const members = stage.run.nodes.filter((_, place) => isMember(stage.states[place]));
+  addButton(row, "Rolling restart", () => act({ rollout: members }), { disabled: !members.length, title: "One node after the other, the last one first" });
 }
 
 /** @param {HTMLElement} row @param {Stage} stage @param {Act} act */

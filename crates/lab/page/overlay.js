@@ -83,7 +83,7 @@ export class Overlay {
     drawWalls(below, layout, sides, this.actors);
     this.actors.forEach((actor) => drawActor(labels, actor));
     piles.forEach((pile, index) => {
-      const button = this.button(`pile ${index}`, `${this.names[pile.place]}: ${pile.lines.join(" ")}`, () => choices.pile(pile));
+      const button = this.button(`pile ${index}`, pile.lines.join(" "), () => choices.pile(pile));
       if (!drawPile(button, room, pile)) this.shownButtons.delete(`pile ${index}`);
     });
     for (const holder of narrow.matches ? [] : keys.holders) drawKeys(labels, room, holder.node, keysInWords(keys.slot ?? 0, holder, this.names));

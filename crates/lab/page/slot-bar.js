@@ -69,6 +69,6 @@ export function drawSlotBar(parent, { run, states, history }, open, marked) {
     const mark = add(bar, "b", { class: open.includes(slot) && "open", title: `slot ${slot}${open.includes(slot) ? " is open" : ""}` });
     mark.style.left = `${(100 * slot) / SLOTS}%`;
   }
-  const remarks = [open.length && `${open.length === 1 ? `slot ${open[0]} is` : "several slots are"} open`, differing.length && `${differing.length > 2 ? `${differing.length} nodes` : subjects(differing)} ${differing.length > 1 ? "see" : "sees"} other owners`];
+  const remarks = [open.length && `${open.length === 1 ? `slot ${open[0]} is` : "several slots are"} open`, differing.length && `${differing.length > 2 ? `${differing.length} nodes` : subjects(differing)} ${differing.length > 1 ? "disagree" : "disagrees"}`];
   add(parent, "span", { class: "warn" }, remarks.filter(Boolean).join("; "));
 }

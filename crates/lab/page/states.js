@@ -67,3 +67,11 @@ export function accusers(viewer, self, subject) {
   const own = viewer.master && "PF".includes(viewer.thinks[subject]);
   return own && !told.includes(self) ? [...told, self] : told;
 }
+
+/**
+ * Whether a node knows another one, or did when it last ran.
+ * @param {NodeState} state
+ */
+export function isMember({ thinks }) {
+  return /[^-.]/.test(thinks ?? "");
+}

@@ -36,7 +36,7 @@ test("writes pile up behind a wall, vanish, and a setting saves some in a branch
   const ring = page.locator("#ring");
   await ring.getByText("SET: OK").waitFor();
   assert.match((await ring.textContent()) ?? "", /minority 1 of 3 masters.*majority 2 of 3 masters/);
-  assert.match((await ring.locator(".ring-button").getAttribute("aria-label")) ?? "", /^n1: (99|10\d) acknowledged writes that n4 does not have/);
+  assert.match((await ring.locator(".ring-button").getAttribute("aria-label")) ?? "", /^(99|10\d) acknowledged writes of n1 that n4 lacks/);
   assert.match(await labelOf(page, "n4"), /behind/);
   assert.match((await page.locator("#requests").textContent()) ?? "", /c1 (19\d|200) answered, 0 errors SET/);
   assert.equal(await page.locator("#lanes path.client.lost").count(), 1);
