@@ -32,9 +32,9 @@ impl Partitions {
         }
     }
 
-    /// The changes up to a time.
+    /// The changes before a time. At the end of a scenario all faults are healed, to judge the recovery, and that is not shown.
     pub(crate) fn to_json(&self, until_ns: u64) -> Value {
-        let shown = self.changes.iter().take_while(|(at_ns, _)| *at_ns <= until_ns);
+        let shown = self.changes.iter().take_while(|(at_ns, _)| *at_ns < until_ns);
         shown
             .map(|(at_ns, it)| json!({ "t": millis(*at_ns as i64), "sides": it.hosts, "cuts": it.cuts }))
             .collect()
