@@ -218,7 +218,7 @@ impl ClientRequest {
             && self.ended_ns.is_some_and(|ended_ns| (ended_ns..ended_ns + SOON_NS).contains(&later.sent_ns))
     }
 
-    /// How much there is to see: redirections before errors, and errors before successes.
+    /// The priority for the stage: redirections before errors, and errors before successes.
     pub(crate) fn interest(&self) -> usize {
         let has_failed =
             self.hops.last().is_some_and(|(_, reply)| reply.as_ref().is_none_or(Reply::is_error));

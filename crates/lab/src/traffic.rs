@@ -17,7 +17,7 @@ use crate::slot_keys::{holders, open_slots};
 
 /// The replay stops at each multiple of this, in ns. So its answers do not depend on the periods that were asked for before.
 const STEP_NS: u64 = 10_000_000;
-/// Of the requests that one sender begins within this time, in ns, one is given.
+/// The sampling interval for requests, in ns: an answer has one request of each sender and interval.
 const SAMPLE_NS: u64 = 50_000_000;
 /// The most bus messages in one answer.
 const MOST_PACKETS: usize = 20_000;
