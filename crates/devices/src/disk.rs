@@ -347,6 +347,9 @@ impl Disk {
         let Some(PendingFsync { file, names_until, fate }) = self.pending.remove(&op) else {
             return FsyncOutcome::Gone;
         };
+        if let (Some((file, _)), Fate::Honest) = (&file, fate) {
+            self.retire_earlier_fsyncs(op, *file);
+        }
         if let Some((file, sync)) = file
             && let Some(file) = self.files.get_mut(&file)
         {
@@ -361,6 +364,15 @@ impl Disk {
             self.drop_nameless();
         }
         if fate == Fate::Fails { FsyncOutcome::Failed } else { FsyncOutcome::Done }
+    }
+
+    /// Leaves nothing to do for the fsyncs whose work `done` has included. The fsync of a process that has died stays
+    /// pending, and a power loss would otherwise undo it, with all data behind it.
+    fn retire_earlier_fsyncs(&mut self, done: FsyncOp, file: u32) {
+        for (_, earlier) in self.pending.iter_mut().filter(|(op, it)| **op < done && it.fate == Fate::Honest)
+        {
+            earlier.file.take_if(|(other, _)| *other == file);
+        }
     }
 
     /// Simulates a power loss: durable data survives, the rest is partly lost at random (see the table above).

@@ -113,6 +113,18 @@ fn a_later_fsync_awaits_what_an_earlier_one_still_works_on() {
 }
 
 #[test]
+fn the_unfinished_fsync_of_a_dead_process_does_not_endanger_data_that_was_synced_later() {
+    for seed in 1..=20 {
+        let mut disk = disk(seed);
+        disk.append(at(0), FILE, b"one").unwrap();
+        disk.fsync(at(0), FILE).unwrap();
+        disk.append(at(1000), FILE, &[b'x'; 2000]).unwrap();
+        assert_eq!(sync(&mut disk, at(1000), FILE), FsyncOutcome::Done);
+        assert_eq!(disk.power_loss(at(2000)).lost_bytes, 0, "seed {seed}");
+    }
+}
+
+#[test]
 fn a_full_disk_refuses_growth_only_and_a_slow_one_takes_longer() {
     let mut disk = disk(1);
     disk.install(FILE, b"12345".to_vec());
