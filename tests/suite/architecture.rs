@@ -78,7 +78,11 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows("check", &["protocol", "observe"], &["indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["petgraph", "serde_json", "textwrap"]),
-    arrows("runner", &["engine", "protocol", "observe", "world", "check", "scenario"], &["litemap"]),
+    arrows(
+        "runner",
+        &["engine", "protocol", "observe", "world", "check", "scenario"],
+        &["litemap", "serde_json"],
+    ),
     arrows(
         "explore",
         &["engine", "protocol", "observe", "scenario", "report", "runner"],

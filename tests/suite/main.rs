@@ -25,6 +25,7 @@
 //! | `transaction_walk` | has it each transaction whole, or not at all? |
 //! | `properties` | do small random fault plans end without a panic and without a finding? |
 //! | `drawn` | and scenarios drawn from all keys of the schema, and every workload and command without faults? |
+//! | `everything` | does `library/nemesis` draw valid and varied scenarios, without false alarms? |
 //! | `outside` | do the examples of the library work in a crate outside of this workspace? |
 //! | `linearizability` | is the search for an order in a history right, by the definition and by another one's answer? |
 //! | `addresses` | what comes of what nodes announce, and of a node that meets itself? |
@@ -53,6 +54,7 @@ mod determinism;
 mod drawn;
 mod election_walk;
 mod event_loop;
+mod everything;
 mod explanation_claims;
 mod explanations;
 mod fetched_slots;

@@ -66,3 +66,8 @@ fn a_plan_against_three_masters_with_two_replicas_each_leaves_no_finding() {
 fn a_nemesis_leaves_no_finding() {
     everything_holds(cases(CASES / 2));
 }
+
+#[test]
+fn scenarios_of_the_nemesis_everything_leave_no_finding() {
+    hold_all(12, rcsim::strategies::everything(rcsim_protocol::Version::default()));
+}

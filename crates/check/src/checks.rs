@@ -58,6 +58,18 @@ impl Checks {
         checks
     }
 
+    /// Judges as if all nodes kept all rules, so that no missing rule is preferred to a known weakness as the cause
+    /// of a finding.
+    pub fn hide_missing_rules(&mut self) {
+        self.facts.servers.hide_missing_rules();
+    }
+
+    /// Notes that messages which a fault has delayed arrive until this time, so that time limits start only then.
+    pub fn note_late_messages(&mut self, until_ns: u64) {
+        self.facts.disturbances.note_late_messages(until_ns);
+        self.find_deadline();
+    }
+
     /// Handles a record. `world` is the state after the step that caused it.
     pub fn observe(&mut self, record: &Record, world: &dyn WorldView) {
         let is_first = self.facts.places().next().is_none();

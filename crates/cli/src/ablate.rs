@@ -1,5 +1,7 @@
 //! `rcsim ablate`: shows what breaks if rules of the protocol are switched off.
 
+mod blind;
+
 use std::sync::atomic::Ordering;
 
 use rcsim_explore::ablation::mutations::MUTATIONS;
@@ -32,6 +34,9 @@ pub(crate) fn ablate(arguments: &AblateArguments, terminal: &Terminal) -> Result
     let interrupted = interrupt::flag();
     let jobs = arguments.parallel.jobs();
     let control = Control { jobs, budget: None, interrupted };
+    if arguments.blind {
+        return blind::measure(arguments, &control, terminal);
+    }
     let given = arguments.scenario.as_deref().map(|name| trial(name, terminal)).transpose()?;
     if !arguments.rules.is_empty() && arguments.format == AblateFormat::Human {
         let rules = arguments.rules.iter().copied().collect();
@@ -96,7 +101,7 @@ fn trial(name: &str, terminal: &Terminal) -> Result<Trial, CommandError> {
         return Ok(trial);
     }
     let found = source::find(Some(name))?;
-    let (scenario, _) = source::scenario(&found, &Default::default(), terminal)?;
+    let (scenario, _) = source::for_many_seeds(&found, &Default::default(), terminal)?;
     let name = library::find(name).map_or(name, |embedded| embedded.name);
     Ok(Trial::new(name, scenario))
 }

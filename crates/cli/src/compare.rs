@@ -152,7 +152,7 @@ fn comparison(
         let (common, chosen) = arguments.of_variant(&values);
         check_model_is_used(&values, &chosen)?;
         binaries = binaries.reopen(&chosen)?;
-        let (scenario, seed) = source::scenario(&text, &common, terminal)?;
+        let (scenario, seed) = source::for_many_seeds(&text, &common, terminal)?;
         first = seed;
         servers.push(binaries.servers_for(&scenario)?);
         variants.push(Variant { values, scenario, binaries: binaries.records() });

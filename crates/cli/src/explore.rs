@@ -109,8 +109,8 @@ fn prepare(
         }
         return Ok((description, servers, Some(folder)));
     }
-    let source = source::find(arguments.scenario.as_deref())?;
-    let (scenario, first) = source::scenario(&source, &arguments.common, terminal)?;
+    let source = source::find(arguments.scenario_name())?;
+    let (scenario, first) = source::for_many_seeds(&source, &arguments.common, terminal)?;
     let servers = binaries.servers_for(&scenario)?;
     let seeds = Seeds::new(first, arguments.seeds).map_err(because)?;
     let description = SweepDefinition {
@@ -131,6 +131,9 @@ fn prepare(
     description.part().map_err(because)?;
     if description.method != Method::Plain && description.scenario.nemesis.is_none() {
         return Err(because(NoNemesis));
+    }
+    if description.method == Method::Guided && description.scenario.draws_everything() {
+        return Err(because(SweepError::NothingToMutate));
     }
     let folder = arguments.out.as_deref().map(|path| Folder::create(path, &description)).transpose();
     Ok((description, servers, folder.map_err(because)?))

@@ -8,7 +8,7 @@ use crate::terminal::Terminal;
 /// Prints the scenario with the faults of its nemesis in the timeline.
 pub(crate) fn plan(arguments: &PlanArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = source::find(Some(&arguments.scenario))?;
-    let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
+    let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
     let scenario = source::varied(scenario, seed, arguments.swarm)?;
     if scenario.nemesis.is_none() {
         terminal.note("this scenario has no nemesis, so the plan is the same for every seed");

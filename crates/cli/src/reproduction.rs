@@ -83,7 +83,7 @@ pub(crate) fn of_compared(arguments: &CompareArguments, variant: &Variant, seed:
 /// The words of the command that runs one seed of a sweep, without the seed. They are stored, so they name no binary.
 pub(crate) fn of_one_seed(arguments: &ExploreArguments) -> Vec<String> {
     let mut words = vec!["rcsim".to_owned(), "run".to_owned()];
-    words.extend(scenario(arguments.scenario.as_deref()));
+    words.extend(scenario(arguments.scenario_name()));
     words.extend(changes(&arguments.common));
     words.extend(arguments.swarm.then(|| "--swarm".to_owned()));
     words.extend(known_weaknesses(arguments.known_weaknesses));

@@ -28,8 +28,8 @@ use crate::{checks, debugger, header, interrupt, reproduction, servers, source};
 pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = source::find(arguments.scenario.as_deref())?;
     let source = source::readable(source, &arguments.common.compose, terminal)?;
-    let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
-    let scenario = source::varied(scenario, seed, arguments.swarm)?;
+    let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
+    let scenario = source::drawn(source::varied(scenario, seed, arguments.swarm)?, seed);
     let servers = servers::for_scenario(&arguments.servers, &scenario)?;
     let watched_servers = watched(servers.clone(), arguments, &scenario, terminal)?;
     let logs = arguments.logs.as_deref().map(LogFolder::create).transpose()?;

@@ -137,6 +137,33 @@ pub(crate) fn scenario_with(
     vocabulary: &Vocabulary<'_>,
     terminal: &Terminal,
 ) -> Result<(Scenario, u64), CommandError> {
+    let (scenario, seed) = checked(source, arguments, vocabulary, terminal)?;
+    Ok((drawn(scenario, seed), seed))
+}
+
+/// If the nemesis draws everything, the scenario of this seed. Commands need the names of its nodes before it runs.
+pub(crate) fn drawn(scenario: Scenario, seed: u64) -> Scenario {
+    match scenario.draws_everything() {
+        true => Scenario { seed: Some(seed), ..rcsim_runner::plan(&scenario, seed) },
+        false => scenario,
+    }
+}
+
+/// Like [`scenario`], but a nemesis that draws everything is kept, so that each seed gets its own scenario.
+pub(crate) fn for_many_seeds(
+    source: &ScenarioSource,
+    arguments: &ScenarioArguments,
+    terminal: &Terminal,
+) -> Result<(Scenario, u64), CommandError> {
+    checked(source, arguments, &rcsim_runner::vocabulary(), terminal)
+}
+
+fn checked(
+    source: &ScenarioSource,
+    arguments: &ScenarioArguments,
+    vocabulary: &Vocabulary<'_>,
+    terminal: &Terminal,
+) -> Result<(Scenario, u64), CommandError> {
     let overrides: Vec<(&str, &str)> =
         arguments.set.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     let source = &readable(source.clone(), &arguments.compose, terminal)?;

@@ -2,7 +2,7 @@
 
 #![expect(clippy::disallowed_types, reason = "real time is shown beside a run and never goes into one")]
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Stopwatch(Instant);
@@ -16,4 +16,18 @@ impl Stopwatch {
     pub(crate) fn millis(self) -> f64 {
         self.0.elapsed().as_secs_f64() * 1000.0
     }
+}
+
+/// The processor time that the calling thread has used.
+#[cfg(unix)]
+pub(crate) fn thread_time() -> Duration {
+    let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
+    Duration::try_from(time).expect("processor time is not negative")
+}
+
+/// Real time instead, which is the same on an idle machine.
+#[cfg(not(unix))]
+pub(crate) fn thread_time() -> Duration {
+    static START: std::sync::LazyLock<Instant> = std::sync::LazyLock::new(Instant::now);
+    START.elapsed()
 }

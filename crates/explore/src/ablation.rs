@@ -8,9 +8,11 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`proofs`] | a run that shows what breaks without each rule, or why nothing breaks |
+//! | [`blind`] | how soon a search notices a missing rule that it is not told of |
 //! | [`mutations`] | thirty changes that the checkers must detect |
 //! | [`story`] | explains why a rule exists |
 
+pub mod blind;
 pub mod mutations;
 pub mod proofs;
 pub mod story;

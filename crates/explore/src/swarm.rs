@@ -13,12 +13,16 @@ use thiserror::Error;
 #[error("this scenario has no nemesis: --swarm and --guided need one, for they change which faults it draws")]
 pub struct NoNemesis;
 
-/// The scenario with the kinds of faults for this seed: each with a probability of one half, but at least one.
+/// The scenario with the kinds of faults for this seed: each with a probability of one half, but at least one. A
+/// nemesis that draws everything makes its own selection.
 ///
 /// # Errors
 /// The scenario has no nemesis.
 pub fn swarmed(scenario: &Scenario, seed: u64) -> Result<Scenario, NoNemesis> {
     let mut swarmed = scenario.clone();
+    if scenario.draws_everything() {
+        return Ok(swarmed);
+    }
     let nemesis = swarmed.nemesis.as_mut().ok_or(NoNemesis)?;
     let streams = Streams::new(seed);
     let all = std::mem::take(&mut nemesis.faults);

@@ -165,6 +165,9 @@ impl Sweep {
         if self.method != Method::Plain && self.scenario.nemesis.is_none() {
             return Err(SweepError::NoNemesis(NoNemesis));
         }
+        if self.method == Method::Guided && self.scenario.draws_everything() {
+            return Err(SweepError::NothingToMutate);
+        }
         let mut book = SweepRecorder::new(self, control, folder)?;
         let grown = match self.method {
             Method::Plain | Method::Swarm => {
@@ -192,6 +195,11 @@ pub enum SweepError {
     /// The method needs a nemesis.
     #[error(transparent)]
     NoNemesis(#[from] NoNemesis),
+    /// A guided sweep needs plans that share one cluster.
+    #[error(
+        "--guided mutates the faults of one cluster, but this nemesis draws a new cluster for each seed; leave out --guided"
+    )]
+    NothingToMutate,
     /// A run ended in an error. The folder keeps the results of the other runs.
     #[error(transparent)]
     Run(#[from] FailedRun),

@@ -3,6 +3,9 @@
 /// The default scenario of `rcsim run`.
 pub const DEFAULT: &str = "lessons/first-cluster";
 
+/// The default scenario of `rcsim explore`, which draws a whole scenario for each seed.
+pub const EVERYTHING: &str = "library/nemesis";
+
 /// An embedded scenario.
 #[derive(Clone, Copy, Debug)]
 pub struct Embedded {
@@ -84,6 +87,7 @@ embedded! {
     "library/move-and-failover-of-the-target"
     "library/move-with-expiring-keys"
     "library/move-with-multi-key-clients"
+    "library/nemesis"
     "library/nemesis-3+3"
     "library/nemesis-5+10"
     "library/nemesis-aof"

@@ -32,7 +32,7 @@ mod workload;
 
 #[cfg(feature = "binaries")]
 pub use case::hold_with;
-pub use case::{Case, cases, hold, nemesis, small};
+pub use case::{Case, cases, everything, hold, nemesis, small};
 pub use random_action::Family;
 pub use timeline::{Timeline, swarms, timelines};
 pub use topology::{Settings, Topology, settings, topologies};

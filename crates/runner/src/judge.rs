@@ -6,10 +6,13 @@ use rcsim_check::{BlindSpots, Checks, Recovery, Setup, SlotService, WriteLedger}
 use rcsim_observe::{Crash, Ending, Event, Finding, Loss, Operation, Record, Unjudged, WorldView};
 use rcsim_scenario::Scenario;
 
+use crate::late_messages::LateMessages;
+
 /// The invariant checkers of one run. A clone is independent, which is needed to fork a run.
 #[derive(Clone)]
 pub(crate) struct Judge {
     checks: Checks,
+    late_messages: LateMessages,
     ledger: WriteLedger,
     recovery: Recovery,
     service: SlotService,
@@ -25,6 +28,7 @@ impl Judge {
         let setup = Setup { round_trip_ns: 2 * rcsim_world::longest_latency_ns(scenario) };
         let mut judge = Judge {
             checks: Checks::new(setup),
+            late_messages: LateMessages::new(scenario),
             ledger: WriteLedger::default(),
             recovery: Recovery::default(),
             service: SlotService::default(),
@@ -43,6 +47,9 @@ impl Judge {
     /// event.
     pub(crate) fn observe(&mut self, record: &Record, operations: &[Operation], view: &dyn WorldView) {
         self.checks.observe(record, view);
+        if let Some(until_ns) = self.late_messages.observe(record) {
+            self.checks.note_late_messages(until_ns);
+        }
         self.ledger.observe(record, operations, view);
         self.recovery.observe(record, operations, view);
         self.service.observe(record, view);
@@ -50,6 +57,11 @@ impl Judge {
             let report = view.crash_report(place).cloned();
             self.crashes.extend(report.map(|report| Crash::new(record.at_ns, place, report)));
         }
+    }
+
+    /// Hides from the checkers which rules the nodes lack.
+    pub(crate) fn hide_missing_rules(&mut self) {
+        self.checks.hide_missing_rules();
     }
 
     /// The next deadline in virtual ns, at which [`Judge::tick`] must be called.

@@ -142,6 +142,11 @@ impl JudgedRun {
         result
     }
 
+    /// Hides from the checkers which rules the nodes lack.
+    pub(crate) fn hide_missing_rules(&mut self) {
+        self.judge.hide_missing_rules();
+    }
+
     /// Ends all active faults. Returns `false` if there were none. Lost writes are counted first, because the clients
     /// continue and overwrite them.
     pub(crate) fn heal_all_faults(&mut self, observer: &mut dyn Observer) -> bool {

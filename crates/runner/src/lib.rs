@@ -7,9 +7,11 @@
 //! | [`JudgedRun`] | the loop that executes and judges a run, for the command, the lab, the library and the gateway |
 //! | [`run()`] | drives that loop from the start of a scenario to its end |
 //! | `judge` | all invariant checkers, the lost writes and the recovery checker |
+//! | `late_messages` | how long a latency fault outlasts its end |
 //! | `verdict` | which findings count, and when a run proves nothing |
 //! | [`options`] | the options of a run |
 //! | [`nemesis`] | plans the random faults of a scenario |
+//! | [`draw_everything`] | draws a whole scenario, for the nemesis `everything` and for property tests |
 //! | [`FaultGenerator`] | generates one random fault, for the nemesis and for property tests |
 //! | `expectations` | evaluates the expectations of the scenario |
 //! | `clients` | the statistics of the clients |
@@ -23,10 +25,12 @@
 
 mod bench;
 mod clients;
+mod everything;
 mod expectations;
 mod failovers;
 mod judge;
 mod judged_run;
+mod late_messages;
 mod lesson;
 pub mod nemesis;
 pub mod options;
@@ -39,6 +43,7 @@ mod story;
 mod verdict;
 
 pub use bench::{BenchCluster, BenchRun};
+pub use everything::draw_everything;
 pub use expectations::expectation_of_finding;
 pub use judged_run::JudgedRun;
 pub use lesson::{Lesson, LessonStop, NoStop, at_terminal, lesson};
@@ -50,7 +55,7 @@ pub use rcsim_check::known::{WeaknessConditions, conditions};
 pub use rcsim_check::{Bug, Demonstration, InvariantInfo, Observed, Presence, bug, bugs, invariants};
 pub use rcsim_world::{Binary, Identity, RunningBinary, ServerError, Servers, closest_version, holds};
 pub use replay::RunReplay;
-pub use run::{run, run_observed, run_with_servers};
+pub use run::{run, run_blind, run_observed, run_with_servers};
 pub use snapshots::{snapshot_at, snapshot_at_with_servers};
 pub use verdict::{Excuse, excuse};
 

@@ -10,6 +10,7 @@ use rcsim_scenario::{
     Action, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Scenario, Span, Target, When,
 };
 
+use crate::everything::draw_everything;
 use crate::random_fault::FaultGenerator;
 
 /// The ids of the nemesis' timeline entries begin with this text.
@@ -20,6 +21,9 @@ pub const SHORTEST_FAULT_NS: u64 = 1_000_000;
 
 /// Returns the scenario with the faults of its nemesis in the timeline; a scenario without a nemesis is unchanged.
 pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
+    if scenario.draws_everything() {
+        return draw_everything(scenario, &mut Streams::new(seed).stream("everything", &[]));
+    }
     let mut planned = scenario.clone();
     let Some(nemesis) = planned.nemesis.take() else { return planned };
     let (streams, nodes) = (Streams::new(seed), planned.node_names());

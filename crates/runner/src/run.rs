@@ -46,7 +46,31 @@ pub fn run_with_servers(
     go_on: &dyn Fn() -> bool,
     observer: &mut dyn Observer,
 ) -> Result<(Summary, BinaryReport), ServerError> {
-    let mut run = JudgedRun::of_scenario(scenario, options, servers, observer)?;
+    let run = JudgedRun::of_scenario(scenario, options, servers, observer)?;
+    complete(run, options, servers, go_on, observer)
+}
+
+/// Like [`run_observed`], but the checkers are not told which rules the nodes lack, as they would not be told of a bug.
+/// A finding that looks like a known weakness is then taken for one.
+pub fn run_blind(scenario: &Scenario, options: &Options, go_on: &dyn Fn() -> bool) -> Summary {
+    let run_model = |servers: &Servers| {
+        let mut run = JudgedRun::of_scenario(scenario, options, servers, &mut ())?;
+        run.hide_missing_rules();
+        complete(run, options, servers, go_on, &mut ())
+    };
+    with_model(run_model).0
+}
+
+/// Executes a run that has just started to its end, and judges it.
+fn complete(
+    mut run: JudgedRun,
+    options: &Options,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+    observer: &mut dyn Observer,
+) -> Result<(Summary, BinaryReport), ServerError> {
+    let scenario = run.world().scenario();
+    let until_ns = options.until_ns.unwrap_or(scenario.until.as_nanos());
     let budget = scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events);
     let execute = |run: &mut JudgedRun, observer: &mut dyn Observer, until_ns: u64| {
         run.advance(until_ns, observer, &mut |run| {
@@ -69,7 +93,6 @@ pub fn run_with_servers(
         }
         is_reached
     };
-    let until_ns = options.until_ns.unwrap_or(scenario.until.as_nanos());
     let mut is_complete = advance(&mut run, observer, until_ns);
     if is_complete && run.heal_all_faults(observer) {
         let mut deadline_ns = Some(run.invariant_deadline_ns().unwrap_or(until_ns).max(until_ns));

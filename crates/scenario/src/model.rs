@@ -132,10 +132,22 @@ impl Scenario {
         Scenario { name: name.to_owned(), ..completed(r#"{ "name": "" }"#) }
     }
 
+    /// Whether its nemesis has `"faults": "everything"`, which is read as an empty list. Each seed then draws a whole
+    /// scenario; of this one only the version, settings, missing rules, known weaknesses and limits are kept.
+    pub fn draws_everything(&self) -> bool {
+        self.nemesis.as_ref().is_some_and(|nemesis| nemesis.faults.is_empty())
+    }
+
     /// This scenario as JSON text; [`parse`](crate::parse) reads it back to an equal value. Default values are left out. Ids
     /// are always written, so that they do not change when an entry is removed.
     pub fn to_json(&self) -> String {
         let mut keys = self.write_keys();
+        if let Some((_, Json::Object(nemesis))) = keys.iter_mut().find(|(key, _)| key == "nemesis")
+            && self.draws_everything()
+        {
+            // Otherwise the end that the reader has filled in would be written, and refused.
+            nemesis.retain(|(key, _)| key != "to");
+        }
         if let Some((_, Json::List(entries))) = keys.iter_mut().find(|(key, _)| key == "timeline") {
             for (json, entry) in entries.iter_mut().zip(&self.timeline) {
                 if let (Json::Object(keys), Some(change)) =

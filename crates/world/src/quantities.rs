@@ -6,7 +6,12 @@ use rcsim_scenario::{self as scenario, Ratio};
 /// The longest one-way latency of the scenario's network without faults, in ns.
 pub fn longest_latency_ns(scenario: &scenario::Scenario) -> u64 {
     let latencies = std::iter::once(&scenario.network.latency).chain(&scenario.network.between_zones);
-    latencies.map(|latency| duration_sampler(latency).maximum().0).max().unwrap_or_default()
+    latencies.map(longest_time_ns).max().unwrap_or_default()
+}
+
+/// The longest time that a distribution can give, in ns.
+pub fn longest_time_ns(distribution: &scenario::Distribution) -> u64 {
+    duration_sampler(distribution).maximum().0
 }
 
 /// Builds a sampler for a distribution of durations. Panics on an invalid one, which a validated scenario never has.

@@ -94,6 +94,10 @@ impl Generator {
         if schema["properties"].is_object() {
             return self.object(owner, schema);
         }
+        // The word `everything` would replace the whole scenario with one of the other generator.
+        if owner == "nemesis" && schema["anyOf"][1]["$ref"] == "#/$defs/nemesis-faults" {
+            return self.definition("nemesis-faults");
+        }
         if let Some(choices) = schema["oneOf"].as_array().or(schema["anyOf"].as_array()) {
             let choice = self.random.pick(&choices.iter().collect::<Vec<_>>());
             return self.value(owner, choice);

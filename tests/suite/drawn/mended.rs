@@ -352,3 +352,91 @@ fn hs_8_a_meet_that_is_read_after_its_timeout_is_one_sided() {
         { "at": "2s", "command": { "node": "n1", "argv": ["CLUSTER", "MEET", "ip-of:n2", "6379"] } }]"#,
     );
 }
+
+#[test]
+fn writes_to_a_slot_that_was_taken_without_its_keys_are_lost_by_the_move() {
+    assert_findings(
+        &[],
+        r#""cluster": { "replicas": 0 }, "until": "2s",
+        "clients": [{ "name": "c1", "workload": "counters", "rate": "1/s", "prefix": "k7259", "keys": 1, "group": 4, "reads": "0/1" }],
+        "timeline": [{ "at": "1s", "command": { "node": "n2", "argv": ["CLUSTER", "SETSLOT", "0", "NODE", "id-of:n2"] } }]"#,
+    );
+}
+
+#[test]
+fn a_replica_that_is_told_to_follow_a_replaced_dead_master_is_a_known_weakness() {
+    assert_findings(
+        &["L6 as RM-06"],
+        r#""cluster": { "settings": { "cluster-node-timeout": "2s" } }, "timeline": [{ "at": "1s", "power-off": "n1" },
+        { "at": "10s", "command": { "node": "n5", "argv": ["CLUSTER", "REPLICATE", "id-of:n1"] } }]"#,
+    );
+}
+
+#[test]
+fn a_forgotten_node_that_hears_of_a_new_one_is_a_known_weakness() {
+    assert_findings(
+        &["L10 as HS-04"],
+        r#""cluster": { "masters": 2, "extra": 1 }, "until": "20s", "timeline": [
+        { "at": "1s", "command": { "node": "all", "argv": ["CLUSTER", "FORGET", "id-of:n3"] } },
+        { "at": "1s", "command": { "node": "n2", "argv": ["CLUSTER", "MEET", "ip-of:e1", "port-of:e1"] } }]"#,
+    );
+}
+
+#[test]
+fn a_successor_that_was_reset_owes_no_slots() {
+    assert_findings(
+        &[],
+        r#""cluster": { "settings": { "cluster-node-timeout": "2s" } }, "timeline": [{ "at": "5s", "power-off": "n2" },
+        { "at": "10s", "command": { "node": "n5", "argv": ["CLUSTER", "RESET", "SOFT"] } }]"#,
+    );
+}
+
+#[test]
+fn time_limits_start_when_the_last_delayed_message_has_arrived() {
+    assert_findings(
+        &[],
+        r#""cluster": { "masters": 2, "replicas": 0, "settings": { "cluster-node-timeout": "2s" } }, "until": "3s",
+        "timeline": [{ "at": "1s", "network": { "between": ["*", "n2"], "latency": "15657ms", "one-way": true }, "for": "10s" }]"#,
+    );
+}
+
+#[test]
+fn a_vote_that_arrives_after_the_victory_does_not_hide_that_old_votes_are_used_again() {
+    assert_findings(
+        &["S4 as X-1"],
+        r#""seed": 4, "until": "18s", "timeline": [
+        { "at": "5s", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER", "TAKEOVER"] } },
+        { "at": "12191ms", "command": { "node": "n1", "argv": ["CLUSTER", "FAILOVER"] } },
+        { "at": "15s", "command": { "node": "replicas", "argv": ["CLUSTER", "FAILOVER", "FORCE"] } },
+        { "at": "17s", "command": { "node": "n1", "argv": ["CLUSTER", "FAILOVER", "FORCE"] } }]"#,
+    );
+}
+
+#[test]
+fn nodes_that_know_each_other_only_through_a_lost_meet_are_a_known_weakness() {
+    assert_findings(
+        &["L10 as HS-02"],
+        r#""cluster": { "replicas": 0, "extra": 1, "settings": { "cluster-node-timeout": "1s" } }, "until": "30s",
+        "timeline": [{ "at": "1s", "command": { "node": "e1", "argv": ["CLUSTER", "MEET", "ip-of:n3", "port-of:n3"] } },
+        { "when": { "event": "handshake-completed" }, "crash": "it", "for": "10s" }]"#,
+    );
+}
+
+#[test]
+fn a_replica_keeps_the_keys_of_a_slot_that_was_taken_from_its_dead_master_by_hand() {
+    assert_findings(
+        &[],
+        r#""timeline": [{ "at": "1s", "command": { "node": "n1", "argv": ["SET", "{k7259:0}:a", "1"] } },
+        { "at": "2s", "crash": "n1" },
+        { "at": "10s", "command": { "node": "n3", "argv": ["CLUSTER", "SETSLOT", "0", "NODE", "id-of:n3"] } }]"#,
+    );
+}
+
+#[test]
+fn a_node_that_forgot_a_replica_misses_its_promotion_by_a_known_weakness() {
+    assert_findings(
+        &["L1 as HS-04", "L10 as HS-04", "L2 as HS-04"],
+        r#""cluster": { "settings": { "cluster-node-timeout": "2s" } }, "until": "40s", "timeline": [
+        { "at": "1s", "command": { "node": "n4", "argv": ["CLUSTER", "FORGET", "id-of:n5"] } }, { "at": "1s", "crash": "n2" }]"#,
+    );
+}

@@ -33,6 +33,8 @@ pub(crate) struct Disturbances {
     disturbed_ns: u64,
     /// The end of the last fault that had a duration.
     mended_ns: u64,
+    /// The last arrival of a message that a fault has delayed.
+    late_until_ns: u64,
     changed_ns: u64,
     /// When each node was last promoted.
     promoted: LiteMap<Place, u64>,
@@ -68,7 +70,7 @@ impl Disturbances {
             _ if is_disturbance(&record.event) => (),
             _ => return self.observe_decision(record),
         }
-        self.disturbed_ns = at_ns;
+        self.disturbed_ns = at_ns.max(self.late_until_ns);
         self.observe_decision(record);
     }
 
@@ -95,6 +97,12 @@ impl Disturbances {
         self.disturbed_ns = self.disturbed_ns.max(at_ns);
     }
 
+    /// Notes that messages which a fault has delayed arrive until this time.
+    pub(crate) fn note_late_messages(&mut self, until_ns: u64) {
+        self.late_until_ns = self.late_until_ns.max(until_ns);
+        self.note_disturbance(until_ns);
+    }
+
     /// Notes whether any node announces an address that does not lead to it.
     pub(crate) fn set_misaddressed(&mut self, is_misaddressed: bool, at_ns: u64) {
         if std::mem::replace(&mut self.is_misaddressed, is_misaddressed) && !is_misaddressed {
@@ -110,7 +118,7 @@ impl Disturbances {
 
     /// The end of the last fault that had a duration, in ns.
     pub(crate) fn mended_ns(&self) -> u64 {
-        self.mended_ns
+        self.mended_ns.max(self.late_until_ns)
     }
 
     /// The last disturbance from outside, in ns.

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
-use rcsim_observe::reason::{BindCause, CloseCause, OpenCause, PromotionCause, SlotMark};
+use rcsim_observe::reason::{BindCause, CloseCause, Departure, OpenCause, PromotionCause, SlotMark};
 use rcsim_observe::{Event, Record, WorldView};
 use rcsim_protocol::{Change, NodeIx, Slot, SlotSet};
 
@@ -114,6 +114,10 @@ impl MigrationHistory {
                 } else if from.is_some_and(|from| from != to) && to_epoch <= from_epoch {
                     self.outranked.extend(slots.iter());
                 }
+            }
+            // A reset gives up the slots that the node has taken over.
+            Event::NodeRemoved { why: Departure::Reset, .. } => {
+                self.successors.iter_mut().for_each(|(_, successors)| _ = successors.remove(&me));
             }
             Event::Promoted { old_master: Some(old_master), cause, .. } => {
                 match cause {

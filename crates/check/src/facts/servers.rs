@@ -17,6 +17,8 @@ pub(crate) struct Servers {
     /// The versions of all processes so far.
     ran: BTreeSet<(Place, Version)>,
     missing: RuleSet,
+    /// Whether `missing` is ignored.
+    is_blind: bool,
 }
 
 impl Servers {
@@ -26,6 +28,11 @@ impl Servers {
         self.last.insert(place, node.version());
         self.ran.insert((place, node.version()));
         self.missing = self.missing.union(node.missing_rules());
+    }
+
+    /// From now on a missing rule does not keep a weakness from explaining a finding.
+    pub(crate) fn hide_missing_rules(&mut self) {
+        self.is_blind = true;
     }
 
     /// Whether the present or last process at a place has this weakness.
@@ -42,7 +49,7 @@ impl Servers {
     /// same effect. The checker is responsible for the evidence, including the version of the node at fault.
     pub(crate) fn may_explain(&self, weakness: &str, invariant: &str) -> bool {
         self.ran.iter().any(|(_, version)| known::is_in(weakness, *version))
-            && !known::is_imitated(weakness, invariant, self.missing)
+            && (self.is_blind || !known::is_imitated(weakness, invariant, self.missing))
     }
 }
 
@@ -75,5 +82,7 @@ mod tests {
         assert!(!servers.may_explain(known::CLOCK_JUMP, "S11"), "the rule protects this invariant");
         assert!(!servers.may_explain(known::FOREIGN_CANDIDATE, "S12"), "it leaves the same evidence");
         assert!(servers.may_explain(known::UNSAVED_VOTE, "S2"));
+        servers.hide_missing_rules();
+        assert!(servers.may_explain(known::CLOCK_JUMP, "S11"));
     }
 }

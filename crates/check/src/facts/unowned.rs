@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::reason::BindCause;
+use rcsim_observe::reason::{BindCause, Departure};
 use rcsim_observe::{Event, Place, Record};
 use rcsim_protocol::NodeIx;
 
@@ -27,6 +27,12 @@ pub(crate) struct Unowned {
 
 impl Unowned {
     pub(crate) fn observe(&mut self, record: &Record) {
+        // A forgotten replica has no slots yet, but the view will also miss those that it takes over.
+        if let (Some(place), Event::NodeRemoved { node, why: Departure::Forget }) =
+            (record.place, &record.event)
+        {
+            self.why.insert((place, *node), (record.at_ns, UnassignReason::Forgotten));
+        }
         let (Some(place), Event::SlotsMoved { from: Some(from), to: None, cause, .. }) =
             (record.place, &record.event)
         else {

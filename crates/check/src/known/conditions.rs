@@ -207,7 +207,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: VANISHED_MASTER,
-        happened: "the master owned no slots, and no process runs under its id; in Valkey only if the replica may \
+        happened: "the master owned no slots, or none when a command attached the replica, and no process runs under its id; in Valkey only if the replica may \
                    not stand, has no FAIL for it, or has no majority",
         lasts: Lasts::Until("a command names another master"),
     },
@@ -249,7 +249,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: STALE_VOTES,
-        happened: "the winner had won the same epoch before, and got no vote since",
+        happened: "the winner had won the same epoch before",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
@@ -266,7 +266,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: MASTER_GAVE_UP,
-        happened: "the master had ended the manual failover by time-out before the replica went on",
+        happened: "the master had ended the manual failover by time-out or by a restart before the replica went on",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {

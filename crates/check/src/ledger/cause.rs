@@ -38,6 +38,9 @@ impl PlaceHistories {
             LossCause::Unknown | LossCause::CleanMigration | LossCause::ManualFailover if early() => {
                 LossCause::ExpiredEarly
             }
+            LossCause::Unknown | LossCause::CleanMigration if self.moves.was_seized(found.slot) => {
+                LossCause::Migration
+            }
             cause => cause,
         };
         let place = ack.by.unwrap_or(owner);

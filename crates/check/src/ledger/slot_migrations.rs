@@ -39,6 +39,8 @@ pub(super) struct SlotMigrationHistory {
     arrivals: BTreeMap<(Place, Slot), u64>,
     /// When a source last served a slot again that it had granted to a target.
     taken_back: BTreeMap<(Place, Slot), u64>,
+    /// Slots that a node took by command from an owner from which it was not importing them.
+    seized: BTreeSet<Slot>,
 }
 
 impl SlotMigrationHistory {
@@ -65,10 +67,13 @@ impl SlotMigrationHistory {
             Event::SlotClosed { slot, mark: SlotMark::Importing, cause: CloseCause::Stable, .. } => {
                 self.give_up(slot, place, record.at_ns);
             }
-            Event::SlotsMoved { cause: BindCause::Command, ref slots, to: Some(to), .. }
+            Event::SlotsMoved { cause: BindCause::Command, ref slots, from, to: Some(to), .. }
                 if world.node(place).is_some_and(|node| node.me() == to) =>
             {
                 for slot in slots.iter() {
+                    if from.is_some_and(|from| from != to) && !self.imports_from_owner(slot, place, world) {
+                        self.seized.insert(slot);
+                    }
                     let left = |source: Place| world.node(source).map(|node| node.key_count(slot));
                     self.end(slot, place, record.at_ns, |source| source.and_then(left) == Some(0));
                 }
@@ -133,6 +138,23 @@ impl SlotMigrationHistory {
             SlotMigrationStage::Succeeded => self.end(slot, target, at_ns, |_| true),
             SlotMigrationStage::Streaming | SlotMigrationStage::Paused | SlotMigrationStage::Granted => {}
         }
+    }
+
+    /// Whether a place is importing a slot from a node that owns it, or has just handed it over.
+    fn imports_from_owner(&self, slot: Slot, target: Place, world: &dyn WorldView) -> bool {
+        let is_owner = |source: Place| {
+            let owner =
+                world.node(source).map(|node| node.owner(slot).and_then(|owner| world.place_of(owner)));
+            owner.is_none_or(|owner| owner == Some(source) || owner == Some(target))
+        };
+        let mut moves = self.by_slot.get(&slot).into_iter().flatten();
+        moves.any(|it| it.target == target && it.ended_ns.is_none() && it.source.is_some_and(is_owner))
+    }
+
+    /// Whether an operator ever gave a slot to a node without moving its keys. Two masters then serve it for a while,
+    /// and the loser deletes its keys (SO-11).
+    pub(super) fn was_seized(&self, slot: Slot) -> bool {
+        self.seized.contains(&slot)
     }
 
     /// Whether a place acknowledged a write after it had taken back a slot that moved whole.

@@ -115,7 +115,11 @@ fn first_difference(
 /// Whether `owner` is the true owner of a slot, and no packet can tell this view: the owner is silent, and the view's
 /// shard does not claim the slot.
 fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: Scene<'_>) -> bool {
-    let Some((_, claim)) = scene.facts.claims.owner_of(slot) else { return false };
+    // Gossip does not name a node whose address is lost, so a newcomer never hears of it (GS-2).
+    let is_never_named = |owner: NodeIx| view.peer(owner).is_none() && scene.find_running(owner).is_none();
+    let Some((_, claim)) = scene.facts.claims.owner_of(slot) else {
+        return owner.is_some_and(is_never_named);
+    };
     let shard_master = view.peer(view.me()).and_then(|myself| myself.master).unwrap_or(view.me());
     // An owner that was replaced is only the true one if its successor has lost the claim.
     let is_replaced = scene.facts.moves.successors(claim.node).next().is_some();

@@ -176,6 +176,26 @@ impl Membership {
         }
     }
 
+    /// Explains why a node knows another only by gossip that does not flow back: the members have forgotten the node, or
+    /// one of the two is at an end of a lost MEET.
+    fn why_outside(
+        &self,
+        place: Place,
+        me: NodeIx,
+        listed: NodeIx,
+        scene: Scene<'_>,
+    ) -> Option<&'static str> {
+        if self.forgot.iter().any(|((_, gone), (by_reset, _))| *gone == me && !by_reset) {
+            return Some(known::FORGOTTEN);
+        }
+        let is_lost = |(introducer, met): &&(Place, NodeIx)| {
+            let peer = scene.facts.identity(*introducer).zip(scene.find_running(*met));
+            (*introducer == place || *met == listed)
+                && peer.is_some_and(|(id, (_, met))| met.peer(id).is_none())
+        };
+        scene.weakness_at(self.met.iter().find(is_lost)?.0, known::ONE_SIDED)
+    }
+
     /// Reports that `place` lists `listed`, which does not list it.
     fn one_sided(
         &self,
@@ -202,7 +222,8 @@ impl Membership {
                 match partings.next_back().filter(|_| !is_told_of(other, node.me(), scene)) {
                     Some((_, (true, _))) => return,
                     Some((_, (false, _))) => Some(known::FORGOTTEN),
-                    None => None,
+                    None if is_told_of(other, node.me(), scene) => None,
+                    None => self.why_outside(place, node.me(), listed, scene),
                 }
             }
         };

@@ -60,6 +60,8 @@ pub(crate) struct Roles {
     left_behind: BTreeSet<Place>,
     /// Replicas whose last move was up to a master that had been replaced already (DV-10).
     sent_back: BTreeSet<Place>,
+    /// Replicas that a command attached to a master that had no slots in their view.
+    joined_slotless: BTreeSet<Place>,
     /// Replicas that a setting or the age of their data keeps from an election.
     may_not_stand: BTreeSet<Place>,
 }
@@ -104,6 +106,11 @@ impl SettledState for Roles {
         if let Event::Reconfigured { master, cause, .. } = record.event {
             self.may_not_stand.remove(&place);
             self.sent_back.remove(&place);
+            self.joined_slotless.remove(&place);
+            let seen = scene.world.node(place).and_then(|node| node.peer(master));
+            if cause == ReconfigureCause::Command && seen.is_some_and(|seen| seen.slots.is_empty()) {
+                self.joined_slotless.insert(place);
+            }
             if cause == ReconfigureCause::SubReplica && is_sent_back(place, master, scene) {
                 self.sent_back.insert(place);
             }
@@ -190,8 +197,15 @@ impl Roles {
         let claims = &scene.facts.claims;
         let last = scene.world.place_of(master).and_then(|home| Some((home, claims.of(home)?)));
         match last {
-            Some((home, claim)) if claim.node == master && claim.owns_slots() => {
-                let replaced = !claims.true_owners().contains(&home) && home != place;
+            Some((home, claim))
+                if claim.node == master && claim.owns_slots() && !self.joined_slotless.contains(&place) =>
+            {
+                // A successor that died before it was heard has replaced the master only on its own disk.
+                let is_unheard = replica.peer(master).is_some_and(|seen| {
+                    let successor = seen.slots.iter().next().and_then(|slot| claims.owner_of(slot));
+                    successor.is_some_and(|(successor, _)| scene.running(successor).is_none())
+                });
+                let replaced = !claims.true_owners().contains(&home) && home != place && !is_unheard;
                 let known_as = self.sent_back.contains(&place).then_some(known::BACK_TO_THE_DEAD);
                 replaced.then(|| (format!("follows {name}, which is dead and was replaced"), known_as))
             }

@@ -1,7 +1,8 @@
 //! S12: keys are stored where their slots are.
 //!
 //! This is checked when the views have had time to become equal. Left out: keys in slots without an owner (deleted by
-//! an administrator, or reported by L11), and nodes that are loading. It follows that no key is on two masters: one
+//! an administrator, or reported by L11), nodes that are loading, and keys that a promoted replica has of a
+//! slot which an operator took from its master by command: only a master deletes such keys (SO-11). It follows that no key is on two masters: one
 //! of them does not own the slot, so it must be importing it, or the views differ, which L1 reports.
 
 use std::collections::BTreeSet;
@@ -46,6 +47,8 @@ pub(crate) struct KeyPlacement {
     newcomers: LiteMap<Place, &'static str>,
     /// Those of them that were promoted, with the slots whose keys they had then; and the nodes that copied their data.
     foreign: LiteMap<Place, (&'static str, BTreeSet<Slot>)>,
+    /// The slots of other masters of which a replica had keys at its promotion.
+    inherited: BTreeSet<(Place, Slot)>,
 }
 
 impl SettledState for KeyPlacement {
@@ -71,6 +74,13 @@ impl SettledState for KeyPlacement {
                 }
             }
             Event::Promoted { .. } => {
+                if let Some(node) = scene.world.node(place) {
+                    let strays = node
+                        .slots_with_keys()
+                        .into_iter()
+                        .filter(|slot| node.owner(*slot) != Some(node.me()));
+                    self.inherited.extend(strays.map(|slot| (place, slot)));
+                }
                 let Some(weakness) = self.newcomers.remove(&place) else { return };
                 let slots = scene.world.node(place).map(NodeView::slots_with_keys);
                 self.foreign.insert(place, (weakness, slots.into_iter().flatten().collect()));
@@ -119,6 +129,12 @@ impl KeyPlacement {
         );
         let places = scene.places_of([owner]).into_iter().chain([place]).collect();
         let known_as = self.explain(place, node, slot, scene);
+        if known_as.is_none()
+            && self.inherited.contains(&(place, slot))
+            && scene.facts.moves.given_to(slot) == Some(owner)
+        {
+            return;
+        }
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
     }
 

@@ -115,7 +115,7 @@ impl Majority {
                  such masters make {needed} necessary.",
                 place = scene.place_name(place)
             );
-            let known_as = if again && votes == 0 {
+            let known_as = if again {
                 scene.weakness_at(place, known::STALE_VOTES)
             } else if late > 0 && votes + late >= quorum {
                 Some(known::LATE_VOTES)

@@ -37,6 +37,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ManualFailoverPaused,
         EventKind::ManualFailoverOffset,
         EventKind::ManualFailoverTimedOut,
+        EventKind::Started,
         EventKind::ElectionStarted,
         EventKind::Promoted,
     ],
@@ -73,6 +74,13 @@ impl Invariant for ManualGate {
             Event::ManualFailoverRequested { .. } => _ = self.asked.remove(&place),
             Event::ManualFailoverPaused { .. } => _ = self.gave_up.remove(&place),
             Event::ManualFailoverTimedOut => _ = self.gave_up.insert(place),
+            // A new process knows nothing of the failover that its replica is still in.
+            Event::Started { .. } => {
+                let me = scene.facts.identity(place);
+                if self.asked.values().any(|asked| asked.master == me) {
+                    self.gave_up.insert(place);
+                }
+            }
             Event::ManualFailoverOffset { offset } => {
                 self.asked.entry(place).and_modify(|asked| asked.announced = Some(offset));
             }

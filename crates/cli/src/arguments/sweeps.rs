@@ -124,7 +124,7 @@ impl CompareArguments {
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ExploreArguments {
     /// A scenario or compose file, `-` for standard input, or a name from `rcsim list scenarios`
-    #[arg(required_unless_present_any = ["resume", "files"], conflicts_with = "resume")]
+    #[arg(conflicts_with = "resume")]
     pub(crate) scenario: Option<String>,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
@@ -168,6 +168,14 @@ pub(crate) struct ExploreArguments {
     /// Whether findings that real servers show as well count
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER", conflicts_with = "resume")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
+}
+
+impl ExploreArguments {
+    /// The scenario of a sweep: the one that is named, none if compose files are given, else the default.
+    pub(crate) fn scenario_name(&self) -> Option<&str> {
+        let default = self.common.compose.files.is_empty().then_some(crate::library::EVERYTHING);
+        self.scenario.as_deref().or(default)
+    }
 }
 
 #[derive(Clone, Debug, Default, Args)]
@@ -235,6 +243,12 @@ pub(crate) struct AblateArguments {
     /// Try thirty mutations of the protocol instead
     #[arg(long, conflicts_with = "rules")]
     pub(crate) mutations: bool,
+    /// Measure how soon a search notices each rule's absence without being told of it; searches library/nemesis
+    #[arg(long, conflicts_with_all = ["mutations", "seeds", "out"])]
+    pub(crate) blind: bool,
+    /// The processor time that --blind spends on each rule [default: 5s]
+    #[arg(long, value_name = "TIME", value_parser = span, requires = "blind")]
+    pub(crate) budget: Option<Span>,
     /// Use this scenario instead of the known proof
     #[arg(long, value_name = "SCENARIO")]
     pub(crate) scenario: Option<String>,

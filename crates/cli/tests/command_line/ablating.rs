@@ -39,3 +39,19 @@ fn a_rule_that_nothing_misses_says_why() {
     assert!(ended.stdout.contains("nothing broke in 1 runs"), "{}", ended.stdout);
     assert!(ended.stdout.contains("It only saves time"), "{}", ended.stdout);
 }
+
+#[test]
+fn a_blind_search_names_a_seed_that_fails_in_a_sweep_without_a_scenario() {
+    let ended = rcsim(&["ablate", "--blind", "majority-elects", "--budget", "10min", "--format", "json"]);
+    assert_eq!(ended.code, 0, "{}", ended.stderr);
+    let result: serde_json::Value = serde_json::from_str(&ended.stdout).expect("one object");
+    assert_eq!(result["finding"], "S4");
+    let seed = result["seed"].to_string();
+    let swept = rcsim(&["explore", "--without", "majority-elects", "--seed", &seed, "--seeds", "1"]);
+    assert_eq!(swept.code, 1, "{}", swept.stderr);
+    assert!(
+        swept.stdout.contains("rcsim run library/nemesis --without majority-elects --seed"),
+        "{}",
+        swept.stdout
+    );
+}

@@ -4,9 +4,11 @@ use std::fmt;
 
 use proptest::prelude::*;
 use rcsim_observe::{Summary, Verdict};
+use rcsim_protocol::Version;
 use rcsim_runner::Options;
 use rcsim_scenario::{ClientSpec, Scenario, Span};
 
+use super::random_action::ShrinkingChoices;
 use super::{Family, Settings, Timeline, Topology, settings, swarms, timelines, topologies, workloads};
 use crate::Failure;
 use crate::failure::UsedServers;
@@ -14,6 +16,9 @@ use crate::failure::UsedServers;
 /// Time for the clients after the last fault. Recovery is judged later still: the run continues until the time limits
 /// of the invariants have passed.
 const QUIET_MS: u64 = 5_000;
+
+/// More random numbers than any scenario of [`everything`] needs.
+const CHOICES: usize = 512;
 
 /// One case of a property test.
 #[derive(Clone, PartialEq, Eq)]
@@ -98,4 +103,18 @@ pub fn small() -> impl Strategy<Value = Case> {
 pub fn nemesis() -> impl Strategy<Value = Case> {
     let timeline = swarms(&Family::ALL, 1..=10);
     cases(topologies(3..=5, 1..=2), settings(), workloads(0..=3), timeline)
+}
+
+/// The scenarios of `rcsim explore library/nemesis`, for servers of this version: random clusters, settings, clients,
+/// faults and operator commands. Of all strategies, this one finds the most.
+pub fn everything(version: Version) -> impl Strategy<Value = Case> {
+    let numbers = proptest::collection::vec(any::<u16>(), CHOICES);
+    (numbers, any::<u64>().no_shrink()).prop_map(move |(numbers, seed)| {
+        let mut template = Scenario { seed: Some(seed), ..Scenario::named("a generated case") };
+        template.cluster.version = version;
+        Case {
+            scenario: rcsim_runner::draw_everything(&template, &mut ShrinkingChoices(numbers.iter())),
+            seed,
+        }
+    })
 }

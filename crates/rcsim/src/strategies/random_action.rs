@@ -132,12 +132,12 @@ impl RandomAction {
 }
 
 /// Choices from numbers of proptest. They shrink to the first index, the lowest amount, and `false`.
-struct ShrinkingChoices<'a>(std::slice::Iter<'a, u16>);
+pub(super) struct ShrinkingChoices<'a>(pub(super) std::slice::Iter<'a, u16>);
 
 impl Choices for ShrinkingChoices<'_> {
     fn index(&mut self, count: usize) -> usize {
-        let fraction = self.0.next().expect("no action needs more than PARAMETERS choices");
-        (usize::from(*fraction) * count) >> u16::BITS
+        let fraction = self.0.next().expect("the strategy draws enough numbers");
+        ((u64::from(*fraction) * count as u64) >> u16::BITS) as usize
     }
 
     fn amount(&mut self, low: u64, high: u64) -> u64 {

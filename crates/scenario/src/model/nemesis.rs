@@ -130,6 +130,14 @@ const WEIGHTS: ObjectSpec = ObjectSpec {
     rules: &[],
 };
 
+/// The word that stands for an empty list of families.
+const EVERYTHING: &str = "everything";
+
+const EVERYTHING_WORD: ValueKind = ValueKind::Word(&[(
+    EVERYTHING,
+    "each seed draws a whole scenario, with its own nodes, settings, clients, faults and operator commands",
+)]);
+
 const fn weight((name, doc): (&'static str, &'static str)) -> Key {
     Key { name, kind: ValueKind::Whole(0, 1_000), need: Need::Default("0"), doc, example: "1" }
 }
@@ -137,7 +145,7 @@ const fn weight((name, doc): (&'static str, &'static str)) -> Key {
 /// A family of faults with its weight; several are one object.
 impl KeyValue for (NemesisFault, u32) {
     const KIND: ValueKind = ValueKind::Object(&WEIGHTS);
-    const LIST: ValueKind = ValueKind::Object(&WEIGHTS);
+    const LIST: ValueKind = ValueKind::Or(&EVERYTHING_WORD, &ValueKind::Object(&WEIGHTS));
 
     fn read(node: &TreeNode, kind: &ValueKind, reading: &mut Reading<'_>) -> Option<(NemesisFault, u32)> {
         Self::read_all(node, kind, reading)?.pop()
@@ -147,7 +155,7 @@ impl KeyValue for (NemesisFault, u32) {
         Self::write_all(std::slice::from_ref(self), kind)
     }
 
-    /// Those that can be drawn, in the order of [`NemesisFault::ALL`].
+    /// The families that can be drawn, in the order of [`NemesisFault::ALL`]; none for the word `everything`.
     fn read_all(node: &TreeNode, _: &ValueKind, _: &mut Reading<'_>) -> Option<Vec<(NemesisFault, u32)>> {
         let weight = |(fault, word): &(NemesisFault, &str)| match node.get(word) {
             Some(weight) => Some((*fault, weight.number()?.parse().ok()?)),
@@ -158,6 +166,9 @@ impl KeyValue for (NemesisFault, u32) {
     }
 
     fn write_all(all: &[(NemesisFault, u32)], _: &ValueKind) -> Option<Json> {
+        if all.is_empty() {
+            return Some(Json::text(EVERYTHING));
+        }
         let weight = |(fault, weight): &(NemesisFault, u32)| (fault.word().to_owned(), Json::raw(weight));
         Some(Json::Object(all.iter().map(weight).collect()))
     }

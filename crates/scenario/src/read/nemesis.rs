@@ -6,6 +6,26 @@ use crate::limits::MOST_DRAWS;
 use crate::model::{FaultUnit, Nemesis, Span, Target};
 use crate::source::TreeNode;
 
+/// The keys that the nemesis `everything` draws: of the scenario itself, and of two of its objects.
+const DRAWN_KEYS: [(Option<&str>, &[&str]); 3] = [
+    (None, &["clients", "network", "disk", "process", "timeline", "expect", "lesson", "log", "until"]),
+    (
+        Some("cluster"),
+        &[
+            "masters",
+            "replicas",
+            "names",
+            "extra",
+            "zones",
+            "formed",
+            "config-file",
+            "liveness-probe",
+            "nodes",
+        ],
+    ),
+    (Some("nemesis"), &["from", "to", "gap", "length", "at-most-at-once", "keep-majority", "nodes", "unit"]),
+];
+
 impl Reading<'_> {
     /// Checks the nemesis of a run that ends at `until`. Without an end, it leaves the last third of the run to recover.
     pub(super) fn complete_nemesis(&mut self, node: &TreeNode, nemesis: &mut Nemesis, until: Span) {
@@ -26,10 +46,29 @@ impl Reading<'_> {
         if let Some(unit) = node.get("unit").filter(|_| nemesis.unit == FaultUnit::Zone) {
             self.require_zones(unit);
         }
-        if let Some(faults) = node.get("faults").filter(|_| nemesis.faults.is_empty()) {
+        if let Some(faults) =
+            node.get("faults").filter(|faults| nemesis.faults.is_empty() && faults.text().is_none())
+        {
             let message = "every family of faults has weight 0".to_owned();
             let error = self.diagnostics.error(code::MISSING_KEY, faults.place, message).at(&faults.pointer);
             error.help("add a weight, as in { \"crash\": 1 }");
+        }
+    }
+
+    /// Refuses the keys that the nemesis `everything` draws itself, because they would be ignored.
+    pub(super) fn refuse_drawn_keys(&mut self, root: &TreeNode) {
+        for (object, keys) in DRAWN_KEYS {
+            let Some(node) = object.map_or(Some(root), |object| root.get(object)) else { continue };
+            for (key, value) in keys.iter().filter_map(|key| Some((key, node.get(key)?))) {
+                let message = format!(
+                    "\"{key}\" cannot be set, because the nemesis \"everything\" draws it for each seed"
+                );
+                let error =
+                    self.diagnostics.error(code::KEYS_EXCLUDE, value.place, message).at(&value.pointer);
+                error.help(
+                    "remove the key, or give \"faults\" weights, as in { \"crash\": 1, \"partition\": 1 }",
+                );
+            }
         }
     }
 

@@ -39,6 +39,9 @@ pub(crate) fn scenario(
     if let (Some(node), Some(nemesis), Some(until)) = (root.get("nemesis"), &mut scenario.nemesis, until) {
         reading.complete_nemesis(node, nemesis, until);
     }
+    if root.get("nemesis").and_then(|nemesis| nemesis.get("faults")?.text()).is_some() {
+        reading.refuse_drawn_keys(root);
+    }
     if let Some(latency) = root.get("network").and_then(|network| network.get("between-zones")) {
         reading.check_delays(latency);
         reading.require_zones(latency);

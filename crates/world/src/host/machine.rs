@@ -329,8 +329,12 @@ impl Machine {
     /// Turns the power off; the disk loses the data that was not synced.
     pub(super) fn lose_power(&mut self, now: Nanos) -> PowerLoss {
         let file = &self.settings.cluster_config_file;
-        self.config_was_unsynced = self.disk.read(file) != self.disk.durable(file);
+        let cached = self.disk.read(file).map(<[u8]>::to_vec);
+        let differed = cached.as_deref() != self.disk.durable(file);
         self.has_power = false;
-        self.disk.power_loss(now)
+        let loss = self.disk.power_loss(now);
+        // A file that was cut and written again equals its durable copy, and is at risk all the same.
+        self.config_was_unsynced = differed || cached.as_deref() != self.disk.read(file);
+        loss
     }
 }

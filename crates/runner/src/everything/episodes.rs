@@ -1,0 +1,123 @@
+//! The table of all episodes, and their sequence in one scenario.
+
+use super::script::Script;
+use super::themes::Sequence;
+use super::{faults, operations, slot_moves};
+
+/// A kind of episode.
+#[derive(Clone, Copy)]
+pub(super) struct Episode {
+    /// Adds its entries.
+    add: fn(&mut Script<'_, '_>),
+    /// The events that it often causes, at which the next episode may start.
+    causes: &'static [&'static str],
+}
+
+// The events of each kind of change in the cluster.
+const FAILOVER: &[&str] = &[
+    "pfail",
+    "fail",
+    "election-scheduled",
+    "election-started",
+    "election-started",
+    "vote-granted",
+    "vote-sent",
+    "promoted",
+    "promoted",
+    "config-saved",
+    "reconfigured",
+    "replication-up",
+    "fail-cleared",
+];
+const RESTART: &[&str] = &["started", "state-ok", "full-resync", "replication-up", "config-saved"];
+const HANDOVER: &[&str] = &[
+    "manual-failover-paused",
+    "manual-failover-offset",
+    "election-started",
+    "vote-granted",
+    "promoted",
+    "reconfigured",
+];
+const ROLE_CHANGE: &[&str] = &["reconfigured", "config-saved", "role-seen", "full-resync", "replication-up"];
+const EPOCH_CHANGE: &[&str] = &["config-epoch-changed", "epoch-collision", "config-saved"];
+const MEMBERSHIP: &[&str] = &["node-added", "handshake-completed", "config-saved"];
+const SLOT_MOVE: &[&str] =
+    &["slot-opened", "keys-migrated", "slot-closed", "slots-moved", "config-epoch-changed"];
+const FILES: &[&str] = &["aof-rewritten", "rdb-saved"];
+
+pub(super) const CRASH: Episode = Episode { add: faults::crash, causes: FAILOVER };
+pub(super) const POWER_OFF: Episode = Episode { add: faults::power_off, causes: FAILOVER };
+pub(super) const QUICK_RESTART: Episode = Episode { add: faults::quick_restart, causes: RESTART };
+pub(super) const DEATH: Episode = Episode { add: faults::death, causes: FAILOVER };
+pub(super) const STOP: Episode = Episode { add: faults::stop, causes: FAILOVER };
+pub(super) const REPLACEMENT: Episode = Episode { add: faults::replacement, causes: RESTART };
+pub(super) const PAUSE: Episode = Episode { add: faults::pause, causes: FAILOVER };
+pub(super) const ISOLATION: Episode = Episode { add: faults::isolation, causes: FAILOVER };
+pub(super) const SPLIT: Episode = Episode { add: faults::split, causes: FAILOVER };
+pub(super) const CUT: Episode = Episode { add: faults::cut, causes: FAILOVER };
+pub(super) const LATE_MESSAGES: Episode = Episode { add: faults::late_messages, causes: FAILOVER };
+pub(super) const BAD_LINK: Episode = Episode { add: faults::bad_link, causes: FAILOVER };
+pub(super) const CLOCK: Episode = Episode { add: faults::clock, causes: FAILOVER };
+pub(super) const DISK: Episode = Episode { add: faults::disk, causes: FILES };
+pub(super) const SLOW_LOOP: Episode = Episode { add: faults::slow_loop, causes: FAILOVER };
+pub(super) const POWER_CUT: Episode = Episode { add: faults::power_cut, causes: FILES };
+pub(super) const MANUAL_FAILOVER: Episode = Episode { add: operations::manual_failover, causes: HANDOVER };
+pub(super) const FORCED_FAILOVER: Episode = Episode { add: operations::forced_failover, causes: HANDOVER };
+pub(super) const PLANNED_FAILOVER: Episode = Episode { add: operations::planned_failover, causes: HANDOVER };
+pub(super) const BUMP_EPOCHS: Episode = Episode { add: operations::bump_epochs, causes: EPOCH_CHANGE };
+pub(super) const CHANGE_MASTER: Episode = Episode { add: operations::change_master, causes: ROLE_CHANGE };
+pub(super) const ADD_NODE: Episode = Episode { add: operations::add_node, causes: MEMBERSHIP };
+pub(super) const REMOVE_NODE: Episode = Episode { add: operations::remove_node, causes: MEMBERSHIP };
+pub(super) const WRITE_FILES: Episode = Episode { add: operations::write_files, causes: FILES };
+pub(super) const DROP_CONNECTIONS: Episode =
+    Episode { add: operations::drop_connections, causes: ROLE_CHANGE };
+pub(super) const ROLLOUT: Episode = Episode { add: operations::rollout, causes: RESTART };
+pub(super) const CARELESS_WRITE: Episode = Episode { add: operations::careless_write, causes: SLOT_MOVE };
+pub(super) const MOVE_BY_HAND: Episode = Episode { add: slot_moves::by_hand, causes: SLOT_MOVE };
+pub(super) const PLANNED_MOVE: Episode = Episode { add: slot_moves::planned, causes: SLOT_MOVE };
+pub(super) const RESHARD: Episode = Episode { add: slot_moves::with_redis_cli, causes: SLOT_MOVE };
+pub(super) const REASSIGN: Episode = Episode { add: slot_moves::reassign, causes: SLOT_MOVE };
+
+/// Adds the episodes of one scenario.
+pub(super) fn draw(script: &mut Script<'_, '_>) {
+    let theme = script.setup.theme;
+    let swarm: Vec<Episode> =
+        (0..script.dice.between(2, 5)).map(|_| script.dice.pick(theme.episodes)).collect();
+    if !script.setup.is_formed {
+        operations::create_cluster(script);
+    }
+    let calm_ms = script.dice.between(500, 3000);
+    script.start_after(calm_ms);
+    for _ in 0..script.dice.between(2, theme.most_episodes) {
+        let episode = script.dice.pick(&swarm);
+        (episode.add)(script);
+        match theme.sequence {
+            Sequence::Overlapping => choose_next_start(script, episode, 3 * script.setup.timeout_ms + 1000),
+            Sequence::Quick => choose_next_start(script, episode, 5000),
+            Sequence::Orderly => script.start_after_all(1000),
+        }
+    }
+}
+
+/// The next episode starts after the end of all faults, during the last episode, at almost the same time, or at an
+/// event.
+fn choose_next_start(script: &mut Script<'_, '_>, last: Episode, longest_gap_ms: u64) {
+    match script.dice.between(0, 7) {
+        0 | 1 => {
+            let gap_ms = script.dice.on_log_scale(200, longest_gap_ms);
+            script.start_after_all(gap_ms);
+        }
+        2 | 3 => {
+            let gap_ms = script.dice.between(0, longest_gap_ms);
+            script.start_after(gap_ms);
+        }
+        4 | 5 => {
+            let gap_ms = script.dice.on_log_scale(1, 500) - 1;
+            script.start_after(gap_ms);
+        }
+        _ => {
+            let event = script.dice.pick(last.causes);
+            script.start_at_event(event);
+        }
+    }
+}

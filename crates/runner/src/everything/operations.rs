@@ -1,0 +1,139 @@
+//! Episodes in which an operator changes roles, epochs, members or files. Nodes are chosen by their first role, so a
+//! command may reach a node whose role has changed since, as in real life.
+
+use serde_json::json;
+
+use super::dice::ms;
+use super::script::Script;
+use super::setup::BUSY_PREFIXES;
+
+/// Makes a cluster of bare nodes, and waits for its first syncs.
+pub(super) fn create_cluster(script: &mut Script<'_, '_>) {
+    let nodes: Vec<String> = (1..=script.setup.members()).map(|number| format!("n{number}:6379")).collect();
+    let replicas = script.setup.replicas;
+    script.wait(100);
+    script.redis_cli(&format!(
+        "--cluster create {} --cluster-replicas {replicas} --cluster-yes",
+        nodes.join(" ")
+    ));
+    script.wait(4000 + 2000 * script.setup.members());
+}
+
+pub(super) fn manual_failover(script: &mut Script<'_, '_>) {
+    let replica = present_replica(script);
+    script.command(&replica, "CLUSTER FAILOVER");
+}
+
+/// A manual failover in a healthy cluster, which must succeed.
+pub(super) fn planned_failover(script: &mut Script<'_, '_>) {
+    if script.setup.replicas > 0 && script.setup.is_standard {
+        let shard = script.shard();
+        let position = &mut script.roles.master_positions[shard as usize];
+        *position = (*position + 1) % (script.setup.replicas + 1);
+        let node = script.master_of(shard);
+        script.command(&node, "CLUSTER FAILOVER");
+        script.wait(2000);
+        script.add(json!({ "check": [{ "role": { "node": node, "is": "master" } }] }));
+    }
+}
+
+pub(super) fn forced_failover(script: &mut Script<'_, '_>) {
+    let (replica, option) = (present_replica(script), script.dice.pick(&["FORCE", "FORCE", "TAKEOVER"]));
+    script.command(&replica, &format!("CLUSTER FAILOVER {option}"));
+}
+
+/// One replica of the busy shard at the time of the command, all replicas, or a node that was one at first.
+fn present_replica(script: &mut Script<'_, '_>) -> String {
+    match script.dice.between(0, 5) {
+        _ if script.setup.replicas == 0 => script.member(),
+        0..=2 => "one-of:replicas-of:master-of:0".to_owned(),
+        3 => "replicas".to_owned(),
+        _ => script.replica(),
+    }
+}
+
+/// On several masters at once, the new config epochs collide.
+pub(super) fn bump_epochs(script: &mut Script<'_, '_>) {
+    let node = if script.dice.one_in(2) { "masters".to_owned() } else { script.victim() };
+    script.command(&node, "CLUSTER BUMPEPOCH");
+}
+
+pub(super) fn change_master(script: &mut Script<'_, '_>) {
+    let (replica, master) = (script.replica(), script.master());
+    script.command(&replica, &format!("CLUSTER REPLICATE id-of:{master}"));
+}
+
+/// An empty node joins as a master or a replica. Without one, a member meets a node that it already knows.
+pub(super) fn add_node(script: &mut Script<'_, '_>) {
+    let member = script.member();
+    let node = match script.setup.extra {
+        0 => script.peer_of(&member),
+        extra => format!("e{}", script.dice.between(1, extra)),
+    };
+    if script.dice.one_in(3) {
+        let epoch = script.dice.between(1, 20);
+        script.command(&node, &format!("CLUSTER SET-CONFIG-EPOCH {epoch}"));
+    }
+    let (from, to) = if script.dice.one_in(2) { (&member, &node) } else { (&node, &member) };
+    script.command(from, &format!("CLUSTER MEET ip-of:{to} port-of:{to}"));
+    if script.dice.one_in(2) {
+        let (master, delay_ms) = (script.master(), script.dice.between(500, 3000));
+        script.wait(delay_ms);
+        script.command(&node, &format!("CLUSTER REPLICATE id-of:{master}"));
+    }
+}
+
+/// A replica is removed properly, or only some nodes forget it.
+pub(super) fn remove_node(script: &mut Script<'_, '_>) {
+    let node = script.replica();
+    let member = script.peer_of(&node);
+    match script.dice.between(0, 3) {
+        0 => script.redis_cli(&format!("--cluster del-node {member}:6379 {{id-of:{node}}}")),
+        1 => script.command(&member, &format!("CLUSTER FORGET id-of:{node}")),
+        2 => script.command("all", &format!("CLUSTER FORGET id-of:{node}")),
+        _ => {
+            let kind = script.dice.pick(&["SOFT", "HARD"]);
+            script.command(&node, &format!("CLUSTER RESET {kind}"));
+        }
+    }
+}
+
+pub(super) fn write_files(script: &mut Script<'_, '_>) {
+    let node = script.victim();
+    let line = script.dice.pick(&["BGREWRITEAOF", "BGREWRITEAOF", "BGSAVE", "CONFIG SET appendonly yes"]);
+    script.command(&node, line);
+}
+
+pub(super) fn drop_connections(script: &mut Script<'_, '_>) {
+    let (node, kind) = (script.victim(), script.dice.pick(&["replica", "master", "normal"]));
+    script.command(&node, &format!("CLIENT KILL TYPE {kind}"));
+}
+
+/// The nodes of one shard restart in turn.
+pub(super) fn rollout(script: &mut Script<'_, '_>) {
+    let shard = script.shard();
+    let nodes: Vec<String> =
+        (0..=script.setup.replicas).map(|position| script.setup.name(shard, position)).collect();
+    let away_ms = script.dice.on_log_scale(100, 2 * script.setup.timeout_ms);
+    let mut rollout = json!({
+        "rollout": nodes,
+        "order": script.dice.pick(&["replicas-first", "listed", "failover-first"]),
+        "ready": script.dice.pick(&["cluster-ok", "started", "synced"]),
+        "away": ms(away_ms),
+        "grace": "2s",
+    });
+    if !script.setup.versions.is_empty() {
+        rollout["version"] = json!(script.dice.pick(&script.setup.versions).name());
+    }
+    script.add(rollout);
+    script.wait(nodes.len() as u64 * (away_ms + 2000));
+}
+
+/// A client that knows nothing about slots writes to some node.
+pub(super) fn careless_write(script: &mut Script<'_, '_>) {
+    let (node, number) = (script.victim(), script.dice.between(0, 9));
+    let (busy, other) = (format!("{{{}:0}}:careless", BUSY_PREFIXES[0]), format!("careless:{number}"));
+    let lines = [format!("SET {other} 1"), format!("SET {busy} 1"), format!("MSET {busy} 1 {other} 1")];
+    let line = script.dice.pick(&lines);
+    script.command(&node, &line);
+}

@@ -1,0 +1,189 @@
+//! The cluster of a drawn scenario: nodes, settings, devices and clients.
+
+use rcsim_protocol::Version;
+use rcsim_scenario::Scenario;
+use serde_json::{Map, Value, json};
+
+use super::dice::{Dice, ms};
+use super::themes::{Sequence, THEMES, Theme};
+
+/// Key prefixes whose first hash tag is in slot 0 and in slot 1. `n1` owns these slots at first, and `redis-cli
+/// --cluster reshard` moves a master's lowest slots.
+pub(super) const BUSY_PREFIXES: [&str; 2] = ["k7259", "k12060"];
+
+/// Settings, how rarely each is changed (once in so many scenarios), and its values.
+const SETTINGS: &[(&str, u32, &[&str])] = &[
+    ("cluster-replica-validity-factor", 2, &["0", "1", "1", "2"]),
+    ("cluster-migration-barrier", 6, &["0", "2"]),
+    ("cluster-allow-replica-migration", 10, &["no"]),
+    ("cluster-require-full-coverage", 5, &["no"]),
+    ("cluster-allow-reads-when-down", 10, &["yes"]),
+    ("repl-ping-replica-period", 2, &["1"]),
+    ("repl-timeout", 5, &["12"]),
+    ("repl-backlog-size", 6, &["16384"]),
+    ("repl-diskless-sync", 5, &["no"]),
+];
+
+/// The same for a node with an append-only file.
+const AOF_SETTINGS: &[(&str, u32, &[&str])] = &[
+    ("appendfsync", 3, &["always", "always", "always", "always", "no"]),
+    ("auto-aof-rewrite-min-size", 4, &["512", "4096"]),
+    ("aof-use-rdb-preamble", 4, &["no"]),
+];
+
+/// The facts about the cluster that episodes need.
+pub(super) struct Setup {
+    pub(super) theme: &'static Theme,
+    pub(super) masters: u64,
+    /// Replicas of each master.
+    pub(super) replicas: u64,
+    /// Empty nodes beside the cluster.
+    pub(super) extra: u64,
+    /// `cluster-node-timeout`, in ms.
+    pub(super) timeout_ms: u64,
+    /// Whether the nodes start as a cluster; otherwise the timeline begins by creating one.
+    pub(super) is_formed: bool,
+    /// Whether the user has chosen neither settings nor a mix of versions, which might rightly make a command fail.
+    pub(super) is_standard: bool,
+    pub(super) clients: Vec<String>,
+    /// Keys of each client.
+    pub(super) keys: u64,
+    /// The versions that a restarted node may get; if empty, it keeps its version.
+    pub(super) versions: Vec<Version>,
+}
+
+impl Setup {
+    /// Draws the setup, and returns it with its scenario, which has no timeline yet.
+    pub(super) fn draw(template: &Scenario, dice: &mut Dice<'_>) -> (Setup, Value) {
+        let given_timeout = template.cluster.settings.iter().find(|(name, _)| name == "cluster-node-timeout");
+        let theme = dice.pick_weighted(THEMES);
+        let drawn_timeout_ms = dice.pick(theme.timeouts_ms);
+        let (masters, replicas) = dice.pick(theme.shapes);
+        let versions = template.nemesis.as_ref().map_or(Vec::new(), |nemesis| nemesis.versions.clone());
+        let setup = Setup {
+            theme,
+            masters,
+            replicas,
+            extra: dice.pick(theme.extra),
+            timeout_ms: given_timeout.and_then(|(_, value)| value.parse().ok()).unwrap_or(drawn_timeout_ms),
+            is_formed: theme.sequence != Sequence::Overlapping || !dice.one_in(12),
+            is_standard: template.cluster.settings.is_empty() && versions.is_empty(),
+            clients: (1..=dice.pick(theme.clients)).map(|number| format!("c{number}")).collect(),
+            keys: dice.pick(&[2, 4, 8]),
+            versions,
+        };
+        let mut scenario = json!({
+            "name": theme.name,
+            "cluster": {
+                "masters": setup.masters,
+                "replicas": setup.replicas,
+                "extra": setup.extra,
+                "formed": setup.is_formed,
+                "version": template.cluster.version.name(),
+                "settings": setup.draw_settings(dice),
+                "nodes": setup.draw_nodes(dice),
+            },
+            "clients": (0..setup.clients.len()).map(|index| setup.draw_client(index, dice)).collect::<Value>(),
+        });
+        if theme.sequence == Sequence::Orderly {
+            scenario["expect"] = json!([{ "lost-acknowledged-writes": 0 }, { "linearizable": true }]);
+        } else {
+            setup.draw_devices(&mut scenario, dice);
+        }
+        (setup, scenario)
+    }
+
+    /// The number of masters and replicas.
+    pub(super) fn members(&self) -> u64 {
+        self.masters * (1 + self.replicas)
+    }
+
+    /// The name of a node by its first role: position 0 of a shard is its master.
+    pub(super) fn name(&self, shard: u64, position: u64) -> String {
+        format!("n{}", 1 + shard + position * self.masters)
+    }
+
+    fn draw_settings(&self, dice: &mut Dice<'_>) -> Map<String, Value> {
+        let mut settings = Map::new();
+        settings.insert("cluster-node-timeout".into(), json!(ms(self.timeout_ms)));
+        // The default of 5 s makes every full sync outlast the episode that causes it.
+        if !dice.one_in(5) {
+            settings.insert("repl-diskless-sync-delay".into(), json!("0"));
+        }
+        let has_aof = dice.one_in(self.theme.aof_rarity);
+        if has_aof {
+            settings.insert("appendonly".into(), json!("yes"));
+        }
+        if self.replicas > 0 && dice.one_in(16) {
+            settings.insert("min-replicas-to-write".into(), json!("1"));
+        }
+        for (name, rarity, values) in SETTINGS.iter().chain(AOF_SETTINGS.iter().filter(|_| has_aof)) {
+            if dice.one_in(*rarity) {
+                settings.insert((*name).into(), json!(dice.pick(values)));
+            }
+        }
+        settings
+    }
+
+    fn draw_nodes(&self, dice: &mut Dice<'_>) -> Vec<Value> {
+        let mut nodes: Vec<Value> =
+            (1..=self.members()).map(|it| json!({ "name": format!("n{it}") })).collect();
+        let is_irregular = self.is_formed && self.theme.sequence != Sequence::Orderly;
+        if is_irregular && dice.one_in(4) {
+            // With only the two busy slots, n1 can be emptied in a moment.
+            nodes[0]["slots"] = json!("0-1");
+            let share = 16382 / (self.masters - 1);
+            for shard in 1..self.masters {
+                let last = if shard + 1 == self.masters { 16383 } else { 1 + shard * share };
+                nodes[shard as usize]["slots"] = json!(format!("{}-{last}", 2 + (shard - 1) * share));
+            }
+        }
+        if is_irregular && self.replicas > 0 && dice.one_in(4) {
+            let moved = dice.between(self.masters, self.members() - 1);
+            nodes[moved as usize]["replica-of"] = json!(self.name(dice.between(0, self.masters - 1), 0));
+        }
+        for node in nodes.iter_mut().filter(|_| !self.versions.is_empty()) {
+            node["version"] = json!(dice.pick(&self.versions).name());
+        }
+        nodes.retain(|node| node.as_object().is_some_and(|keys| keys.len() > 1));
+        nodes
+    }
+
+    fn draw_client(&self, index: usize, dice: &mut Dice<'_>) -> Value {
+        let mut client = json!({
+            "name": self.clients[index],
+            "workload": dice.pick(self.theme.workloads),
+            "rate": format!("{}/s", dice.pick(self.theme.rates)),
+            "reads": if self.theme.sequence == Sequence::Orderly { "1/2" } else { "1/5" },
+            "keys": self.keys,
+            "life": ms(dice.on_log_scale(200, 8000)),
+        });
+        if dice.one_in(6) {
+            client["keys"] = json!(4 * self.keys);
+            client["group"] = json!(2);
+        } else {
+            client["prefix"] = json!(BUSY_PREFIXES[index]);
+            client["group"] = json!(self.keys);
+        }
+        // The first client tends to stay with its master in a partition, and the second with the majority.
+        if dice.one_in(4) == (index > 0) {
+            client["near"] = json!(self.name(0, dice.pick(&[0, 0, 0, 1]).min(self.replicas)));
+        }
+        client
+    }
+
+    fn draw_devices(&self, scenario: &mut Value, dice: &mut Dice<'_>) {
+        if dice.one_in(3) {
+            let longest_ms = dice.on_log_scale(2, self.timeout_ms / 16);
+            // With a constant latency, symmetric decisions stay in step.
+            let shortest = if dice.one_in(2) { ms(longest_ms) } else { "200us".to_owned() };
+            scenario["network"] = json!({ "latency": { "uniform": [shortest, ms(longest_ms)] } });
+        }
+        if dice.one_in(self.theme.slow_disk_rarity + 1) {
+            scenario["process"] = json!({ "save-per-key": ms(dice.on_log_scale(16, 1000)) });
+        }
+        if dice.one_in(self.theme.slow_disk_rarity) {
+            scenario["disk"] = json!({ "fsync": { "uniform": ["1ms", ms(dice.on_log_scale(4, 64))] } });
+        }
+    }
+}

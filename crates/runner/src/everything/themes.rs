@@ -1,0 +1,279 @@
+//! The themes of drawn scenarios. A theme keeps a scenario to one part of the server, so that its episodes meet, and
+//! spends nothing on clients or waiting times that this part does not need.
+
+use super::episodes::*;
+
+/// The range from which one scenario is drawn. A repeated value in a list is more likely.
+pub(super) struct Theme {
+    /// The title of its scenarios.
+    pub(super) name: &'static str,
+    /// Numbers of masters, and of replicas for each. The cost of a run grows with the cube of the number of nodes.
+    pub(super) shapes: &'static [(u64, u64)],
+    /// Numbers of empty nodes.
+    pub(super) extra: &'static [u64],
+    /// Values of `cluster-node-timeout`, in ms.
+    pub(super) timeouts_ms: &'static [u64],
+    /// Numbers of clients.
+    pub(super) clients: &'static [usize],
+    /// The nodes have an append-only file once in so many scenarios.
+    pub(super) aof_rarity: u32,
+    /// The run lasts until all liveness invariants are judged once in so many scenarios.
+    pub(super) recovery_rarity: u32,
+    /// The episodes from which a scenario takes a few.
+    pub(super) episodes: &'static [Episode],
+    /// The greatest number of episodes in one scenario.
+    pub(super) most_episodes: u64,
+    pub(super) sequence: Sequence,
+    /// The workloads of its clients.
+    pub(super) workloads: &'static [&'static str],
+    /// Their rates, in operations per second.
+    pub(super) rates: &'static [u64],
+    /// The disks are slow once in so many scenarios.
+    pub(super) slow_disk_rarity: u32,
+}
+
+/// The way in which episodes follow each other.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sequence {
+    /// They overlap, at distances of about the node timeout.
+    Overlapping,
+    /// They overlap, at distances of about the second between two fsyncs.
+    Quick,
+    /// Each waits for the end of the one before, so clients must notice nothing.
+    Orderly,
+}
+
+const FAILOVERS: Theme = Theme {
+    name: "failovers",
+    shapes: &[(3, 1), (3, 1), (3, 1), (3, 1), (3, 1), (3, 1), (3, 2), (3, 2), (4, 1)],
+    extra: &[0],
+    timeouts_ms: &[2000, 1000, 2000, 3000],
+    clients: &[0],
+    aof_rarity: 16,
+    recovery_rarity: 2,
+    episodes: &[
+        CRASH,
+        POWER_OFF,
+        POWER_OFF,
+        QUICK_RESTART,
+        DEATH,
+        PAUSE,
+        ISOLATION,
+        SPLIT,
+        CUT,
+        LATE_MESSAGES,
+        LATE_MESSAGES,
+        BAD_LINK,
+        CLOCK,
+        CLOCK,
+        DISK,
+        SLOW_LOOP,
+        MANUAL_FAILOVER,
+        FORCED_FAILOVER,
+        FORCED_FAILOVER,
+        BUMP_EPOCHS,
+    ],
+    most_episodes: 12,
+    sequence: Sequence::Overlapping,
+    workloads: &[
+        "registers",
+        "counters",
+        "counters",
+        "lists",
+        "multi-key",
+        "transactions",
+        "sessions",
+        "sessions",
+        "hashes",
+        "sets",
+        "queues",
+        "streams",
+        "locks",
+    ],
+    rates: &[10, 3, 5, 20],
+    slow_disk_rarity: 3,
+};
+
+const EPOCHS: Theme = Theme {
+    name: "epochs",
+    shapes: &[(3, 1)],
+    recovery_rarity: 3,
+    episodes: &[
+        BUMP_EPOCHS,
+        BUMP_EPOCHS,
+        FORCED_FAILOVER,
+        FORCED_FAILOVER,
+        FORCED_FAILOVER,
+        MANUAL_FAILOVER,
+        QUICK_RESTART,
+        QUICK_RESTART,
+        CRASH,
+        LATE_MESSAGES,
+        LATE_MESSAGES,
+        CUT,
+        PAUSE,
+    ],
+    sequence: Sequence::Quick,
+    ..FAILOVERS
+};
+
+const REPLICATION: Theme = Theme {
+    name: "replication",
+    shapes: &[(3, 1), (3, 1), (3, 1), (3, 2)],
+    clients: &[1, 2, 2],
+    most_episodes: 8,
+    aof_rarity: 4,
+    recovery_rarity: 8,
+    episodes: &[
+        CRASH,
+        QUICK_RESTART,
+        STOP,
+        PAUSE,
+        ISOLATION,
+        ISOLATION,
+        SPLIT,
+        CUT,
+        LATE_MESSAGES,
+        CLOCK,
+        MANUAL_FAILOVER,
+        MANUAL_FAILOVER,
+        FORCED_FAILOVER,
+        CHANGE_MASTER,
+        DROP_CONNECTIONS,
+        ROLLOUT,
+    ],
+    ..FAILOVERS
+};
+
+const PERSISTENCE: Theme = Theme {
+    name: "persistence",
+    shapes: &[(3, 0), (3, 0), (3, 0), (3, 1)],
+    timeouts_ms: &[5000],
+    clients: &[1],
+    aof_rarity: 1,
+    recovery_rarity: 16,
+    episodes: &[POWER_CUT, POWER_CUT, POWER_CUT, POWER_CUT, WRITE_FILES, QUICK_RESTART, DISK],
+    most_episodes: 6,
+    workloads: &["counters", "lists", "transactions", "transactions"],
+    rates: &[20, 10, 40],
+    slow_disk_rarity: 1,
+    sequence: Sequence::Quick,
+    ..FAILOVERS
+};
+
+const SLOTS: Theme = Theme {
+    name: "slot moves",
+    most_episodes: 4,
+    shapes: &[(3, 0), (3, 0), (3, 0), (3, 1)],
+    timeouts_ms: &[2000, 5000],
+    clients: &[1, 1, 0, 2],
+    recovery_rarity: 1,
+    episodes: &[
+        MOVE_BY_HAND,
+        MOVE_BY_HAND,
+        MOVE_BY_HAND,
+        RESHARD,
+        REASSIGN,
+        REASSIGN,
+        CARELESS_WRITE,
+        CARELESS_WRITE,
+        BUMP_EPOCHS,
+        CRASH,
+        ISOLATION,
+        LATE_MESSAGES,
+    ],
+    sequence: Sequence::Quick,
+    ..FAILOVERS
+};
+
+const MEMBERSHIP: Theme = Theme {
+    name: "membership",
+    most_episodes: 8,
+    shapes: &[(3, 1), (3, 1), (3, 0), (3, 2)],
+    extra: &[0, 1, 2],
+    recovery_rarity: 1,
+    episodes: &[
+        ADD_NODE,
+        ADD_NODE,
+        REMOVE_NODE,
+        REMOVE_NODE,
+        REPLACEMENT,
+        REPLACEMENT,
+        CHANGE_MASTER,
+        CHANGE_MASTER,
+        DEATH,
+        DEATH,
+        CRASH,
+        SPLIT,
+        MANUAL_FAILOVER,
+    ],
+    ..FAILOVERS
+};
+
+const MAINTENANCE: Theme = Theme {
+    name: "planned maintenance",
+    most_episodes: 3,
+    // The check of the history needs reads of what other requests wrote.
+    workloads: &["registers", "counters", "multi-key", "transactions"],
+    rates: &[20],
+    shapes: &[(3, 1), (3, 0)],
+    timeouts_ms: &[5000],
+    clients: &[2],
+    recovery_rarity: 16,
+    episodes: &[PLANNED_FAILOVER, PLANNED_MOVE, PLANNED_MOVE, WRITE_FILES],
+    sequence: Sequence::Orderly,
+    ..FAILOVERS
+};
+
+const MIXED: Theme = Theme {
+    name: "all kinds of trouble",
+    shapes: &[(3, 1), (3, 1), (3, 1), (3, 1), (3, 2), (4, 1), (5, 1)],
+    extra: &[0, 0, 0, 1],
+    timeouts_ms: &[2000, 1000, 3000, 5000],
+    clients: &[0, 1, 2],
+    aof_rarity: 2,
+    episodes: &[
+        CRASH,
+        POWER_OFF,
+        QUICK_RESTART,
+        DEATH,
+        STOP,
+        REPLACEMENT,
+        PAUSE,
+        ISOLATION,
+        SPLIT,
+        CUT,
+        LATE_MESSAGES,
+        BAD_LINK,
+        CLOCK,
+        DISK,
+        SLOW_LOOP,
+        POWER_CUT,
+        MANUAL_FAILOVER,
+        FORCED_FAILOVER,
+        BUMP_EPOCHS,
+        CHANGE_MASTER,
+        ADD_NODE,
+        REMOVE_NODE,
+        WRITE_FILES,
+        DROP_CONNECTIONS,
+        ROLLOUT,
+        CARELESS_WRITE,
+        MOVE_BY_HAND,
+        RESHARD,
+        REASSIGN,
+    ],
+    ..FAILOVERS
+};
+
+/// All themes with their weights. Those with cheap runs have the most.
+pub(super) const THEMES: &[(usize, &Theme)] = &[
+    (4, &FAILOVERS),
+    (4, &EPOCHS),
+    (3, &REPLICATION),
+    (6, &PERSISTENCE),
+    (4, &SLOTS),
+    (2, &MEMBERSHIP),
+    (1, &MAINTENANCE),
+    (1, &MIXED),
+];

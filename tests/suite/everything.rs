@@ -1,0 +1,101 @@
+//! The nemesis `everything`: its scenarios are valid and varied, keep what the user has set, and give no false alarm.
+
+use std::collections::BTreeSet;
+
+use rcsim_observe::Verdict;
+use rcsim_protocol::{Rule, Version};
+use rcsim_runner::{Keep, Options, plan, run};
+use rcsim_scenario::{ActionKind, Colour, Scenario};
+
+use crate::committed::{on_threads, parse};
+
+fn template(cluster: &str) -> Scenario {
+    parse(
+        &format!(r#"{{ "name": "a", "cluster": {cluster}, "nemesis": {{ "faults": "everything" }} }}"#),
+        "a",
+    )
+}
+
+fn options(seed: u64) -> Options {
+    Options { keep: Keep::Nothing, ..Options::seeded(seed) }
+}
+
+/// Drawing panics if a scenario is not valid.
+#[test]
+fn drawn_scenarios_are_valid_and_use_every_kind_of_fault() {
+    let scenario = template("{}");
+    let drawn = (1..=300).flat_map(|seed| plan(&scenario, seed).timeline);
+    let kinds: BTreeSet<ActionKind> = drawn.map(|entry| entry.action.kind()).collect();
+    let unused: Vec<_> =
+        ActionKind::ALL.into_iter().filter(|kind| kind.is_fault() && !kinds.contains(kind)).collect();
+    assert_eq!(unused, []);
+}
+
+#[test]
+fn drawn_scenarios_are_valid_for_extreme_node_timeouts_and_mixed_versions() {
+    for timeout in ["1ms", "15s", "1h"] {
+        let mut scenario =
+            template(&format!(r#"{{ "settings": {{ "cluster-node-timeout": "{timeout}" }} }}"#));
+        scenario.nemesis.as_mut().expect("it has one").versions = Version::EXTREMES.to_vec();
+        let nodes = (1..=60).flat_map(|seed| plan(&scenario, seed).cluster.nodes);
+        assert_eq!(nodes.filter_map(|node| node.version).collect::<BTreeSet<_>>().len(), 2, "{timeout}");
+    }
+}
+
+#[test]
+fn the_version_settings_and_missing_rules_of_the_user_are_kept() {
+    let scenario = template(
+        r#"{ "version": "valkey-9.1", "settings": { "appendonly": "no" }, "without": ["data-age"] }"#,
+    );
+    for seed in 1..=20 {
+        let cluster = plan(&scenario, seed).cluster;
+        let aof: Vec<&str> =
+            cluster.settings.iter().filter(|it| it.0 == "appendonly").map(|it| &*it.1).collect();
+        assert_eq!((cluster.version, aof), (Version::Valkey91, vec!["no"]));
+        assert!(cluster.without.contains(Rule::DataAge));
+    }
+}
+
+#[test]
+fn a_missing_rule_does_not_change_what_is_drawn() {
+    let (faithful, broken) = (template("{}"), template(r#"{ "without": ["data-age"] }"#));
+    for seed in 1..=20 {
+        let mut drawn = plan(&broken, seed);
+        drawn.cluster.without = faithful.cluster.without;
+        assert_eq!(drawn, plan(&faithful, seed));
+    }
+}
+
+#[test]
+fn a_key_that_would_be_ignored_is_refused() {
+    let text = r#"{ "name": "a", "cluster": { "masters": 5 }, "nemesis": { "faults": "everything", "gap": ["1s", "2s"] } }"#;
+    let errors =
+        rcsim_scenario::parse(text, "a", &rcsim_runner::vocabulary()).expect_err("two keys are drawn");
+    let errors = errors.render(Colour::Plain);
+    assert!(
+        errors.contains("\"masters\" cannot be set") && errors.contains("\"gap\" cannot be set"),
+        "{errors}"
+    );
+}
+
+#[test]
+fn a_drawn_scenario_runs_the_same_from_its_file() {
+    let scenario = template("{}");
+    for seed in 1..=6 {
+        let file = parse(&plan(&scenario, seed).to_json(), "plan.json");
+        assert_eq!(
+            run(&file, &options(seed)).fingerprint,
+            run(&scenario, &options(seed)).fingerprint,
+            "{seed}"
+        );
+    }
+}
+
+#[test]
+fn with_all_rules_the_first_seeds_pass() {
+    let (scenario, seeds) = (template("{}"), Vec::from_iter(1..=120));
+    let failed = on_threads(2, &seeds, |seed| {
+        (run(&scenario, &options(*seed)).verdict != Verdict::Passed).then_some(*seed)
+    });
+    assert_eq!(Vec::from_iter(failed.into_iter().flatten()), [0; 0]);
+}
