@@ -64,7 +64,7 @@ export class Address {
       if (error instanceof RangeError) {
         throw new Error(`This link is too large for the lab: ${error.message}.`, { cause: error });
       }
-      throw new Error("This link is not complete: it may have been cut off on its way.", { cause: error });
+      throw new Error("This link is incomplete. Its end may have been cut off when it was copied or sent.", { cause: error });
     }
     const plan = await read(link);
     const { branches } = this.screen;

@@ -91,7 +91,7 @@ export class Changes {
 
   undo() {
     if (!this.branches.undo()) return;
-    notify("It never happened.");
+    notify("The change is undone.");
     this.screen.show(false).then(keepFocus, report);
   }
 
@@ -99,7 +99,7 @@ export class Changes {
   fork() {
     if (isRecorded()) return;
     this.branches.fork();
-    notify("A new branch: the old one stays as it is.");
+    notify("Started a new branch. The previous branch is kept.");
     this.screen.show(false).catch(report);
   }
 
@@ -120,7 +120,7 @@ export class Changes {
       const at = spanOf(entry.at);
       addButton(item, `${(at / 1000).toFixed(1)} s ${wordsOf(entry)}${idle.includes(index) ? ": no effect" : ""}`, () => this.screen.time.seek(at), { title: "Go to this moment" });
       const takeBack = () => void this.change((plan) => plan.acts.splice(index, 1));
-      addButton(item, "×", takeBack, { "aria-label": `Take back: ${wordsOf(entry)}` });
+      addButton(item, "×", takeBack, { "aria-label": `Undo: ${wordsOf(entry)}` });
     });
     acts.scrollLeft = acts.scrollWidth;
     /** @type {HTMLButtonElement} */ (byId("undo")).disabled = !before.length;
@@ -144,10 +144,10 @@ export class Changes {
       const isShown = this.branches.shown.includes(this.branches.all[index]);
       addButton(tabs, this.branches.titleOf(plan), choose, { "aria-pressed": isShown ? "true" : "false", title: [name, description].flat().join("\n") });
     });
-    addButton(tabs, "+ Branch", () => this.fork(), { class: "engine", title: "Try something else from here, and keep this (b)" });
+    addButton(tabs, "+ Branch", () => this.fork(), { class: "engine", title: "Keep this run, and try something else from this moment (b)" });
     if (this.branches.all.length < 2) return;
     const isBeside = Boolean(this.branches.beside);
-    addButton(tabs, "Side by side", () => this.compare(), { id: "compare", "aria-pressed": isBeside ? "true" : "false", title: "Two branches at the same moment (c)" });
+    addButton(tabs, "Side by side", () => this.compare(), { id: "compare", "aria-pressed": isBeside ? "true" : "false", title: "Compare two branches at the same moment (c)" });
   }
 }
 

@@ -39,11 +39,11 @@ export function drawClientLane(svg, lanes, client, y, height) {
     if (pieces.length) add(add(svg, "path", { class: `client ${mark}`, d: pieces.join("") }), "title", {}, title);
   };
   draw(periodsOf(ok, interval), "answered", "successes", 0.1, 0.4);
-  draw(blocked, "waits", "blocked: it waits for replies", 0.55, 0.4);
+  draw(blocked, "waits", "blocked: the client is waiting for replies", 0.55, 0.4);
   draw(periodsOf(errors, interval), "refused", "errors", 0.55, 0.4);
   for (const [, points] of lossGroups.flatMap((group) => group.clients).filter(([number]) => number === client)) {
     const [[from], [to, count]] = [points[0], points[points.length - 1]];
-    draw([[from, to]], "lost", `${counted(count, "write")} of this period ${count === 1 ? "is" : "are"} lost later`, 0, 0.55);
+    draw([[from, to]], "lost", `${counted(count, "write")} acknowledged in this period will be lost`, 0, 0.55);
   }
 }
 

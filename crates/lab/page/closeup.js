@@ -48,7 +48,7 @@ export function drawCloseUp(parent, run, election, box) {
   const group = add(parent, "g", { class: "closeup" });
   add(group, "rect", { class: "ground", x: box.left, y: box.top, width: box.right - box.left, height: box.bottom - box.top });
   if (!election || !span) {
-    add(group, "text", { class: "axis", x: box.left, y: 11 }, election ? "No replica asked for votes." : "Elections are shown here from close by.");
+    add(group, "text", { class: "axis", x: box.left, y: 11 }, election ? "No replica asked for votes." : "A close-up of each election appears here.");
     return null;
   }
   const [from, to] = span;
@@ -71,7 +71,7 @@ export function drawCloseUp(parent, run, election, box) {
     for (const [at, voter] of [...granted, ...denied]) line("request", [asked, place, at, voter], `${name} asks ${run.nodes[voter]} for its vote`);
     for (const [at, voter] of counted) {
       const given = granted.findLast(([time, it]) => it === voter && time <= at)?.[0];
-      if (given !== undefined) line("vote", [given, voter, at, place], `${name} has the vote of ${run.nodes[voter]}`);
+      if (given !== undefined) line("vote", [given, voter, at, place], `${name} receives the vote of ${run.nodes[voter]}`);
     }
     for (const [at, voter] of denied) add(group, "path", { class: "refusal", d: `M${x(at) - 4} ${y(voter) - 4}l8 8m0 -8l-8 8` });
     add(group, "circle", { class: "asks", cx: x(asked), cy: y(place), r: 4 });

@@ -32,9 +32,9 @@ export class Contrast {
    * @returns {string}
    */
   about(line) {
-    if (!line) return this.parting ? `They part at ${clock(timeOf(this.parting))}.` : "The same happens in both.";
+    if (!line) return this.parting ? `The runs diverge at ${clock(timeOf(this.parting))}.` : "Both runs have the same events.";
     if (typeof line.side !== "number") return "In both:";
-    return `${line === this.parting ? "Here they part. " : ""}Only in ${SIDES[line.side]}:`;
+    return `${line === this.parting ? "The runs diverge here. " : ""}Only in ${SIDES[line.side]}:`;
   }
 
   /**

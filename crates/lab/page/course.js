@@ -86,6 +86,6 @@ export class Course {
     if (!lesson) return;
     if (this.branches.lesson) return lesson.draw();
     panel.replaceChildren();
-    add(panel, "p", {}, "From here on the run is yours, and the lesson waits. Undo leads back to it.");
+    add(panel, "p", {}, "You changed the run, so the lesson is paused. Undo your changes to return to the lesson.");
   }
 }

@@ -15,7 +15,7 @@ export function offerDoctor(screen) {
     byId("pasted").focus();
   });
   add(button, "b", {}, "Your own cluster");
-  add(button, "small", {}, "Paste CLUSTER NODES, and see what is wrong and what helps.");
+  add(button, "small", {}, "Paste the output of CLUSTER NODES to see what is wrong and how to repair it.");
   byId("diagnose").addEventListener("click", () => void diagnose(screen));
 }
 
@@ -56,6 +56,6 @@ export function drawDiagnosis(screen) {
       screen.showFromFirstEvent().catch(report);
     });
   }
-  if (diagnosis.repairs.length) add(add(panel, "p"), "small", {}, "A branch shows the most harmless case that fits your text, and has no keys. The text below says what a repair can lose.");
+  if (diagnosis.repairs.length) add(add(panel, "p"), "small", {}, "Each button simulates a repair on a cluster without keys, in the most harmless state that matches your text. The diagnosis below says which data a repair can lose.");
   add(panel, "pre", { tabindex: 0, role: "region", "aria-label": "The diagnosis" }, diagnosis.report);
 }

@@ -7,7 +7,7 @@
  */
 export async function embedded(name) {
   const element = document.getElementById(`embedded-${name}`);
-  if (!element) throw new Error(`this page carries no "${name}"`);
+  if (!element) throw new Error(`this page does not contain "${name}"`);
   return inflated(atob(element.textContent));
 }
 
@@ -24,7 +24,7 @@ export async function inflated(binary, most = Infinity) {
   let length = 0;
   for (let read = await reader.read(); !read.done; read = await reader.read()) {
     length += read.value.length;
-    if (length > most) throw new RangeError(`it has more than the limit of ${most} bytes`);
+    if (length > most) throw new RangeError(`it exceeds the limit of ${most} bytes`);
     pieces.push(read.value);
   }
   return new Uint8Array(await new Blob(pieces).arrayBuffer());

@@ -161,7 +161,7 @@ export class Lanes {
     if (lane > 8) this.drawMarks(svg, lane);
     if (this.parting !== undefined && this.shows(this.parting, this.parting)) {
       const x = this.x(this.parting);
-      add(add(svg, "line", { class: "parting", x1: x, x2: x, y1: AXIS - 4, y2: height }), "title", {}, "Here they part");
+      add(add(svg, "line", { class: "parting", x1: x, x2: x, y1: AXIS - 4, y2: height }), "title", {}, "The runs diverge here");
     }
     this.later = add(svg, "rect", { class: "later", y: AXIS, height: height - AXIS });
     if (clients.length) drawClientLegend(svg, GUTTER, height - 3);
@@ -204,7 +204,7 @@ export class Lanes {
     const name = this.run.nodes[place];
     if (!name) return;
     const state = this.history.at(this.ms)[place];
-    const what = state.process !== "runs" ? `does ${name} not run` : state.master ? `is ${name} a master` : `is ${name} not a master`;
+    const what = state.process !== "runs" ? `is ${name} not running` : state.master ? `is ${name} a master` : `is ${name} not a master`;
     this.question = addButton(this.parent, `Why ${what} here?`, () => this.choices.role(place), { class: "here" });
     const question = /** @type {HTMLElement} */ (this.question);
     question.style.left = `${Math.max(0, Math.min(event.clientX - box.left + 10, box.width - question.offsetWidth))}px`;

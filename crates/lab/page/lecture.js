@@ -110,6 +110,6 @@ export class Lecture {
       this.draw();
     });
     if (!isOpen && chosen !== null) add(panel, "p", {}, now.quiz.answers[chosen].right ? "You were right." : `You said: ${now.quiz.answers[chosen].says}.`);
-    addButton(add(panel, "div", { class: "way" }), isOpen ? "Show the answer" : "Go on", () => this.next(), { class: "strong", title: "(.)" });
+    addButton(add(panel, "div", { class: "way" }), isOpen ? "Show the answer" : "Continue", () => this.next(), { class: "strong", title: "(.)" });
   }
 }

@@ -132,7 +132,7 @@ export class Lesson {
     }
     const isOpen = question && this.answers[this.step] === null;
     const isLast = this.step + 1 === this.steps.length;
-    const onward = this.isAhead ? "Go there now" : isOpen ? "Show the answer" : isLast ? "End" : "Go on";
+    const onward = this.isAhead ? "Go there now" : isOpen ? "Show the answer" : isLast ? "End" : "Continue";
     const way = add(panel, "div", { class: "way" });
     addButton(way, "Back", () => this.show(this.step - 1, false), { disabled: this.step === 0 });
     addButton(way, onward, () => this.next(), { class: "strong", title: `${onward} (.)` });

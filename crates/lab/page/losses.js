@@ -47,7 +47,7 @@ export function pilesAt(run, ms) {
     const [first] = groups;
     const count = groups.reduce((sum, group) => sum + countAt(group, ms), 0);
     const writes = counted(count, "acknowledged write");
-    const of = first.by === null ? "" : `of ${run.nodes[first.by]} `;
+    const of = first.by === null ? "" : `on ${run.nodes[first.by]} `;
     const lines = isGone(first, ms) ? [`✗ ${writes}`, `${of}${count === 1 ? "is" : "are"} lost. Why?`] : [writes, `${of}that ${run.nodes[first.owner]} lacks`];
     const share = count / groups.reduce((sum, group) => sum + group.count, 0);
     return { place: first.by ?? first.owner, isGone: isGone(first, ms), count, share, lines, groups };

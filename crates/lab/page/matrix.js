@@ -122,21 +122,21 @@ export class Matrix {
    */
   belief(state, viewer, subject, ms) {
     const [viewerName, subjectName] = [this.names[viewer], this.names[subject]];
-    if (state.process !== "runs") return ["unknown", `${viewerName} ${state.process === "paused" ? "is paused" : "is dead"} and thinks nothing`];
+    if (state.process !== "runs") return ["unknown", `${viewerName} ${state.process === "paused" ? "is paused" : "is dead"}, so it has no view of the other nodes`];
     if (viewer === subject) return ["self", `${viewerName} itself`];
     const accuse = accusers(state, viewer, subject);
     const told = state.told?.[subject] ?? [];
-    const sources = told.length ? ` ${told.map((place) => this.names[place]).join(" and ")} told it the same.` : "";
+    const sources = told.length ? ` ${told.map((place) => this.names[place]).join(" and ")} reported that node as down.` : "";
     const since = state.waits?.[subject];
     switch (state.thinks[subject]) {
       case "F":
         return ["fail", `${viewerName} has marked ${subjectName} as failed: FAIL.${sources}`];
       case "P":
-        return ["pfail", `${viewerName} thinks ${subjectName} is down: PFAIL, an opinion.${sources} ${accuse.length} of ${state.majority} needed masters say so.`];
+        return ["pfail", `${viewerName} thinks ${subjectName} is down (PFAIL).${sources} Masters that report it down: ${accuse.length}; FAIL needs ${state.majority}.`];
       case "m":
-        return ["meeting", `${viewerName} is meeting ${subjectName}`];
+        return ["meeting", `${viewerName} is in a handshake with ${subjectName}`];
       case "o":
-        if (since !== undefined && ms - since > 250) return ["waiting", `${viewerName} waits for an answer of ${subjectName} for ${lasting(ms - since)}.${sources}`];
+        if (since !== undefined && ms - since > 250) return ["waiting", `${viewerName} has been waiting for an answer from ${subjectName} for ${lasting(ms - since)}.${sources}`];
         return ["ok", `${viewerName} hears from ${subjectName}: ok.${sources}`];
       default:
         return ["unknown", `${viewerName} does not know ${subjectName}`];

@@ -22,7 +22,7 @@ const SHAPES = {
 const MOST_PINGS = 40;
 
 /** Names that say more than those of the protocol. @type {Record<string, string>} */
-const NAMES = { "auth-req": "a request for its vote", "auth-ack": "the vote" };
+const NAMES = { "auth-req": "a vote request", "auth-ack": "a vote" };
 
 /** @param {string} kind of a message */
 export function messageName(kind) {

@@ -12,30 +12,30 @@ import { add, addButton } from "lab/dom.js";
 
 /** @type {Fault[]} */
 const PROCESS = [
-  ["❚❚ Pause", (node) => ({ pause: node }), "SIGSTOP: it does nothing, and its connections stay open"],
-  ["Slow", (node) => ({ slow: { node, loop: "200ms" } }), "each turn of its event loop takes 200 ms longer"],
-  ["Clock +60 s", (node) => ({ clock: { node, jump: "+60s" } }), "its clock jumps ahead by a minute"],
+  ["❚❚ Pause", (node) => ({ pause: node }), "SIGSTOP: the process freezes, and its connections stay open"],
+  ["Slow", (node) => ({ slow: { node, loop: "200ms" } }), "each iteration of the node's event loop takes 200 ms longer"],
+  ["Clock +60 s", (node) => ({ clock: { node, jump: "+60s" } }), "the node's clock jumps ahead by a minute"],
 ];
 
 /** @type {Fault[]} */
 const DISK = [
-  ["Full", (node) => ({ disk: { node, full: true } }), "no space is left: writes fail"],
+  ["Full", (node) => ({ disk: { node, full: true } }), "the disk is full: writes fail"],
   ["Slow", (node) => ({ disk: { node, fsync: { slow: "3s" } } }), "each fsync takes 3 s"],
   ["Failing", (node) => ({ disk: { node, fsync: "fail" } }), "fsync returns an error"],
-  ["Hanging", (node) => ({ disk: { node, write: "stall" } }), "a write does not return, and the process waits for it"],
+  ["Hanging", (node) => ({ disk: { node, write: "stall" } }), "disk writes hang, and block the process"],
 ];
 
 /** @type {Fault[]} */
 const LINK = [
-  ["✂ Cut off", (name, other) => ({ partition: [[name], [other]] }), "nothing passes, in either direction"],
-  ["✂ → only", (from, to) => ({ cut: { from, to } }), "nothing that this node sends arrives there"],
-  ["✂ ← only", (to, from) => ({ cut: { from, to } }), "nothing from there arrives at this node"],
+  ["✂ Partition", (name, other) => ({ partition: [[name], [other]] }), "drops all packets, in both directions"],
+  ["✂ → only", (from, to) => ({ cut: { from, to } }), "drops the packets that this node sends"],
+  ["✂ ← only", (to, from) => ({ cut: { from, to } }), "drops the packets that are sent to this node"],
   ["Slow", (name, other) => ({ network: { between: [name, other], latency: "400ms" } }), "each message takes 400 ms"],
-  ["Lossy", (name, other) => ({ network: { between: [name, other], loss: "30%" } }), "three of ten packets are lost, and sent again later"],
+  ["Lossy", (name, other) => ({ network: { between: [name, other], loss: "30%" } }), "30 % of the packets are lost and retransmitted later"],
 ];
 
 /** How long a fault lasts. @type {[string, string][]} */
-const LENGTHS = [["", "until it is mended"], ["2s", "2 s"], ["10s", "10 s"], ["30s", "30 s"]];
+const LENGTHS = [["", "until you repair it"], ["2s", "2 s"], ["10s", "10 s"], ["30s", "30 s"]];
 
 /**
  * @param {HTMLElement} menu
@@ -64,7 +64,7 @@ export function drawFaults(menu, name, others, act) {
   add(other, "option", { value: "*" }, "all others");
   for (const it of others) add(other, "option", {}, it);
   addFaults(network, LINK);
-  addButton(network, "Mend all", () => act({ heal: true }), { title: "ends all cuts, and all slow and lossy links" });
-  add(menu, "label", { class: "lasts" }, "It lasts ").append(length);
+  addButton(network, "Heal all", () => act({ heal: true }), { title: "ends all partitions, and restores all slow and lossy links" });
+  add(menu, "label", { class: "lasts" }, "Duration: ").append(length);
   for (const [value, text] of LENGTHS) add(length, "option", { value }, text);
 }

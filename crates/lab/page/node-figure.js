@@ -134,11 +134,11 @@ function drawSuspicions(group, { at, radius }, suspicions) {
     add(piece, "title", {}, `${viewer} ${says}`);
     counts[kind] += 1;
   });
-  if (counts.fail) return { text: `FAIL in ${counts.fail} of ${all} views`, mark: "bad" };
+  if (counts.fail) return { text: `FAIL on ${counts.fail} of ${all} nodes`, mark: "bad" };
   // A single node that is cut off misses all others. A note at each of them would bury the one that matters.
   const isWorthNoting = (/** @type {number} */ count) => count > all / 10;
-  if (isWorthNoting(counts.pfail)) return { text: `suspected by ${counts.pfail} of ${all}`, mark: "warn" };
-  return { text: counts.waiting > all / 2 ? `does not answer ${counts.waiting} of ${all}` : "", mark: "soft" };
+  if (isWorthNoting(counts.pfail)) return { text: `suspected by ${counts.pfail} of ${all} nodes`, mark: "warn" };
+  return { text: counts.waiting > all / 2 ? `${counts.waiting} of ${all} await its reply` : "", mark: "soft" };
 }
 
 /**

@@ -65,12 +65,12 @@ function moveBeside(menu, box) {
 function drawActs(menu, name, state, names, act, servers) {
   const first = add(menu, "div", { class: "deeds" });
   if (state.process === "runs") {
-    addButton(first, `✗ Kill ${name}`, () => act({ crash: name }), { title: "kill -9: its connections are reset", class: "strong" });
+    addButton(first, `✗ Crash ${name}`, () => act({ crash: name }), { title: "kill -9: the process dies, and its connections are reset", class: "strong" });
     return drawFaults(menu, name, names.filter((it) => it !== name), act);
   }
-  if (state.process === "paused") addButton(first, "▶ Let it go on", () => act({ resume: name }), { title: "SIGCONT", class: "strong mend" });
+  if (state.process === "paused") addButton(first, "▶ Resume", () => act({ resume: name }), { title: "SIGCONT", class: "strong mend" });
   else drawStarts(menu, first, name, act, servers);
-  addButton(first, "Mend the network", () => act({ heal: true }), { title: "ends all cuts, and all slow and lossy links" });
+  addButton(first, "Heal the network", () => act({ heal: true }), { title: "ends all partitions, and restores all slow and lossy links" });
 }
 
 /**
@@ -85,9 +85,9 @@ function drawOperations(menu, name, state, member, act) {
   const row = add(menu, "div", { class: "deeds", role: "group", "aria-label": "Operator" });
   add(row, "span", { "aria-hidden": "true" }, "Operator");
   if (state.process === "runs" && !state.master) {
-    addButton(row, "Failover", () => act(failover(name, "")), { title: "CLUSTER FAILOVER: it waits for all of its master's data, then asks for votes" });
-    addButton(row, "FORCE", () => act(failover(name, "FORCE")), { title: "CLUSTER FAILOVER FORCE: it does not wait for its master" });
-    addButton(row, "TAKEOVER", () => act(failover(name, "TAKEOVER")), { title: "CLUSTER FAILOVER TAKEOVER: it does not ask for votes either" });
+    addButton(row, "Failover", () => act(failover(name, "")), { title: "CLUSTER FAILOVER: the replica catches up with its master, then asks for votes" });
+    addButton(row, "FORCE", () => act(failover(name, "FORCE")), { title: "CLUSTER FAILOVER FORCE: the replica asks for votes without catching up with its master" });
+    addButton(row, "TAKEOVER", () => act(failover(name, "TAKEOVER")), { title: "CLUSTER FAILOVER TAKEOVER: the replica promotes itself, without catching up and without votes" });
   }
   addButton(row, "Remove", () => member && act(removeNode(name, member)), { disabled: !member, title: "redis-cli --cluster del-node: a master has to give its slots away first" });
 }
@@ -103,10 +103,10 @@ function drawOperations(menu, name, state, member, act) {
 function drawStarts(menu, row, name, act, servers) {
   const version = document.createElement("select");
   const start = (/** @type {Entry} */ entry) => act({ ...entry, ...(version.value && { version: version.value }) });
-  addButton(row, `↑ Start ${name} again`, () => start({ restart: name }), { title: "with the disk that it left", class: "strong mend" });
-  addButton(row, "Start with an empty disk", () => start({ restart: name, disk: "empty" }), { title: "it has forgotten everything: a new node, which no other one knows" });
-  add(menu, "label", { class: "lasts" }, "It starts as ").append(version);
-  add(version, "option", { value: "" }, "the same server");
+  addButton(row, `↑ Restart ${name}`, () => start({ restart: name }), { title: "with the files that are on its disk", class: "strong mend" });
+  addButton(row, "Restart with an empty disk", () => start({ restart: name, disk: "empty" }), { title: "starts as a new node without data, unknown to the other nodes" });
+  add(menu, "label", { class: "lasts" }, "Server version: ").append(version);
+  add(version, "option", { value: "" }, "unchanged");
   for (const [value, title] of servers) add(version, "option", { value }, title);
 }
 
@@ -121,7 +121,7 @@ function drawQuestions(menu, name, states, place, ask) {
   const state = states[place];
   const addQuestion = (/** @type {string} */ text, /** @type {Question} */ question) => addButton(menu, text, () => ask(question), { class: "question" });
   if (state.process !== "runs") {
-    addQuestion(`Why does ${name} not run?`, { role: name });
+    addQuestion(`Why is ${name} not running?`, { role: name });
     if (state.master) addQuestion(`Who replaces ${name}, and why not sooner?`, { successor: name });
     return;
   }

@@ -22,7 +22,7 @@ export function offerOperations(changes) {
       menu.hidePopover();
       void changes.act(entry);
     };
-    drawSplit(addRow(menu, "Split"), stage, act);
+    drawSplit(addRow(menu, "Partition"), stage, act);
     drawMembers(addRow(menu, "Nodes"), stage, act);
     drawReshard(addRow(menu, "Slots"), stage, act);
     drawCommand(addRow(menu, "redis-cli"), stage, act);
@@ -76,25 +76,25 @@ function drawSplit(row, { run }, act) {
     label.append(name);
     return box;
   });
-  const way = addSelect(row, "Cut", [["both", "both ways"], ["out", "what these send"], ["in", "what these receive"]]);
-  const length = addSelect(row, "for", [["", "good"], ["5s", "5 s"], ["15s", "15 s"], ["30s", "30 s"]]);
+  const way = addSelect(row, "Cut", [["both", "both ways"], ["out", "outgoing only"], ["in", "incoming only"]]);
+  const length = addSelect(row, "for", [["", "unlimited time"], ["5s", "5 s"], ["15s", "15 s"], ["30s", "30 s"]]);
   const chosen = () => boxes.filter((box) => box.checked).map((box) => box.value);
-  const check = () => boxes[0].setCustomValidity(chosen().length % boxes.length ? "" : "Choose the hosts of one side.");
+  const check = () => boxes[0].setCustomValidity(chosen().length % boxes.length ? "" : "Select the hosts on one side of the partition: at least one, but not all.");
   list.addEventListener("change", check);
   check();
-  addSubmit(row, "Split", () => act({ ...split(chosen(), way.value), ...(length.value && { for: length.value }) }));
-  addButton(row, "Mend the network", () => act({ heal: true }));
+  addSubmit(row, "Partition", () => act({ ...split(chosen(), way.value), ...(length.value && { for: length.value }) }));
+  addButton(row, "Heal the network", () => act({ heal: true }));
 }
 
 /** @param {HTMLElement} row @param {Stage} stage @param {Act} act */
 function drawMembers(row, stage, act) {
   const [member] = running(stage, (state) => state.slots);
   const spare = `e${(scenarioOf(stage.plan).cluster?.extra ?? 0) + 1}`;
-  addButton(row, "Add a master", () => act(addNode(spare, member, false)), { disabled: !member, title: "It has no slots until you move some to it" });
-  addButton(row, "Add a replica", () => act(addNode(spare, member, true)), { disabled: !member, title: "It follows the master with the fewest replicas" });
+  addButton(row, "Add a master", () => act(addNode(spare, member, false)), { disabled: !member, title: "The new master has no slots until you move some to it" });
+  addButton(row, "Add a replica", () => act(addNode(spare, member, true)), { disabled: !member, title: "The new node replicates the master that has the fewest replicas" });
   // A node outside the cluster never sees it up, and the rollout would wait for that.
   const members = stage.run.nodes.filter((_, place) => isMember(stage.states[place]));
-  addButton(row, "Rolling restart", () => act({ rollout: members }), { disabled: !members.length, title: "One node after the other, the last one first" });
+  addButton(row, "Rolling restart", () => act({ rollout: members }), { disabled: !members.length, title: "Restarts the nodes one at a time, beginning with the last node" });
 }
 
 /** @param {HTMLElement} row @param {Stage} stage @param {Act} act */

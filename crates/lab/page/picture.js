@@ -50,5 +50,5 @@ export async function pngOf(svg) {
   const canvas = document.createElement("canvas");
   [canvas.width, canvas.height] = [box.width * 2, box.height * 2];
   canvas.getContext("2d")?.drawImage(image, 0, 0, canvas.width, canvas.height);
-  return new Promise((done, fail) => canvas.toBlob((blob) => (blob ? done(blob) : fail(new Error("this browser makes no PNG"))), "image/png"));
+  return new Promise((done, fail) => canvas.toBlob((blob) => (blob ? done(blob) : fail(new Error("this browser cannot create a PNG image"))), "image/png"));
 }

@@ -120,11 +120,11 @@ function deedInWords(word, value, act) {
   const all = (/** @type {string} */ name) => (name === "*" ? "all" : name);
   switch (word) {
     case "crash":
-      return `kill ${value}`;
+      return `crash ${value}`;
     case "restart":
-      return `start ${value}${act.disk ? ` with an ${act.disk} disk` : ""}${act.version ? ` as ${act.version}` : ""}`;
+      return `restart ${value}${act.disk ? ` with an ${act.disk} disk` : ""}${act.version ? ` as ${act.version}` : ""}`;
     case "partition":
-      return value[1][0] === "*" ? `cut ${value[0].join(", ")} off` : `cut ${value[0]} – ${value[1]}`;
+      return value[1][0] === "*" ? `partition ${value[0].join(", ")} off` : `partition ${value[0]} – ${value[1]}`;
     case "cut":
       return `cut ${all(value.from)} → ${all(value.to)}`;
     case "cli":
@@ -132,13 +132,13 @@ function deedInWords(word, value, act) {
     case "rollout":
       return "rolling restart";
     case "heal":
-      return "mend the network";
+      return "heal the network";
     case "network":
       return `${value.loss ? "lossy" : "slow"} link ${value.between.map(all).join(" – ")}`;
     case "clock":
       return `clock of ${value.node} ${value.jump}`;
     case "disk":
-      return `${value.full ? "full" : value.write ? "hanging" : value.fsync === "fail" ? "failing" : "slow"} disk of ${value.node}`;
+      return `${value.full ? "full" : value.write ? "hanging" : value.fsync === "fail" ? "failing" : "slow"} disk on ${value.node}`;
     case "slow":
       return `slow process ${value.node}`;
     default:
@@ -162,8 +162,8 @@ export function idleActs({ acts, scenario }, { idle }) {
  */
 export function whyIdle(act) {
   if (act.disk?.node) return "Nothing was written to this disk.";
-  if (act.heal) return "The network was whole.";
-  if (act.partition || act.cut || act.network) return "Nothing was sent on this way.";
+  if (act.heal) return "The network had no fault.";
+  if (act.partition || act.cut || act.network) return "No packets were sent over this link.";
   return "";
 }
 

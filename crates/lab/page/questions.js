@@ -85,6 +85,6 @@ export class Questions {
  * @returns {Why}
  */
 function whyDone(line) {
-  const remark = "This was done to the cluster, by you or by the scenario. Nothing in the cluster led to it: it is where the other answers begin.";
+  const remark = "This was done to the cluster, by you or by the scenario. It has no cause inside the cluster, so explanations of later events start here.";
   return { title: `why ${subjects(line.who)} ${line.what}`, happened: true, remarks: [remark], steps: [], refused: [] };
 }

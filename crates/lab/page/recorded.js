@@ -28,7 +28,7 @@ export async function ask(request) {
     case "why":
       return answerTo(request, why) ?? (why.isWhole && request.belief ? trust(request) : unknown(start.recorded.live));
     default:
-      throw new Error(`This page holds one run. To change it: ${start.recorded.live ?? start.recorded.again}`);
+      throw new Error(`This page is a recording of one run. To change the run, use: ${start.recorded.live ?? start.recorded.again}`);
   }
 }
 
@@ -65,12 +65,12 @@ function answerTo(question, why) {
  * @param {Record<string, Json>} question
  */
 function trust({ node, belief }) {
-  return plain(`why ${node} does not think that ${belief} is down`, `No PING of ${node} to ${belief} has waited for an answer as long as the node timeout.`);
+  return plain(`why ${node} does not think that ${belief} is down`, `No PING from ${node} to ${belief} has gone unanswered for the whole node timeout.`);
 }
 
 /** @param {string | null} live */
 function unknown(live) {
-  return plain("why", `This page does not hold the answer.${live === null ? "" : ` The lab has it: ${live}`}`);
+  return plain("why", `This recording does not contain the answer.${live === null ? "" : ` To get it, open the run in the lab: ${live}`}`);
 }
 
 /**

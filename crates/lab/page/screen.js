@@ -166,7 +166,7 @@ export class Screen {
     time.pause();
     const packet = await stage.traffic.arrival(time.ms, way);
     if (stage !== this.stage) return;
-    if (!packet) return notify("There is no message any more.");
+    if (!packet) return notify("There are no more messages.");
     const [, arrives, from, to, kind] = packet;
     time.seek(arrives ?? time.ms);
     notify(`${clock(time.ms)}: ${stage.run.nodes[to]} gets ${messageName(kind)} from ${stage.run.nodes[from]}`);

@@ -43,6 +43,6 @@ export function drawSentence({ plan, run, states }, line, contrast) {
 function beginningInWords(states) {
   const masters = states.filter((state) => state.master && state.slots).length;
   const replicas = states.filter((state) => state.master === false).length;
-  if (!masters) return `${states.length} nodes run, and none of them has slots yet.`;
+  if (!masters) return `${states.length} nodes are running, and none of them has slots yet.`;
   return `All is well: ${masters} masters (●) share the keys${replicas ? `, and ${replicas} replicas (○) copy them` : ""}.`;
 }

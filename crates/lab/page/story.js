@@ -36,7 +36,7 @@ export function reasonOf({ why }) {
  */
 export function drawStory(list, lines, about, choose) {
   list.replaceChildren();
-  if (!lines.length) add(list, "li", { class: "calm" }, about ?? "Nothing yet. Every node hears from every other one.");
+  if (!lines.length) add(list, "li", { class: "calm" }, about ?? "No events yet. All nodes can reach each other.");
   lines.forEach((line, index) => {
     const side = typeof line.side === "number" ? "AB"[line.side] : null;
     const item = addButton(add(list, "li", { class: side && `only ${side}` }), "", () => choose(index), { class: line.mark });
@@ -88,7 +88,7 @@ export function drawWhy(panel, why, goTo, close) {
   drawSteps(panel, why.steps, goTo);
   if (why.refused.length) {
     const more = add(panel, "details");
-    add(more, "summary", {}, `What was refused or put off on the way (${why.refused.length})`);
+    add(more, "summary", {}, `Steps that were refused or postponed (${why.refused.length})`);
     drawSteps(more, why.refused, goTo);
   }
   const words = explanationsFor(why.steps.map((step) => step.what).join("\n"));

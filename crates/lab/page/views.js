@@ -13,10 +13,10 @@ import { subjects } from "lab/story.js";
 /** @type {{ id: string, title: string, has: (run: Run) => boolean, draw: (parent: HTMLElement, moment: Moment) => void }[]} */
 const VIEWS = [
   { id: "Beliefs", title: "", has: () => true, draw: () => {} },
-  { id: "Slots", title: "Who owns the slots, and who says so", has: () => true, draw: drawSlots },
-  { id: "Nodes", title: "What each node is, as it sees itself", has: () => true, draw: drawNodes },
-  { id: "Terminal", title: "What was typed last", has: (run) => run.programs.length > 0, draw: drawTerminal },
-  { id: "Findings", title: "Promises that were broken", has: (run) => run.findings.length + run.losses.length > 0 || run.servers !== undefined, draw: drawFindings },
+  { id: "Slots", title: "Slot owners, according to each node", has: () => true, draw: drawSlots },
+  { id: "Nodes", title: "Role and epochs of each node, in its own view", has: () => true, draw: drawNodes },
+  { id: "Terminal", title: "The latest command and its output", has: (run) => run.programs.length > 0, draw: drawTerminal },
+  { id: "Findings", title: "Violated invariants and lost writes", has: (run) => run.findings.length + run.losses.length > 0 || run.servers !== undefined, draw: drawFindings },
 ];
 
 export class Views {
@@ -154,7 +154,7 @@ function drawFindings(parent, { run, seek, ask }) {
     add(parent, "pre", {}, run.servers.join("\n"));
   }
   if (!run.losses.length) return;
-  add(parent, "h3", {}, "What clients lost");
+  add(parent, "h3", {}, "Lost writes");
   add(parent, "pre", {}, run.losses.join("\n"));
   addButton(parent, "Why were they lost?", () => ask({ losses: true }));
 }

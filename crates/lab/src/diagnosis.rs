@@ -24,7 +24,7 @@ pub(crate) fn diagnosis(text: &str) -> Result<Value, String> {
     let nodes = scenario.cluster.nodes.len();
     if nodes > MOST_NODES {
         return Err(format!(
-            "the text lists {nodes} nodes: the lab diagnoses up to {MOST_NODES}; `rcsim doctor` takes more"
+            "the text lists {nodes} nodes: the lab diagnoses up to {MOST_NODES}; use `rcsim doctor` for larger clusters"
         ));
     }
     let (text, repairs) = cluster.report_with_repairs();

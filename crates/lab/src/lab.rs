@@ -26,12 +26,12 @@ pub const FIRST: (&str, &str) = ("lab/first", include_str!("first.json"));
 
 /// What can go wrong in an interesting way: the name of the scenario, a title, and what there is to see.
 const PIECES: &[(&str, &str, &str)] = &[
-    ("lab/split-vote", "A split vote", "Two replicas ask at once, and neither gets a majority."),
+    ("lab/split-vote", "A split vote", "Two replicas ask for votes at once, and neither gets a majority."),
     ("library/stale-replica-must-not-win", "A stale replica", "One replica has old data. It must not win."),
     (
         "library/isolated-master-with-clients-5s",
         "Writes on the minority side",
-        "A master that is cut off goes on taking writes, and they are lost.",
+        "A master that is cut off keeps accepting writes, and they are lost.",
     ),
     (
         "library/kill-two-masters-of-three",
@@ -41,7 +41,7 @@ const PIECES: &[(&str, &str, &str)] = &[
     (
         "library/move-and-failover-of-the-target",
         "A slot moves while its new owner dies",
-        "Half of the slot's keys are there already.",
+        "Half of the slot's keys have already moved.",
     ),
 ];
 
@@ -177,7 +177,7 @@ impl Lab {
             }
         };
         if !go_on() {
-            return Err("this run takes too long for the lab: take fewer nodes, or less time".to_owned());
+            return Err("this run takes too long for the lab: use fewer nodes or a shorter run".to_owned());
         }
         self.finished.push(finished);
         Ok(self.finished.last().expect("it has just been added"))

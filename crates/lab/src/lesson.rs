@@ -37,9 +37,9 @@ pub fn why_missed(missed: NoStop, moment: &Moment) -> String {
         }
     };
     let why = match missed {
-        NoStop::Never => "in this run it does not come any more",
-        NoStop::TooLate => "this run is over before that",
-        NoStop::Passed => "the step before came later in this run",
+        NoStop::Never => "that does not happen in the rest of this run",
+        NoStop::TooLate => "this run ends before then",
+        NoStop::Passed => "in this run the previous step already stopped later than that",
     };
     format!("This step waits for {what}, and {why}.")
 }

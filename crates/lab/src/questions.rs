@@ -149,7 +149,7 @@ impl RunSoFar<'_> {
     fn belief(&self, viewer: Place, subject: Place) -> Value {
         let (viewer_name, subject_name) = (self.name(viewer), self.name(subject));
         if let Some(end) = self.gone(viewer) {
-            return titled(self.record(end), format!("why {viewer_name} thinks nothing"));
+            return titled(self.record(end), format!("why {viewer_name} has no view of the other nodes"));
         }
         let last = self.last(viewer, |event| about(event).is_some_and(|node| self.lives_at(node, subject)));
         // Its configuration file keeps FAIL, but a suspicion ends with the process.
@@ -185,9 +185,9 @@ impl RunSoFar<'_> {
         let told = self.last(viewer, is_about).map(|last| &self.run.records[last].event);
         match told {
             Some(Event::FailQuorumMissing { have, needed, .. }) => {
-                format!("One node may be wrong: {needed} masters have to say so before it is marked as failed, and {have} did.")
+                format!("A single node may be wrong, so {needed} masters must report a node as down before it is marked as failed. So far {have} did.")
             }
-            _ => "One node may be wrong: a majority of the masters has to say so before it is marked as failed.".to_owned(),
+            _ => "A single node may be wrong, so a majority of the masters must report a node as down before it is marked as failed.".to_owned(),
         }
     }
 
@@ -211,7 +211,7 @@ impl RunSoFar<'_> {
             ));
         } else {
             remarks.push(format!(
-                "No PING of {viewer_name} to {subject_name} has waited for an answer as long as the node timeout."
+                "No PING from {viewer_name} to {subject_name} has gone unanswered for the whole node timeout."
             ));
         }
         if !others.is_empty() {
@@ -238,7 +238,7 @@ impl RunSoFar<'_> {
     fn role(&self, place: Place) -> Value {
         let name = self.name(place);
         if let Some(end) = self.gone(place) {
-            return titled(self.record(end), format!("why {name} does not run"));
+            return titled(self.record(end), format!("why {name} is not running"));
         }
         let change = |event: &Event| {
             matches!(
@@ -327,7 +327,7 @@ impl RunSoFar<'_> {
             None => plain(
                 title,
                 vec![format!(
-                    "{name} runs, sees the cluster up and can write.{}",
+                    "{name} is running, sees the cluster up and can write.{}",
                     self.client_error(place)
                         .map(|why| format!(" The client's error was: {why}."))
                         .unwrap_or_default()

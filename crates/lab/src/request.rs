@@ -139,7 +139,7 @@ pub(crate) fn scenario(text: &str) -> Result<Scenario, String> {
     let nodes = scenario.node_names().len();
     match nodes > NODES {
         true => {
-            Err(format!("the cluster has {nodes} nodes: the lab shows up to {NODES}; `rcsim run` takes more"))
+            Err(format!("the cluster has {nodes} nodes: the lab shows up to {NODES}; use `rcsim run` for more"))
         }
         false => Ok(scenario),
     }

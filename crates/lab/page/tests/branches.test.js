@@ -18,11 +18,11 @@ test("two branches run side by side, and the sentence says where they part and w
   await kill(page, winner);
   await page.keyboard.press("c");
   await page.locator("#other-ring .node").first().waitFor();
-  assert.match((await page.locator("#other-title").textContent()) ?? "", new RegExp(`^B: kill ${winner}`));
+  assert.match((await page.locator("#other-title").textContent()) ?? "", new RegExp(`^B: crash ${winner}`));
 
-  assert.equal(await page.locator("#all-lanes .parting").count(), 2, "both lanes show where they part");
+  assert.equal(await page.locator("#all-lanes .parting").count(), 2, "both lanes show where the runs diverge");
   await page.locator("#story button").first().click();
-  await goOnTo(page, /Here they part\. Only in B: .* is killed/);
+  await goOnTo(page, /The runs diverge here\. Only in B: .* is killed/);
   assert.equal(await page.locator("#ring .node.down").count(), 1);
   assert.equal(await page.locator("#other-ring .node.down").count(), 2);
   assert.deepEqual(await accessibility(page), []);
@@ -32,10 +32,10 @@ test("two branches run side by side, and the sentence says where they part and w
   const [left, right] = [page.locator("#ring [data-node=n2]"), page.locator("#other-ring [data-node=n2]")];
   await changed(page, async () => {
     await left.click();
-    await page.getByRole("button", { name: "Kill n2" }).click();
+    await page.getByRole("button", { name: "Crash n2" }).click();
   });
   assert.match((await left.getAttribute("aria-label")) ?? "", /dead|a master/);
-  await page.locator("#ring-title").getByText("kill n2").waitFor();
+  await page.locator("#ring-title").getByText("crash n2").waitFor();
   assert.doesNotMatch((await right.getAttribute("aria-label")) ?? "", /dead/);
   await page.keyboard.press("c");
   await page.locator("#other").waitFor({ state: "hidden" });

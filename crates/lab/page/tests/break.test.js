@@ -32,10 +32,10 @@ test("everything can be done with the keyboard", async () => {
   const chosen = await page.evaluate(() => document.activeElement?.getAttribute("data-node"));
   assert.notEqual(chosen, "n1", "an arrow goes to the next node");
   await page.keyboard.press("Enter");
-  assert.match((await page.evaluate(() => document.activeElement?.textContent)) ?? "", /^✗ Kill/);
+  assert.match((await page.evaluate(() => document.activeElement?.textContent)) ?? "", /^✗ Crash/);
   await page.keyboard.press("Enter");
   await page.locator("#acts li").waitFor();
-  assert.match((await page.locator("#acts").textContent()) ?? "", new RegExp(`kill ${chosen}`));
+  assert.match((await page.locator("#acts").textContent()) ?? "", new RegExp(`crash ${chosen}`));
   assert.deepEqual(errors, []);
   await page.close();
 });
@@ -61,9 +61,9 @@ test("each thing that a hand can do is a scenario that runs", async () => {
 test("what has no effect says so", async () => {
   const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   await page.locator("[data-node=n2]").click();
-  await page.getByRole("button", { name: "Mend all" }).click();
+  await page.getByRole("button", { name: "Heal all" }).click();
   await page.locator("#acts .idle").getByText("no effect").waitFor();
-  assert.match((await page.locator("#toast").textContent()) ?? "", /This has no effect: mend the network\. The network was whole\./);
+  assert.match((await page.locator("#toast").textContent()) ?? "", /This has no effect: heal the network\. The network had no fault\./);
   assert.match((await page.locator("#verdict").textContent()) ?? "", /had no effect/);
   assert.deepEqual(errors, []);
   await page.close();
@@ -73,12 +73,12 @@ test("the servers can be of another version, all of them or one that starts agai
   const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   await kill(page, "n1");
   await changed(page, () => page.locator("#server").selectOption("valkey-8.1"));
-  assert.match((await page.locator("#tabs").textContent()) ?? "", /kill n1, valkey-8\.1/);
+  assert.match((await page.locator("#tabs").textContent()) ?? "", /crash n1, valkey-8\.1/);
   await goOnTo(page, /is a master now/);
   await page.locator("[data-node=n1]").click();
   await page.locator("#node-menu select").selectOption("valkey-9.1");
-  await changed(page, () => page.getByRole("button", { name: "Start n1 again" }).click());
-  assert.match((await page.locator("#acts").textContent()) ?? "", /start n1 as valkey-9\.1/);
+  await changed(page, () => page.getByRole("button", { name: "Restart n1" }).click());
+  assert.match((await page.locator("#acts").textContent()) ?? "", /restart n1 as valkey-9\.1/);
   await page.keyboard.press("u");
   await page.keyboard.press("u");
   await page.locator("#server").and(page.locator("select")).waitFor();

@@ -116,7 +116,7 @@ export async function accessibility(page) {
 export async function kill(page, name) {
   await changed(page, async () => {
     await page.locator(`[data-node=${name}]`).first().click();
-    await page.getByRole("button", { name: `Kill ${name}` }).click();
+    await page.getByRole("button", { name: `Crash ${name}` }).click();
   });
 }
 

@@ -36,7 +36,7 @@ test("writes pile up behind a wall, vanish, and a setting saves some in a branch
   const ring = page.locator("#ring");
   await ring.getByText("SET: OK").waitFor();
   assert.match((await ring.textContent()) ?? "", /minority 1 of 3 masters.*majority 2 of 3 masters/);
-  assert.match((await ring.locator(".ring-button").getAttribute("aria-label")) ?? "", /^(99|10\d) acknowledged writes of n1 that n4 lacks/);
+  assert.match((await ring.locator(".ring-button").getAttribute("aria-label")) ?? "", /^(99|10\d) acknowledged writes on n1 that n4 lacks/);
   assert.match(await labelOf(page, "n4"), /behind/);
   assert.match((await page.locator("#requests").textContent()) ?? "", /c1 (19\d|200) answered, 0 errors SET/);
   assert.equal(await page.locator("#lanes path.client.lost").count(), 1);
@@ -58,7 +58,7 @@ test("lesson 10 shows where each key is, and a typed key finds its way by ASK", 
   assert.match((await page.locator("#ring").textContent()) ?? "", /① GET: ASK.*② GET: paid/);
   await page.locator("#key").fill("{order:2}:new");
   await page.keyboard.press("Enter");
-  await page.locator("#toast").getByText("{order:2}:new is in slot 2117: n2 serves it, and has no such key.").waitFor();
+  await page.locator("#toast").getByText("{order:2}:new is in slot 2117: n2 serves the slot, and the key does not exist.").waitFor();
   assert.match((await page.locator("#requests").textContent()) ?? "", /n1: ASK 2117 .* n2: 0/);
   assert.deepEqual(await accessibility(page), []);
   assert.deepEqual(errors, []);
@@ -75,9 +75,9 @@ test("a drawn line and the menu split the cluster, and a zone is switched off", 
     await page.mouse.move(box.x + box.width + 10, ring.y + 200);
     await page.mouse.up();
   });
-  assert.match((await page.locator("#acts").textContent()) ?? "", /cut n1, n4 off/);
+  assert.match((await page.locator("#acts").textContent()) ?? "", /partition n1, n4 off/);
   await changed(page, () => page.locator("#undo").click());
-  await operate(page, "Split", async () => {
+  await operate(page, "Partition", async () => {
     await page.getByLabel("n2", { exact: true }).check();
     await page.locator("#operate-menu select").first().selectOption("out");
     assert.deepEqual(await accessibility(page), []);

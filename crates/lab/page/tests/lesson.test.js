@@ -24,13 +24,13 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   assert.deepEqual(await accessibility(page), []);
 
   await page.locator("[data-node=n4]").click();
-  await page.getByRole("button", { name: "Kill n4" }).click();
-  await panel.getByText("the run is yours").waitFor();
+  await page.getByRole("button", { name: "Crash n4" }).click();
+  await panel.getByText("You changed the run").waitFor();
   await page.keyboard.press("u");
   await panel.getByText("The others are a reserve.").waitFor();
 
   for (const step of [3, 4, 5]) {
-    await panel.getByRole("button", { name: "Go on" }).click();
+    await panel.getByRole("button", { name: "Continue" }).click();
     await panel.getByText(`${step} of 5`).waitFor();
   }
   await page.keyboard.press(".");
@@ -47,7 +47,7 @@ test("time runs to the next stop of a lesson", async () => {
   await page.locator("#lessons").click();
   await page.getByRole("button", { name: "PFAIL is an opinion" }).click();
   await page.getByText("The next stop is at").waitFor();
-  await page.locator("#lesson-panel").getByRole("button", { name: /Go on|Show the answer/ }).waitFor();
+  await page.locator("#lesson-panel").getByRole("button", { name: /Continue|Show the answer/ }).waitFor();
   assert.equal(await page.locator("#play").textContent(), "Play");
   assert.ok((await page.evaluate(() => document.documentElement.scrollWidth)) <= 360);
   assert.deepEqual(errors, []);
@@ -68,7 +68,7 @@ test("time plays from the very beginning, though the first frame may be older th
   await page.goto(lab.url);
   await page.locator("#lessons").click();
   await page.getByRole("button", { name: "PFAIL is an opinion" }).click();
-  await page.locator("#lesson-panel").getByRole("button", { name: /Go on|Show the answer/ }).waitFor();
+  await page.locator("#lesson-panel").getByRole("button", { name: /Continue|Show the answer/ }).waitFor();
   assert.deepEqual(errors, []);
   await context.close();
 });

@@ -37,7 +37,7 @@ test("a link keeps the lesson and its step, and what was done in it", async () =
   assert.equal(await other.page.locator("#clock").textContent(), await page.locator("#clock").textContent());
   await kill(other.page, "n4");
   const third = await openPage(lab.browser, await linkOf(other.page), { reducedMotion: "reduce" });
-  await third.page.getByText("the lesson waits").waitFor();
+  await third.page.getByText("the lesson is paused").waitFor();
   await third.page.keyboard.press("u");
   await third.page.locator("#lesson-panel").getByText("2 of 5").waitFor();
   assert.deepEqual([...errors, ...other.errors, ...third.errors], []);
@@ -51,7 +51,7 @@ test("a link keeps the view: side by side, and the lecture", async () => {
   await page.locator("#compare").waitFor();
   await kill(page, "n4");
   await page.keyboard.press("c");
-  await page.locator("#other-title").getByText("kill n4").waitFor();
+  await page.locator("#other-title").getByText("crash n4").waitFor();
   const other = await openPage(lab.browser, await linkOf(page));
   assert.equal(await other.page.locator("#other-title").textContent(), await page.locator("#other-title").textContent());
   assert.equal(await other.page.locator("#ring-title").textContent(), await page.locator("#ring-title").textContent());

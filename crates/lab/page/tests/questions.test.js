@@ -28,7 +28,7 @@ test("a cell is explained by what this node learned of that one", async () => {
   await cell("n2", "n6").click();
   assert.match(await answer(page, /Why n2 (has marked|thinks) n6/), /n6 is killed/);
   await cell("n2", "n3").click();
-  assert.match(await answer(page, /Why n2 does not think that n3 is down/), /No PING of n2 to n3 has waited/);
+  assert.match(await answer(page, /Why n2 does not think that n3 is down/), /No PING from n2 to n3 has gone unanswered/);
   assert.deepEqual(errors, []);
   await page.close();
 });

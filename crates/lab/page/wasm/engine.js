@@ -71,8 +71,8 @@ function next(module, script) {
     question.resolve(answer);
     next(module, script);
   };
-  worker.onerror = ({ message }) => fail(`the browser does not start the simulator: ${message}`);
-  timer = window.setTimeout(() => fail("this run takes too long for the lab: take fewer nodes, or less time"), LONGEST);
+  worker.onerror = ({ message }) => fail(`the browser could not start the simulator: ${message}`);
+  timer = window.setTimeout(() => fail("this run takes too long for the lab: use fewer nodes or a shorter run"), LONGEST);
   worker.postMessage(JSON.stringify(question.request));
 }
 

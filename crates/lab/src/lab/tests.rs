@@ -215,7 +215,7 @@ fn what_is_missing_can_be_asked_about() {
     assert_eq!(title, format!("why {loser} did not ask for votes"));
     assert!(answer.contains("chance decided"), "{answer}");
     let role = |node: &str| answered(json!({ "role": node }), 8_000);
-    assert_eq!(role("n1").0, "why n1 does not run");
+    assert_eq!(role("n1").0, "why n1 is not running");
     assert!(role("n2").1.contains("from the beginning"));
     assert!(role("n5").1.contains("n5 follows n2, and does not suspect it"));
     assert_eq!(role(winner).0, format!("why {winner} is a master"));

@@ -4,8 +4,8 @@
 const WORDS: &[(&[&str], &str)] = &[
     (
         &["PFAIL", "suspected"],
-        "PFAIL is the opinion of one node: it has waited for an answer for longer than the node timeout. That alone changes \
-         nothing for the others.",
+        "PFAIL is the opinion of one node: another node has not answered it for longer than the node timeout. That alone \
+         changes nothing for the rest of the cluster.",
     ),
     (
         &["FAIL", "failed"],
@@ -19,8 +19,8 @@ const WORDS: &[(&[&str], &str)] = &[
     ),
     (
         &["promotion", "promoted", "failover", "takeover"],
-        "The winner of an election becomes a master. It claims the slots of the old one under its new epoch, and the others \
-         believe it because that epoch is greater.",
+        "The winner of an election becomes a master. It claims the old master's slots with its new epoch, and the other nodes \
+         accept the claim because that epoch is greater.",
     ),
     (
         &["epoch", "epochs", "current epoch"],
@@ -28,18 +28,18 @@ const WORDS: &[(&[&str], &str)] = &[
     ),
     (
         &["config epoch"],
-        "The config epoch is the number under which a master claims its slots. If two claim the same slot, the greater one is \
-         right.",
+        "The config epoch is the version number of a master's claim to its slots. If two masters claim the same slot, the \
+         greater config epoch wins.",
     ),
     (
         &["rank"],
-        "The rank of a replica is the number of its siblings that have more of the data. For each of them it waits another \
+        "The rank of a replica is the number of other replicas of its master that have more data. For each of them it waits another \
          second before it asks for votes.",
     ),
     (
         &["offset", "replication offset"],
-        "The replication offset says how many bytes of its master's stream a replica has. The greater it is, the newer are the \
-         data.",
+        "The replication offset says how many bytes of the replication stream a replica has received. A greater offset \
+         means newer data.",
     ),
     (
         &["node timeout", "timeout", "cluster-node-timeout"],
@@ -56,8 +56,8 @@ const WORDS: &[(&[&str], &str)] = &[
     ),
     (
         &["hash tag", "tag"],
-        "If a key has something between braces, as {user:42}:mail, only that decides the slot. So keys with the same tag are \
-         together.",
+        "If a key has something between braces, as {user:42}:mail, only that part decides the slot. So keys with the same \
+         tag are in the same slot.",
     ),
     (
         &["master", "masters", "primary"],
@@ -69,18 +69,18 @@ const WORDS: &[(&[&str], &str)] = &[
     ),
     (
         &["majority", "quorum"],
-        "The majority is more than half of all masters with slots, those that are down included. FAIL needs it, and so does an \
-         election.",
+        "The majority is more than half of all masters with slots, including masters that are down. Marking a node FAIL \
+         needs a majority, and so does winning an election.",
     ),
     (
         &["CLUSTERDOWN", "cluster down", "state fail"],
         "A node refuses commands on keys (CLUSTERDOWN) while it does not reach the majority of the masters, or while the owner \
-         of a slot is marked as failed. cluster-require-full-coverage can change the second.",
+         of a slot is marked as failed. cluster-require-full-coverage no turns the second condition off.",
     ),
-    (&["MOVED"], "MOVED says that the slot belongs to another node, for good. A client remembers that."),
+    (&["MOVED"], "MOVED says that the slot belongs to another node. The client should update its slot map."),
     (
         &["ASK", "asking"],
-        "ASK says that the slot is being moved, and that this key may be on the other node already. It is for one command.",
+        "ASK says that the slot is being moved, and that this key may be on the other node already. The redirection applies to one command only.",
     ),
     (
         &["CROSSSLOT"],
@@ -88,7 +88,7 @@ const WORDS: &[(&[&str], &str)] = &[
     ),
     (
         &["TRYAGAIN"],
-        "TRYAGAIN says that a slot is being moved and the keys of the command are on both nodes. It works once the move is over.",
+        "TRYAGAIN says that a slot is being moved and the keys of the command are on both nodes. Retry after the move.",
     ),
 ];
 
