@@ -12,7 +12,7 @@
 //! | `shrinking` | `rcsim shrink` and `rcsim pin` |
 //! | `looking_up` | `check`, `plan`, `list`, `schema`, `bench`, `completions`, `man` |
 //! | `compose_projects` | `-f`, `COMPOSE_FILE`, links out of mounts, passwords in all outputs |
-//! | `documented` | the commands in the README and in other pages |
+//! | `documented`, `pages` | the commands in the manual; the output that it shows |
 //! | `files` | pipes, new folders, two processes in one sweep |
 //! | `traces` | `--trace` for Perfetto and Wireshark |
 //! | `texts` | names with control characters of terminals, shells and browsers |
@@ -37,6 +37,8 @@ mod learning_at_terminal;
 #[cfg(unix)]
 mod limits;
 mod looking_up;
+#[cfg(unix)]
+mod pages;
 #[cfg(unix)]
 mod real_servers;
 mod running;
