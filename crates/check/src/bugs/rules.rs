@@ -5,7 +5,7 @@ use super::{Bug, Demonstration, Presence};
 pub(super) const ALL: &[Bug] = &[
     Bug {
         id: "X-1",
-        title: "Stale votes are used again",
+        title: "Votes from an earlier election are used again",
         presence: Presence::Yes,
         cured: "Valkey 8.1",
         upstream: "",
@@ -15,29 +15,29 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-2",
-        title: "Votes are not counted per voter",
+        title: "A candidate does not check whether a voter has voted twice",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
         breaks: &["S4"],
         finds: &[],
         shown: Demonstration::Not(
-            "a connection of TCP delivers nothing twice, so no fault of the simulated network shows it",
+            "TCP never delivers a message twice, so no simulated network fault triggers it",
         ),
     },
     Bug {
         id: "X-3",
-        title: "currentEpoch learned from a header is not saved",
+        title: "A currentEpoch that a node learns from a packet header is not saved",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
         breaks: &["S5"],
         finds: &[],
-        shown: Demonstration::Not("nothing breaks: a node saves before it votes or stands"),
+        shown: Demonstration::Not("nothing breaks, because a node saves before it votes or starts an election"),
     },
     Bug {
         id: "X-4",
-        title: "A forced election can ask before its epoch is on disk",
+        title: "A manual failover can ask for votes before its epoch is on disk",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
@@ -47,7 +47,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-5",
-        title: "A replica of a replica can stay one",
+        title: "A replica of a replica is not always repaired",
         presence: Presence::Yes,
         cured: "Valkey 8.0",
         upstream: "",
@@ -57,7 +57,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-6",
-        title: "A truncated nodes.conf forgets the vote, or slots",
+        title: "A truncated nodes.conf loses the node's last vote, or its slots",
         presence: Presence::Yes,
         cured: "Redis 7.2: a new file is renamed",
         upstream: "",
@@ -67,7 +67,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-7",
-        title: "FAIL and PFAIL are copied with an unknown node",
+        title: "A node that is learned from gossip inherits the sender's FAIL and PFAIL flags",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
@@ -77,7 +77,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-8",
-        title: "A reporter that became a replica still counts",
+        title: "A failure report still counts after its sender has become a replica",
         presence: Presence::Yes,
         cured: "only in Valkey 8.1: 9.0 keeps such reports again",
         upstream: "",
@@ -87,7 +87,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-9",
-        title: "The cluster size is computed late",
+        title: "The quorum for FAIL can be based on an outdated number of masters",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
@@ -97,7 +97,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-10",
-        title: "Two masters can never agree on FAIL",
+        title: "A cluster with two masters can never mark one of them FAIL",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
@@ -107,7 +107,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-11",
-        title: "A stranger's packet is credited to the old identity",
+        title: "After a node is reset, its packets are still credited to its old ID",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
@@ -117,9 +117,9 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-12",
-        title: "Keys of lost slots are deleted behind the back of the stream",
+        title: "The deletion of keys in lost slots is not propagated",
         presence: Presence::Yes,
-        cured: "lessened in Redis 7.2: only a reset still does it",
+        cured: "mitigated in Redis 7.2: only a reset still does it",
         upstream: "",
         breaks: &["S14", "S10"],
         finds: &["X-12", "S14"],
@@ -127,7 +127,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-13",
-        title: "A vote of an election that was given up counts for the next one",
+        title: "A late vote for an abandoned election counts for the next election",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
@@ -137,7 +137,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-14",
-        title: "A manual failover goes on after its master has given it up",
+        title: "A manual failover continues after the master has given it up",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
@@ -147,7 +147,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-15",
-        title: "A replaced master and its successor vote in one epoch",
+        title: "A replaced master and its successor both vote in one epoch",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
@@ -157,9 +157,9 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-16",
-        title: "Two operators move one slot, and it ends without an owner",
+        title: "Two operators migrate the same slot, and it ends up without an owner",
         presence: Presence::Yes,
-        cured: "no version of Redis",
+        cured: "none in any version of Redis",
         upstream: "",
         breaks: &["L1", "L11", "L12", "S10"],
         finds: &[],
@@ -167,9 +167,9 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-17",
-        title: "A dead replica is chosen to move to an orphan, and none moves",
+        title: "A dead replica is chosen to migrate to an orphaned master, so no replica migrates",
         presence: Presence::Yes,
-        cured: "no version of Redis",
+        cured: "none in any version of Redis",
         upstream: "",
         breaks: &["L8"],
         finds: &["X-17", "L8"],
@@ -177,9 +177,9 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-18",
-        title: "A loss of power right after a rewrite has begun keeps a node down",
+        title: "A power loss just after the start of an AOF rewrite keeps the node from starting",
         presence: Presence::Yes,
-        cured: "no version of Redis",
+        cured: "none in any version of Redis",
         upstream: "",
         breaks: &["S17"],
         finds: &["X-18", "S17"],
@@ -187,7 +187,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-20",
-        title: "A vote can leave before nodes.conf has it, and a voter can vote twice in one epoch",
+        title: "A vote can be sent before it is saved, so a node can vote twice in one epoch",
         presence: Presence::Yes,
         cured: "none is known",
         upstream: "",
@@ -197,7 +197,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-21",
-        title: "A replica with a better rank is not chosen",
+        title: "The replica with the best rank does not always win the election",
         presence: Presence::Partly,
         cured: "none is known: Valkey 9.0 makes it likelier",
         upstream: "valkey #4317, #4684",
@@ -217,7 +217,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-23",
-        title: "After a downgrade a node cannot load its append-only file",
+        title: "After a downgrade, a node cannot load its append-only file",
         presence: Presence::Later,
         cured: "none is known: rewrite the file with aof-use-rdb-preamble no before the downgrade",
         upstream: "",
@@ -237,9 +237,9 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-25",
-        title: "A replica moved to another shard is elected before it has the data",
+        title: "A replica that moved to another shard is elected before it has the data",
         presence: Presence::Yes,
-        cured: "none is known: the fix of EL-03 only lets better replicas go first",
+        cured: "none is known: the fix of W-EL-03 only lets better replicas go first",
         upstream: "",
         breaks: &["S11", "S12", "S10"],
         finds: &["S11"],
@@ -247,7 +247,7 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-26",
-        title: "A manual failover before the first synchronisation promotes an empty replica",
+        title: "A manual failover before the first sync promotes an empty replica",
         presence: Presence::Yes,
         cured: "none is known: wait for master_link_status:up before CLUSTER FAILOVER",
         upstream: "",
@@ -257,9 +257,9 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "X-27",
-        title: "A disk that lies about fsync loses what nodes.conf has saved",
+        title: "A disk that lies about fsync loses saved votes, epochs and slots",
         presence: Presence::Yes,
-        cured: "nothing: a server has to trust its disk",
+        cured: "none: a server has to trust its disk",
         upstream: "",
         breaks: &["S1", "S2", "S3", "S5", "S7", "S15", "L1", "L2", "L11"],
         finds: &["X-27", "S2"],
@@ -307,13 +307,13 @@ pub(super) const ALL: &[Bug] = &[
     },
     Bug {
         id: "H-3",
-        title: "An epoch is learned without its slots",
+        title: "A node learns a peer's new epoch without its new slots",
         presence: Presence::Suspected,
         cured: "none is known",
         upstream: "",
         breaks: &["L1"],
         finds: &[],
-        shown: Demonstration::Not("read out of the source and seen nowhere"),
+        shown: Demonstration::Not("found by reading the source code, and never observed"),
     },
     Bug {
         id: "H-5",
@@ -323,6 +323,6 @@ pub(super) const ALL: &[Bug] = &[
         upstream: "",
         breaks: &["S6", "S8", "S13"],
         finds: &[],
-        shown: Demonstration::Not("read out of the source and seen nowhere"),
+        shown: Demonstration::Not("found by reading the source code, and never observed"),
     },
 ];
