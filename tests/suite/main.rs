@@ -52,6 +52,7 @@ mod crash_walk;
 mod determinism;
 mod drawn;
 mod election_walk;
+mod empty_master;
 mod event_loop;
 mod explanation_claims;
 mod explanations;

@@ -1,0 +1,47 @@
+//! An application keeps working while a master fails over.
+
+use std::error::Error;
+use std::thread::sleep;
+use std::time::Duration;
+
+use rcsim_gateway::{Gateway, Pace, default_cluster};
+use redis::cluster::{ClusterClient, ClusterConnection};
+use redis::{Commands, RedisResult};
+
+fn connect(urls: &[String]) -> RedisResult<ClusterConnection> {
+    ClusterClient::builder(urls.to_vec()).retries(0).build()?.get_connection()
+}
+
+/// The code under test. Replace it with a call into your application.
+fn save_order(client: &mut ClusterConnection, urls: &[String], status: &str) -> RedisResult<()> {
+    let mut retries = 200;
+    loop {
+        match client.set("order", status) {
+            Err(_) if retries > 0 => retries -= 1,
+            result => return result,
+        }
+        sleep(Duration::from_millis(50));
+        // A new connection fetches the slot map again.
+        if let Ok(new) = connect(urls) {
+            *client = new;
+        }
+    }
+}
+
+#[test]
+fn an_order_is_saved_during_a_failover() -> Result<(), Box<dyn Error>> {
+    let (seed, any_free_port, pace) = (1, 0, Pace::times(20).with_machine_date());
+    let cluster = Gateway::open(&default_cluster(), seed, any_free_port, pace)?.into_background()?;
+    let urls = cluster.urls();
+    let mut client = connect(&urls)?;
+    save_order(&mut client, &urls, "new")?;
+    cluster.order("advance 1s")?; // the replica gets the write
+
+    cluster.order("crash master-of:{order}")?;
+    save_order(&mut client, &urls, "paid")?; // retries until a replica has taken over
+
+    let status: String = client.get("order")?;
+    assert_eq!(status, "paid");
+    assert!(cluster.lost_writes()?.is_empty());
+    Ok(())
+}
