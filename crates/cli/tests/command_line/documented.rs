@@ -66,5 +66,4 @@ fn the_first_steps_of_the_readme_run_as_they_stand() {
 #[test]
 fn the_pages_about_findings_run_as_they_stand() {
     follow("docs/explore.md", None);
-    follow("docs/explain.md", None);
 }

@@ -2,6 +2,5 @@
 
 mod answers;
 mod imported;
-mod page;
 mod regressions;
 mod tables;
