@@ -16,28 +16,31 @@ const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md"
 
 /// The commands that differ from those of real servers.
 const DIFFERENCES: &[(&str, &str)] = &[
-    ("acl", "an `aclfile` that is not there is an empty one; see [rule CM-36](rules/17-commands.md#CM-36)"),
+    ("acl", "a missing `aclfile` is treated as an empty file; see [rule CM-36](rules/17-commands.md#CM-36)"),
     (
         "auth",
-        "a failed AUTH is always answered; Redis 7.4 and 8 leave the error out if earlier replies are still unsent",
+        "a failed AUTH always gets an error reply; Redis 7.4 and 8 omit the error if earlier replies are still unsent",
     ),
     (
         "blpop",
-        "and all that wait for a key: when it has changed, those that wait try again in the order in which they began, as in Redis 7.2 and later; 7.0 serves the key first that was filled first",
+        "in this and all other blocking commands, blocked clients retry in the order in which they blocked, as in Redis 7.2 and later; Redis 7.0 serves the keys in the order in which they were filled",
     ),
-    ("clusterscan", "other hash tags and fingerprints in cursors; keys come in the order of SCAN"),
-    ("command", "summaries of COMMAND DOCS are our own, and arguments are not described"),
+    (
+        "clusterscan",
+        "cursors contain different hash tags and fingerprints; keys are returned in the same order as by SCAN",
+    ),
+    ("command", "COMMAND DOCS has rcsim's own summaries, and does not describe arguments"),
     (
         "commandlog",
-        "the reply of a command that blocked is not measured; inside EXEC each reply is measured alone; HELP has our own wording",
+        "the reply size of a command that blocked is not measured; inside EXEC, each reply is measured separately; HELP has rcsim's own wording",
     ),
     (
         "debug",
-        "CLUSTERLINK, DIGEST, DIGEST-VALUE, DROP-CLUSTER-PACKET-FILTER, LOG, POPULATE, SET-ACTIVE-EXPIRE, SLEEP, HELP and [the switches of Valkey](rules/20-later-versions.md#DV-127) only; any other subcommand is answered as one that is unknown",
+        "the only subcommands are CLUSTERLINK, DIGEST, DIGEST-VALUE, DROP-CLUSTER-PACKET-FILTER, LOG, POPULATE, SET-ACTIVE-EXPIRE, SLEEP, HELP and [the switches of Valkey](rules/20-later-versions.md#DV-127); all others get the error for an unknown subcommand",
     ),
     (
         "dump",
-        "how lists and HyperLogLogs are cut into parts does not depend on their history ([formats](host-data.md#formats))",
+        "the encoding of a list or HyperLogLog depends only on its content, not on the commands that built it ([formats](host-data.md#formats))",
     ),
     (
         "flushall",
@@ -45,36 +48,45 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ),
     (
         "function",
-        "libraries and functions come in the order of their names; see [rule CM-33](rules/17-commands.md#CM-33)",
+        "libraries and functions are listed in the order of their names; see [rule CM-33](rules/17-commands.md#CM-33)",
     ),
-    ("hello", "the node keeps the version, and its host encodes the replies for it"),
+    (
+        "hello",
+        "the node only stores the RESP version; the simulated host encodes the replies in that version",
+    ),
     (
         "hgetall",
-        "and all that tell a hash or a set: a large one comes in the order in which its elements were added, not in that of a hash table",
+        "this and all other commands that list a large hash or set return its elements in insertion order, not in hash table order",
     ),
-    ("info", "fewer fields: see [below](#info)"),
-    ("keys", "another order: that of names, not of a hash table"),
+    ("info", "some fields are missing: see [below](#info)"),
+    ("keys", "keys are sorted by name, not in hash table order"),
     (
         "latency",
-        "commands take no time but DEBUG SLEEP and scripts, and only they are monitored; DOCTOR and GRAPH have our own wording",
+        "only DEBUG SLEEP and scripts take time, and only they are monitored; DOCTOR and GRAPH have rcsim's own wording",
     ),
-    ("lcs", "strings with more than 268 million pairs of bytes are refused"),
-    ("lolwut", "only the version, no picture"),
-    ("memory", "rough figures, the same as `used_memory`"),
-    ("module", "MODULE LIST is empty; Redis 8 lists `vectorset` and Valkey 9.1 `lua`"),
-    ("restore", "no values of modules, and no arrays or released stream entries of Redis 8.8"),
-    ("scan", "another order than that of a hash table"),
+    ("lcs", "two strings are refused if the product of their lengths exceeds 268 million"),
+    ("lolwut", "prints only the version, without a picture"),
+    ("memory", "the figures are rough estimates, computed like `used_memory`"),
+    ("module", "MODULE LIST is empty; a real Redis 8 lists `vectorset`, and a real Valkey 9.1 lists `lua`"),
+    ("restore", "cannot restore module values, or the arrays and released stream entries of Redis 8.8"),
+    ("scan", "keys are not returned in hash table order"),
     (
         "script",
-        "no debugger; a script has limits, and its duration is computed: see [rule CM-32](rules/17-commands.md#CM-32)",
+        "there is no debugger; scripts have resource limits, and their duration is computed instead of measured: see [rule CM-32](rules/17-commands.md#CM-32)",
     ),
-    ("set", "with GET and a malformed digest there is one reply, the error; Redis 8.6 sends two"),
+    (
+        "set",
+        "with the option GET and a malformed digest, the only reply is the error; Redis 8.6 sends two replies",
+    ),
     (
         "slowlog",
-        "commands take no time but DEBUG SLEEP and scripts; with `slowlog-log-slower-than 0` all are logged",
+        "only DEBUG SLEEP and scripts take time; with `slowlog-log-slower-than 0`, all commands are logged",
     ),
     ("sort", "ALPHA compares bytes, as a server in the C locale does"),
-    ("srandmember", "and its like: more than 10 million draws with a negative count are refused"),
+    (
+        "srandmember",
+        "this and similar commands refuse a negative count that asks for more than 10 million elements",
+    ),
 ];
 
 /// The options and modules that are not simulated: their name on the page, a version that has them, and commands whose
@@ -88,7 +100,7 @@ const OTHER_GAPS: &[(&str, Version, &[&str])] = &[
     ),
     ("the vector sets of Redis 8: `VADD` and its family", Version::Redis8, &["VADD k VALUES 1 1 a"]),
     (
-        "the modules in the image of Redis 8: `JSON.*`, `FT.*`, `TS.*`, `BF.*`, `CF.*`, `CMS.*`, `TOPK.*`, `TDIGEST.*`",
+        "the modules in the Docker image of Redis 8: `JSON.*`, `FT.*`, `TS.*`, `BF.*`, `CF.*`, `CMS.*`, `TOPK.*`, `TDIGEST.*`",
         Version::Redis8,
         &["json.get k"],
     ),
@@ -121,20 +133,20 @@ fn missing_fields(node: &mut Bench) -> Vec<(&'static str, String)> {
 /// What the page says of INFO.
 fn info(node: &mut Bench) -> String {
     let mut text = "\n## INFO\n\n\
-         A field that a node does not model is left out. Missing:\n\n\
+         INFO omits the fields that are not simulated:\n\n\
          | Section | Fields |\n|---|---|\n"
         .to_owned();
     for (section, fields) in missing_fields(node) {
         let _ = writeln!(text, "| {section} | {fields} |");
     }
-    text + "\nThese fields say less than those of a server:\n\n\
+    text + "\nThese fields have simplified values:\n\n\
             | Field | Value |\n|---|---|\n\
-            | `used_memory` | the sum of keys and values, which `maxmemory` is compared with |\n\
-            | `used_memory_rss`, `allocator_…` | the same figure: memory is never fragmented |\n\
-            | `process_id` | 1, as that of the first process in a container |\n\
+            | `used_memory` | the total size of keys and values; `maxmemory` is compared with this figure |\n\
+            | `used_memory_rss`, `allocator_…` | the same as `used_memory`, because memory is never fragmented |\n\
+            | `process_id` | always 1, like the first process in a container |\n\
             | `…_cow_…` | 0: memory is not copied after a fork |\n\
-            | `used_cpu_…`, `usec` in `Commandstats` | 0: commands take no time, but DEBUG SLEEP and scripts |\n\
-            | `loading_loaded_bytes` | 0 while a node loads its data; `loading_total_bytes` is right |\n"
+            | `used_cpu_…`, `usec` in `Commandstats` | 0, because only DEBUG SLEEP and scripts take time |\n\
+            | `loading_loaded_bytes` | 0 while a node loads its data; `loading_total_bytes` is correct |\n"
 }
 
 /// The commands of the real servers that a node cannot run, each with the versions that have it.
@@ -152,24 +164,26 @@ fn missing_commands() -> BTreeMap<&'static str, Vec<Version>> {
 
 fn page() -> String {
     let mut text = "# Commands\n\n<!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-node page -->\n\n\
-        A simulated node has the commands and options of its version (`rcsim cli lessons/hello -- -h n1 COMMAND LIST`), with\n\
-        the flags, key specifications and ACL categories of the real server. The versions follow Redis 7.0.15, 7.4.7 and 8.6\n\
-        and Valkey 8.1, 9.0 and 9.1; the rule book lists [their additions](rules/20-later-versions.md#commands). Replies are\n\
+        A simulated node has the commands and options of the server version that it simulates. This page lists the exceptions.\n\
+        Flags, key specifications and ACL categories are those of the real server. The references are Redis 7.0.15, 7.4.7 and 8.6,\n\
+        and Valkey 8.1, 9.0 and 9.1. The rule book lists [what each version adds](rules/20-later-versions.md#commands). Replies are\n\
         compared with real servers word for word ([transcripts](../tests/data/golden/README.md),\n\
-        [random commands](fidelity-figures.md)).\n\n\
+        [random commands](fidelity-figures.md)). To list all commands, run `rcsim cli lessons/hello -- -h n1 COMMAND LIST`.\n\n\
         ## Different\n\n| Command | What differs |\n|---|---|\n"
         .to_owned();
     for (name, differs) in DIFFERENCES {
         let _ = writeln!(text, "| `{}` | {differs} |", name.to_uppercase());
     }
-    let _ =
-        writeln!(text, "\n## Missing\n\nThese get `ERR … {REFUSAL}`.\n\n| Command | Versions |\n|---|---|");
+    let _ = writeln!(
+        text,
+        "\n## Missing\n\nThese commands get the reply `ERR … {REFUSAL}`.\n\n| Command | Versions |\n|---|---|"
+    );
     for (name, versions) in missing_commands() {
         let names: Vec<&str> = versions.iter().map(|version| version.name()).collect();
         let versions = if names.len() == Version::ALL.len() { "all".to_owned() } else { names.join(", ") };
         let _ = writeln!(text, "| `{}` | {versions} |", name.to_uppercase());
     }
-    text += "\nSo do:\n\n";
+    text += "\nThese commands and options get the same reply:\n\n";
     for (name, ..) in OTHER_GAPS {
         let _ = writeln!(text, "* {name}");
     }
