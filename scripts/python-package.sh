@@ -26,6 +26,7 @@ ruff check --config pyproject.toml "${python_files[@]}"
 ruff format --config pyproject.toml --check . "${python_files[@]}"
 mypy
 mypy ../../scripts/client-suites
+mypy ../../scripts/build_site.py
 mypy ../../scripts/redis-suite
 mypy ../../scripts/bugs-of-binaries.py
 mypy ../../scripts/doctor_trial.py
