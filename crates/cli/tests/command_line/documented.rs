@@ -1,4 +1,4 @@
-//! Runs the commands in the documentation in order, starting with an empty folder.
+//! Runs the commands in `text` blocks, whose output a page does not show. `pages` runs the `console` blocks.
 
 use std::fs;
 use std::path::Path;
