@@ -5,6 +5,9 @@ use std::ops::Range;
 
 use regex_lite::Regex;
 
+/// The width at which rcsim wraps a report in a pipe.
+const REPORT_WIDTH: usize = 100;
+
 /// Selects the lines that the parts name. A line `…` replaces each gap, unless the gap is blank.
 pub(super) fn select(parts: &str, text: &str) -> Result<String, String> {
     if parts == "none" {
@@ -19,6 +22,14 @@ pub(super) fn select(parts: &str, text: &str) -> Result<String, String> {
         }
         shown.extend(selected);
     }
+    let mut first = 0;
+    for index in 1..lines.len() {
+        if !is_continuation(lines[first], lines[index - 1], lines[index]) {
+            first = index;
+        } else if shown.contains(&(index - 1)) {
+            shown.insert(index);
+        }
+    }
     let (mut excerpt, mut next) = (String::new(), 0);
     for index in shown.into_iter().chain([lines.len()]) {
         match &lines[next..index] {
@@ -30,6 +41,14 @@ pub(super) fn select(parts: &str, text: &str) -> Result<String, String> {
         next = index + 1;
     }
     Ok(excerpt)
+}
+
+/// Whether `line` continues the wrapped text that begins with `first`: it is indented further, and its first word did not
+/// fit into the previous line.
+fn is_continuation(first: &str, previous: &str, line: &str) -> bool {
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    let is_too_long = |word: &str| previous.chars().count() + 1 + word.chars().count() > REPORT_WIDTH;
+    indent(line) > indent(first) && line.split_whitespace().next().is_some_and(is_too_long)
 }
 
 /// Compiles `/regex/`.
@@ -73,6 +92,13 @@ fn paragraphs(lines: &[&str]) -> Vec<Range<usize>> {
 
 fn paragraph_from(first: usize, lines: &[&str]) -> Range<usize> {
     first..first + lines[first..].iter().take_while(|line| !line.is_empty()).count()
+}
+
+#[test]
+fn an_excerpt_keeps_the_rest_of_a_wrapped_line() {
+    let long = "a".repeat(REPORT_WIDTH - 2);
+    assert_eq!(select("head 1", &format!("{long}\n  rest\n  b\n")), Ok(format!("{long}\n  rest\n…\n")));
+    assert_eq!(select("head 1", "a\n  b\n").as_deref(), Ok("a\n…\n"));
 }
 
 #[test]
