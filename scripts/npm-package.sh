@@ -39,7 +39,7 @@ npx vitest run tests/vitest
 # A test that fails tells the story of its cluster.
 fails_with_story() {
   local output
-  if output=$("$@" 2>&1) || ! grep -q 'n4 .*is a master now' <<<"$output"; then
+  if output=$("$@" 2>&1) || ! grep -q 'n4 .*becomes master' <<<"$output"; then
     printf '%s\nthis should have failed with the story of the cluster: %s\n' "$output" "$*"
     exit 1
   fi

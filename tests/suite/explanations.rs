@@ -99,11 +99,11 @@ fn findings_go_back_to_what_matters_and_not_to_what_was_last() {
         ("EP-03", "L1", "CLUSTER FAILOVER TAKEOVER"),
         ("RM-07", "L6", "n1   is killed"),
         ("AO-02", "S17", "loses power"),
-        ("HS-07", "L2", "are started again"),
-        ("EL-05", "L4", "links are worse"),
+        ("HS-07", "L2", "are restarted"),
+        ("EL-05", "L4", "the network is degraded"),
         ("FD-07", "L4", "sees its clock jump"),
-        ("EL-11", "L4", "decisive: n4 cannot stand for election: it has had no stream of its master"),
-        ("EL-07", "L4", "it has voted in epoch"),
+        ("EL-11", "L4", "cause: n4 cannot start an election: it has not synced with a master"),
+        ("EL-07", "L4", "the voter has already voted in epoch"),
     ];
     let squeeze = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     for (name, id, expected) in cases {
@@ -134,10 +134,10 @@ fn el_14_no_voter_is_left() {
     let run = rcsim_runner::run(&scenario, &Options { keep: Keep::All, ..Options::seeded(1) });
     let question = ExplanationRequest::Event { name: "promoted", place: Some(Place(1)), until_ns: u64::MAX };
     let told = Explanation::of(&run, question).human(false, &Plain);
-    let decisive = "e1 e2 refuse n2 their vote: only masters with slots vote, and there is none left";
+    let decisive = "e1 e2 refuse to vote for n2: only masters with slots vote, and no such master is left";
     assert!(told.contains(decisive), "{told}");
     // It is a step, too, and the story begins with the crash.
-    assert!(told.contains("refuses n2 its vote") && told.contains("is killed (kill -9)"), "{told}");
+    assert!(told.contains("refuses to vote for n2") && told.contains("is killed (kill -9)"), "{told}");
 }
 
 #[test]

@@ -64,7 +64,7 @@ fn a_node_that_never_becomes_ready_stalls_the_rollout_and_the_verdict_names_it()
     assert_eq!((nodes(&run, "started").as_str(), run.verdict), ("n6", Verdict::Vacuous));
     let reason = VerdictText::of(&run).reason;
     assert!(
-        reason.starts_with("rollout-1 did not finish, because its last restart was that of n6"),
+        reason.starts_with("the run is inconclusive: rollout-1 did not finish, because it last restarted n6"),
         "{reason}"
     );
 }

@@ -19,9 +19,9 @@ impl Cost {
     /// The description for users.
     pub const fn sentence(self) -> &'static str {
         match self {
-            Cost::PerEvent => "a constant per event",
-            Cost::PerChange => "the number of nodes, at elections, deaths and changes of owners",
-            Cost::PerQuietTime => "the square of the number of nodes, once per quiet time",
+            Cost::PerEvent => "the number of events",
+            Cost::PerChange => "the number of nodes, at each election, node failure and change of a slot owner",
+            Cost::PerQuietTime => "the square of the number of nodes, once in each period without faults",
         }
     }
 }

@@ -48,10 +48,11 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S10",
     name: "no loss without a cause",
     kind: FindingKind::Safety,
-    sentence: "(a) No acknowledged write is lost unless a fault, a setting or an order of the operator explains it; (b) a \
-               default CLUSTER FAILOVER during which neither node stops loses none; (c) a slot's move without a crash, \
-               a failover or a MIGRATE that failed loses none, nor does one by MIGRATESLOTS, whatever happens to its \
-               two nodes, if the source hears of its end in time.",
+    sentence: "(a) An acknowledged write is lost only if a fault, a setting or an operator's command \
+        explains it. (b) A plain CLUSTER FAILOVER loses no write if both nodes keep running. (c) A slot \
+        migration loses no write unless there is a crash, a failover or a failed MIGRATE; with \
+        MIGRATESLOTS it loses none, whatever happens to the two nodes, if the source learns in time that \
+        the migration has ended.",
     rules: &["LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
     weaknesses: &[],
     cost: Cost::PerChange,
@@ -301,7 +302,7 @@ impl WriteLedger {
             let count = 1 + found.count();
             let places = first.acknowledged_by.into_iter().chain([first.owner]).collect();
             let text = format!(
-                "{count} acknowledged writes are lost ({part}): {}; the first is {} {} = {}",
+                "{count} acknowledged writes are lost: {} ({part}); the first is {} {} = {}",
                 cause.sentence(),
                 first.command,
                 first.key,

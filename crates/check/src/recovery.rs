@@ -30,8 +30,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S17",
     name: "append-only file",
     kind: FindingKind::Safety,
-    sentence: "A load yields a prefix of what the node did, cut between transactions; nothing is missing with `always`, and \
-               with `everysec` and a healthy disk at most the last 2 s; the files are whole.",
+    sentence: "Loading the append-only file restores the node's writes in order up to some point, and \
+        never part of a transaction. With appendfsync always no write is missing; with everysec and a \
+        healthy disk, at most the last 2 s. The files are intact.",
     rules: &["AO-2", "AO-5", "AO-6", "AO-10", "AO-13", "AO-15"],
     weaknesses: &[known::SWALLOWED_LOG, known::TORN_BEHIND, known::CLOCK_JUMP, known::FOREIGN_BASE],
     cost: Cost::PerChange,
@@ -235,7 +236,7 @@ impl Recovery {
         let fits_foreign_base = matches!(why, DamageCause::Snapshot | DamageCause::BadFormat);
         let (reason, known_as) = match self.bases.foreign(place).filter(|_| fits_foreign_base) {
             Some((writer, reader)) => {
-                (format!("{reader} does not read a base that {writer} wrote"), Some(known::FOREIGN_BASE))
+                (format!("{reader} cannot read a base file that {writer} wrote"), Some(known::FOREIGN_BASE))
             }
             None => (damage(why).to_owned(), is_torn_behind.then_some(known::TORN_BEHIND)),
         };
@@ -257,16 +258,16 @@ fn loads_nothing(place: Place, world: &dyn WorldView) -> bool {
 
 fn damage(why: DamageCause) -> &'static str {
     match why {
-        DamageCause::BadManifest => "its manifest is none",
+        DamageCause::BadManifest => "its manifest is invalid",
         DamageCause::MissingFile => "a file is missing",
         DamageCause::EndsEarly => "it ends in the middle of a command",
         DamageCause::EndsEarlyBeforeOthers => {
             "a file ends in the middle of a command, and another one follows"
         }
         DamageCause::BadFormat | DamageCause::UnknownCommand | DamageCause::Crash => {
-            "it has something that is no command"
+            "it contains bytes that are not a command"
         }
-        DamageCause::Snapshot => "its base is damaged",
+        DamageCause::Snapshot => "its base file is damaged",
     }
 }
 

@@ -99,15 +99,15 @@ static PROFILES: [Profile; 13] = [
     Profile {
         name: "plain",
         version: "",
-        doc: "A careful client of no particular make: a write that was sent and not answered is never sent again.",
+        doc: "A careful generic client: it never resends a write that got no reply.",
         source: "the Redis Cluster specification, \"Clients first connection and handling of redirections\"",
         policy: PLAIN,
     },
     Profile {
         name: "redis-cli",
         version: "7.0",
-        doc: "No slot map: it asks the node that answered last, goes where MOVED and ASK send it, and shows every other \
-              error to its user.",
+        doc: "It has no slot map: it asks the node that answered last, follows MOVED and ASK, and \
+            returns every other error to the caller.",
         source: "redis.io, \"Redis CLI\", option -c",
         policy: Policy {
             map: MapSource::Redirections,
@@ -124,8 +124,9 @@ static PROFILES: [Profile; 13] = [
     Profile {
         name: "redis-py",
         version: "8.2",
-        doc: "MOVED corrects one slot, every fifth fetches the map; 10 further tries, after trouble with a new map; what \
-              was not answered is sent again; LOADING and MASTERDOWN are shown to the user.",
+        doc: "MOVED corrects one slot, and every fifth MOVED reloads the slot map. It retries 10 times, \
+            reloading the map after a failure, and resends unanswered commands. LOADING and MASTERDOWN \
+            reach the caller.",
         source: "redis-py documentation, \"Clustering\" and class RedisCluster: cluster_error_retry_attempts 10, \
                  reinitialize_steps 5, socket_timeout 5 s",
         policy: Policy {
@@ -145,8 +146,9 @@ static PROFILES: [Profile; 13] = [
     Profile {
         name: "jedis",
         version: "7",
-        doc: "MOVED fetches a new map; 5 tries in all, redirections included; after every second broken connection in a row \
-              it pauses, at first up to 1.1 s, then up to 10 s; CLUSTERDOWN and TRYAGAIN are shown to the user.",
+        doc: "MOVED reloads the slot map. It makes 5 attempts, including redirections. After every \
+            second broken connection in a row it backs off, first up to 1.1 s, then up to 10 s. \
+            CLUSTERDOWN and TRYAGAIN reach the caller.",
         source: "Jedis documentation, class RedisClusterClient: maxAttempts 5, timeout 2000 ms, and its retries: \
                  maxTotalRetriesDuration 10 s",
         policy: Policy {
@@ -166,7 +168,8 @@ static PROFILES: [Profile; 13] = [
     Profile {
         name: "lettuce",
         version: "7",
-        doc: "MOVED and trouble fetch a new map, at most one in 5 s; it reconnects and sends again what was not answered.",
+        doc: "MOVED and failures reload the slot map, at most once in 5 s. It reconnects and resends \
+            unanswered commands.",
         source: "Lettuce reference guide, \"Client options\": autoReconnect, maxRedirects 5, adaptive refresh triggers, \
                  all enabled since 7.0",
         policy: LETTUCE_7,
@@ -181,8 +184,9 @@ static PROFILES: [Profile; 13] = [
     Profile {
         name: "go-redis",
         version: "9.22",
-        doc: "MOVED and trouble fetch a new map in the background; 4 tries in all, redirections included, with pauses of 10 \
-              ms to 1 s; a node that refuses connections is dialled 5 times.",
+        doc: "MOVED and failures reload the slot map in the background. It makes 4 attempts, including \
+            redirections, with a backoff of 10 ms to 1 s. It dials a node that refuses connections 5 \
+            times.",
         source: "go-redis documentation, type ClusterOptions: MaxRedirects 3, MinRetryBackoff 10 ms, MaxRetryBackoff 1 s, \
                  ReadTimeout 5 s, ClusterStateReloadInterval 60 s, DialerRetries 5, DialerRetryTimeout 100 ms",
         policy: GO_REDIS,
@@ -190,8 +194,9 @@ static PROFILES: [Profile; 13] = [
     Profile {
         name: "ioredis",
         version: "6.2",
-        doc: "MOVED corrects the slot and fetches a new map; 16 tries in all, redirections included, 100 ms apart; it waits \
-              for a reply as long as the connection lasts, and sends again what was not answered.",
+        doc: "MOVED corrects the slot and reloads the slot map. It makes 16 attempts, including \
+            redirections, 100 ms apart. It waits for a reply as long as the connection lasts, and resends \
+            unanswered commands.",
         source: "ioredis README, \"Cluster\", and its ClusterOptions: maxRedirections 16, retryDelayOnFailover, \
                  retryDelayOnClusterDown and retryDelayOnTryAgain 100 ms, connectTimeout 10 s",
         policy: Policy {
@@ -211,8 +216,9 @@ static PROFILES: [Profile; 13] = [
     Profile {
         name: "node-redis",
         version: "6.4",
-        doc: "MOVED fetches a new map; every other error is shown to the user, and so is a connection that breaks before the \
-              reply; what was not sent yet waits until a node can be reached, after 5 s with a new map.",
+        doc: "MOVED reloads the slot map. Every other error reaches the caller, including a connection \
+            that breaks before the reply. Unsent commands wait until a node is reachable; after 5 s it \
+            reloads the map.",
         source: "node-redis documentation, \"Clustering\" and \"Client configuration\": maxCommandRedirections 16, \
                  reconnectStrategy, connectTimeout 5 s, topologyRefreshOnReconnectionAttemptStrategy 5 s",
         policy: Policy {
@@ -232,8 +238,8 @@ static PROFILES: [Profile; 13] = [
     Profile {
         name: "valkey-glide",
         version: "2.5",
-        doc: "MOVED corrects the slot and fetches a new map, at most one in 15 s; a request ends after 250 ms, which is \
-              shorter than its first pause, so that only redirections are followed.",
+        doc: "MOVED corrects the slot and reloads the slot map, at most once in 15 s. A request times \
+            out after 250 ms, before its first retry, so it only follows redirections.",
         source: "Valkey GLIDE documentation, ClusterClientConfiguration: requestTimeout 250 ms, connectionTimeout 2 s, \
                  periodic checks every 60 s",
         policy: Policy {
@@ -252,15 +258,15 @@ static PROFILES: [Profile; 13] = [
     Profile {
         name: "lettuce@6",
         version: "6",
-        doc: "As delivered before 7.0: the map of the beginning is never renewed, each operation on a moved slot is \
-              redirected again; it reconnects and sends again what was not answered.",
+        doc: "The defaults before 7.0: it never reloads the slot map, so every command on a moved slot \
+            is redirected. It reconnects and resends unanswered commands.",
         source: "Lettuce reference guide, \"Client options\": autoReconnect, maxRedirects 5, topology refresh disabled",
         policy: LETTUCE,
     },
     Profile {
         name: "redis-py@7",
         version: "7.4",
-        doc: "3 further tries without a pause, and no timeout for connections and replies; otherwise like version 8.",
+        doc: "It retries 3 times without backoff, and has no connect or read timeout; otherwise like version 8.",
         source: "redis-py documentation, class RedisCluster: cluster_error_retry_attempts 3, socket_timeout None",
         policy: Policy {
             moved: Moved::Correct { map_every: 5 },
@@ -278,7 +284,7 @@ static PROFILES: [Profile; 13] = [
     Profile {
         name: "go-redis@9.21",
         version: "9.21",
-        doc: "Pauses of 8 to 512 ms, a timeout of 3 s, and a new map every 10 s; otherwise like 9.22.",
+        doc: "A backoff of 8 to 512 ms, a timeout of 3 s, and a slot map reload every 10 s; otherwise like 9.22.",
         source: "go-redis documentation, type ClusterOptions: MinRetryBackoff 8 ms, MaxRetryBackoff 512 ms, ReadTimeout \
                  3 s, ClusterStateReloadInterval 10 s",
         policy: Policy {

@@ -71,7 +71,7 @@ function timesOf(run) {
 }
 
 /**
- * What happened to a node, whether it is told of alone (`sees the cluster up`) or with others (`see the cluster up`).
+ * What happened to a node, whether it is told of alone (`reports the cluster as up`) or with others (`report the cluster as up`).
  * @param {string} who
  * @param {Line} line
  */

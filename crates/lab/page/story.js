@@ -25,7 +25,7 @@ export function subjects(who) {
  * @param {{ why: string }} event
  */
 export function reasonOf({ why }) {
-  return why.replace(/;? ?because of [\d, and]+$/, "").replace(/^fault \S+$/, "").replaceAll(/T\+0*(\d+\.\d+)s/g, "$1 s");
+  return why.replace(/;? ?because of steps? [\d, and]+$/, "").replace(/^(fault|program) \S+$/, "").replaceAll(/T\+0*(\d+\.\d+)s/g, "$1 s");
 }
 
 /**
@@ -82,8 +82,8 @@ export function drawWhy(panel, why, goTo, close) {
   if (why.short) add(panel, "p", { class: "short" }, why.short);
   for (const remark of why.remarks) {
     // The steps follow anyway; those that `rcsim explain` announces need no line here.
-    const text = remark.replace(/^decisive: /, "").replace(/^it came as far as .*/, "This is how far it came:").replace(/^that goes back to:$/, "");
-    if (text) add(panel, "p", { class: remark.startsWith("decisive") || !why.steps.length ? "short" : "" }, text);
+    const text = remark.replace(/^cause: /, "").replace(/^the last step reached: .*/, "This is how far it came:").replace(/^the steps below led to that$/, "");
+    if (text) add(panel, "p", { class: remark.startsWith("cause: ") || !why.steps.length ? "short" : "" }, text);
   }
   drawSteps(panel, why.steps, goTo);
   if (why.refused.length) {

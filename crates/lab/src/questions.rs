@@ -370,7 +370,7 @@ impl RunSoFar<'_> {
         let mut answer = answers.iter().max_by_key(steps).expect("there is a replica").clone();
         let own = answer["remarks"].as_array().cloned().unwrap_or_default();
         let all = answers.iter().filter_map(|answer| answer["remarks"].as_array()).flatten();
-        let is_reason = |remark: &&Value| remark.as_str().is_some_and(|it| it.starts_with("decisive: "));
+        let is_reason = |remark: &&Value| remark.as_str().is_some_and(|it| it.starts_with("cause: "));
         let others = all.filter(is_reason).filter(|remark| !own.contains(remark));
         answer["remarks"] = others.chain(&own).cloned().collect();
         titled(answer, title)

@@ -16,7 +16,7 @@ pub enum Aspect {
 impl Aspect {
     /// All aspects, each with its word in scenarios and on the command line, and what it shows.
     pub const ALL: &'static [(Aspect, &'static str, &'static str)] = &[
-        (Aspect::Beliefs, "beliefs", "what each node thinks of each other one: ok, PFAIL or FAIL"),
+        (Aspect::Beliefs, "beliefs", "how each node sees every other node: ok, PFAIL or FAIL"),
         (Aspect::Slots, "slots", "the slot owners in each node's view"),
         (
             Aspect::Epochs,
@@ -26,7 +26,7 @@ impl Aspect {
         (
             Aspect::Nodes,
             "nodes",
-            "what each node is: its role, whether the cluster is up for it, its replication offset",
+            "the role, cluster state and replication offset of each node",
         ),
     ];
 

@@ -33,73 +33,75 @@ macro_rules! causes {
 causes! {
     /// The master failed before the write had reached the replica that took over (LW-1).
     ReplicationWindow = "replication-window",
-        "the master failed before the write had reached its successor";
+        "the master failed before it had replicated the write to the replica that took over";
     /// The master had been cut off from the majority when it acknowledged (LW-2).
     IsolatedMaster = "isolated-master",
-        "a master without contact to the majority acknowledged it, and another one had or got its slots";
+        "a master acknowledged the write while cut off from the majority, and its slots went to another \
+         node";
     /// The master acknowledged after its successor had been promoted, before it knew.
     LastWords = "last-words",
-        "the old master acknowledged it after another node had taken over";
+        "the old master acknowledged the write after another node had already taken over";
     /// A successor acknowledged it, and the master that it had replaced took its slots back, because that one had a
     /// greater config epoch, which needed no vote (W-EP-01).
     EpochWithoutConsent = "epoch-without-consent",
-        "a master that had been replaced took its slots back with a config epoch that nobody had voted for";
+        "a replaced master took its slots back, using a higher config epoch that it got without an election";
     /// The successor had not followed its master for a while, or had started with old data (LW-9).
     StaleSuccessor = "stale-successor",
-        "the node that took over had lost touch with its master before the write";
+        "the replica that took over had lost contact with its master before the write";
     /// The successor had come from another shard and had never copied the data of its new master (W-EL-03).
     ForeignSuccessor = "foreign-successor",
-        "the node that took over had come from another shard and had never had its data";
+        "the replica that took over came from another shard and had never synced with its new master";
     /// The node that serves the slot had started without the data.
     EmptySuccessor = "empty-successor",
-        "the node that serves the slot started without its data";
+        "the node that serves the key started without its data";
     /// The node that serves the slot had started from a snapshot that was older than the write.
     OldSnapshot = "old-snapshot",
-        "the node that serves the slot started from an older snapshot";
+        "the node that serves the key started from a snapshot that is older than the write";
     /// A command of an operator or a program deleted it, or wrote something else in its place.
     Deleted = "deleted",
-        "a command of an operator or a program deleted it or wrote over it";
+        "a command from an operator or a program deleted or overwrote the key";
     /// FORCE or TAKEOVER, which do not wait for equal offsets (LW-4).
     ForcedFailover = "forced-failover",
-        "the failover was forced: nobody waited until the replica had everything";
+        "a forced failover promoted the replica without waiting for it to catch up";
     /// A default CLUSTER FAILOVER: it must not lose anything (MF-8).
     ManualFailover = "manual-failover",
-        "it is missing after a manual failover, which must not lose anything";
+        "the write is missing after a manual failover, which must never lose data";
     /// The copy of the data that had it was replaced by that of another node (LW-8).
     FullResync = "full-resync",
-        "the data set that had it was overwritten by a full resync";
+        "a full resync overwrote the data set that contained the write";
     /// No node serves its slot: the process of the owner ended, and no other node or disk has a copy.
     NoCopyLeft = "no-copy-left",
-        "the process that had it ended, and neither another node nor a disk has a copy";
+        "the only process that held the write ended, and no other node or disk has a copy";
     /// No node serves its slot: the owner ended at its start, because it cannot load its snapshot (DV-68, RB-6).
     UnreadableSnapshot = "unreadable-snapshot",
-        "the node has a snapshot on its disk but cannot load it: another version wrote it, or it is damaged";
+        "the node cannot load its snapshot, because another version wrote the file or it is damaged";
     /// It was not in the append-only file when the process ended (LW-3).
     AofPolicy = "aof-policy",
-        "the process ended before the write was in its append-only file";
+        "the process ended before the write was safely in its append-only file";
     /// Its slot went to another node by command (LW-5, LW-7).
     Migration = "migration",
-        "its slot was given to another node";
+        "a command assigned the key's slot to another node, which does not have the write";
     /// An operator ended the migration of its slot with SETSLOT STABLE. The slot kept its owner, and keys that had
     /// been migrated or written at the target are lost to clients (MIG-4).
     AbandonedMove = "abandoned-move",
-        "an operator ended the move of its slot half way with SETSLOT STABLE: the slot stayed with its owner, and the key \
-         is stranded at the target";
+        "an operator aborted a slot migration with SETSLOT STABLE: the source kept the slot, but the key \
+         is stranded on the target";
     /// Its slot was moved, nothing disturbed that, and it must not lose anything (MG-5).
     CleanMigration = "clean-migration",
-        "it is missing after a move of its slot that nothing disturbed, which must not lose anything";
+        "the write is missing after an undisturbed slot migration, which must never lose data";
     /// A client gave up on an older write and went on; the older one arrived all the same, after the newer one.
     LateWrite = "late-write",
-        "an older write that its client had given up arrived after it";
+        "an older write, which its client had given up on, arrived late and overwrote the newer one";
     /// Its time to live was measured by clocks that disagree: it was over too early (CK-1).
     ExpiredEarly = "expired-early",
-        "clocks that disagree ended its time to live too early";
+        "the key expired too early, because the clocks of the nodes disagree";
     /// Its slot moved whole, and the source served it again before it heard of that (DV-59).
     UnconfirmedMove = "unconfirmed-move",
-        "the source of a move had not heard in time that the target had its slot, and took it back for a while";
+        "the source of a slot migration got no confirmation from the target in time, and served the slot \
+         again for a while";
     /// Nothing that was seen explains it.
     Unknown = "unknown",
-        "nothing that was seen explains it";
+        "no fault, setting or command in this run explains the loss";
 }
 
 impl LossCause {

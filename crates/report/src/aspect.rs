@@ -46,7 +46,7 @@ fn beliefs(state: &WorldSnapshot, names: &Names, width: usize) -> Vec<String> {
         .flat_map(|(_, node)| node.table.keys())
         .map(|node| (*node, names.node(*node)))
         .collect();
-    let head = std::iter::once("thinks of".to_owned()).chain(known.values().cloned()).collect();
+    let head = std::iter::once("row's view of".to_owned()).chain(known.values().cloned()).collect();
     let row = |(name, node): &Viewer<'_>| {
         let of = |subject: &NodeIx| belief(node, *subject).to_owned();
         std::iter::once(name.clone()).chain(known.keys().map(of)).collect()
@@ -90,7 +90,7 @@ fn belief_sentences(viewers: &[Viewer<'_>], known: &BTreeMap<NodeIx, String>, wi
 fn shortened(names: &[String]) -> String {
     match names.len() {
         0..=NAMES_IN_LIST => names.join(" "),
-        more => format!("{} +{}", names[..NAMES_IN_LIST - 1].join(" "), more - NAMES_IN_LIST + 1),
+        more => format!("{} and {} more", names[..NAMES_IN_LIST - 1].join(" "), more - NAMES_IN_LIST + 1),
     }
 }
 
@@ -125,7 +125,7 @@ fn slots(state: &WorldSnapshot, names: &Names, width: usize) -> Vec<String> {
         }
     }
     let says = |(viewers, _): &(Vec<String>, _)| {
-        format!("{} {}", shortened(viewers), if viewers.len() == 1 { "says" } else { "say" })
+        format!("{} {}", shortened(viewers), if viewers.len() == 1 { "sees" } else { "see" })
     };
     let head = std::iter::once("slots".to_owned()).chain(views.iter().map(says)).collect();
     let mut rows: Vec<Vec<String>> = vec![head];
@@ -208,7 +208,7 @@ fn role(node: &NodeState, names: &Names) -> String {
 pub(crate) fn process_word(process: Process) -> &'static str {
     match process {
         Process::Running => "runs",
-        Process::Paused => "is stopped",
+        Process::Paused => "is paused",
         Process::Down => "is down",
         Process::Off => "has no power",
     }

@@ -22,7 +22,7 @@ pub fn identity(binary: &UsedBinary) -> String {
 pub fn lines(report: &BinaryReport, names: &Names) -> Vec<String> {
     let binary = |binary: &UsedBinary| {
         let (nodes, version) = (named(&binary.places, names), binary.judged_as.name());
-        format!("{nodes}: {}, {}, judged as {version}", identity(binary), binary.path)
+        format!("{nodes}: {}, {}, checked by the rules of {version}", identity(binary), binary.path)
     };
     let mut lines: Vec<String> = report.binaries.iter().map(binary).collect();
     lines.extend(unjudged_lines(&report.unjudged_invariants));
@@ -37,7 +37,7 @@ fn unjudged_lines(all: &[Unjudged]) -> Vec<String> {
         let ids: Vec<String> =
             all.iter().filter(|it| it.reason == first.reason).map(|it| it.id.clone()).collect();
         let title = if ids.len() == 1 { format!(" ({})", first.title) } else { String::new() };
-        format!("not judged: {}{title}, because {}", enumerated(&ids), first.reason)
+        format!("not checked: {}{title}, because {}", enumerated(&ids), first.reason)
     };
     all.iter().enumerate().filter(is_first_of_reason).map(line).collect()
 }
@@ -45,7 +45,7 @@ fn unjudged_lines(all: &[Unjudged]) -> Vec<String> {
 /// The clause for the verdict: `S14 and S17 could not be judged`.
 pub(crate) fn unjudged_clause(report: &BinaryReport) -> Option<String> {
     let ids: Vec<String> = report.unjudged_invariants.iter().map(|it| it.id.clone()).collect();
-    (!ids.is_empty()).then(|| format!("{} could not be judged", enumerated(&ids)))
+    (!ids.is_empty()).then(|| format!("{} could not be checked on the server binaries", enumerated(&ids)))
 }
 
 /// The server's own report on the crash behind a finding; empty for other findings.
@@ -133,8 +133,8 @@ mod tests {
             "Valkey 9.9.9 (sha256 abababababab), ./server",
             "its log: ==> db.c:42 \\u001b[2J",
             "its stack: dbDelete < call",
-            "not judged: S14 (replication prefix), because it is hidden",
-            "; S14 could not be judged",
+            "not checked: S14 (replication prefix), because it is hidden",
+            "; S14 could not be checked on the server binaries",
         ] {
             assert!(text.contains(wanted), "{wanted} is not in {text}");
         }
@@ -146,7 +146,7 @@ mod tests {
             [("S4", "a"), ("S8", "b"), ("L1", "a")].map(|(id, reason)| Unjudged::new(id, "name", reason));
         assert_eq!(
             unjudged_lines(&all),
-            ["not judged: S4 and L1, because a", "not judged: S8 (name), because b"]
+            ["not checked: S4 and L1, because a", "not checked: S8 (name), because b"]
         );
     }
 
@@ -156,7 +156,7 @@ mod tests {
         let object = to_json(&run, &binaries, 0.0);
         assert_eq!(object["servers"]["binaries"][0]["sha256"], "ab".repeat(32));
         assert_eq!(object["servers"]["crashes"][0]["node"], "n2");
-        assert!(object["verdict_text"].as_str().is_some_and(|text| text.contains("S14 could not be judged")));
+        assert!(object["verdict_text"].as_str().is_some_and(|text| text.contains("S14 could not be checked on the server binaries")));
         assert_eq!(to_json(&run, &BinaryReport::default(), 0.0).get("servers"), None);
     }
 

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use crate::narration::{StoryLine, listed};
 use crate::sentence::{Interest, Sentence, Symbol};
 use crate::time::{millis_json, second_digits, stamp};
+use crate::verdict::{counted, with_commas};
 
 /// A failure after a pause of this length starts a new group, in ns.
 const BREAK_NS: u64 = 10_000_000_000;
@@ -96,38 +97,44 @@ impl FailureGroup<'_> {
         self.clients.iter().map(|client| names.client(*client)).collect()
     }
 
-    /// The nodes, if any: ` at n1 n2`.
-    fn at_nodes(&self, names: &Names) -> String {
+    /// The names of the nodes; `None` if no node was asked.
+    fn node_names(&self, names: &Names) -> Option<String> {
         let nodes: Vec<String> = self.nodes.iter().map(|node| names.place(*node)).collect();
-        if nodes.is_empty() { String::new() } else { format!(" at {}", shortened(&nodes)) }
+        (!nodes.is_empty()).then(|| shortened(&nodes))
     }
 
-    /// The number of operations for each kind of failure.
+    /// The number of requests for each kind of failure.
     fn counts(&self) -> String {
-        let counts = [
+        requests(&[
             (self.failed, "failed"),
-            (self.unknown, "with an unknown outcome"),
-            (self.hanging, "without an answer"),
-            (self.not_sent, "due meanwhile and not sent"),
-        ];
-        let told = counts.iter().filter(|(count, _)| *count > 0);
-        told.map(|(count, what)| format!("{count} {what}")).collect::<Vec<_>>().join(", ")
+            (self.unknown, "had an unknown outcome"),
+            (self.hanging, "never got a reply"),
+            (self.not_sent, "went unsent while the client was blocked"),
+        ])
     }
+}
+
+/// `13 requests failed, 2 had an unknown outcome`. Counts of 0 are left out.
+pub(crate) fn requests(counts: &[(u64, &str)]) -> String {
+    let clause = |(index, (count, what)): (usize, &(u64, &str))| match index {
+        0 => format!("{} {what}", counted(*count, "request")),
+        _ => format!("{} {what}", with_commas(*count)),
+    };
+    counts.iter().filter(|(count, _)| *count > 0).enumerate().map(clause).collect::<Vec<_>>().join(", ")
 }
 
 /// The lines for the story.
 pub(crate) fn story(summary: &Summary) -> Vec<StoryLine> {
     let digits = second_digits(summary.sim_ns);
     let line = |group: FailureGroup<'_>| {
-        let at = group.at_nodes(&summary.names);
-        let (verb, rest) = match (at.trim_start(), group.failed + group.unknown) {
-            ("", _) => ("is", format!("stuck: {}", group.why)),
-            (at, 0) => ("hangs", format!("{at}: {}", group.why)),
-            (at, _) => ("fails", format!("{at}: {}", group.why)),
+        let (verb, rest) = match (group.node_names(&summary.names), group.failed + group.unknown) {
+            (None, _) => ("is", format!("stuck ({})", group.why)),
+            (Some(nodes), 0) => ("waits", format!("for {nodes} ({})", group.why)),
+            (Some(nodes), _) => ("sees", format!("requests to {nodes} fail ({})", group.why)),
         };
         let until = stamp(group.last_ns, digits);
         let is_long = group.last_ns - group.first_ns >= 1_000_000;
-        let why = if is_long { format!("{}, until {until}", group.counts()) } else { group.counts() };
+        let why = if is_long { format!("by {until}, {}", group.counts()) } else { group.counts() };
         let sentence = Sentence {
             symbol: Symbol::Down,
             interest: Interest::Story,
@@ -149,10 +156,11 @@ pub(crate) fn lines(summary: &Summary, digits: usize, most: usize) -> Vec<String
         std::cmp::Reverse(group.failed + group.unknown + group.hanging + group.not_sent)
     });
     let line = |group: &FailureGroup<'_>| {
-        let (at, who) = (group.at_nodes(&summary.names), shortened(&group.names(&summary.names)));
+        let who = shortened(&group.names(&summary.names));
+        let nodes = group.node_names(&summary.names).map(|nodes| format!(" on {nodes}")).unwrap_or_default();
         let (from, to) = (stamp(group.first_ns, digits), stamp(group.last_ns, digits));
-        let times = if from == to { from } else { format!("{from} to {to}") };
-        format!("{who}: {}, {}{at}, {times}", group.counts(), group.why)
+        let times = if from == to { format!("at {from}") } else { format!("from {from} to {to}") };
+        format!("{who} got \"{}\"{nodes} {times}: {}", group.why, group.counts())
     };
     let mut lines: Vec<String> = groups.iter().take(most).map(line).collect();
     if groups.len() > most {
@@ -165,7 +173,7 @@ pub(crate) fn lines(summary: &Summary, digits: usize, most: usize) -> Vec<String
 fn shortened(names: &[String]) -> String {
     match names.len().saturating_sub(NAMES_SHOWN) {
         0 => listed(names),
-        more => format!("{} +{more}", listed(&names[..NAMES_SHOWN])),
+        more => format!("{} and {more} more", listed(&names[..NAMES_SHOWN])),
     }
 }
 

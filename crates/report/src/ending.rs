@@ -61,11 +61,11 @@ fn hanging(creator: &ProgramRun, end_ns: u64) -> Remarks {
             "next: let every node reach the bus port of every other one (port + 10000), at the address that it \
              announces; `-v` shows the handshakes"
         }
-        false => "next: read in its output what it waits for; if it is only slow, run longer with --until",
+        false => "next: check its output to see what it waits for; if it is only slow, run longer with --until",
     };
     Remarks {
         clause: Some(clause),
-        lines: vec![format!("{} printed last: {last}", creator.id), next.to_owned()],
+        lines: vec![format!("the last output of {}: {last}", creator.id), next.to_owned()],
     }
 }
 
@@ -106,11 +106,11 @@ impl Teller<'_> {
                     self.time(first_ns)
                 ))
             }
-            (SLOT_COUNT, _) => Some(format!("the cluster is down at the end: no slot is served{since}")),
+            (SLOT_COUNT, _) => Some(format!("the cluster is down at the end: all slots unavailable{since}")),
             _ => {
-                let are = if slots.len() == 1 { "is" } else { "are" };
+                
                 Some(format!(
-                    "the cluster is not up at the end: {} {are} not served{since}",
+                    "the cluster is partly down at the end: {} unavailable{since}",
                     slots_in_words(&slots)
                 ))
             }
@@ -119,7 +119,7 @@ impl Teller<'_> {
 
     fn outage(&self, outage: &Outage) -> String {
         let since = match outage.since_ns {
-            Some(since_ns) => format!("not served since {}", self.time(since_ns)),
+            Some(since_ns) => format!("unavailable since {}", self.time(since_ns)),
             None => "never served".to_owned(),
         };
         format!("{}: {since}; {}", slots_in_words(&outage.slots), self.reason(outage.why, &outage.owners))
@@ -129,13 +129,13 @@ impl Teller<'_> {
         let (nodes, is) = (self.nodes(owners), if owners.len() == 1 { "is" } else { "are" });
         match why {
             NoService::OwnerDown => format!("{nodes} {is} down, and no replica took over"),
-            NoService::OwnerPaused => format!("{nodes} {is} stopped (SIGSTOP)"),
+            NoService::OwnerPaused => format!("{nodes} {is} paused (SIGSTOP)"),
             NoService::OwnerLoading => format!("{nodes} {is} loading data"),
             NoService::ClusterDown if owners.len() == 1 => format!("{nodes} answers CLUSTERDOWN"),
             NoService::ClusterDown => format!("{nodes} answer CLUSTERDOWN"),
             NoService::NoOwner => "no node owns them".to_owned(),
             NoService::HalfMoved => {
-                format!("{nodes} sends clients with ASK to a node that does not import the slot")
+                format!("{nodes} redirects clients (ASK) to a node that is not importing the slot")
             }
         }
     }
@@ -143,7 +143,7 @@ impl Teller<'_> {
     fn unreachable(&self, group: &Unreachable) -> String {
         let owner: Vec<Place> = group.owner.into_iter().collect();
         let (writes, copies) = (writes(group.writes), self.nodes(&group.copies));
-        format!("{writes} cannot be read: {}; {copies} still has the data", self.reason(group.why, &owner))
+        format!("{writes} cannot be read: {}; the data is still on {copies}", self.reason(group.why, &owner))
     }
 
     /// What the user should do first.
@@ -158,18 +158,20 @@ impl Teller<'_> {
         let step = match why {
             _ if is_young && why != NoService::OwnerPaused => {
                 let after = length(self.end_ns - since_ns.unwrap_or(self.end_ns));
-                format!("let the run go on, it ended {after} after that: a later `until`")
+                format!("the run ended only {after} after the outage began; set a later `until` to see \
+                    whether the cluster recovers")
             }
             NoService::OwnerDown => format!(
-                "restart {nodes}, or ask why no replica took over: `rcsim explain` with `--event promoted`"
+                "restart {nodes}, or run `rcsim explain` with `--event promoted` to see why no replica \
+                 took over"
             ),
             NoService::OwnerPaused => format!("resume {nodes}"),
-            NoService::OwnerLoading => "let the run go on: a later `until`".to_owned(),
+            NoService::OwnerLoading => "set a later `until`, so that loading can finish".to_owned(),
             NoService::ClusterDown => {
-                "ask why the cluster is down: `rcsim explain` with `--event state-fail`".to_owned()
+                "run `rcsim explain` with `--event state-fail` to see why the cluster is down".to_owned()
             }
             NoService::NoOwner | NoService::HalfMoved => {
-                "let an operator mend the slots: `redis-cli --cluster fix`".to_owned()
+                "repair the slots with `redis-cli --cluster fix`".to_owned()
             }
         };
         Some(format!("next: {step}"))

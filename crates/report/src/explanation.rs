@@ -22,7 +22,7 @@ use crate::ndjson::record_to_json;
 use crate::node_states::RecordedRun;
 use crate::sentence::Interest;
 use crate::time::{millis_json, second_digits, stamp};
-use crate::verdict::lost_writes_in_words;
+use crate::verdict::{finding_in_words, lost_writes_in_words, weakness_note};
 use obstacles::Obstacles;
 
 /// What to explain.
@@ -84,11 +84,11 @@ impl<'a> Explanation<'a> {
         let refusals = refusal::before(run, &concerned, since(run, &causality), finding.at_ns);
         let mut remarks = vec![finding.text.clone()];
         if let Some(weakness) = finding.known_as {
-            remarks.push(format!("a known weakness of real servers: {weakness} in docs/known-weaknesses.md"));
+            remarks.push(weakness_note(weakness));
         }
         remarks.extend(shown.remarks);
         let at = stamp(finding.at_ns, second_digits(run.sim_ns));
-        let title = format!("why {} ({}) at {at}", finding.id, finding.kind.name());
+        let title = format!("why {}, at {at}", finding_in_words(finding));
         Explanation { run, title, remarks, happened: true, causality, refusals }
     }
 
@@ -116,8 +116,8 @@ impl<'a> Explanation<'a> {
                     Obstacles::default()
                 };
                 if !open.reasons.is_empty() {
-                    let head = "a master that is down has not been replaced:".to_owned();
-                    let tail = "the promotion that did happen goes back to:".to_owned();
+                    let head = "a master is down and has not been replaced:".to_owned();
+                    let tail = "the steps below led to the last promotion that did happen".to_owned();
                     answer.remarks.extend([vec![head], open.reasons, open.advice, vec![tail]].concat());
                 }
                 answer
@@ -135,7 +135,7 @@ impl<'a> Explanation<'a> {
             title: format!("whether {name} happened is unknown"),
             remarks: vec![
                 format!("the event cannot be observed on a server binary: {cause}"),
-                "without `--server`, the model shows it".to_owned(),
+                "run without `--server` to see the event in the simulated nodes".to_owned(),
             ],
             happened: false,
             causality: Causality::behind(run, &[]),
@@ -172,18 +172,22 @@ impl<'a> Explanation<'a> {
             Some(reached) => {
                 let there = reached.place.filter(|there| Some(*there) != place);
                 let at = there.map(|there| format!(" at {}", run.names.place(there))).unwrap_or_default();
-                format!("it came as far as {}{at}, which goes back to:", reached.event.name())
+                format!("the last step reached: {} (event {}{at})", clause(run, reached), reached.event.name())
             }
             None if obstacles.records.is_empty() => {
                 let role = place.and_then(|place| role_at(run, place, until_ns)).unwrap_or_default();
-                format!("nothing that leads to it happened: {}{role}", event_sequences::needs(name))
+                format!("no step towards it happened: {}{role}", event_sequences::needs(name))
             }
-            None => "that goes back to:".to_owned(),
+            None => "the steps below led to that".to_owned(),
         };
         let caveat = missing_steps(run).filter(|_| refusal::is_candidacy(name)).into_iter().collect();
         let remarks = [caveat, obstacles.reasons, obstacles.advice, vec![how_far]].concat();
-        let at = place.map_or("anywhere".to_owned(), |place| format!("at {}", run.names.place(place)));
-        let title = format!("why {name} did not happen {at}");
+        let title = match (name, place.map(|place| run.names.place(place))) {
+            ("promoted", Some(node)) => format!("why {node} was not promoted"),
+            ("promoted", None) => "why no replica was promoted".to_owned(),
+            (_, Some(node)) => format!("why the event {name} did not happen at {node}"),
+            (_, None) => format!("why the event {name} did not happen anywhere"),
+        };
         Explanation { run, title, remarks, happened: false, causality, refusals }
     }
 
@@ -235,11 +239,14 @@ fn missing_steps(run: RecordedRun<'_>) -> Option<String> {
         .then(|| format!("this answer may be wrong: a server binary does not show {}", enumerated(&names)))
 }
 
-/// An event as a question: `why n4 is a master now, config epoch 7`.
+/// An event as a question: `why n4 becomes master with config epoch 7`.
 fn told(run: RecordedRun<'_>, record: usize) -> String {
-    let lines = narrate(&run.records[record..=record], &run.names, &run.faults, Interest::Trace);
-    let line = lines.first().expect("every record has its line");
-    format!("why {} {}", line.subjects(), line.what())
+    format!("why {}", clause(run, &run.records[record]))
+}
+
+fn clause(run: RecordedRun<'_>, record: &Record) -> String {
+    let lines = narrate(std::slice::from_ref(record), &run.names, &run.faults, Interest::Trace);
+    lines.first().expect("every record has its line").clause()
 }
 
 /// The role of a node at a time. Users often ask about a node that had no reason to act.
@@ -294,16 +301,16 @@ mod tests {
         let answer = Explanation::of(&run, about("election-won", 4)).human(false, &Plain);
         assert!(
             answer.starts_with(
-                "why election-won did not happen at n5\n  \
-                 decisive: n5 asked for votes in epoch 7 at T+26.042s, and got 0\n  \
-                 decisive: n3 refuses n5 its vote: it sees the requester's master up\n  \
-                 it came as far as election-started"
+                "why the event election-won did not happen at n5\n  \
+                 cause: n5 asked for votes in epoch 7 at T+26.042s, and got 0\n  \
+                 cause: n3 refuses to vote for n5: the voter has not marked the candidate's master FAIL\n  \
+                 the last step reached: n5 asks for votes in epoch 7 (event election-started)"
             ),
             "{answer}"
         );
-        assert!(answer.contains("refuses n5 its vote"), "{answer}");
+        assert!(answer.contains("refuses to vote for n5"), "{answer}");
         let nothing = told(about("promoted", 1));
-        assert!(nothing.contains("nothing that leads to it happened"), "{nothing}");
+        assert!(nothing.contains("no step towards it happened"), "{nothing}");
     }
 
     #[test]

@@ -17,13 +17,13 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
     let (verb, rest) = match kind {
         ActionKind::Crash => ("is", "killed (kill -9)".to_owned()),
         ActionKind::PowerOff => ("loses", "power".to_owned()),
-        ActionKind::Restart => ("is", "started again".to_owned()),
-        ActionKind::Stop => ("is", "told to end (SIGTERM)".to_owned()),
-        ActionKind::Backup => ("has", "its snapshot copied aside".to_owned()),
-        ActionKind::Pause => ("is", "stopped (SIGSTOP)".to_owned()),
-        ActionKind::Resume => ("is", "told to go on (SIGCONT)".to_owned()),
+        ActionKind::Restart => ("is", "restarted".to_owned()),
+        ActionKind::Stop => ("is", "asked to shut down (SIGTERM)".to_owned()),
+        ActionKind::Backup => ("has", "its snapshot backed up".to_owned()),
+        ActionKind::Pause => ("is", "paused (SIGSTOP)".to_owned()),
+        ActionKind::Resume => ("is", "resumed (SIGCONT)".to_owned()),
         ActionKind::Clock => ("gets", "a wrong clock".to_owned()),
-        ActionKind::Disk => ("gets", "a bad disk".to_owned()),
+        ActionKind::Disk => ("gets", "a faulty disk".to_owned()),
         ActionKind::Slow => ("gets", "a slow event loop".to_owned()),
         ActionKind::Command => ("gets", command_of(ledger)),
         ActionKind::Cli | ActionKind::Script => {
@@ -32,10 +32,10 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
         ActionKind::Heal => ("", "the network is healed".to_owned()),
         ActionKind::Check => ("", "expectations are checked".to_owned()),
         ActionKind::Partition => ("", format!("the network is partitioned: {list}")),
-        ActionKind::Cut => ("", format!("one way is cut: {list}")),
+        ActionKind::Cut => ("", format!("packets are blocked in one direction: {list}")),
         ActionKind::Network => match &ledger.says {
-            None => ("", format!("links are worse: {list}")),
-            Some(messages) => ("", format!("links are worse for {messages}: {list}")),
+            None => ("", format!("the network is degraded: {list}")),
+            Some(messages) => ("", format!("the network is degraded for {messages}: {list}")),
         },
     };
     let interest = if kind == ActionKind::Check { Interest::Detail } else { Interest::Story };
@@ -61,7 +61,7 @@ fn beginning(says: &str) -> String {
 
 /// How a line refers to the timeline entry. A program is not called a fault.
 fn named(ledger: &FaultLedger) -> String {
-    if is_program(ledger) { ledger.id.clone() } else { format!("fault {}", ledger.id) }
+    if is_program(ledger) { format!("program {}", ledger.id) } else { format!("fault {}", ledger.id) }
 }
 
 fn is_program(ledger: &FaultLedger) -> bool {
@@ -73,7 +73,7 @@ fn command_of(ledger: &FaultLedger) -> String {
     ledger
         .says
         .as_ref()
-        .map_or_else(|| "a command of the operator".to_owned(), |says| format!("the command {says}"))
+        .map_or_else(|| "a command from the operator".to_owned(), |says| format!("the command {says}"))
 }
 
 /// A program sends a command.
@@ -83,7 +83,7 @@ pub(crate) fn asked(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
 
 /// A program ended.
 pub(crate) fn exited(ledger: Option<&FaultLedger>, number: u32, status: i32) -> Sentence {
-    by_program(ledger, number, Interest::Story, "is done", format!("with exit status {status}"))
+    by_program(ledger, number, Interest::Story, "finished", format!("with exit status {status}"))
 }
 
 fn by_program(
@@ -104,8 +104,11 @@ fn by_program(
 /// The end of a fault.
 pub(crate) fn ended(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
     let rest = match ledger {
-        Some(ledger) => format!("{} is over", ledger.kind),
-        None => format!("fault number {number} is over"),
+        Some(ledger) if is_program(ledger) => "the program ends".to_owned(),
+        Some(ledger) if ledger.action_kind() == Some(ActionKind::Partition) => "the partition ends".to_owned(),
+        Some(ledger) if ledger.action_kind().is_some_and(ActionKind::is_fault) => format!("the {} fault ends", ledger.kind),
+        Some(ledger) => format!("the {} step ends", ledger.kind),
+        None => format!("fault number {number} ends"),
     };
     let why = ledger.map(named).unwrap_or_default();
     // The end of a program has its own record with the exit status, and so has each process that was told to stop.

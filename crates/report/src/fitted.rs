@@ -1,10 +1,13 @@
 //! Fits text into the width of a terminal.
 
+use std::borrow::Cow;
+
 use textwrap::{Options, WordSplitter};
 
 use crate::escape::in_line;
 use crate::narration::{StoryLine, aligned};
 use crate::paint::{Paint, Plain, Style};
+use crate::sentence::Symbol;
 use crate::time::stamp;
 
 /// Wraps a line between words. Words are not divided at hyphens, because they may be names of options. The second and
@@ -17,6 +20,24 @@ pub fn wrap(line: &str, width: usize, indent: &str) -> Vec<String> {
     textwrap::wrap(line, options).into_iter().map(|line| line.into_owned()).collect()
 }
 
+/// Like [`wrap`], but a word is never divided, because it may be a path or a key that the reader copies.
+pub(crate) fn wrap_words(line: &str, width: usize, indent: &str) -> Vec<String> {
+    if line.chars().count() <= width {
+        return vec![line.to_owned()];
+    }
+    let options = Options::new(width).word_splitter(WordSplitter::NoHyphenation).break_words(false);
+    textwrap::wrap(line, options.subsequent_indent(indent)).into_iter().map(Cow::into_owned).collect()
+}
+
+/// Wraps the lines of a report. A continuation is indented more than its line.
+pub(crate) fn wrap_all(lines: impl IntoIterator<Item = String>, width: usize) -> Vec<String> {
+    let wrap_line = |line: String| {
+        let indent = " ".repeat(line.len() - line.trim_start_matches(' ').len() + 4);
+        wrap_words(&in_line(&line), width, &indent)
+    };
+    lines.into_iter().flat_map(wrap_line).collect()
+}
+
 /// Formats each line of a story. If they all fit into this width, their columns are aligned. Otherwise each is a
 /// sentence that is wrapped behind its time.
 pub fn fitted(lines: &[StoryLine], digits: usize, paint: &dyn Paint, width: usize) -> Vec<Vec<String>> {
@@ -27,14 +48,25 @@ pub fn fitted(lines: &[StoryLine], digits: usize, paint: &dyn Paint, width: usiz
     lines.iter().map(|line| sentence(line, digits, paint, width)).collect()
 }
 
+/// A heading with the meaning of the symbols that these lines have.
+pub(crate) fn legend(title: &str, lines: &[StoryLine], paint: &dyn Paint) -> String {
+    let symbols = [Symbol::Fault, Symbol::Down, Symbol::Up, Symbol::Violation, Symbol::Rest];
+    let used = symbols.into_iter().filter(|symbol| lines.iter().any(|line| line.sentence.symbol == *symbol));
+    let meanings: Vec<String> = used.map(|symbol| format!("{} {}", symbol.text(), symbol.meaning())).collect();
+    format!("{} (T+ simulated time, {})", paint.paint(Style::Heading, title), meanings.join(", "))
+}
+
 fn sentence(line: &StoryLine, digits: usize, paint: &dyn Paint, width: usize) -> Vec<String> {
     let (time, symbol) = (stamp(line.at_ns, digits), line.sentence.symbol);
     let head = format!(" {time} {}  ", symbol.text());
-    let said = in_line(&format!("{} {}", line.subjects(), line.what())).trim_end().to_owned();
-    let why = in_line(&line.why()).into_owned();
+    let said = in_line(&line.clause()).trim_end().to_owned();
+let why = in_line(&line.why()).into_owned();
+let names_entry = why.starts_with("fault ") || why.starts_with("program ");
+let why = if names_entry { format!("[{why}]") } else { why };
     let sign = match () {
         () if why.is_empty() => "",
-        () if why.starts_with("within ") || why.starts_with("because of ") => ", ",
+        () if names_entry || why.starts_with("from ") => " ",
+() if ["all within ", "because of ", "for ", "at "].iter().any(|start| why.starts_with(start)) => ", ",
         () => ": ",
     };
     let indent = " ".repeat(head.chars().count());
@@ -93,7 +125,7 @@ mod tests {
             assert!(lines.len() >= table.len(), "{width}");
         }
         let words = |lines: &[String]| {
-            let text = lines.join(" ").replace([':', ','], "");
+            let text = lines.join(" ").replace([':', ',', '[', ']'], "");
             text.split_whitespace().map(str::to_owned).collect::<Vec<_>>()
         };
         assert_eq!(words(&story(40)), words(&table), "nothing is left out");

@@ -6,6 +6,7 @@ use rcsim_observe::{Names, Operation, OperationKind, OperationOutcome, StreamEnt
 use serde_json::{Value, json};
 
 use crate::time::{millis_json, stamp};
+use crate::verdict::counted;
 
 /// Number of keys that are not linearizable, and of operations before the impossible one, that are shown without
 /// details.
@@ -14,16 +15,17 @@ const TAIL_SHOWN: usize = 3;
 /// Number of elements that are shown of a long list, from its end.
 const ELEMENTS_SHOWN: usize = 4;
 
-/// The lines of the section; the first one belongs to the heading. Empty if there were no operations.
+/// The lines of the section. Empty if there were no operations.
 pub(crate) fn lines(found: &Consistency, names: &Names, digits: usize, all: bool) -> Vec<String> {
     let keys = found.linearizable + found.broken.len() as u64 + found.undecided.len() as u64;
     if keys == 0 && found.unchecked.is_empty() {
         return Vec::new();
     }
     let mut lines = vec![overview(found, keys)];
-    for (name, measure) in measures(found) {
+    for (noun, meaning, measure) in measures(found) {
         let Some(first) = measure.first.as_ref().filter(|_| measure.count > 0) else { continue };
-        lines.push(format!("{} {name}, e.g. {}", measure.count, example(first, names, digits)));
+        lines.push(format!("{} ({meaning}), for example on key {}:", counted(measure.count, noun), first.shown_by.key));
+lines.extend(example(first, names, digits));
     }
     let shown = if all { found.broken.len() } else { WITNESSES_SHOWN };
     for witness in found.broken.iter().take(shown) {
@@ -31,64 +33,59 @@ pub(crate) fn lines(found: &Consistency, names: &Names, digits: usize, all: bool
     }
     let hidden = found.broken.len().saturating_sub(shown);
     if hidden > 0 {
-        lines.push(format!("… {hidden} more (-v shows them)"));
+        lines.push(format!("… more keys that are not linearizable: {hidden} (-v shows them)"));
     }
     lines
 }
 
 fn overview(found: &Consistency, keys: u64) -> String {
-    let mut parts = vec![format!("{} operations on {keys} keys", found.operations)];
-    if found.linearizable > 0 {
-        parts.push(format!("{} linearizable", found.linearizable));
-    }
-    if !found.broken.is_empty() {
-        parts.push(format!("{} not", found.broken.len()));
-    }
-    if !found.undecided.is_empty() {
-        parts.push(format!("{} too long to tell", found.undecided.len()));
-    }
+    let counts = [
+        (found.linearizable, "linearizable"),
+        (found.broken.len() as u64, "not linearizable"),
+        (found.undecided.len() as u64, "too complex to decide"),
+    ];
+    let counts = counts.into_iter().filter(|(count, _)| *count > 0);
+    let mut parts: Vec<String> = counts.map(|(count, what)| format!("{} {what}", counted(count, "key"))).collect();
     if !found.unchecked.is_empty() {
-        parts.push(format!("{} more keys not looked at", found.unchecked.len()));
+        parts.push(format!("{} not checked", counted(found.unchecked.len() as u64, "other key")));
     }
-    parts.join(", ")
+    format!("{} on {}: {}", counted(found.operations, "operation"), counted(keys, "key"), parts.join(", "))
 }
 
-fn measures(found: &Consistency) -> [(&'static str, &Measure); 4] {
+/// Each kind of anomaly with its noun and its meaning.
+fn measures(found: &Consistency) -> [(&'static str, &'static str, &Measure); 4] {
     [
-        ("lost updates", &found.lost_updates),
-        ("stale reads", &found.stale_reads),
-        ("backward reads", &found.backward_reads),
-        ("effects too many", &found.duplicated_effects),
+        ("lost update", "two updates returned the same count", &found.lost_updates),
+        ("stale read", "a read missed an acknowledged write", &found.stale_reads),
+        ("backward read", "a client read an older value than before", &found.backward_reads),
+        ("duplicated update", "an update took effect more than once", &found.duplicated_effects),
     ]
 }
 
-fn example(example: &Example, names: &Names, digits: usize) -> String {
-    let key = &example.shown_by.key;
-    let shown_by = operation(&example.shown_by, names, digits);
-    match &example.against {
-        Some(against) => format!("{key}: {shown_by}, after {}", operation(against, names, digits)),
-        None => format!("{key}: {shown_by}"),
-    }
+/// The operation that shows an anomaly, after the one that it contradicts.
+fn example(example: &Example, names: &Names, digits: usize) -> Vec<String> {
+    let against = example.against.iter().map(|it| format!("      {}", operation(it, names, digits)));
+    against.chain([format!("    ✗ {}", operation(&example.shown_by, names, digits))]).collect()
 }
 
 fn witness_lines(witness: &Witness, names: &Names, digits: usize, all: bool) -> Vec<String> {
-    let Witness { key, object, legal, tail, contents, stuck } = witness;
+    let Witness { key, legal, tail, contents, stuck, .. } = witness;
     let mut lines = vec![format!(
-        "the {} {key} is not linearizable: {legal} operations can be put in order, then one cannot follow",
-        object.word()
+        "key {key} is not linearizable: {legal} operations fit a valid order, but the one marked ✗ \
+         cannot come next"
     )];
     let hidden = if all { 0 } else { tail.len().saturating_sub(TAIL_SHOWN) };
     lines.extend(tail[hidden..].iter().map(|it| format!("      {}", operation(it, names, digits))));
     let contents: Vec<String> = contents.iter().map(content).collect();
-    lines.push(format!("    ✗ {}, when it held {}", operation(stuck, names, digits), contents.join(" or ")));
+    lines.push(format!("    ✗ {}, but the key held {}", operation(stuck, names, digits), contents.join(" or ")));
     lines
 }
 
-/// `c1 INCR -> 16 (T+41.101s to T+41.104s, n4)`.
+/// `c1: INCR returned 16 (T+41.101s to T+41.104s, on n4)`.
 fn operation(it: &Operation, names: &Names, digits: usize) -> String {
     let (from, to) = (stamp(it.invoked_ns, digits), stamp(it.told_ns, digits));
-    let by = it.answered_by.map(|place| format!(", {}", names.place(place))).unwrap_or_default();
-    format!("{} {}{} ({from} to {to}{by})", names.client(it.client), asked(&it.kind), told(&it.outcome))
+    let by = it.answered_by.map(|place| format!(", on {}", names.place(place))).unwrap_or_default();
+    format!("{}: {}{} ({from} to {to}{by})", names.client(it.client), asked(&it.kind), told(&it.outcome))
 }
 
 fn asked(kind: &OperationKind) -> String {
@@ -102,16 +99,16 @@ fn asked(kind: &OperationKind) -> String {
 fn told(outcome: &OperationOutcome) -> String {
     match outcome {
         OperationOutcome::Written => String::new(),
-        OperationOutcome::Counted(count) => format!(" -> {count}"),
+        OperationOutcome::Counted(count) => format!(" returned {count}"),
         OperationOutcome::Read(number) => {
-            format!(" -> {}", number.map_or("nothing".to_owned(), |it| it.to_string()))
+            format!(" returned {}", number.map_or("nothing".to_owned(), |it| it.to_string()))
         }
-        OperationOutcome::Listed(elements) => format!(" -> {}", list(elements)),
+        OperationOutcome::Listed(elements) => format!(" returned {}", list(elements)),
         OperationOutcome::Parts(_) | OperationOutcome::Fields(_) | OperationOutcome::Delivered(_) => {
             String::new()
         }
-        OperationOutcome::Failed(why) => format!(" refused: {why}"),
-        OperationOutcome::Unknown => " without an answer".to_owned(),
+        OperationOutcome::Failed(why) => format!(" was refused: {why}"),
+        OperationOutcome::Unknown => " got no reply".to_owned(),
     }
 }
 

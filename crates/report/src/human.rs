@@ -4,22 +4,24 @@
 //! Colour never carries information alone: lines of the story have symbols (`!` fault, `^` better, `v` worse, `✗`
 //! violation, `·` others), results have ✓ (satisfied), ✗ (violated) and – (undecided).
 
-use rcsim_observe::summary::{ExpectationResult, Failover, FaultLedger, Millis, NodeSummary};
-use rcsim_observe::{BinaryReport, Event, Finding, Record, Summary};
+use rcsim_observe::summary::{ExpectationResult, FaultLedger, NodeSummary};
+use rcsim_observe::{BinaryReport, Event, Finding, FindingKind, Record, Summary};
 
 use crate::binaries;
 use crate::client_failures;
 use crate::escape::in_line;
+use crate::failovers;
+use crate::fitted::{fitted, legend, wrap_all, wrap_words};
 use crate::history;
 use crate::losses;
-use crate::narration::{aligned, listed, narrate, story};
+use crate::narration::{listed, narrate, story};
 use crate::paint::{Paint, Style};
 use crate::programs;
 use crate::sentence::Interest;
 use crate::similar_findings::{SimilarFindings, similar_findings};
-use crate::table::{Align, table};
+use crate::table::{Align, table, table_within};
 use crate::time::{length, second_digits, stamp};
-use crate::verdict::VerdictText;
+use crate::verdict::{VerdictText, counted, finding_in_words, lost_writes_in_words, weakness_note};
 
 /// Number of events before a finding, and number of nodes, that are shown without details.
 const LED_BY_SHOWN: usize = 10;
@@ -47,10 +49,15 @@ pub struct RunInfo {
 /// The report as text, with a line feed after every line. `level` is the detail of the story; `None` shows only
 /// findings, missed expectations, the verdict and the command.
 pub fn human(summary: &Summary, about: &RunInfo, level: Option<Interest>, paint: &dyn Paint) -> String {
-    let page = RunReport { summary, about, level, paint };
+    human_within(summary, about, level, usize::MAX, paint)
+}
+
+/// The same report, wrapped at `width` characters. The output of programs and the command stay as they are.
+pub fn human_within(summary: &Summary, about: &RunInfo, level: Option<Interest>, width: usize, paint: &dyn Paint) -> String {
+    let page = RunReport { summary, about, level, width, paint };
     let mut sections = Vec::new();
     if level.is_some() {
-        sections.extend([page.options(), page.story()]);
+        sections.extend([page.options(), page.story(0)]);
     }
     sections.extend([page.findings(), page.expectations()]);
     if level.is_some() {
@@ -60,11 +67,25 @@ pub fn human(summary: &Summary, about: &RunInfo, level: Option<Interest>, paint:
     sections.push(page.faults());
     if level.is_some() {
         sections.extend(programs::sections(summary, level, paint));
-        sections.extend([page.clients(), page.history(), page.nodes()]);
+        sections.extend([page.clients(), page.losses(), page.history(), page.nodes()]);
     }
     sections.push(page.section("servers", binaries::lines(&about.binaries, &summary.names)));
-    sections.push(page.verdict());
+    sections.push([page.verdict(), page.footer()].concat());
     joined(sections)
+}
+
+/// A short report for a newcomer: the story from the first crash on, the failovers, the nodes and the verdict.
+pub fn introduction(summary: &Summary, width: usize, paint: &dyn Paint) -> String {
+    let page = RunReport { summary, about: &RunInfo::default(), level: Some(Interest::Story), width, paint };
+    let crash = summary.records.iter().find(|record| record.event == Event::Crashed);
+    let outcomes = summary.failovers.iter().map(|it| failovers::outcome(it, second_digits(summary.sim_ns)));
+    joined(vec![
+        page.story(crash.map_or(0, |crash| crash.at_ns)),
+        page.findings(),
+        page.section("failovers", outcomes.collect()),
+        page.nodes(),
+        page.verdict(),
+    ])
 }
 
 /// Joins sections with an empty line between them, and escapes line feeds in names and texts.
@@ -78,19 +99,29 @@ struct RunReport<'a> {
     summary: &'a Summary,
     about: &'a RunInfo,
     level: Option<Interest>,
-    paint: &'a dyn Paint,
+/// The width of the lines, in characters.
+width: usize,
+paint: &'a dyn Paint,
 }
 
 impl RunReport<'_> {
     fn options(&self) -> Vec<String> {
         let rows: Vec<Vec<String>> =
             self.about.options.iter().map(|(name, value)| vec![name.clone(), value.clone()]).collect();
-        table(&rows, &[Align::Left, Align::Left])
-    }
+        let indent = " ".repeat(rows.iter().map(|row| row[0].len() + 2).max().unwrap_or(0));
+let lines = table(&rows, &[Align::Left, Align::Left]);
+lines.iter().flat_map(|line| wrap_words(line, self.width, &indent)).collect()
+}
 
-    fn story(&self) -> Vec<String> {
-        let level = self.level.unwrap_or(Interest::Story);
-        aligned(&story(self.summary, level), second_digits(self.summary.sim_ns), self.paint)
+    /// The story from a time on, under its legend.
+    fn story(&self, from_ns: u64) -> Vec<String> {
+        let mut lines = story(self.summary, self.level.unwrap_or(Interest::Story));
+        lines.retain(|line| line.at_ns >= from_ns);
+        if lines.is_empty() {
+            return Vec::new();
+        }
+        let told = fitted(&lines, second_digits(self.summary.sim_ns), self.paint, self.width);
+        [wrap_all([legend("story", &lines, self.paint)], self.width), told.concat()].concat()
     }
 
     fn findings(&self) -> Vec<String> {
@@ -111,11 +142,11 @@ impl RunReport<'_> {
             count => format!(", {count} times"),
         };
         let at = stamp(finding.at_ns, digits);
-        let head = format!("✗ {} ({}) {at}{times}", finding.id, finding.kind.name());
+        let head = format!("✗ {} at {at}{times}", finding_in_words(finding));
         let nodes: Vec<String> =
             similar_findings.places().into_iter().map(|place| names.place(place)).collect();
-        let head = format!("{} {}", self.paint.paint(Style::Bad, &head), nodes.join(" "));
-        let mut lines = vec![head.trim_end().to_owned()];
+        let nodes = if nodes.is_empty() { String::new() } else { format!(", on {}", nodes.join(" ")) };
+let mut lines = vec![format!("{}{nodes}", self.paint.paint(Style::Bad, &head))];
         lines.push(format!("    {}", finding.text));
         let crash = binaries::crash_lines(&self.about.binaries, finding, self.has_details());
         lines.extend(crash.into_iter().map(|line| format!("    {line}")));
@@ -126,16 +157,22 @@ impl RunReport<'_> {
             lines.push(format!("    and {} more like this (-v shows them)", similar_findings.others.len()));
         }
         if let Some(weakness) = finding.known_as {
-            lines.push(format!(
-                "    a known weakness of real servers: {weakness} in docs/known-weaknesses.md"
-            ));
-        }
+            lines.push(format!("    {}", weakness_note(weakness)));
+} else if finding.kind != FindingKind::Expectation {
+lines.push(format!("    `rcsim lookup {}` explains this {} invariant", finding.id, finding.kind.name()));
+}
         if !finding.led_by.is_empty() {
-            lines.push("    what led there:".to_owned());
+            lines.push("    events that led to it:".to_owned());
         }
-        // The commands of programs are left out; their effects are shown.
-        let told = |record: &&Record| {
-            self.level == Some(Interest::Trace) || !matches!(record.event, Event::ProgramAsked { .. })
+        // Left out: the commands of programs, whose effects are shown, and the end of a fault that has no duration, which
+        // would read as a recovery.
+        let told = |record: &&Record| match record.event {
+            _ if self.level == Some(Interest::Trace) => true,
+            Event::ProgramAsked { .. } => false,
+            Event::FaultEnded { fault } => {
+                self.summary.faults.get(fault as usize).is_none_or(|it| !it.started_ns.contains(&record.at_ns))
+            }
+            _ => true,
         };
         let led_by: Vec<Record> = finding.led_by.iter().filter(told).cloned().collect();
         let shown = if self.has_details() { usize::MAX } else { LED_BY_SHOWN };
@@ -144,8 +181,8 @@ impl RunReport<'_> {
             lines.push(format!("      … {hidden} earlier events (-v shows them)"));
         }
         let led_by = narrate(&led_by[hidden..], names, &self.summary.faults, Interest::Trace);
-        lines.extend(aligned(&led_by, digits, self.paint).into_iter().map(|line| format!("     {line}")));
-        lines
+        let led_by = fitted(&led_by, digits, self.paint, self.width.saturating_sub(5)).concat();
+wrap_all(lines, self.width).into_iter().chain(led_by.iter().map(|line| format!("     {line}"))).collect()
     }
 
     /// Whether the report shows more than the story of the run.
@@ -159,51 +196,28 @@ impl RunReport<'_> {
         let are_counted = self.level.is_some() && !self.has_details() && held > HELD_SHOWN;
         let wanted =
             |it: &&ExpectationResult| it.held != Some(true) || (self.level.is_some() && !are_counted);
-        let judged: Vec<&ExpectationResult> = self.summary.expectations.iter().filter(wanted).collect();
-        let rows: Vec<Vec<String>> = judged
-            .iter()
-            .map(|it| vec![judgement(it.held).0.to_owned(), it.text.clone(), it.seen.clone()])
-            .collect();
-        let lines = table(&rows, &[Align::Left, Align::Left, Align::Left]);
-        let lines = lines.iter().zip(judged).map(|(line, it)| self.paint.paint(judgement(it.held).1, line));
-        let mut lines: Vec<String> = lines.collect();
+        let line = |it: &ExpectationResult| {
+            let (mark, style) = judgement(it.held);
+            let text = match it.held {
+                Some(false) => format!("expected: {}; found: {}", it.text, it.seen),
+                _ => format!("{} ({})", it.text, it.seen),
+            };
+            self.paint.paint(style, &format!("{mark}  {}", in_line(&text)))
+        };
+        let mut lines: Vec<String> = self.summary.expectations.iter().filter(wanted).map(line).collect();
         if are_counted {
             let all = self.summary.expectations.len();
             let (mark, style) = judgement(Some(true));
-            let count = format!("{mark}  {held} of {all} held (-v lists them)");
+            let count = format!("{mark}  {held} of {all} expectations were met (-v lists them)");
             lines.push(self.paint.paint(style, &count));
         }
         self.section("expectations", lines)
     }
 
     fn failovers(&self) -> Vec<String> {
-        let names = [
-            "master",
-            "cause",
-            "down at",
-            "PFAIL",
-            "FAIL",
-            "all know",
-            "scheduled",
-            "started",
-            "promoted",
-            "slots",
-            "state ok",
-            "winner",
-            "epoch",
-            "votes",
-        ];
-        let failovers = &self.summary.failovers;
-        if failovers.is_empty() {
-            return Vec::new();
-        }
         let digits = second_digits(self.summary.sim_ns);
-        let mut rows = vec![names.map(str::to_owned).to_vec()];
-        rows.extend(failovers.iter().map(|failover| failover_row(failover, digits)));
-        let mut align = [Align::Right; 14];
-        align[..3].fill(Align::Left);
-        align[11] = Align::Left;
-        self.section("failovers (ms after the master was gone)", table(&rows, &align))
+        let lines = self.summary.failovers.iter().flat_map(|failover| failovers::lines(failover, digits));
+        self.section("failovers", lines.collect())
     }
 
     /// What each fault did. The story contains them already, so without details only those that had no effect.
@@ -214,10 +228,13 @@ impl RunReport<'_> {
         let digits = second_digits(self.summary.sim_ns);
         let faults: Vec<&FaultLedger> = self.summary.faults.iter().filter(wanted).collect();
         let rows: Vec<Vec<String>> = faults.iter().map(|fault| fault_row(fault, digits)).collect();
-        let lines = table(&rows, &[Align::Left; 6]);
+        let mut lines = table(&rows, &[Align::Left; 6]);
+if !self.fits(&lines) {
+lines = rows.iter().map(|row| row.join("  ")).collect();
+}
         let style = |fault: &FaultLedger| judgement(had_effect(fault)).1;
         let lines = lines.iter().zip(&faults).map(|(line, fault)| self.paint.paint(style(fault), line));
-        self.section("faults", lines.collect())
+        self.section("faults (id, kind, targets, start, effect)", lines.collect())
     }
 
     fn clients(&self) -> Vec<String> {
@@ -225,79 +242,74 @@ impl RunReport<'_> {
         if clients == Default::default() {
             return Vec::new();
         }
-        let unanswered = match clients.unanswered {
-            0 => String::new(),
-            count => format!("{count} unanswered, "),
-        };
-        let mut lines = vec![format!(
-            "{}  {} ok, {} failed, {} unknown, {unanswered}{} acknowledged writes lost",
-            self.heading("clients"),
-            clients.ok,
-            clients.failed,
-            clients.unknown,
-            clients.lost_acknowledged
-        )];
+        let totals = client_failures::requests(&[
+            (clients.ok, "succeeded"),
+            (clients.failed, "failed"),
+            (clients.unknown, "had an unknown outcome"),
+            (clients.unanswered, "went unsent or unanswered"),
+        ]);
+        let lost = lost_writes_in_words(clients.lost_acknowledged);
+        let mut lines = vec![totals, lost.unwrap_or_else(|| "no acknowledged write was lost".to_owned())];
+        lines.retain(|line| !line.is_empty());
         let (digits, all) = (second_digits(self.summary.sim_ns), self.has_details());
         let most = if all { usize::MAX } else { FAILURES_SHOWN };
         lines.extend(client_failures::lines(self.summary, digits, most));
         if clients.unreachable_acknowledged > 0 {
-            let unreachable = clients.unreachable_acknowledged;
-            lines.push(format!(
-                "{unreachable} acknowledged writes unreachable: no client can read them at the end"
-            ));
+            let writes = counted(clients.unreachable_acknowledged, "acknowledged write");
+            lines.push(format!("{writes} still stored, but unreachable for clients at the end"));
         }
         if clients.stale_reads > 0 {
-            let behind_ms = clients.stalest_ns.div_ceil(1_000_000);
-            lines.push(format!("{} stale reads, behind by up to {behind_ms}ms", clients.stale_reads));
+            let (reads, behind_ms) = (counted(clients.stale_reads, "read"), clients.stalest_ns.div_ceil(1_000_000));
+            lines.push(format!("{reads} returned stale data, up to {behind_ms} ms out of date"));
         }
-        lines.extend(losses::lines(self.summary, digits));
-        lines
+        self.section("clients", lines)
+    }
+
+    fn losses(&self) -> Vec<String> {
+        self.section("lost writes", losses::lines(self.summary, second_digits(self.summary.sim_ns)))
     }
 
     fn history(&self) -> Vec<String> {
         let Some(found) = &self.summary.consistency else { return Vec::new() };
         let (digits, all) = (second_digits(self.summary.sim_ns), self.has_details());
-        let mut lines = history::lines(found, &self.summary.names, digits, all);
-        if let Some(first) = lines.first_mut() {
-            *first = format!("{}  {first}", self.heading("history"));
-        }
-        lines
+        let title = "client history (linearizable: the key behaved as on a single server)";
+        self.section(title, history::lines(found, &self.summary.names, digits, all))
     }
 
     fn nodes(&self) -> Vec<String> {
         let all = &self.summary.nodes;
         let shown = if self.has_details() { all.len() } else { all.len().min(NODES_SHOWN) };
         let mut rows =
-            vec![["node", "role", "epoch", "state", "offset", "lag", "slots"].map(str::to_owned).to_vec()];
+            vec![["node", "role", "config epoch", "state", "offset", "lag", "slots"].map(str::to_owned).to_vec()];
         rows.extend(all[..shown].iter().map(node_row));
-        let mut lines = table(&rows, &NODE_COLUMNS);
+        let mut lines = table_within(&rows, &NODE_COLUMNS, self.width.saturating_sub(2));
         if shown < all.len() {
             lines.push(format!("… {} more (-v shows them)", all.len() - shown));
         }
-        if all.is_empty() { Vec::new() } else { self.section("nodes at the end", lines) }
+        if all.is_empty() { Vec::new() } else { self.section("nodes at the end (state: cluster_state, offset: replication offset, lag: bytes behind the master)", lines) }
     }
 
     fn verdict(&self) -> Vec<String> {
-        let summary = self.summary;
-        let text = VerdictText::of(summary).with_binaries(&self.about.binaries);
+        let text = VerdictText::of(self.summary).with_binaries(&self.about.binaries);
+        let line = format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail());
+        wrap_all([line].into_iter().chain(text.details).chain(self.known_weaknesses()), self.width)
+    }
+
+    /// The size and speed of the run, and the command that repeats it. Only the first line differs between two runs.
+    fn footer(&self) -> Vec<String> {
+        let Summary { sim_ns, events, messages, fingerprint, .. } = self.summary;
         let wall_ns = (self.about.wall_ms.max(0.0) * 1e6) as u64;
-        let speed = summary.sim_ns.checked_div(wall_ns).map(|times| format!(", {times} x real time"));
-        let mut lines = vec![format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail())];
-        lines.extend(text.details);
-        lines.extend(self.known_weaknesses());
-        lines.extend([
+        let speed = sim_ns.checked_div(wall_ns).map(|times| format!(", {times} x real time"));
+        vec![
             format!(
-                "fingerprint {}, {} virtual, {} events, {} messages, {} wall{}",
-                summary.fingerprint,
-                length(summary.sim_ns),
-                summary.events,
-                summary.messages,
+                "simulated {} ({events} events, {messages} bus messages) in {} of wall time{}",
+                length(*sim_ns),
                 length(wall_ns / 100_000 * 100_000),
                 speed.unwrap_or_default()
             ),
+            format!("fingerprint {fingerprint}, which identifies this run; to repeat the run:"),
             self.about.reproduction.clone(),
-        ]);
-        lines
+        ]
     }
 
     /// Every occurrence of a known weakness. It may not count for the verdict, but is shown beside it.
@@ -310,13 +322,18 @@ impl RunReport<'_> {
             } else {
                 String::new()
             };
-            Some(format!("{weakness} ({} at {}{times})", finding.id, stamp(finding.at_ns, digits)))
+            Some(format!("W-{weakness} (violated {} at {}{times})", finding.id, stamp(finding.at_ns, digits)))
         };
         let all: Vec<String> = similar_findings(self.summary).iter().filter_map(occurrence).collect();
         (!all.is_empty()).then(|| format!("known weaknesses of real servers: {}", all.join(", ")))
     }
 
-    fn heading(&self, title: &str) -> String {
+    /// Whether the lines fit into a section without being wrapped.
+fn fits(&self, lines: &[String]) -> bool {
+lines.iter().all(|line| line.chars().count() + 2 <= self.width)
+}
+
+fn heading(&self, title: &str) -> String {
         self.paint.paint(Style::Heading, title)
     }
 
@@ -324,8 +341,8 @@ impl RunReport<'_> {
         if lines.is_empty() {
             return lines;
         }
-        let lines = lines.into_iter().map(|line| format!("  {line}"));
-        std::iter::once(self.heading(title)).chain(lines).collect()
+        let lines = lines.into_iter().map(|line| if line.is_empty() { line } else { format!("  {line}") });
+        wrap_all(std::iter::once(self.heading(title)).chain(lines), self.width)
     }
 }
 
@@ -355,29 +372,6 @@ fn fault_row(fault: &FaultLedger, digits: usize) -> Vec<String> {
     };
     let mark = judgement(had_effect(fault)).0.to_owned();
     vec![mark, fault.id.clone(), fault.kind.clone(), listed(&fault.targets), began, effect]
-}
-
-fn failover_row(failover: &Failover, digits: usize) -> Vec<String> {
-    let dash = || "–".to_owned();
-    let down = failover.down_at_ms;
-    let after = |stage: Option<Millis>| stage.map_or_else(dash, |stage| (stage.0 / 1000).to_string());
-    let stages = [
-        failover.first_pfail_ms,
-        failover.first_fail_ms,
-        failover.fail_known_by_all_ms,
-        failover.election_scheduled_ms,
-        failover.election_started_ms,
-        failover.promoted_ms,
-        failover.slots_agreed_ms,
-        failover.cluster_ok_ms,
-    ];
-    let began = down.map_or_else(dash, |down| stamp(down.0 * 1000, digits));
-    let mut row = vec![failover.master.clone(), failover.cause.clone(), began];
-    row.extend(stages.map(after));
-    row.push(failover.winner.clone().unwrap_or_else(dash));
-    row.push(failover.epoch.map_or_else(dash, |epoch| epoch.to_string()));
-    row.push(failover.votes.map_or_else(dash, |votes| votes.to_string()));
-    row
 }
 
 /// The alignment of the columns of [`node_row`].
@@ -417,8 +411,8 @@ mod tests {
 
     #[test]
     fn the_whole_report() {
-        let text = human(&example::summary(), &about(), Some(Interest::Story), &Plain);
-        example::check("report.txt", &text);
+        let text = human_within(&example::summary(), &about(), Some(Interest::Story), 100, &Plain);
+example::check("report.txt", &text);
     }
 
     #[test]
@@ -430,9 +424,20 @@ mod tests {
     }
 
     #[test]
-    fn without_a_level_only_what_is_wrong_is_shown() {
+fn a_wrapped_report_fits_and_keeps_every_word() {
+let report = |width| human_within(&example::summary(), &about(), Some(Interest::Detail), width, &Plain);
+let words = |text: &str| -> Vec<String> {
+text.replace([':', ',', '[', ']'], "").split_whitespace().map(str::to_owned).collect()
+};
+let narrow = report(100);
+assert!(narrow.lines().all(|line| line.chars().count() <= 100), "{narrow}");
+assert_eq!(words(&narrow), words(&report(usize::MAX)));
+}
+
+#[test]
+fn without_a_level_only_what_is_wrong_is_shown() {
         let text = human(&example::summary(), &about(), None, &Plain);
         assert!(!text.contains("✓") && !text.contains("T+25.102s"), "{text}");
-        assert!(text.contains("✗  partition-1") && text.contains("✗ S3 (safety)"), "{text}");
+        assert!(text.contains("✗  partition-1") && text.contains("✗ two replicas were elected in one epoch (S3)"), "{text}");
     }
 }

@@ -26,6 +26,7 @@
 //! | [`checks`] | results for continuous integration: JUnit, annotations of GitHub |
 //! | [`ndjson`] | one JSON object per record, then the summary |
 //! | `history` | linearizability of the client histories |
+//! | `failovers` | the outcome and the steps of each failover |
 //! | `client_failures` | failed client operations |
 //! | [`verdict`] | the verdict in words: its reason, lost writes, known weaknesses, damage at the end |
 //! | [`ending`] | problems at the end of a run, and the next step |
@@ -51,6 +52,7 @@ pub mod ending;
 pub mod escape;
 pub mod explanation;
 pub mod export;
+mod failovers;
 mod fault;
 pub mod fields;
 pub mod fitted;
@@ -80,7 +82,7 @@ pub use difference::{Difference, common_events};
 pub use explanation::{Explanation, ExplanationRequest};
 pub use export::{write_history_edn, write_history_lines};
 pub use fitted::{fitted, wrap};
-pub use human::{RunInfo, human};
+pub use human::{RunInfo, human, human_within, introduction};
 pub use json::to_json;
 pub use narration::{StoryLine, narrate};
 pub use ndjson::write_ndjson;

@@ -7,6 +7,7 @@ use rcsim_observe::{Loss, LossCause, Names, Place, Summary};
 use serde_json::{Value, json};
 
 use crate::time::{millis_json, stamp};
+use crate::verdict::counted;
 
 /// Lines for each cause and acknowledging node: how many writes, the period, the last ones, and settings that would
 /// have reduced the loss.
@@ -31,25 +32,55 @@ fn group_lines(
     let (Some(first), Some(last)) = (losses.first(), losses.last()) else { return Vec::new() };
     let by = by.map_or("an unknown node".to_owned(), |place| names.place(place));
     let (from, to) = (stamp(first.acknowledged_ns, digits), stamp(last.acknowledged_ns, digits));
-    let times = if losses.len() == 1 { from } else { format!("{from} to {to}") };
+    let when = if losses.len() == 1 { format!("it at {from}") } else { format!("them from {from} to {to}") };
+    let fate = if last.is_removal { "was undone" } else { "is missing" };
     let mut lines = vec![
-        format!("{} {}, acknowledged by {by} {times}", losses.len(), cause.word()),
-        format!(
-            "    {}; e.g. {}, {} on {}",
-            cause.sentence(),
-            last.what(),
-            if last.is_removal { "undone" } else { "not" },
-            names.place(last.owner)
-        ),
+        format!("{} lost: {by} acknowledged {when}", counted(losses.len() as u64, "write")),
+        format!("    cause: {} ({})", cause.sentence(), cause.word()),
+        format!("    example: {} {fate} on {}", last.what(), names.place(last.owner)),
     ];
-    let waited = losses.iter().filter(|loss| loss.replicas.is_some_and(|replicas| replicas > 0)).count();
-    if waited > 0 {
-        lines.push(format!("    of {waited} of them WAIT had said that a replica has them"));
-    }
-    if !last.remedies.is_empty() {
-        lines.push(format!("    would narrow it: {}", last.remedies.join(", ")));
-    }
+    let waited = waited(losses);
+    lines.extend((waited > 0).then(|| format!("    WAIT had confirmed {waited} of these writes on a replica")));
+    let remedies: Vec<String> = last.remedies.iter().map(|remedy| remedy_in_words(remedy, waited > 0)).collect();
+    lines.extend(advice(&remedies).map(|advice| format!("    {advice}")));
     lines
+}
+
+/// The number of these writes that WAIT had confirmed on a replica.
+pub(crate) fn waited(losses: &[&Loss]) -> usize {
+    losses.iter().filter(|loss| loss.replicas.is_some_and(|replicas| replicas > 0)).count()
+}
+
+/// A remedy of the ledger as an instruction.
+pub(crate) fn remedy_in_words(remedy: &str, has_waited: bool) -> String {
+    match remedy {
+        "WAIT" if has_waited => "WAIT for all replicas".to_owned(),
+        "no automatic restart before the failover" => {
+            "do not restart a master before its failover".to_owned()
+        }
+        "a restart with the version that wrote the snapshot" => {
+            "restart with the version that wrote the snapshot".to_owned()
+        }
+        "a replica on another host" => "keep a replica on another host".to_owned(),
+        "min-replicas-to-write" => "set min-replicas-to-write".to_owned(),
+        "min-replicas-max-lag" | "cluster-node-timeout" | "cluster-replica-validity-factor" => {
+            format!("lower {remedy}")
+        }
+        "cluster-allow-replica-migration" => format!("set {remedy} no"),
+        "appendonly" => "set appendonly yes".to_owned(),
+        "appendfsync" => "set appendfsync always".to_owned(),
+        "clocks that agree" => "synchronise the clocks".to_owned(),
+        "a backup" => "restore a backup".to_owned(),
+        "save" => "save snapshots more often".to_owned(),
+        _ => format!("use {remedy}"),
+    }
+}
+
+/// The instructions as one sentence; `None` if there are none.
+pub(crate) fn advice(instructions: &[String]) -> Option<String> {
+    let (last, others) = instructions.split_last()?;
+    let others = if others.is_empty() { String::new() } else { format!("{}, or ", others.join(", ")) };
+    Some(format!("to lose fewer writes: {others}{last}"))
 }
 
 pub(crate) fn json(loss: &Loss, names: &Names) -> Value {

@@ -6,7 +6,7 @@
 //! (`slot_batches`). With [`Interest::Trace`] every record has its own line.
 
 use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{ActionKind, Event, Finding, FindingKind, Names, Place, Record, Summary};
+use rcsim_observe::{ActionKind, Event, Finding, Names, Place, Record, Summary};
 
 use crate::client_failures;
 use crate::ending::{Remarks, remarks};
@@ -16,6 +16,7 @@ use crate::sentence::{Interest, Sentence, Symbol, sentence};
 use crate::slot_batches::SlotBatches;
 use crate::table::{Align, pad};
 use crate::time::{length, stamp};
+use crate::verdict::finding_in_words;
 
 /// Lines with the same text within this time are combined, in ns.
 const TOGETHER_NS: u64 = 250_000_000;
@@ -29,6 +30,9 @@ const SHORTEST_STEM: usize = 4;
 /// Maximum width of the name column, in characters. Longer names push the rest to the right.
 const WIDEST_WHO: usize = 22;
 const WIDEST_WHAT: usize = 46;
+
+/// The subject of lines about no particular host. Text leaves it out; JSON and the lab have it.
+const WORLD: &str = "world";
 
 /// A line of the story.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,8 +54,21 @@ impl StoryLine {
     pub fn subjects(&self) -> String {
         match self.who.len() {
             0..=NAMES_IN_LINE => listed(&self.who),
-            more => format!("{} +{}", listed(&self.who[..NAMES_IN_LINE - 1]), more - NAMES_IN_LINE + 1),
+            more => format!("{} and {} more", listed(&self.who[..NAMES_IN_LINE - 1]), more - NAMES_IN_LINE + 1),
         }
+    }
+
+    /// The subjects and the predicate as one clause: `n2 n3 vote for n4`.
+    pub fn clause(&self) -> String {
+        match (self.is_about_world(), self.sentence.verb) {
+            (true, _) => self.what(),
+            (false, "") => format!("{}: {}", self.subjects(), self.what()),
+            (false, _) => format!("{} {}", self.subjects(), self.what()),
+        }
+    }
+
+    fn is_about_world(&self) -> bool {
+        self.sentence.verb.is_empty() && self.who == [WORLD]
     }
 
     /// The predicate, singular or plural.
@@ -63,11 +80,11 @@ impl StoryLine {
     pub fn why(&self) -> String {
         let apart = self.last_ns - self.at_ns;
         let within =
-            if apart < 1_000_000 { String::new() } else { format!("within {}", whole_millis(apart)) };
+            if apart < 1_000_000 { String::new() } else { format!("all within {}", whole_millis(apart)) };
         let again = match self.again {
             0 => String::new(),
-            1 => "and once more".to_owned(),
-            again => format!("and {again} times more"),
+            1 => "repeated once".to_owned(),
+            again => format!("repeated {again} more times"),
         };
         let parts = [self.sentence.why.as_str(), &again, &within];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("; ")
@@ -174,24 +191,20 @@ fn last_line(summary: &Summary) -> Option<StoryLine> {
     let unreachable = summary.ending.unreachable_writes();
     let rest = match unreachable {
         0 => clause?,
-        1 => "1 acknowledged write cannot be read".to_owned(),
-        _ => format!("{unreachable} acknowledged writes cannot be read"),
+        1 => "1 acknowledged write cannot be read at the end".to_owned(),
+        _ => format!("{unreachable} acknowledged writes cannot be read at the end"),
     };
     let (symbol, interest, why) = (Symbol::Down, Interest::Story, lines.last().cloned().unwrap_or_default());
     let sentence = Sentence { symbol, interest, subjects: Vec::new(), verb: "", rest, why };
-    Some(StoryLine { at_ns: end_ns, last_ns: end_ns, who: vec!["world".to_owned()], sentence, again: 0 })
+    Some(StoryLine { at_ns: end_ns, last_ns: end_ns, who: vec![WORLD.to_owned()], sentence, again: 0 })
 }
 
 pub(crate) fn finding_line(finding: &Finding, names: &Names) -> StoryLine {
     let who = match finding.places.is_empty() {
-        true => vec!["world".to_owned()],
+        true => vec![WORLD.to_owned()],
         false => finding.places.iter().map(|place| names.place(*place)).collect(),
     };
-    let rest = match finding.kind {
-        FindingKind::Safety => format!("invariant {} is broken", finding.id),
-        FindingKind::Liveness => format!("{} did not come about in time", finding.id),
-        FindingKind::Expectation => format!("{} does not hold", finding.id),
-    };
+    let rest = finding_in_words(finding);
     let (symbol, interest, why) = (Symbol::Violation, Interest::Story, finding.text.clone());
     let sentence = Sentence { symbol, interest, subjects: Vec::new(), verb: "", rest, why };
     StoryLine { at_ns: finding.at_ns, last_ns: finding.at_ns, who, sentence, again: 0 }
@@ -201,7 +214,7 @@ fn subjects(record: &Record, said: &Sentence, names: &Names) -> Vec<String> {
     match record.place {
         _ if !said.subjects.is_empty() => said.subjects.clone(),
         Some(place) => vec![names.place(place)],
-        None => vec!["world".to_owned()],
+        None => vec![WORLD.to_owned()],
     }
 }
 
@@ -279,7 +292,7 @@ impl RecentLines {
 /// Formats the lines with aligned columns: time, symbol, subject, predicate, reason. `digits` is the width of the
 /// seconds. Control characters in names and arguments are [escaped](crate::escape).
 pub fn aligned(lines: &[StoryLine], digits: usize, paint: &dyn Paint) -> Vec<String> {
-    let who = |line: &StoryLine| in_line(&line.subjects()).into_owned();
+    let who = |line: &StoryLine| if line.is_about_world() { String::new() } else { in_line(&line.subjects()).into_owned() };
     let what = |line: &StoryLine| in_line(&line.what()).into_owned();
     let widest = |texts: &mut dyn Iterator<Item = String>, most: usize| {
         texts.map(|text| text.chars().count()).filter(|width| *width <= most).max().unwrap_or(0)
@@ -389,7 +402,7 @@ mod tests {
         let sentence = sentence(&Event::StateOk, &example::names(), &[]);
         let line = StoryLine { at_ns: 0, last_ns: 37_400_000, who, sentence, again: 0 };
         assert_eq!(line.subjects(), "n1 n2 n3 n4 n5 +4");
-        assert_eq!(line.what(), "see the cluster up (state ok)");
+        assert_eq!(line.what(), "report the cluster as up");
         assert_eq!(line.why(), "within 38ms");
     }
 }

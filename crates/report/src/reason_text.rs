@@ -1,6 +1,6 @@
 //! The text for every reason: short clauses that follow a sentence.
 //!
-//! A node decides by what it knows, so the text says `it knows of none`, not `there is none`.
+//! A node decides by what it knows, so the text says `slot 5 has no known owner`, not `has no owner`.
 
 use rcsim_observe::reason::{
     AddressSource, Arrival, BindCause, CannotFailover, DamageCause, DataSource, Departure, EpochCause,
@@ -11,9 +11,9 @@ use rcsim_observe::reason::{
 /// How a node was added to a node table.
 pub fn arrival(how: Arrival) -> &'static str {
     match how {
-        Arrival::Meet => "CLUSTER MEET named its address",
-        Arrival::MetBy => "it sent a MEET",
-        Arrival::Gossip => "by gossip",
+        Arrival::Meet => "CLUSTER MEET was called with that address",
+        Arrival::MetBy => "that node sent a MEET",
+        Arrival::Gossip => "through gossip",
     }
 }
 
@@ -21,7 +21,7 @@ pub fn arrival(how: Arrival) -> &'static str {
 pub fn departure(why: Departure) -> &'static str {
     match why {
         Departure::HandshakeTimeout => "the handshake got no answer",
-        Departure::AlreadyKnown => "the handshake found a node that is known already",
+        Departure::AlreadyKnown => "the handshake reached a node that is already known",
         Departure::Forget => "CLUSTER FORGET",
         Departure::Reset => "CLUSTER RESET",
     }
@@ -30,9 +30,9 @@ pub fn departure(why: Departure) -> &'static str {
 /// How an address was learned.
 pub fn address_source(source: AddressSource) -> &'static str {
     match source {
-        AddressSource::Packet => "a packet came from there",
-        AddressSource::Gossip => "by gossip, while the old address does not answer",
-        AddressSource::Socket => "a peer reached it there",
+        AddressSource::Packet => "a packet came from that address",
+        AddressSource::Gossip => "through gossip, while the old address does not answer",
+        AddressSource::Socket => "a peer connected to it at that address",
     }
 }
 
@@ -41,14 +41,14 @@ pub fn link_down(why: LinkDown) -> &'static str {
     match why {
         LinkDown::ConnectFailed => "the connection could not be opened",
         LinkDown::Broken => "the connection broke",
-        LinkDown::Stale => "no answer for half the node timeout: a fresh connection may help",
-        LinkDown::SendBufferLimit => "more waits to be sent than cluster-link-sendbuf-limit allows",
-        LinkDown::AddressChanged => "its address changed",
-        LinkDown::IdMismatch => "another node answered there",
+        LinkDown::Stale => "no reply for half the node timeout, so it reconnects",
+        LinkDown::SendBufferLimit => "the send buffer exceeded cluster-link-sendbuf-limit",
+        LinkDown::AddressChanged => "the peer's address changed",
+        LinkDown::IdMismatch => "a different node answered at that address",
         LinkDown::Replaced => "a newer inbound link replaced it",
-        LinkDown::PeerRemoved => "the node is no longer in the table",
-        LinkDown::BadFraming => "what came in was no message of the cluster bus, or did not name its sender",
-        LinkDown::MetAgain => "it sent MEET again, for it has no link from here",
+        LinkDown::PeerRemoved => "the peer was removed from the node table",
+        LinkDown::BadFraming => "the received bytes were not a cluster bus message, or did not name their sender",
+        LinkDown::MetAgain => "the peer sent MEET again, because it has no link from this node",
         LinkDown::Killed => "DEBUG CLUSTERLINK KILL closed it",
     }
 }
@@ -56,23 +56,23 @@ pub fn link_down(why: LinkDown) -> &'static str {
 /// Why a packet had no effect.
 pub fn ignored(why: Ignored) -> &'static str {
     match why {
-        Ignored::UnknownSender => "its sender is unknown",
-        Ignored::UnknownSubject => "the node it is about is unknown",
-        Ignored::Filtered => "the debug filter drops this type",
-        Ignored::OldUpdate => "it is no newer than what is known",
-        Ignored::NotMyReplica => "its sender is no replica of this node",
-        Ignored::InvalidVote => "the vote is too old, or its sender has no vote",
-        Ignored::UpdateAboutMyself => "it is about the receiver itself",
+        Ignored::UnknownSender => "the sender is unknown",
+        Ignored::UnknownSubject => "the packet is about an unknown node",
+        Ignored::Filtered => "the debug packet filter drops this type",
+        Ignored::OldUpdate => "the packet has no newer config epoch than the known one",
+        Ignored::NotMyReplica => "the sender is not a replica of this node",
+        Ignored::InvalidVote => "the vote is for an old epoch, or its sender may not vote",
+        Ignored::UpdateAboutMyself => "the packet is about the receiver itself",
     }
 }
 
-/// Why FAIL was cleared.
+/// Why FAIL was cleared, as a predicate of the node that had the flag.
 pub fn fail_cleared(why: FailCleared) -> &'static str {
     match why {
-        FailCleared::ReplicaReachable => "the replica answers again",
-        FailCleared::MasterWithoutSlots => "the master has no slots and answers again",
+        FailCleared::ReplicaReachable => "is a replica and responds again",
+        FailCleared::MasterWithoutSlots => "has no slots and responds again",
         FailCleared::NobodyServesItsSlots => {
-            "it responds again, and its slots were not taken over within twice the node timeout"
+            "responds again, and no replica replaced it within twice the node timeout"
         }
     }
 }
@@ -80,10 +80,10 @@ pub fn fail_cleared(why: FailCleared) -> &'static str {
 /// Why the cluster is down.
 pub fn state_cause(cause: StateCause) -> String {
     match cause {
-        StateCause::SlotUnassigned(slot) => format!("no owner of slot {slot} is known"),
-        StateCause::SlotOwnerFailed(slot) => format!("the owner of slot {slot} is marked as failed"),
+        StateCause::SlotUnassigned(slot) => format!("slot {slot} has no known owner"),
+        StateCause::SlotOwnerFailed(slot) => format!("the owner of slot {slot} is marked FAIL"),
         StateCause::Minority { reachable, needed } => {
-            format!("only {reachable} of the {needed} masters needed for a majority can be reached")
+            format!("a majority needs {needed} masters, and it can reach only {reachable}")
         }
     }
 }
@@ -91,8 +91,8 @@ pub fn state_cause(cause: StateCause) -> String {
 /// Why the state remains `fail` for now.
 pub fn state_hold(why: StateHold) -> &'static str {
     match why {
-        StateHold::Boot => "a master that has just started waits before it serves",
-        StateHold::Rejoin => "a master that was in a minority waits before it serves again",
+        StateHold::Boot => "a master that has just started waits before it serves clients",
+        StateHold::Rejoin => "a master that was cut off from the majority waits before it serves clients again",
     }
 }
 
@@ -104,37 +104,38 @@ pub fn cannot_failover(why: CannotFailover) -> String {
     match why {
         // Without a master since its start, the age is counted from 1970 (EL-4).
         CannotFailover::DataAge { age_ms, .. } if age_ms > TEN_YEARS_MS => {
-            "it has had no stream of its master since it started".to_owned()
+            "it has not synced with a master since it started or became a replica".to_owned()
         }
         CannotFailover::DataAge { age_ms, limit_ms } => {
-            format!("its data is {age_ms} ms old, {limit_ms} ms are allowed")
+            format!("its data is too old ({age_ms} ms; the limit is {limit_ms} ms)")
         }
-        CannotFailover::WaitingDelay => "the delay before the election is not over".to_owned(),
-        CannotFailover::Expired => "no majority voted for it in time".to_owned(),
-        CannotFailover::WaitingVotes => "votes are still missing".to_owned(),
+        CannotFailover::WaitingDelay => "the election delay has not passed yet".to_owned(),
+        CannotFailover::Expired => "it did not get a majority of the votes in time".to_owned(),
+        CannotFailover::WaitingVotes => "it has no majority yet".to_owned(),
         CannotFailover::NoFailover => "cluster-replica-no-failover forbids it".to_owned(),
-        CannotFailover::MasterWithoutSlots => "it knows of no slots of its master".to_owned(),
+        CannotFailover::MasterWithoutSlots => "in its view, its master has no slots".to_owned(),
     }
 }
 
 /// Why a vote was refused.
 pub fn vote_denied(why: VoteDenied) -> String {
     match why {
-        VoteDenied::NoVoter => "only masters with slots vote, and it knows of none of its own".to_owned(),
-        VoteDenied::Starting => "it has just started, and waits before it serves".to_owned(),
+        VoteDenied::NoVoter => "only masters with slots vote, and in its own view it is not one".to_owned(),
+        VoteDenied::Starting => "the voter has just started, and is still in its startup delay".to_owned(),
         VoteDenied::OldEpoch { request, current } => {
-            format!("the request is of epoch {request}, and it knows of epoch {current} already")
+            format!("the request is for epoch {request}, but the voter is already at epoch {current}")
         }
-        VoteDenied::AlreadyVoted { epoch } => format!("it has voted in epoch {epoch} already"),
-        VoteDenied::RequesterIsMaster => "it takes the requester for a master".to_owned(),
-        VoteDenied::UnknownMaster => "it does not know the requester's master".to_owned(),
-        VoteDenied::MasterUp => "it sees the requester's master up".to_owned(),
+        VoteDenied::AlreadyVoted { epoch } => format!("the voter has already voted in epoch {epoch}"),
+        VoteDenied::RequesterIsMaster => "the voter sees the candidate as a master".to_owned(),
+        VoteDenied::UnknownMaster => "the voter does not know the candidate's master".to_owned(),
+        VoteDenied::MasterUp => "the voter has not marked the candidate's master FAIL".to_owned(),
         VoteDenied::TooSoon { wait_ms } => {
-            format!("it voted for a replica of the same master not long ago ({wait_ms} ms to wait)")
+            format!("the voter recently voted for a replica of the same master, and must wait another {wait_ms} ms")
         }
         VoteDenied::SlotEpoch { slot, owner, request } => {
             format!(
-                "it knows the owner of slot {slot} at config epoch {owner}, newer than the request's {request}"
+                "the candidate claims slot {slot} with config epoch {request}, but the voter knows an \
+                 owner with the newer epoch {owner}"
             )
         }
     }
@@ -145,9 +146,9 @@ pub fn promotion(cause: PromotionCause) -> &'static str {
     match cause {
         PromotionCause::Election => "it won the election",
         PromotionCause::ManualFailover => "it won the election of a manual failover",
-        PromotionCause::Takeover => "an operator put it in charge (TAKEOVER)",
+        PromotionCause::Takeover => "CLUSTER FAILOVER TAKEOVER promoted it without an election",
         PromotionCause::Reset => "CLUSTER RESET",
-        PromotionCause::Update => "an UPDATE says that it is one",
+        PromotionCause::Update => "an UPDATE message named it as a master",
         PromotionCause::LeftMaster => "CLUSTER REPLICATE NO ONE",
     }
 }
@@ -155,9 +156,9 @@ pub fn promotion(cause: PromotionCause) -> &'static str {
 /// Why a node replicates a master.
 pub fn reconfigured(cause: ReconfigureCause) -> &'static str {
     match cause {
-        ReconfigureCause::SlotsTaken => "the last slots of its shard went there",
+        ReconfigureCause::SlotsTaken => "the new master took over the shard's last slots",
         ReconfigureCause::SubReplica => "its master turned out to be a replica itself",
-        ReconfigureCause::Migration => "it knew of no working replica of that master",
+        ReconfigureCause::Migration => "replica migration, because it saw that master without a working replica",
         ReconfigureCause::Command => "CLUSTER REPLICATE",
     }
 }
@@ -165,12 +166,13 @@ pub fn reconfigured(cause: ReconfigureCause) -> &'static str {
 /// Why a replica does not migrate to an orphaned master.
 pub fn no_migration(why: NoMigration) -> String {
     match why {
-        NoMigration::ClusterDown => "it sees the cluster down".to_owned(),
+        NoMigration::ClusterDown => "it sees the cluster as down".to_owned(),
         NoMigration::Barrier { working, barrier } => {
-            format!("it knows of {working} working replicas of its own master, which keeps {barrier}")
+            format!("its own master must keep {barrier} (cluster-migration-barrier) of the {working} \
+                working replicas that it sees")
         }
-        NoMigration::NotTheCandidate => "it takes another replica for the one that is to move".to_owned(),
-        NoMigration::TooEarly => "that master has not been alone for long enough".to_owned(),
+        NoMigration::NotTheCandidate => "in its view, it is another replica's turn to migrate".to_owned(),
+        NoMigration::TooEarly => "that master has not been without replicas for long enough".to_owned(),
     }
 }
 
@@ -178,11 +180,11 @@ pub fn no_migration(why: NoMigration) -> String {
 pub fn epoch(cause: EpochCause) -> &'static str {
     match cause {
         EpochCause::Election => "it won an election",
-        EpochCause::Bump => "it took one without an election",
-        EpochCause::Collision => "another master had the same one",
+        EpochCause::Bump => "it raised its epoch without an election",
+        EpochCause::Collision => "another master had the same config epoch",
         EpochCause::Command => "CLUSTER SET-CONFIG-EPOCH",
-        EpochCause::Update => "an UPDATE about itself says so",
-        EpochCause::LateMessage => "a late message of its former master had this older epoch",
+        EpochCause::Update => "an UPDATE message about itself carried this epoch",
+        EpochCause::LateMessage => "a delayed message from its former master carried this older epoch",
         EpochCause::Reset => "CLUSTER RESET HARD",
     }
 }
@@ -190,15 +192,15 @@ pub fn epoch(cause: EpochCause) -> &'static str {
 /// Why slots got a different owner.
 pub fn bind(cause: BindCause) -> &'static str {
     match cause {
-        BindCause::Claim => "it claims them",
-        BindCause::Update => "an UPDATE says so",
-        BindCause::Promotion => "it was promoted",
-        BindCause::Command => "a command of the operator",
+        BindCause::Claim => "the new owner announced it",
+        BindCause::Update => "an UPDATE message announced it",
+        BindCause::Promotion => "the new owner was promoted",
+        BindCause::Command => "set by an operator's command",
         BindCause::OwnerDemoted => "the owner became a replica",
-        BindCause::OwnerForgotten => "the owner was forgotten",
-        BindCause::KeysFound => "it has keys of them, and they had no owner",
+        BindCause::OwnerForgotten => "the owner was removed from the node table",
+        BindCause::KeysFound => "it found keys for unassigned slots in its data",
         BindCause::Released => "it was importing them, and the source gave them up",
-        BindCause::Migration => "they moved whole",
+        BindCause::Migration => "an atomic slot migration finished",
     }
 }
 
@@ -207,21 +209,21 @@ pub fn replication_down(why: ReplicationDown) -> &'static str {
     match why {
         ReplicationDown::ConnectFailed => "the connection could not be opened",
         ReplicationDown::Lost => "the connection was lost",
-        ReplicationDown::Timeout => "nothing was heard for repl-timeout",
-        ReplicationDown::Refused => "the master refused",
-        ReplicationDown::Repointed => "it follows another master now, or none",
-        ReplicationDown::NotKept => "the snapshot that came could not be written to the disk",
-        ReplicationDown::Unreadable => "its version does not read the snapshots of its master",
+        ReplicationDown::Timeout => "the master was silent for longer than repl-timeout",
+        ReplicationDown::Refused => "the master refused to sync",
+        ReplicationDown::Repointed => "it switched to another master, or became a master",
+        ReplicationDown::NotKept => "the received snapshot could not be written to disk",
+        ReplicationDown::Unreadable => "its version cannot read its master's snapshot format",
     }
 }
 
 /// Why a master closed the connection of a replica.
 pub fn replica_dropped(why: ReplicaDropped) -> &'static str {
     match why {
-        ReplicaDropped::Silent => "it was silent for repl-timeout",
-        ReplicaDropped::OutputLimit => "too much had piled up for it",
-        ReplicaDropped::Answered => "it sent a command that has a reply",
-        ReplicaDropped::NoSnapshot => "the snapshot that it waited for was not saved",
+        ReplicaDropped::Silent => "the replica was silent for longer than repl-timeout",
+        ReplicaDropped::OutputLimit => "the replica's output buffer exceeded its limit",
+        ReplicaDropped::Answered => "the replica sent a command that produces a reply",
+        ReplicaDropped::NoSnapshot => "the snapshot for the replica could not be saved",
     }
 }
 
@@ -236,13 +238,13 @@ pub fn data_source(from: DataSource) -> &'static str {
 /// What is wrong with data that cannot be loaded.
 pub fn damage(why: DamageCause) -> &'static str {
     match why {
-        DamageCause::BadManifest => "the manifest of the append-only file is none",
-        DamageCause::MissingFile => "the manifest lists a file that is not there",
-        DamageCause::BadFormat => "a file has something that is no command",
-        DamageCause::EndsEarly => "a file ends early, and aof-load-truncated is off",
-        DamageCause::EndsEarlyBeforeOthers => "a file ends early that is not the last one",
-        DamageCause::UnknownCommand => "a file has a command that does not exist",
-        DamageCause::Crash => "a file has a command on which Redis crashes",
+        DamageCause::BadManifest => "the AOF manifest is invalid",
+        DamageCause::MissingFile => "the AOF manifest lists a file that is missing",
+        DamageCause::BadFormat => "an AOF file contains bytes that are not a command",
+        DamageCause::EndsEarly => "an AOF file is truncated, and aof-load-truncated is off",
+        DamageCause::EndsEarlyBeforeOthers => "an AOF file other than the last one is truncated",
+        DamageCause::UnknownCommand => "an AOF file contains an unknown command",
+        DamageCause::Crash => "an AOF file contains a command that crashes Redis",
         DamageCause::Snapshot => "a snapshot has the format of another version, or is damaged",
     }
 }
@@ -255,30 +257,30 @@ pub fn exit(why: ExitCause) -> &'static str {
         ExitCause::AofNotWritten => "the append-only file could not be written",
         ExitCause::DataCorrupt => "the data on the disk could not be loaded",
         ExitCause::UsersCorrupt => {
-            "a line about a user in its redis.conf is wrong: try the rules with ACL SETUSER"
+            "a `user` line in its redis.conf is invalid: test the rules with ACL SETUSER"
         }
-        ExitCause::Shutdown => "it was told to",
+        ExitCause::Shutdown => "it was asked to shut down",
         ExitCause::ReplicaCannotPersist => {
-            "it cannot keep what its master sends: Redis stops on an assertion"
+            "it cannot write its master's commands to disk, which fails an assertion in Redis"
         }
         ExitCause::ReplicaWithSlots => {
-            "it owns slots and was to become a replica: Redis stops on an assertion"
+            "it had to become a replica while it owned slots, which fails an assertion in Redis"
         }
         ExitCause::ReplicaWithoutMaster => {
             "a node claimed free slots while it was a replica without a master: Redis dereferences a null pointer"
         }
         ExitCause::WaitInTransaction => {
-            "Valkey stops on an assertion here: a command in a transaction has to wait for replicas"
+            "a command in a transaction had to wait for replicas, which fails an assertion in Valkey"
         }
         ExitCause::DeletionWhilePaused => {
-            "it lost a slot with keys while writes were paused: Redis stops on an assertion"
+            "it lost a slot with keys while writes were paused, which fails an assertion in Redis"
         }
         ExitCause::ImportIntoUsedSlot => {
-            "it was to import a slot in which it has a key: Valkey stops on an assertion"
+            "it had to import a slot in which it already has a key, which fails an assertion in Valkey"
         }
         ExitCause::Assertion => "an assertion failed",
-        ExitCause::Signal => "it died of a signal",
-        ExitCause::Watchdog => "the watchdog ended it, because it computed without ever blocking",
+        ExitCause::Signal => "a signal killed it",
+        ExitCause::Watchdog => "rcsim's watchdog killed it, because it kept computing without ever blocking",
         ExitCause::DebugCommand => "a DEBUG command told it to crash",
         ExitCause::ErrorStatus => "it exited with an error; its log has the cause",
     }
@@ -290,16 +292,17 @@ pub(crate) const fn slot_migration(why: SlotMigrationFailure) -> &'static str {
         SlotMigrationFailure::Cancelled => "an operator cancelled it",
         SlotMigrationFailure::ConnectFailed => "the other node could not be reached",
         SlotMigrationFailure::Refused => "the target refused",
-        SlotMigrationFailure::ConnectionLost => "the connection between the two broke",
-        SlotMigrationFailure::Silent => "nothing was heard of the other node for repl-timeout",
+        SlotMigrationFailure::ConnectionLost => "the connection between source and target broke",
+        SlotMigrationFailure::Silent => "the other node was silent for longer than repl-timeout",
         SlotMigrationFailure::OwnerChanged => "a slot has another owner now",
-        SlotMigrationFailure::RoleChanged => "its master, which was to get them, was replaced",
-        SlotMigrationFailure::Flushed => "the data were flushed",
-        SlotMigrationFailure::PauseOver => "the pause of the writes was over too early",
+        SlotMigrationFailure::RoleChanged => "its master, the target of the migration, was replaced",
+        SlotMigrationFailure::Flushed => "the data was flushed",
+        SlotMigrationFailure::PauseOver => "the write pause ended too early",
         SlotMigrationFailure::Unconfirmed => {
-            "the target did not say in time that it has them; if it does, writes from now on are lost"
+            "the target did not confirm the takeover in time; if it did take the slots, further writes \
+             to the source are lost"
         }
-        SlotMigrationFailure::OutputLimit => "more waits to be sent than client-output-buffer-limit allows",
+        SlotMigrationFailure::OutputLimit => "the output buffer exceeded client-output-buffer-limit",
         SlotMigrationFailure::OutOfMemory => "the target has no memory for the keys",
     }
 }

@@ -61,6 +61,17 @@ impl Symbol {
         }
     }
 
+    /// Its meaning, for a legend.
+    pub const fn meaning(self) -> &'static str {
+        match self {
+            Symbol::Fault => "fault or action",
+            Symbol::Up => "gets better",
+            Symbol::Down => "gets worse",
+            Symbol::Violation => "violation",
+            Symbol::Rest => "other",
+        }
+    }
+
     /// Its style.
     pub const fn style(self) -> Style {
         match self {
@@ -93,14 +104,16 @@ pub struct Sentence {
 impl Sentence {
     /// The predicate in the singular or plural: `hears that …`, `hear that …`.
     pub fn predicate(&self, several: bool) -> String {
-        let verb = match (several, self.verb) {
+        // Only the first word of `fails to migrate` agrees with the subject.
+        let (first, others) = self.verb.split_at(self.verb.find(' ').unwrap_or(self.verb.len()));
+        let first = match (several, first) {
             (false, verb) => verb,
             (true, "is") => "are",
             (true, "has") => "have",
             (true, verb) => verb.strip_suffix('s').unwrap_or(verb),
         };
         let rest = if several { self.rest.replace("its ", "their ") } else { self.rest.clone() };
-        format!("{verb} {rest}").trim().to_owned()
+        format!("{first}{others} {rest}").trim().to_owned()
     }
 
     pub(crate) fn of(mut self, subjects: Vec<String>) -> Sentence {
@@ -176,7 +189,7 @@ mod tests {
         let several = |event: Event| sentence(&event, &names, &[]).predicate(true);
         assert_eq!(
             several(Event::FailReceived { subject: NodeIx(0), from: NodeIx(1) }),
-            "hear that n1 has failed (FAIL)"
+            "learn that n1 has failed (FAIL)"
         );
         assert_eq!(several(Event::Started { node: NodeIx(0), fresh: false }), "are up");
         let why = CannotFailover::Expired;

@@ -74,8 +74,8 @@ impl SlotBatches {
 
 fn of_many(count: u64, from: Option<NodeIx>, to: Option<NodeIx>, names: &Names) -> Sentence {
     let of = from.map(|from| format!(" of {}", names.node(from))).unwrap_or_default();
-    let where_to = to.map_or("have no owner now".to_owned(), |to| format!("go to {}", names.node(to)));
-    let why = format!("{}, one after the other", reason_text::bind(BindCause::Command));
+    let where_to = to.map_or("have no owner now".to_owned(), |to| format!("now belong to {}", names.node(to)));
+    let why = format!("{}, slot by slot", reason_text::bind(BindCause::Command));
     say(Symbol::Rest, Interest::Story, "sees", format!("that {count} slots{of} {where_to}"), why)
 }
 
@@ -126,7 +126,7 @@ mod tests {
             moved(901, 2, WAY, 1, Claim),
             moved(1500, 1, WAY, 2, Command),
         ];
-        let line = "n2 n3 see that 3 slots of n1 go to n2 | a command of the operator, one after the other; within 1.5s";
+        let line = "n2 n3 see that 3 slots of n1 now belong to n2 | set by an operator's command, slot by slot; all within 1.5s";
         assert_eq!(told(&records, Interest::Story), [line]);
         assert_eq!(told(&records, Interest::Detail).len(), 6, "with details every slot has its line");
     }
@@ -138,7 +138,7 @@ mod tests {
         assert_eq!(
             told,
             [
-                "n2 n3 see that slot 7 of n1 goes to n2 | a command of the operator with config epoch 2 > 1; within 1ms"
+                "n2 n3 see that slot 7 of n1 now belongs to n2 | set by an operator's command, with a higher config epoch (2 > 1); all within 1ms"
             ]
         );
     }
@@ -149,7 +149,7 @@ mod tests {
         let covered = (0..3).map(|slot| moved(2 * u64::from(slot) + 1, 1, (None, Some(1)), slot, Command));
         let mut records: Vec<Record> = gone.chain(covered).collect();
         records.sort_by_key(|record| record.at_ns);
-        let why = "a command of the operator, one after the other; within 4ms";
+        let why = "set by an operator's command, slot by slot; all within 4ms";
         let lines = [
             format!("n2 sees that 3 slots of n1 have no owner now | {why}"),
             format!("n2 sees that 3 slots go to n2 | {why}"),

@@ -16,6 +16,7 @@ use crate::narration::enumerated;
 use crate::paint::Style;
 use crate::sentence::zone_risk;
 pub use membership::Membership;
+pub(crate) use violations::finding_in_words;
 pub use violations::violation_in_words;
 
 /// The verdict of a run in words.
@@ -46,14 +47,16 @@ impl VerdictText {
         details.extend(ending.lines);
         if !run.losses.is_empty() {
             details
-                .push("next: `rcsim explain` with `--lost-writes` shows how the writes were lost".to_owned());
+                .push("next: run `rcsim explain` with `--lost-writes` to see how the writes were lost".to_owned());
         }
         let mut reasons = reasons(run, &idle);
         if reasons.is_empty() && !concerns.is_empty() {
             // A run without a cluster is vacuous for the reason that its ending names.
             reasons.extend(concerns.pop());
         }
-        VerdictText { verdict: run.verdict, reason: reasons.join("; "), concerns, details }
+        // The verdict's name, `vacuous`, is a released word that few readers know.
+let meaning = if run.verdict == Verdict::Vacuous { "the run is inconclusive: " } else { "" };
+VerdictText { verdict: run.verdict, reason: format!("{meaning}{}", reasons.join("; ")), concerns, details }
     }
 
     /// Adds the invariants that could not be judged on the server binaries of the run.
@@ -104,13 +107,13 @@ fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
     let mut reasons = Vec::new();
     match run.verdict {
         Verdict::Passed => return vec![why_passed(run, &violations)],
-        Verdict::Nondeterministic => reasons.push("the same input gave another fingerprint".to_owned()),
+        Verdict::Nondeterministic => reasons.push("two runs with the same scenario and seed differed".to_owned()),
         Verdict::Unknown if !has_undecided_expectation(run) => reasons.push(
-            "the run ended before there was a verdict: its budget of events ran out, or it was interrupted"
+            "the run ended early: it reached its event limit, or was interrupted"
                 .to_owned(),
         ),
-        Verdict::Unknown => reasons.push("a budget ran out, or the run was interrupted".to_owned()),
-        Verdict::Liveness => reasons.push("the cluster was healed and did not recover in time".to_owned()),
+        Verdict::Unknown => reasons.push("the run or a check reached its limit, or was interrupted".to_owned()),
+        Verdict::Liveness => reasons.push("the cluster did not recover in time after the faults".to_owned()),
         Verdict::Violated if run.findings.iter().any(|finding| finding.kind == FindingKind::Safety) => {
             reasons.push("an invariant was violated".to_owned());
         }
@@ -129,7 +132,7 @@ fn why_passed(run: &Summary, allowed: &[String]) -> String {
             "no invariant was violated, and every expectation was met".to_owned()
         }
         ([], true) => "no invariant was violated".to_owned(),
-        ([], false) => "every finding is a known weakness of real servers".to_owned(),
+        ([], false) => "the only violations come from known weaknesses that real servers have too".to_owned(),
         _ => format!("the scenario expects or allows that {}", enumerated(allowed)),
     }
 }
@@ -160,7 +163,7 @@ fn missed_expectations(run: &Summary) -> Vec<String> {
         }
     };
     let mut clauses: Vec<String> = clause(Some(false), "was not met", "were not met").into_iter().collect();
-    clauses.extend(clause(None, "could not be judged", "could not be judged"));
+    clauses.extend(clause(None, "could not be checked", "could not be checked"));
     // The assertion of a test is a finding without an entry among the expectations.
     if clauses.is_empty() && run.findings.iter().any(|finding| finding.kind == FindingKind::Expectation) {
         clauses.push("an expectation was not met".to_owned());
@@ -173,7 +176,7 @@ fn lost_writes(run: &Summary) -> Option<String> {
     // After a violated safety invariant the loss may be a result of that.
     let is_by_design = run.losses.iter().all(|loss| is_by_design(loss.cause))
         && run.findings.iter().all(|finding| finding.kind != FindingKind::Safety);
-    Some(if is_by_design { format!("{lost} (Redis allows this)") } else { lost })
+    Some(if is_by_design { format!("{lost} (Redis does not guarantee durability in this case)") } else { lost })
 }
 
 /// `1,556 acknowledged writes were lost`; `None` for 0.
@@ -203,6 +206,17 @@ fn is_by_design(cause: LossCause) -> bool {
     )
 }
 
+/// A count with its noun: `1 key`, `1,556 keys`.
+pub(crate) fn counted(count: impl Into<u64>, noun: &str) -> String {
+    let count = count.into();
+    format!("{} {noun}{}", with_commas(count), if count == 1 { "" } else { "s" })
+}
+
+/// The note under a finding that a known weakness explains. The prefix `W-` tells it from the rule with the same id.
+pub(crate) fn weakness_note(id: &str) -> String {
+    format!("this is a known weakness of real servers: `rcsim lookup W-{id}` explains it")
+}
+
 /// A count with thousands separators: `1,556`.
 pub fn with_commas(count: u64) -> String {
     match count {
@@ -226,7 +240,7 @@ mod tests {
         let mut run = example::summary();
         assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost"), "after S3");
         run.findings.clear();
-        assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost (Redis allows this)"));
+        assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost (Redis does not guarantee durability in this case)"));
         run.losses[0].cause = LossCause::ManualFailover;
         assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost"));
     }

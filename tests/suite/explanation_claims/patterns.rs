@@ -161,7 +161,7 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
         },
     ),
     (
-        "{} and {} had the same data (offset {}) and the same rank, so chance decided. {} had to wait {} ms, {} {} ms.",
+        "{} and {} had the same data (offset {}) and the same rank, so the random delay decided. {} had to wait {} ms, {} {} ms.",
         |q, w| {
             Some(
                 q.stood_with(w[0], w[2])?
@@ -255,47 +255,51 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
         let follows = |node: &Node| node.master.is_some_and(|it| q.home(it) == master);
         Some(!q.truth.at(q.until_ns).nodes.iter().flatten().any(follows))
     }),
-    ("{} acknowledged {} of them from {} to {}; the last was {}", |q, w| q.were_lost(w[0], w[1], w[2], w[3])),
-    ("{} acknowledged 1 of them at {}: {}", |q, w| q.were_lost(w[0], "1", w[1], w[1])),
-    ("{} more were lost in other ways; {}", |q, w| Some(w[0].parse::<usize>().ok()? < q.run.losses.len())),
+    ("{} acknowledged {} lost writes from {} to {}; the last was {}", |q, w| {
+        q.were_lost(w[0], w[1], w[2], w[3])
+    }),
+    ("{} acknowledged 1 lost write at {}: {}", |q, w| q.were_lost(w[0], "1", w[1], w[1])),
+    ("{} more writes were lost in other ways; {}", |q, w| {
+        Some(w[0].parse::<usize>().ok()? < q.run.losses.len())
+    }),
     ("{} did not notice until {} that the cluster was down", |q, w| {
         let (place, moments) = (q.place_named(w[0])?, q.truth.around(time(w[1])?));
         Some(!moments[0].node(place)?.is_ok && moments.last()?.node(place)?.is_ok)
     }),
-    ("nothing that leads to it happened: {}; {} is a replica of {}", |q, w| {
+    ("no step towards it happened: {}; {} is a replica of {}", |q, w| {
         let place = q.asked(w[1])?;
         Some(q.is(q.truth.until(q.until_ns).find_map(|moment| moment.node(place))?.master?, w[2]))
     }),
-    ("nothing that leads to it happened: {}; {} is a master", |q, w| {
+    ("no step towards it happened: {}; {} is a master", |q, w| {
         let place = q.asked(w[1])?;
         Some(q.truth.until(q.until_ns).find_map(|moment| moment.node(place))?.master.is_none())
     }),
-    ("nothing that leads to it happened: {}", |q, _| {
+    ("no step towards it happened: {}", |q, _| {
         let suspects = |node: &Node| node.master.is_some_and(|master| node.suspects.contains(&master));
         let is_calm = |moment: &Moment| {
             q.candidates().filter_map(|place| moment.node(place)).all(|node| !suspects(node))
         };
         Some(q.truth.until(q.until_ns).all(is_calm))
     }),
-    ("it came as far as {}, which goes back to:", |q, w| {
-        let name = w[0].split(' ').next()?;
+    ("the last step reached: {} (event {})", |q, w| {
+        let name = w[1].split(' ').next()?;
         Some(q.records().any(|record| record.event.name() == name && q.concerns_candidate(record)))
     }),
 ];
 
 /// Remarks that give advice or lead to the steps, and claim nothing.
 const WITHOUT_CLAIM: [&str; 5] = [
-    "a master that is down has not been replaced:",
-    "the promotion that did happen goes back to:",
+    "a master is down and has not been replaced:",
+    "the steps below led to the last promotion that did happen",
     "next: ",
     "to lose fewer writes: ",
-    "that goes back to:",
+    "the steps below led to that",
 ];
 
 impl Question<'_> {
     /// Checks a remark, and returns its pattern.
     pub(super) fn check(&self, remark: &str) -> Result<&'static str, &'static str> {
-        let text = remark.strip_prefix("decisive: ").unwrap_or(remark);
+        let text = remark.strip_prefix("cause: ").unwrap_or(remark);
         let is_cause = |(_, word, said): &&(LossCause, &str, &str)| text == format!("{said} ({word})");
         if let Some((cause, ..)) = LossCause::ALL.iter().find(is_cause) {
             return if self.run.losses.iter().any(|loss| loss.cause == *cause) {

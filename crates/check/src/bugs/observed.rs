@@ -35,7 +35,7 @@ impl Bug {
         };
         let hidden = binaries.unjudged_invariants.iter().find(|it| missing.contains(&it.id.as_str()));
         match hidden {
-            Some(it) => Observed::Unobservable(format!("{} was not judged: {}", it.id, it.reason)),
+            Some(it) => Observed::Unobservable(format!("{} was not checked: {}", it.id, it.reason)),
             None if missing.is_empty() => Observed::Shown,
             None => Observed::NotShown,
         }

@@ -30,8 +30,8 @@ impl fmt::Display for WeaknessConditions {
     /// Formats the conditions as the end of a sentence.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.lasts {
-            Lasts::Moment => write!(f, "{}; it explains no state that lasts", self.happened),
-            Lasts::Until(end) => write!(f, "{}; until {end}", self.happened),
+            Lasts::Moment => write!(f, "{}. It explains single events, never a lasting state", self.happened),
+            Lasts::Until(end) => write!(f, "{}. The effect lasts until {end}", self.happened),
         }
     }
 }
@@ -40,70 +40,70 @@ impl fmt::Display for WeaknessConditions {
 pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: SWALLOWED_LOG,
-        happened: "the node cut the end off its append-only file at an earlier start",
+        happened: "the node truncated its append-only file at an earlier start",
         lasts: Lasts::Until("the file is rewritten"),
     },
     WeaknessConditions {
         name: KEYS_CAME_BACK,
         happened: "a master found keys of the slot at its start and marked the slot as importing",
-        lasts: Lasts::Until("a command takes the mark off"),
+        lasts: Lasts::Until("a command clears the mark"),
     },
     WeaknessConditions {
         name: ASYNCHRONOUS,
-        happened: "a master had the slot marked as migrating, and the node with the keys took its place",
+        happened: "a master had the slot marked as migrating, and the node with the keys replaced that master",
         lasts: Lasts::Until("a command deletes the keys"),
     },
     WeaknessConditions {
         name: TAKEOVER,
-        happened: "a replica became a master by TAKEOVER, and of the two nodes or voters concerned only one knows it",
+        happened: "a replica became a master by TAKEOVER, and only one of the two nodes or voters involved knows that",
         lasts: Lasts::Until("both know it"),
     },
     WeaknessConditions {
         name: FOREIGN_CANDIDATE,
-        happened: "the node was sent to another shard, and became a master before it had the data of that shard",
+        happened: "the node moved to another shard, and became a master before it had the data of that shard",
         lasts: Lasts::Until("its keys of other slots are deleted"),
     },
     WeaknessConditions {
         name: EMPTY_CANDIDATE,
-        happened: "the node never had the data of its master and its `cluster-replica-validity-factor` is 0, or a \
-                   full synchronisation without a disk broke off there",
-        lasts: Lasts::Until("its next full synchronisation"),
+        happened: "the node never had its master's data and its `cluster-replica-validity-factor` is 0, \
+            or a diskless full sync to it was interrupted",
+        lasts: Lasts::Until("its next full sync"),
     },
     WeaknessConditions {
         name: MISSED_EPOCH,
-        happened: "some masters know a greater config epoch of the dead master than its replicas do, and the \
-                   others are no majority",
+        happened: "some masters know a higher config epoch for the dead master than its replicas do, and \
+            the other masters are not a majority",
         lasts: Lasts::Until("the dead master returns, or a command promotes a replica"),
     },
     WeaknessConditions {
         name: SHARDS_COLLIDE,
-        happened: "each time that replicas of the dead master asked for votes, a voter had \
-                   given its vote away, and a replica of another shard asked at the same time",
-        lasts: Lasts::Until("one of them asks alone"),
+        happened: "in every election of the dead master's replicas, a voter had already voted, and a \
+            replica of another shard ran at the same time",
+        lasts: Lasts::Until("one replica runs without a rival"),
     },
     WeaknessConditions {
         name: SIBLINGS_COLLIDE,
-        happened: "each time that replicas of the dead master asked for votes, a voter had \
-                   given its vote to another one of them, and their version lets replicas share a rank",
-        lasts: Lasts::Until("one of them asks alone"),
+        happened: "in every election of the dead master's replicas, a voter had already voted for \
+            another of these replicas, and their version lets replicas share a rank",
+        lasts: Lasts::Until("one replica runs without a rival"),
     },
     WeaknessConditions {
         name: DATA_TOO_OLD,
-        happened: "the replicas say that their data is too old, and had no connection to their master when it \
-                   failed, or no quiet time for an election since",
+        happened: "the replicas report that their data is too old, and either were not connected to \
+            their master when it failed, or have had no fault-free time for an election since",
         lasts: Lasts::Until("the master returns, or a command promotes a replica"),
     },
     WeaknessConditions {
         name: FORGOTTEN_VOTERS,
-        happened: "a candidate won with the votes of half of the masters with slots or fewer, and had been told to \
-                   forget one that it did not count",
+        happened: "a candidate won with votes from at most half of the masters with slots, because \
+            CLUSTER FORGET had removed a master from its count",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
         name: EPOCH_WITHOUT_CONSENT,
-        happened: "both masters have the same config epoch, one of them took it without votes, and they do not hear \
-                   each other",
-        lasts: Lasts::Until("each has heard the other"),
+        happened: "both masters have the same config epoch, one of them took it without an election, and \
+            they cannot reach each other",
+        lasts: Lasts::Until("each has received a message from the other"),
     },
     WeaknessConditions {
         name: ROLE_BELIEVED,
@@ -118,52 +118,52 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: SLOTLESS_REPORTERS,
-        happened: "masters without slots, in the view of the node that marks FAIL, are among its votes",
+        happened: "the node that marks FAIL counted failure reports from masters that have no slots in its view",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
         name: SINGLE_REPORTER,
-        happened: "the node that should mark FAIL has no other running master; after Redis 7.0 only if it was promoted \
-                   after the other node fell silent",
+        happened: "the node that should mark FAIL is the only running master; in versions after Redis \
+            7.0, only if it was promoted after the other node stopped responding",
         lasts: Lasts::Until("a second master runs"),
     },
     WeaknessConditions {
         name: PONG_FROM_THE_FUTURE,
-        happened: "clocks differ or have jumped, and the dead node is suspected after the bound",
-        lasts: Lasts::Until("the difference of the clocks has passed"),
+        happened: "clocks differ or have jumped, and the dead node is suspected only after the time limit",
+        lasts: Lasts::Until("as much time has passed as the clocks differ"),
     },
     WeaknessConditions {
         name: CLOCK_JUMP,
-        happened: "the clock of a node concerned jumped within the time that is judged, or back by more than the \
-                   time since",
-        lasts: Lasts::Until("the clock has caught up and the time-out has run out once more"),
+        happened: "the clock of an involved node jumped during the checked period, or earlier jumped \
+            back by more than the time that has passed since",
+        lasts: Lasts::Until("the clock has caught up and the timeout has expired once more"),
     },
     WeaknessConditions {
         name: ONE_SIDED,
-        happened: "one node introduced itself to the other by MEET, and that one has never listed it; or the MEET was \
-                   read only after it had timed out",
-        lasts: Lasts::Until("the next MEET, or a third node tells of it"),
+        happened: "one node sent MEET to the other, which never added it; or the MEET was read only \
+            after the handshake had timed out",
+        lasts: Lasts::Until("the next MEET, or gossip from a third node"),
     },
     WeaknessConditions {
         name: FORGOTTEN,
-        happened: "the node was told to forget the other one less than a minute ago, or no node in its table lists \
-                   that one",
-        lasts: Lasts::Until("the minute is over and gossip names it"),
+        happened: "the node got CLUSTER FORGET for the other node less than a minute ago, or none of the \
+            nodes that it knows lists that node",
+        lasts: Lasts::Until("the minute has passed and gossip mentions that node"),
     },
     WeaknessConditions {
         name: ALL_MOVED,
-        happened: "the node has wrong addresses of most masters with slots",
+        happened: "the node has wrong addresses for most masters with slots",
         lasts: Lasts::Until("the next MEET"),
     },
     WeaknessConditions {
         name: TWO_REQUESTS,
-        happened: "two replicas of the same master were told to take over within ten seconds",
+        happened: "two replicas of the same master got CLUSTER FAILOVER within ten seconds",
         lasts: Lasts::Until("both attempts have timed out"),
     },
     WeaknessConditions {
         name: LOST_MARKS,
-        happened: "the node imports the slot, or the node that imported it or let it go was replaced meanwhile",
-        lasts: Lasts::Until("a command takes the mark off, or the keys away"),
+        happened: "the node is importing the slot, or the source or target of the migration has been replaced",
+        lasts: Lasts::Until("a command clears the mark or removes the keys"),
     },
     WeaknessConditions {
         name: HANDED_TO_THE_DEAD,
@@ -173,19 +173,19 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: STRANDED_KEYS,
-        happened: "the node with the keys, or the one whose place it took, imported the slot until a command ended \
-                   that with STABLE",
+        happened: "the node with the keys, or the master that it replaced, was importing the slot until \
+            SETSLOT STABLE ended that",
         lasts: Lasts::Until("a command deletes or moves the keys"),
     },
     WeaknessConditions {
         name: UNSYNCED_MARKS,
-        happened: "the host lost its power before what a command had said of the slot was synced",
-        lasts: Lasts::Until("a command says it again"),
+        happened: "the host lost power before a command's change to the slot was synced to disk",
+        lasts: Lasts::Until("the command is repeated"),
     },
     WeaknessConditions {
         name: EMPTY_FILE,
-        happened: "a process found no nodes.conf, or an empty one, and runs under a new id in the place of the old \
-                   node; for an election, the winner has synchronised with that new node",
+        happened: "a process found nodes.conf missing or empty, and now runs under a new node ID in \
+            place of the old node; for an election, the winner has synced with that new node",
         lasts: Lasts::Until("a command gives the slots of the old id to a node"),
     },
     WeaknessConditions {
@@ -195,20 +195,20 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: RUNAWAY_REPLICA,
-        happened: "one of the two masters to which the replica moved had been promoted so lately that its own \
-                   replicas had not announced themselves",
-        lasts: Lasts::Until("those have announced themselves"),
+        happened: "one of the two masters to which the replica migrated had been promoted so recently \
+            that its own replicas had not announced themselves",
+        lasts: Lasts::Until("those replicas have announced themselves"),
     },
     WeaknessConditions {
         name: CIRCLE,
-        happened: "the replicas follow each other by their own account, not only in another view, and one of them \
-                   was told so by CLUSTER REPLICATE",
+        happened: "the replicas really replicate each other, not only in another node's view, and \
+            CLUSTER REPLICATE made one of them do so",
         lasts: Lasts::Until("a command promotes or moves one of them"),
     },
     WeaknessConditions {
         name: VANISHED_MASTER,
-        happened: "the master owned no slots, and no process runs under its id; in Valkey only if the replica may \
-                   not stand, has no FAIL for it, or has no majority",
+        happened: "the master owned no slots, and no process runs under its node ID; in Valkey only if \
+            the replica may not start an election, has not marked the master FAIL, or has no majority",
         lasts: Lasts::Until("a command names another master"),
     },
     WeaknessConditions {
@@ -219,22 +219,23 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: STALE_MARK,
-        happened: "a packet gave the slot to an older claim although its owner claimed it, because of a mark that \
-                   the owner had stopped",
+        happened: "a packet with an older claim took the slot although its owner still claimed it, \
+            because of a stale flag that the owner had stopped claiming it",
         lasts: Lasts::Until("another node claims the slot"),
     },
     WeaknessConditions {
         name: RELEASED_SLOTS,
-        happened: "the view took all slots from a master that became a replica, and its successor's claim has not \
-                   come: for an election while that is so, for a view if the successor is gone",
+        happened: "a node unassigned all slots of a master that became a replica, and the successor's \
+            claim has not arrived; this explains an election during that time, and a lasting slot map if \
+            the successor is gone",
         lasts: Lasts::Until("the successor claims the slots"),
     },
     WeaknessConditions {
         name: ASSIGNED_BY_HAND,
-        happened: "a command gave the slot to a node whose config epoch does not beat that of the owner before, and \
-                   the epoch has not changed since; or to a node that died without a new epoch; or to a node that was \
-                   not told",
-        lasts: Lasts::Until("the node takes a new epoch, or is told"),
+        happened: "a command assigned the slot to a node whose config epoch is still not higher than the \
+            previous owner's, or to a node that died without a new epoch, or to a node that did not get \
+            the command",
+        lasts: Lasts::Until("the node takes a new epoch, or gets the command"),
     },
     WeaknessConditions {
         name: DELETION_UNDONE,
@@ -243,9 +244,9 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: SLOTS_STAY_BEHIND,
-        happened: "the view heard a master say that it follows another node, and left slots with it, as versions after \
-                   7.0 do",
-        lasts: Lasts::Until("the view sees it as a master again, or another node claims the slots"),
+        happened: "a node learned that a master became a replica, and left slots assigned to it, as \
+            versions after 7.0 do",
+        lasts: Lasts::Until("the node sees it as a master again, or another node claims the slots"),
     },
     WeaknessConditions {
         name: STALE_VOTES,
@@ -254,24 +255,24 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: DROPPED_KEYS,
-        happened: "the node, or one whose place it took, deleted all keys in a reset or, in Redis 7.0, the keys of \
-                   lost slots, outside of the stream",
-        lasts: Lasts::Until("the next full synchronisation"),
+        happened: "the node, or a master that it replaced, deleted keys without replicating that: all \
+            keys in a reset or, in Redis 7.0, the keys of lost slots",
+        lasts: Lasts::Until("the next full sync"),
     },
     WeaknessConditions {
         name: LATE_VOTES,
-        happened: "votes of an earlier epoch arrived after the election had got its date, and make up what is \
-                   missing",
+        happened: "votes for an earlier epoch arrived after the new election was scheduled, and they \
+            complete the majority",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
         name: MASTER_GAVE_UP,
-        happened: "the master had ended the manual failover by time-out before the replica went on",
+        happened: "the manual failover had timed out on the master before the replica continued",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
         name: TWO_VOTERS,
-        happened: "a master and the one that took its place by an election both voted in the epoch",
+        happened: "a master and the replica that was elected to replace it both voted in the epoch",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
@@ -281,7 +282,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: DEAD_CANDIDATE,
-        happened: "the replica with the smallest id of those that may move does not run",
+        happened: "of the replicas that may migrate, the one with the smallest node ID is not running",
         lasts: Lasts::Until("it runs again or is forgotten"),
     },
     WeaknessConditions {
@@ -291,27 +292,27 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: UNSAVED_VOTE,
-        happened: "the vote left on a link that was writable already, and the voter had not saved it yet, or died before \
-                   it did",
+        happened: "the vote was sent at once on a writable link, and the voter had not saved it yet, or \
+            died before saving it",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
         name: RANK_ONLY_DELAYS,
-        happened: "each time that replicas of the dead master asked for votes, a voter had given its vote to another \
-                   one of them, although their version gives each a rank of its own",
-        lasts: Lasts::Until("one of them asks alone"),
+        happened: "in every election of the dead master's replicas, a voter had already voted for \
+            another of these replicas, although their version gives each a different rank",
+        lasts: Lasts::Until("one replica runs without a rival"),
     },
     WeaknessConditions {
         name: BACK_TO_THE_DEAD,
-        happened: "a replica of Valkey took its master for a replica, and moved to the master above although that \
-                   had been replaced already",
+        happened: "a Valkey replica mistook its master for a replica, and switched to that node's former \
+            master, which had already been replaced",
         lasts: Lasts::Until("the dead master returns, or a command names another one"),
     },
     WeaknessConditions {
         name: FOREIGN_BASE,
-        happened: "since its last rewrite the append-only file was kept by a version whose snapshots the starting one \
-                   does not read",
-        lasts: Lasts::Until("a version starts that reads it, or the disk is emptied"),
+        happened: "since its last rewrite, the append-only file was written by a version whose snapshot \
+            format the starting version cannot read",
+        lasts: Lasts::Until("a version that can read it starts, or the disk is emptied"),
     },
     WeaknessConditions {
         name: SAVED_SECRET,
@@ -320,27 +321,27 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: UNSYNCED_SUCCESSOR,
-        happened: "a node of Valkey was sent to another shard, and became a master before it had the data of that \
-                   shard; in Redis this is EL-03",
+        happened: "a Valkey node moved to another shard, and became a master before it had the data of \
+            that shard; in Redis this is W-EL-03",
         lasts: Lasts::Until("its keys of other slots are deleted"),
     },
     WeaknessConditions {
         name: EMPTY_HANDOVER,
-        happened: "the paused master announced offset 0, and the replica has no replication link and another number \
-                   of keys",
+        happened: "the paused master announced offset 0, and the replica has no replication link and a \
+            different number of keys",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
         name: LYING_DISK,
-        happened: "the disk of the node lied about fsync when the vote left, or before a power loss that found \
-                   nodes.conf with changes that were not durable",
+        happened: "the node's disk lied about fsync when the vote was sent, or before a power loss that \
+            hit unsaved changes of nodes.conf",
         lasts: Lasts::Until("another claim, a command or an operator repairs it"),
     },
     WeaknessConditions {
         name: PING_NOT_REPEATED,
         happened: "a fault dropped messages between the two nodes, and the PING to the marked one has been pending \
                    since before the last fault ended",
-        lasts: Lasts::Until("the link is opened anew"),
+        lasts: Lasts::Until("the link is reopened"),
     },
     WeaknessConditions {
         name: CRASH_WHILE_PAUSED,
@@ -367,23 +368,24 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: TORN_FILE,
         happened: "the host lost its power while nodes.conf had changes that were not synced, and the node came up \
                    without its vote, epoch or slots, or with a replica as an owner",
-        lasts: Lasts::Until("another claim, or a command, puts it right"),
+        lasts: Lasts::Until("another claim or a command repairs it"),
     },
     WeaknessConditions {
         name: COPIED_FLAGS,
-        happened: "the node learned of the failed one by gossip that called it silent already",
+        happened: "the node first learned of the failed node through gossip that already reported it down",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
         name: DEMOTED_REPORTER,
-        happened: "reporters that were masters when they reported are replicas now or, in Valkey 9, have lost their \
-                   slots, and the votes are enough with them",
+        happened: "the majority includes failure reports from masters that have since become replicas \
+            or, in Valkey 9, have lost their slots",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
         name: STALE_SIZE,
-        happened: "the node started less than 2.2 s ago by its own clock, or has been stalled with the size of its start, or slots changed \
-                   their owner in the same turn, and it counted fewer masters than its view has",
+        happened: "the node counted fewer masters than it knows, because it started less than 2.2 s ago \
+            by its own clock, has been stalled since its start, or slots changed owner in the same event \
+            loop iteration",
         lasts: Lasts::Moment,
     },
 ];

@@ -26,8 +26,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L8",
     name: "orphans are adopted",
     kind: FindingKind::Liveness,
-    sentence: "A master with slots that once had replicas and has none gets one within 5 s + 2c + H after the bound of L2, if \
-               a master has more of them than the barrier; no replica moves twice without a new fault.",
+    sentence: "A master with slots that has lost all its replicas gets one by replica migration, if \
+        another master has more than cluster-migration-barrier. The limit is that of L2 + 5 s + 2 cron \
+        periods + one heartbeat round. No replica migrates twice without a new fault.",
     rules: &["RM-1", "RM-2", "RM-3", "RM-4", "RM-5", "RM-6", "CR-10"],
     weaknesses: &[known::DEAD_CANDIDATE, known::RUNAWAY_REPLICA, known::CLOCK_JUMP],
     cost: Cost::PerQuietTime,
@@ -121,7 +122,7 @@ impl Adoption {
                 let known_as = jumped.then_some(known::CLOCK_JUMP);
                 return Some((
                     *place,
-                    format!("{place}, which is to move there, does not", place = scene.place_name(*place)),
+                    format!("{place}, which should migrate to it, does not", place = scene.place_name(*place)),
                     known_as,
                 ));
             }
@@ -130,7 +131,7 @@ impl Adoption {
             (!is_there).then(|| {
                 let name = scene.name(candidate);
                 let text = format!(
-                    "{place} waits for {name} to move there, which is not there",
+                    "{place} expects {name} to migrate to it, but that replica is not available",
                     place = scene.place_name(*place)
                 );
                 (*place, text, Some(known::DEAD_CANDIDATE))
@@ -167,7 +168,8 @@ impl Adoption {
         };
         let known_as = (was_fresh || before_fresh).then_some(known::RUNAWAY_REPLICA);
         let text = format!(
-            "{place} moves to an orphan once more, and nothing has happened since it moved last.",
+            "{place} migrates to a master without replicas again, with no new fault since its last \
+             migration.",
             place = scene.place_name(place)
         );
         findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });

@@ -25,8 +25,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L12",
     name: "clients get through",
     kind: FindingKind::Liveness,
-    sentence: "After the bounds of L1 and L2 a client that asks any node of the cluster is led to the owner of a slot \
-               within 5 redirections, if the slot has a live owner.",
+    sentence: "After the time limits of L1 and L2, a client that asks any node reaches the owner of a \
+        slot within 5 redirections, if the slot has a live owner.",
     rules: &["RD-11", "SO-2", "PK-16"],
     weaknesses: &[known::STALE_MARK, known::ASSIGNED_BY_HAND, known::TWO_MOVES, known::UNSYNCED_MARKS],
     cost: Cost::PerQuietTime,
@@ -70,7 +70,7 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
         let Some((slot, way)) = lost else { continue };
         let names: Vec<String> = way.iter().map(|node| scene.name(*node)).collect();
         let text = format!(
-            "A client that asks {place} for slot {slot} is sent on and on: {}.",
+            "A client that asks {place} for slot {slot} is redirected again and again: {}.",
             names.join(", "),
             place = scene.place_name(*place)
         );

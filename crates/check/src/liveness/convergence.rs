@@ -20,8 +20,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L1",
     name: "slot map convergence",
     kind: FindingKind::Liveness,
-    sentence: "All views of the slot map are equal within H (1 + k), k being the number of new owners that a stale node \
-               may have to learn of.",
+    sentence: "All nodes agree on the slot map within one heartbeat round, plus one more for each new \
+        owner that an outdated node has to learn of.",
     rules: &["PK-16", "PK-24", "SO-2"],
     weaknesses: &[
         known::STALE_MARK,

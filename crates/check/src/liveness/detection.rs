@@ -27,9 +27,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L3",
     name: "detection",
     kind: FindingKind::Liveness,
-    sentence: "After a silent death every node that knows the dead one marks it PFAIL within 1.5 NT + 3 c + RTT, and FAIL \
-               within another min(2 NT, H) if a majority of the masters with slots runs; unless FAIL was told when it \
-               could not hear that.",
+    sentence: "When a node dies silently, every node that knows it marks it PFAIL within 1.5 node \
+        timeouts + 3 cron periods + a round trip. If a majority of the masters with slots runs, FAIL \
+        follows within 2 node timeouts or one heartbeat round, whichever is shorter, except on a node that \
+        could not receive the FAIL message.",
     rules: &["CR-6", "FD-1", "FD-6", "FD-11", "GS-5", "TL-1", "TL-2"],
     weaknesses: &[known::SINGLE_REPORTER, known::PONG_FROM_THE_FUTURE, known::CLOCK_JUMP],
     cost: Cost::PerChange,
@@ -159,7 +160,7 @@ impl Detection {
                 if blind.is_empty() && late {
                     report_hidden(place, scene, findings);
                 }
-                report("does not suspect", place, blind, None, scene, findings);
+                report("did not suspect it", place, blind, None, scene, findings);
                 let timing = scene.facts.timing;
                 (ExpectedFlag::Failure, scene.now_ns + timing.failure() - timing.suspicion())
             }
@@ -172,7 +173,7 @@ impl Detection {
                     only_master(*view, scene).is_some_and(|only| waits_for_a_report(only, place, scene))
                 };
                 let known_as = blind.iter().all(is_alone).then_some(known::SINGLE_REPORTER);
-                report("does not mark FAIL", place, blind, known_as, scene, findings);
+                report("did not mark it FAIL", place, blind, known_as, scene, findings);
                 (ExpectedFlag::Done, scene.now_ns)
             }
             ExpectedFlag::Done => (ExpectedFlag::Done, scene.now_ns),
@@ -214,7 +215,7 @@ fn longest_hidden_ns(facts: &Facts) -> u64 {
 
 fn report_hidden(place: Place, scene: Scene<'_>, findings: &mut Findings) {
     let text = format!(
-        "That {place} was dead was hidden by pong times from other clocks for a while.",
+        "The death of {place} was detected late, because gossip carried pong times from clocks that differ.",
         place = scene.place_name(place)
     );
     let known_as = Some(known::PONG_FROM_THE_FUTURE);
@@ -262,10 +263,10 @@ fn report(
     let Some(first) = blind.first() else { return };
     let others = match blind.len() - 1 {
         0 => String::new(),
-        count => format!(", nor do {count} others"),
+        count => format!(", nor did {count} others"),
     };
     let text = format!(
-        "{dead} fell silent and {first} {what} it in time{others}.",
+        "{dead} stopped responding, and {first} {what} in time{others}.",
         dead = scene.place_name(dead),
         first = scene.place_name(*first)
     );

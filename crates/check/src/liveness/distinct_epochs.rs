@@ -15,8 +15,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L9",
     name: "epochs become unique",
     kind: FindingKind::Liveness,
-    sentence: "The configEpochs of all masters that run and know each other are distinct within H times the number of \
-               masters that share one.",
+    sentence: "Running masters that know each other get distinct config epochs, within one heartbeat \
+        round for each master that shares an epoch.",
     rules: &["EP-6", "EP-7"],
     weaknesses: &[],
     cost: Cost::PerQuietTime,

@@ -28,9 +28,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L4",
     name: "failover",
     kind: FindingKind::Liveness,
-    sentence: "The slots of a failed master have a new owner within the bound of L3 + 1 s + 1 s per rank + r max(4 NT, \
-               4 s), r being the number of failed shards + 1, if a connected replica and a majority of the masters with \
-               slots are up.",
+    sentence: "A replica takes over the slots of a failed master in time, if a connected replica and a \
+        majority of the masters with slots are up. The limit is that of L3 + 1 s + 1 s per rank + one \
+        election retry (4 node timeouts, at least 4 s) per failed shard, and one more retry.",
     rules: &["EL-1", "EL-6", "EL-8", "EL-11", "EL-14", "EL-24"],
     weaknesses: &[
         known::MISSED_EPOCH,
@@ -214,10 +214,10 @@ impl FailoverInTime {
         let (known_as, why) = match able.first() {
             Some((place, _)) => (
                 self.explain(master, case, &able, scene),
-                format!("{place} could follow it", place = scene.place_name(*place)),
+                format!("{place} could have replaced it", place = scene.place_name(*place)),
             ),
             None if case.too_old.keys().any(could_stand) => {
-                let why = "its replicas hold data that is too old to stand".to_owned();
+                let why = "its replicas cannot start an election, because their data is too old".to_owned();
                 (self.collision(case, scene).or_else(|| aged(case, scene)), why)
             }
             None => return,

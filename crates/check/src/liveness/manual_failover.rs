@@ -19,8 +19,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L7",
     name: "manual failover ends",
     kind: FindingKind::Liveness,
-    sentence: "A manual failover is won or given up within its timeout (5 s by default) + c, and writers are released by \
-               then; the time starts again only if the process was stopped or stalled.",
+    sentence: "A manual failover succeeds or is aborted within its timeout (5 s by default) + a cron \
+        period, and paused clients continue by then. The time starts again only if the process was paused \
+        or stalled.",
     rules: &["MF-2", "MF-3", "MF-11", "MF-12", "MF-13", "CR-9"],
     weaknesses: &[known::TWO_REQUESTS, known::CLOCK_JUMP],
     cost: Cost::PerEvent,

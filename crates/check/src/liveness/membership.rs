@@ -20,8 +20,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L10",
     name: "membership is symmetric",
     kind: FindingKind::Liveness,
-    sentence: "Among connected nodes, A lists B exactly if B lists A, within H; handshakes end within max(NT, 1 s) + c. \
-               A node that was reset has forgotten by intention.",
+    sentence: "If a node knows a connected node, that node knows it too, within one heartbeat round. A \
+        handshake ends within the node timeout (at least 1 s) + a cron period. A node that was reset may \
+        forget others.",
     rules: &["HS-1", "HS-6", "HS-8", "GS-11"],
     weaknesses: &[known::ONE_SIDED, known::FORGOTTEN, known::CLOCK_JUMP],
     cost: Cost::PerQuietTime,
@@ -154,7 +155,7 @@ impl Membership {
         for (place, node) in late {
             self.handshakes.remove(&(place, node));
             let text = format!(
-                "A handshake of {place} has neither ended nor been given up.",
+                "{place} has a handshake that has neither completed nor timed out.",
                 place = scene.place_name(place)
             );
             let jumped =
@@ -207,7 +208,7 @@ impl Membership {
             }
         };
         let text = format!(
-            "{place} lists {other}, which does not list it.",
+            "{place} knows {other}, but that node does not know it.",
             other = scene.place_name(other),
             place = scene.place_name(place)
         );

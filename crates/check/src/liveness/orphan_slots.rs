@@ -26,8 +26,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L11",
     name: "no slot left without an owner",
     kind: FindingKind::Liveness,
-    sentence: "Unless an administrator wants it so, no slot is without an owner, with a dead master whose successor does \
-               not claim it, or half open.",
+    sentence: "Unless an operator intends it, no slot stays without an owner, with a dead master whose \
+        successor does not claim it, or in a migration that only one side knows of.",
     rules: &["SO-2", "SO-5", "MIG-10", "BT-7"],
     weaknesses: &[
         known::LOST_MARKS,
@@ -189,7 +189,8 @@ impl OrphanSlots {
             };
             if mark == SlotMark::Importing && self.found.contains(&(slot, node.me())) {
                 let text = format!(
-                    "{} has marked slot {slot} as importing since it found keys of it at its start; nothing ends that.",
+                    "{} marked slot {slot} as importing because it found keys of that slot at startup, \
+                     and nothing clears the mark.",
                     scene.place_name(place)
                 );
                 return Some((vec![place], text, Some(known::KEYS_CAME_BACK)));
@@ -197,7 +198,8 @@ impl OrphanSlots {
             let known_as = lost_mark(slot, counterpart, other, scene)?;
             let name = scene.name(other);
             let text = format!(
-                "{} has slot {slot} marked as {word}, and {name}, the other end, has lost its mark: the move cannot end.",
+                "{} has slot {slot} marked as {word}, but its partner {name} has lost its mark, so the \
+                 migration cannot finish.",
                 scene.place_name(place)
             );
             Some((scene.places_of([other]).into_iter().chain([place]).collect(), text, known_as))

@@ -25,8 +25,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L6",
     name: "roles settle",
     kind: FindingKind::Liveness,
-    sentence: "Every replica follows a live master with slots directly, and a replaced master has become a replica, \
-               within the bound of L1 + c.",
+    sentence: "Every replica directly replicates a live master with slots, and a replaced master has \
+        become a replica, within the limit of L1 + a cron period.",
     rules: &["SO-9", "SO-10", "PK-14"],
     weaknesses: &[
         known::SUB_REPLICA,
@@ -185,7 +185,7 @@ impl Roles {
                     .past_weakness_at(place, known::SUB_REPLICA)
                     .filter(|_| !self.left_behind.contains(&place))
             };
-            return is_replica.then(|| (format!("follows {name}, which is a replica itself"), known_as));
+            return is_replica.then(|| (format!("replicates {name}, which is a replica itself"), known_as));
         }
         let claims = &scene.facts.claims;
         let last = scene.world.place_of(master).and_then(|home| Some((home, claims.of(home)?)));
@@ -193,14 +193,14 @@ impl Roles {
             Some((home, claim)) if claim.node == master && claim.owns_slots() => {
                 let replaced = !claims.true_owners().contains(&home) && home != place;
                 let known_as = self.sent_back.contains(&place).then_some(known::BACK_TO_THE_DEAD);
-                replaced.then(|| (format!("follows {name}, which is dead and was replaced"), known_as))
+                replaced.then(|| (format!("replicates {name}, which is dead and was replaced"), known_as))
             }
             _ => {
                 // If the master had slots in this view, this is a dead shard, which L4 covers.
                 let owned_nothing = replica.peer(master).is_none_or(|seen| seen.slots.is_empty());
                 let known_as =
                     self.is_stranded(place, replica, master, scene).then_some(known::VANISHED_MASTER);
-                owned_nothing.then(|| (format!("follows {name}, which is gone"), known_as))
+                owned_nothing.then(|| (format!("replicates {name}, which is gone"), known_as))
             }
         }
     }

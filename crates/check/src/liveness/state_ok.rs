@@ -22,8 +22,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L2",
     name: "state ok",
     kind: FindingKind::Liveness,
-    sentence: "If every slot has a live owner, every node that reaches a majority says ok within the bound of L1, or \
-               that of L5 where it is longer, and max(2 s, min(max(NT, 0.5 s), 5 s)) + c.",
+    sentence: "If every slot has a live owner, every node that reaches a majority reports \
+        cluster_state:ok in time. The limit is that of L1 (or of L5, if longer) + the node timeout (at \
+        least 2 s, at most 5 s) + a cron period.",
     rules: &["ST-2", "ST-3", "ST-5", "ST-7"],
     weaknesses: &[
         known::STALE_MARK,
@@ -74,7 +75,7 @@ fn report(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut Fi
     let unowned = Slot::all().find(|slot| node.owner(*slot).is_none());
     let cause = unowned.map_or(String::new(), |slot| format!(" (slot {slot} has no owner in its view)"));
     let text = format!(
-        "{place} still says fail although every slot has a live owner{cause}.",
+        "{place} still reports cluster_state:fail although every slot has a live owner{cause}.",
         place = scene.place_name(place)
     );
     let window_ns = scene.facts.timing.pardon(true);

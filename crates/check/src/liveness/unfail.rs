@@ -18,8 +18,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L5",
     name: "FAIL is taken back",
     kind: FindingKind::Liveness,
-    sentence: "A replica or master without slots that answers loses its FAIL mark within H + RTT; a master with slots \
-               that no replica took, within 2 NT + H.",
+    sentence: "The FAIL flag of a node that responds again is cleared in time: for a replica or a master \
+        without slots within one heartbeat round + a round trip; for a master that kept its slots, within \
+        2 node timeouts + one heartbeat round.",
     rules: &["FD-14"],
     weaknesses: &[known::PING_NOT_REPEATED, known::CLOCK_JUMP],
     cost: Cost::PerQuietTime,
@@ -105,7 +106,7 @@ fn look(with_slots: bool, scene: Scene<'_>, findings: &mut Findings) {
 
 fn report(place: Place, marked: Place, scene: Scene<'_>, findings: &mut Findings) {
     let text = format!(
-        "{place} still has {marked} as FAIL although it answers.",
+        "{place} still marks {marked} as FAIL although that node responds.",
         marked = scene.place_name(marked),
         place = scene.place_name(place)
     );

@@ -189,18 +189,19 @@ impl LoadResult {
         let mut problems = Vec::new();
         let wrong = |text| LoadProblem { text, is_about_age: false };
         if let Some(torn) = &self.torn {
-            problems.push(wrong(format!("with a part of a transaction: {} is missing", torn.text)));
+            problems.push(wrong(format!("with only part of a transaction: {} is missing", torn.text)));
         }
         let Some(missing) = &self.missing else { return problems };
         if let Some(present) = self.present.as_ref().filter(|present| missing.told_ns < present.invoked_ns) {
-            let text = format!("without {}, and with {}, which came later", missing.text, present.text);
+            let text = format!("without {}, but with the later write {}", missing.text, present.text);
             problems.push(wrong(text));
         }
         let age_ns = history.awake_after(missing.told_ns);
         if allowed_ns.is_some_and(|allowed_ns| age_ns > allowed_ns || allowed_ns == 0) {
             let (ms, policy) = (age_ns / 1_000_000, history.policy.word());
             let text = format!(
-                "without {}, which it had acknowledged {ms} ms before its end with appendfsync {policy}",
+                "without {}, which it had acknowledged {ms} ms before it went down, with appendfsync \
+                 {policy}",
                 missing.text
             );
             problems.push(LoadProblem { text, is_about_age: true });

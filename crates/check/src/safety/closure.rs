@@ -19,8 +19,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S16",
     name: "membership closure",
     kind: FindingKind::Safety,
-    sentence: "A node enters a view by MEET or by gossip about a member of the same cluster; gossip does not add a \
-               forgotten node during its ban (60 s by default); each id has one live process.",
+    sentence: "A node learns of another node only through MEET, or through gossip about a member of the \
+        same cluster. Gossip does not add a forgotten node during its ban (60 s by default). Only one \
+        process runs under each node ID.",
     rules: &["GS-11", "GS-14", "CM-19", "HS-4", "DV-3"],
     weaknesses: &[],
     cost: Cost::PerEvent,
@@ -167,7 +168,7 @@ impl Closure {
         let stranger = scene.facts.identity(place).is_some_and(|me| self.root(me) != self.root(node));
         let text = if banned {
             format!(
-                "{place} added {name}, although its ban after FORGET is not over.",
+                "{place} added {name}, although CLUSTER FORGET still bans that node.",
                 place = scene.place_name(place)
             )
         } else if stranger {

@@ -21,8 +21,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S7",
     name: "table coherence",
     kind: FindingKind::Safety,
-    sentence: "In every view the slot table and the slot sets of the nodes agree, every owner is a master, no replica \
-               owns a slot, and the node's own set is empty unless it is a master.",
+    sentence: "On every node, the slot map agrees with the slots listed for each node, and only masters own slots.",
     rules: &["ND-5", "PK-14"],
     weaknesses: &[known::SLOTS_STAY_BEHIND, known::TORN_FILE, known::LYING_DISK],
     cost: Cost::PerChange,
@@ -159,20 +158,20 @@ fn wrong_owner(view: &dyn NodeView, owner: NodeIx, scene: Scene<'_>) -> Option<V
     }
     let name = || scene.name(owner);
     if seen.flags.any(NodeFlags::SLAVE) || !seen.flags.any(NodeFlags::MASTER) {
-        let what = format!("{} owns {} slots and is no master", name(), seen.slots.len());
+        let what = format!("{} owns {} slots but is not a master", name(), seen.slots.len());
         return Some(ViewProblem { owner, what, is_replica: seen.flags.any(NodeFlags::SLAVE) });
     }
     let stray = view.stray_slot(&seen.slots, owner)?;
-    let what = format!("slot {stray} is in the set of {} and not so in the slot table", name());
+    let what = format!("slot {stray} is listed for {}, but the slot map disagrees", name());
     Some(ViewProblem { owner, what, is_replica: false })
 }
 
 /// Checks whether this node can own the slot, as the view has it.
 fn judge(slot: Slot, owner: NodeIx, seen: Option<&PeerView>, scene: Scene<'_>) -> Option<ViewProblem> {
     let what = match seen {
-        None => format!("slot {slot} belongs to {}, which is not in the table", scene.name(owner)),
+        None => format!("slot {slot} belongs to {}, which is not in the node table", scene.name(owner)),
         Some(seen) if !seen.slots.contains(slot) => {
-            format!("slot {slot} is not in the set of its owner {}", scene.name(owner))
+            format!("slot {slot} is not listed for its owner {}", scene.name(owner))
         }
         Some(_) => return None,
     };

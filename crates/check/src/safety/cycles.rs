@@ -20,8 +20,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S18",
     name: "no lasting cycles",
     kind: FindingKind::Safety,
-    sentence: "In no view does following the master of a replica lead back to it for longer than H, among nodes that \
-               run and hear each other.",
+    sentence: "No node sees running, connected replicas replicate each other in a cycle for longer than \
+        one heartbeat round.",
     rules: &["PK-14", "SO-10"],
     weaknesses: &[known::CIRCLE],
     cost: Cost::PerEvent,
@@ -112,7 +112,7 @@ impl Circle {
 fn report(place: Place, cycle: &[NodeIx], scene: Scene<'_>, findings: &mut Findings) {
     let names: Vec<String> = cycle.iter().map(|node| scene.name(*node)).collect();
     let text = format!(
-        "In the view of {place} {} follow each other in a circle.",
+        "In the view of {place}, the replicas {} replicate each other in a cycle.",
         names.join(", "),
         place = scene.place_name(place)
     );

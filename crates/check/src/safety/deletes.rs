@@ -17,8 +17,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S13",
     name: "destructive deletes",
     kind: FindingKind::Safety,
-    sentence: "A master deletes the keys of a slot because of a bus message only if, in its own view, another node then \
-               owns the slot at a greater epoch.",
+    sentence: "A cluster bus message makes a master delete the keys of a slot only if, in that master's \
+        view, another node now owns the slot with a higher epoch.",
     rules: &["SO-2", "SO-11"],
     weaknesses: &[known::STALE_MARK],
     cost: Cost::PerEvent,

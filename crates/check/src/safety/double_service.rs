@@ -22,9 +22,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S9",
     name: "fenced double service",
     kind: FindingKind::Safety,
-    sentence: "If two nodes would both take a write for a slot, the one with the lower configEpoch has been without a \
-               majority for at most 1.5 NT + 2 c + RTT, or the higher epoch was made without consent (TAKEOVER, bump, \
-               assignment by hand); with equal configEpochs both serve for at most H.",
+    sentence: "Two nodes accept writes for the same slot only briefly. The one with the lower config \
+        epoch has been cut off from the majority for at most 1.5 node timeouts + 2 cron periods + a round \
+        trip, unless the higher epoch came without an election (TAKEOVER, BUMPEPOCH, manual assignment). \
+        With equal config epochs, both serve for at most one heartbeat round.",
     rules: &["ST-5", "ST-7", "ST-12", "EP-6", "TL-6"],
     weaknesses: &[known::EPOCH_WITHOUT_CONSENT, known::TAKEOVER, known::CLOCK_JUMP],
     cost: Cost::PerChange,
@@ -247,7 +248,7 @@ fn report(
     let Conflict { slot, since_ns, .. } = conflict;
     let ms = (scene.now_ns - since_ns) / 1_000_000;
     let mut text = format!(
-        "{a} at epoch {} and {b} at epoch {} have both taken writes for slot {slot} for {ms} ms",
+        "{a} at epoch {} and {b} at epoch {} have both accepted writes for slot {slot} for {ms} ms",
         epoch(a),
         epoch(b),
         a = scene.place_name(a),
@@ -256,7 +257,7 @@ fn report(
     let lonely = isolated.iter().find(|(place, _)| **place == a || **place == b);
     if let Some((place, since_ns)) = lonely {
         let ms = (scene.now_ns - since_ns) / 1_000_000;
-        text += &format!(", and {place} has had no majority for {ms} ms", place = scene.place_name(*place));
+        text += &format!(", and {place} has been cut off from the majority for {ms} ms", place = scene.place_name(*place));
     }
     text.push('.');
     let known_as = if scene.facts.disturbances.jumped(&[a, b], scene.now_ns, scene.facts.timing.fence()) {

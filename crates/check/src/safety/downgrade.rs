@@ -16,8 +16,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S8",
     name: "no downgrade",
     kind: FindingKind::Safety,
-    sentence: "A bus message moves a slot from A to B only if the slot had no owner, or the latest packet from A did not \
-               claim it, or B's epoch is greater than A's.",
+    sentence: "A cluster bus message moves a slot to a new owner only if the slot had no owner, the old \
+        owner's latest packet did not claim it, or the new owner has a higher epoch.",
     rules: &["SO-2", "SO-3", "SO-4", "EP-5", "IV-3"],
     weaknesses: &[known::STALE_MARK],
     cost: Cost::PerEvent,
@@ -55,7 +55,8 @@ impl Invariant for Downgrade {
         }
         let (old, new) = (scene.name(from), scene.name(to));
         let text = format!(
-            "{place} gave {count} slots from {first} on from {old} at epoch {from_epoch} to {new} at epoch {to_epoch}.",
+            "{place} reassigned {count} slots (the first is {first}) from {old} at epoch {from_epoch} to \
+             {new}, whose epoch {to_epoch} is not higher.",
             place = scene.place_name(place)
         );
         let mut places = scene.places_of([from, to]);

@@ -12,8 +12,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S2",
     name: "durable vote",
     kind: FindingKind::Safety,
-    sentence: "When a vote for epoch e is handed to the network, lastVoteEpoch in the durable nodes.conf of the voter \
-               is at least e.",
+    sentence: "A node sends its vote only after that epoch is safely on disk, as lastVoteEpoch in nodes.conf.",
     rules: &["LP-4", "BS-6"],
     weaknesses: &[known::UNSAVED_VOTE, known::LYING_DISK],
     cost: Cost::PerEvent,

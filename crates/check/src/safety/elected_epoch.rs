@@ -22,8 +22,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S3",
     name: "unique elected epoch",
     kind: FindingKind::Safety,
-    sentence: "No two nodes become master by election with the same configEpoch. Epochs made by a bump, a collision or \
-               TAKEOVER are outside this statement.",
+    sentence: "No two nodes win an election with the same config epoch. Epochs from BUMPEPOCH, a \
+        collision or TAKEOVER are not covered.",
     rules: &["IV-2", "EL-18"],
     weaknesses: &[
         known::RELEASED_SLOTS,

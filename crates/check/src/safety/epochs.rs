@@ -20,10 +20,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S5",
     name: "monotonic epochs",
     kind: FindingKind::Safety,
-    sentence: "Within one life of a process currentEpoch, lastVoteEpoch and the own configEpoch never decrease, and \
-               currentEpoch is never below the own configEpoch; over restarts lastVoteEpoch and a master's own \
-               configEpoch do not decrease. A node that takes an epoch without an election has not voted in it. \
-               RESET HARD begins anew.",
+    sentence: "While a process runs, its currentEpoch, lastVoteEpoch and configEpoch never decrease, and \
+        currentEpoch is never below its configEpoch. Across restarts, lastVoteEpoch and a master's \
+        configEpoch do not decrease. A node that takes an epoch without an election has not voted in that \
+        epoch. CLUSTER RESET HARD starts afresh.",
     rules: &["EP-1", "EP-6", "IV-5", "BS-6"],
     weaknesses: &[known::LOWERED_EPOCH, known::TORN_FILE, known::UNSAVED_VOTE, known::LYING_DISK],
     cost: Cost::PerEvent,
@@ -122,7 +122,7 @@ impl Invariant for Epochs {
         };
         let complaint = complaint.or_else(|| look.incoherence()).or_else(|| look.taken(&record.event));
         if let Some(what) = complaint {
-            let text = format!("At {place} {what}.", place = scene.place_name(place));
+            let text = format!("On {place}, {what}.", place = scene.place_name(place));
             let is_start = matches!(record.event, Event::Started { .. });
             // A torn file can lose the vote, or the last digits of its epoch.
             let torn = scene.facts.torn.get(&place).copied().filter(|_| is_start);
@@ -186,7 +186,7 @@ impl Look {
         let pairs = [
             ("currentEpoch", before.current, self.current),
             ("lastVoteEpoch", before.vote, self.vote),
-            ("the own configEpoch", before.config, self.config),
+            ("its own configEpoch", before.config, self.config),
         ];
         let comparable = if self.shows_own_config && before.shows_own_config { 3 } else { 2 };
         let fallen = pairs.into_iter().take(comparable).find(|(_, was, is)| is < was);
@@ -205,7 +205,7 @@ impl Look {
     fn incoherence(self) -> Option<String> {
         let Look { current, config, .. } = self;
         (self.shows_own_config && current < config)
-            .then(|| format!("currentEpoch {current} is below the own configEpoch {config}"))
+            .then(|| format!("currentEpoch {current} is below its own configEpoch {config}"))
     }
 
     /// Reports an epoch that was taken without a vote although this node has voted in it.
@@ -215,7 +215,7 @@ impl Look {
             return None;
         };
         (*epoch <= self.vote)
-            .then(|| format!("the new configEpoch {epoch} is not beyond its vote in epoch {}", self.vote))
+            .then(|| format!("the new configEpoch {epoch} is not higher than its last vote, in epoch {}", self.vote))
     }
 }
 
@@ -230,10 +230,10 @@ impl Floor {
 
     fn above(self, look: Look) -> Option<String> {
         if look.vote < self.vote() {
-            return Some(format!("lastVoteEpoch fell from {} to {} over a restart", self.vote(), look.vote));
+            return Some(format!("lastVoteEpoch fell from {} to {} across a restart", self.vote(), look.vote));
         }
         let config = self.config.filter(|config| look.is_master && look.config < *config)?;
-        Some(format!("the own configEpoch fell from {config} to {} over a restart", look.config))
+        Some(format!("its own configEpoch fell from {config} to {} across a restart", look.config))
     }
 }
 

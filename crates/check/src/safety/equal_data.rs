@@ -21,8 +21,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S14",
     name: "replication prefix",
     kind: FindingKind::Safety,
-    sentence: "Nodes that are at the same offset of the same replication id have the same data, at the points of the \
-               stream that all mark and at the end of the run.",
+    sentence: "Nodes with the same replication ID and offset have the same data. This is checked at \
+        offsets that all nodes record, and at the end of the run.",
     rules: &["RP-4", "RP-17", "RP-28"],
     weaknesses: &[known::EMPTY_CANDIDATE, known::DROPPED_KEYS],
     cost: Cost::PerEvent,
@@ -145,7 +145,8 @@ impl EqualData {
             return;
         }
         let text = format!(
-            "At offset {offset} of the stream {stream} {} has data with the digest {data}, and {} had {first} there.",
+            "At offset {offset} of replication ID {stream}, the data of {} has the checksum {data}, but \
+             that of {} had {first}.",
             scene.place_name(place),
             scene.place_name(by)
         );

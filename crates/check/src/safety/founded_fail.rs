@@ -23,8 +23,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S19",
     name: "founded FAIL",
     kind: FindingKind::Safety,
-    sentence: "Every FAIL goes back to a node that held PFAIL itself and had reports of a majority of the masters with \
-               slots, not older than 2 NT.",
+    sentence: "Every FAIL flag comes from a node that suspected the failed node itself (PFAIL), and had \
+        failure reports from a majority of the masters with slots, none older than 2 node timeouts.",
     rules: &["FD-5", "FD-6", "FD-7", "PK-19"],
     weaknesses: &[known::SLOTLESS_REPORTERS, known::COPIED_FLAGS, known::DEMOTED_REPORTER, known::STALE_SIZE],
     cost: Cost::PerChange,
@@ -180,7 +180,8 @@ impl Invariant for FoundedFail {
                 if !self.found.contains(&subject) {
                     let (name, sender) = (scene.name(subject), scene.name(from));
                     let text = format!(
-                        "{place} marked {name} as FAIL on a message of {sender}, but no node had a quorum for it.",
+                        "{place} marked {name} as FAIL after a message from {sender}, but no node had a \
+                         quorum for that.",
                         place = scene.place_name(place)
                     );
                     report(scene, findings, [Some(place), scene.world.place_of(subject)], text, None);
@@ -212,7 +213,7 @@ impl FoundedFail {
         if !view.own.remove(&subject) {
             let known_as = view.hearsay.contains(&subject).then_some(known::COPIED_FLAGS);
             let text = format!(
-                "{place} marked {name} FAIL without having found it silent itself.",
+                "{place} marked {name} FAIL without suspecting it (PFAIL) first.",
                 place = scene.place_name(place)
             );
             report(scene, findings, concerned, text, known_as);
@@ -224,8 +225,8 @@ impl FoundedFail {
         let Quorum { needed, counted, strict, .. } = quorum;
         if strict < needed || quorum.is_stale {
             let text = format!(
-                "{place} marked {name} FAIL with {counted} votes, {strict} of them of masters with slots, and needed \
-                 {needed} of those.",
+                "{place} marked {name} FAIL with {counted} failure reports, but only {strict} came from \
+                 masters with slots, and {needed} must.",
                 place = scene.place_name(place)
             );
             // The timer of a process whose event loop is slow comes later by as much.

@@ -23,7 +23,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S12",
     name: "keys live where slots live",
     kind: FindingKind::Safety,
-    sentence: "H after the last change a master has a key only if it owns or imports the slot of the key.",
+    sentence: "From one heartbeat round after the last change on, a master holds keys only in slots that \
+        it owns or imports.",
     rules: &["MG-5", "SO-11", "BT-7", "RP-28"],
     weaknesses: &[
         known::FOREIGN_CANDIDATE,

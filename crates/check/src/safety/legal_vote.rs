@@ -17,9 +17,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S6",
     name: "legal vote",
     kind: FindingKind::Safety,
-    sentence: "A voter is a master with at least one slot; the request's epoch is its currentEpoch; it knows the \
-               requester as a replica; it sees the requester's master as FAIL, or the request is forced; and no claimed \
-               slot belongs, in its table, to an owner that still claims it at a higher epoch.",
+    sentence: "A node votes only if it is a master with slots, the request is for its currentEpoch, it \
+        knows the candidate as a replica, the candidate's master is marked FAIL or the request is forced, \
+        and it knows no owner that still claims one of the requested slots with a higher epoch.",
     rules: &["EL-14"],
     weaknesses: &[],
     cost: Cost::PerChange,
@@ -141,7 +141,7 @@ fn illegal_voter(voter: &dyn NodeView, vote: CheckedVote, scene: Scene<'_>) -> O
     }
     let candidate = voter.peer(vote.candidate);
     if !candidate.is_some_and(|candidate| candidate.flags.any(NodeFlags::SLAVE)) {
-        return Some("it does not know it as a replica".to_owned());
+        return Some("it does not see the candidate as a replica".to_owned());
     }
     let failed = voter.peer(vote.master).is_some_and(|master| master.flags.any(NodeFlags::FAIL));
     (!failed && !vote.forced).then(|| {

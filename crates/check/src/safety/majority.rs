@@ -23,8 +23,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S4",
     name: "majority behind every election",
     kind: FindingKind::Safety,
-    sentence: "A promotion by election in epoch e has votes for e from at least size/2 + 1 distinct masters with slots: \
-               size as the candidate sees it, and, if no membership change is under way, the true one.",
+    sentence: "An elected replica has votes for its epoch from a majority of the masters with slots: of \
+        those that it knows, and also of the real number unless nodes are joining or leaving.",
     rules: &["EL-11", "PK-22"],
     weaknesses: &[
         known::STALE_VOTES,
@@ -111,8 +111,8 @@ impl Majority {
         let needed = size / 2 + 1;
         if votes < needed {
             let text = format!(
-                "{place} won the election of epoch {epoch} with {votes} votes of distinct masters with slots; {size} \
-                 such masters make {needed} necessary.",
+                "{place} won the election in epoch {epoch} with votes from {votes} of the {size} masters \
+                 with slots, but a majority is {needed}.",
                 place = scene.place_name(place)
             );
             let known_as = if again && votes == 0 {

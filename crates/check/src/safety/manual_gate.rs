@@ -21,8 +21,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S20",
     name: "manual failover gate",
     kind: FindingKind::Safety,
-    sentence: "Without FORCE or TAKEOVER a replica asks for votes only at the offset that its paused master announced, and \
-               the master takes no write between that and its demotion or the end of its patience.",
+    sentence: "In a CLUSTER FAILOVER without FORCE or TAKEOVER, the replica asks for votes only at the \
+        offset that its paused master announced. The master then accepts no write until it becomes a \
+        replica or its pause times out.",
     rules: &["MF-8", "MF-9", "MF-12", "MF-13"],
     weaknesses: &[known::MASTER_GAVE_UP, known::EMPTY_HANDOVER],
     cost: Cost::PerEvent,
@@ -98,7 +99,8 @@ impl ManualGate {
             Some(announced) if announced == stands_at => return,
             Some(announced) => {
                 format!(
-                    "{place} asks for votes at offset {stands_at}, and its master announced {announced}.",
+                    "{place} asks for votes at offset {stands_at}, but its paused master announced \
+                     offset {announced}.",
                     place = scene.place_name(place)
                 )
             }
@@ -117,7 +119,8 @@ impl ManualGate {
         let Some((announced, went_to)) = asked.announced.zip(went_to) else { return };
         if went_to > announced {
             let text = format!(
-                "{place} took over at offset {announced}, which its master had announced, and that went on to {went_to}.",
+                "{place} took over at the announced offset {announced}, but its master kept writing up \
+                 to offset {went_to}.",
                 place = scene.place_name(place)
             );
             self.report(place, *asked, text, scene, findings);

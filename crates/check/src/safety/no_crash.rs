@@ -16,8 +16,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S21",
     name: "no crash",
     kind: FindingKind::Safety,
-    sentence: "A server does not die of an assertion or a signal, and does not compute without end, unless a DEBUG \
-               command tells it to.",
+    sentence: "A server never dies from a failed assertion or a signal, and never loops forever, unless \
+        a DEBUG command asks for that.",
     rules: &["IV-6"],
     weaknesses: &[known::CRASH_WHILE_PAUSED, known::SETSLOT_IN_TRANSACTION, known::IMPORT_INTO_USED_SLOT],
     cost: Cost::PerEvent,
@@ -59,7 +59,7 @@ fn find_known_crash(event: &Event) -> Option<(&'static str, &'static str)> {
         )),
         Event::Exited { why: ExitCause::ImportIntoUsedSlot } => Some((
             known::IMPORT_INTO_USED_SLOT,
-            "an assertion failed, because it was to import a slot in which it has a key",
+            "an assertion failed, because it had to import a slot in which it already has a key",
         )),
         _ => None,
     }

@@ -16,8 +16,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S1",
     name: "one vote",
     kind: FindingKind::Safety,
-    sentence: "For each voter identity and epoch at most one vote is ever sent, over all restarts; a node that was \
-               RESET HARD is a new identity.",
+    sentence: "A node sends at most one vote in each epoch, also across restarts. After CLUSTER RESET \
+        HARD it counts as a new node.",
     rules: &["EL-14.3", "EL-17", "EP-10", "IV-1"],
     weaknesses: &[known::TORN_FILE, known::UNSAVED_VOTE, known::LYING_DISK],
     cost: Cost::PerEvent,

@@ -21,8 +21,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S15",
     name: "restartability",
     kind: FindingKind::Safety,
-    sentence: "After a crash at any instant nodes.conf loads, names the same id, and its epochs are at least as high as \
-               every vote that the node gave and every epoch that it won.",
+    sentence: "After a crash at any moment, nodes.conf can be loaded, has the same node ID, and has \
+        epochs at least as high as every vote that the node gave and every election that it won.",
     rules: &["NC-4", "NC-5", "NC-7", "NC-9", "LP-4"],
     weaknesses: &[
         known::UNREADABLE_FILE,
@@ -169,7 +169,7 @@ impl Restartability {
         };
         if !promise.ids.contains(&node.me()) {
             let text = format!(
-                "{place} came up as {}, and was {} before.",
+                "{place} restarted with the node ID {}, but had {} before.",
                 scene.world.id(node.me()).short(),
                 scene.world.id(promise.ids[0]).short(),
                 place = scene.place_name(place)
@@ -179,7 +179,7 @@ impl Restartability {
             return;
         }
         if let Some(what) = promise.forgotten_by(node) {
-            let text = format!("{place} came up and has forgotten {what}.", place = scene.place_name(place));
+            let text = format!("{place} restarted and has forgotten {what}.", place = scene.place_name(place));
             let unsaved = scene.facts.unsaved_votes.has_forgotten(place, promise.vote);
             let known_as = unsaved.then_some(known::UNSAVED_VOTE).or(torn);
             report(place, text, known_as, scene, findings);
@@ -196,7 +196,7 @@ impl Promise {
     fn forgotten_by(&self, node: &dyn NodeView) -> Option<String> {
         let (vote, current) = (node.last_vote_epoch(), node.current_epoch());
         if vote < self.vote {
-            return Some(format!("its vote of epoch {}: lastVoteEpoch is {vote}", self.vote));
+            return Some(format!("its vote in epoch {}: lastVoteEpoch is {vote}", self.vote));
         }
         (current < self.own).then(|| format!("its own epoch {}: currentEpoch is {current}", self.own))
     }

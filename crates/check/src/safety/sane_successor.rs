@@ -22,8 +22,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S11",
     name: "sane successor",
     kind: FindingKind::Safety,
-    sentence: "An elected replica once had the data of the master whose slots it takes, and has not been without its \
-               stream for longer than the validity factor allows.",
+    sentence: "An elected replica once had the data of the master that it replaces, and its replication \
+        link has not been down for longer than cluster-replica-validity-factor allows.",
     rules: &["EL-3", "EL-4", "EL-5"],
     weaknesses: &[
         known::FOREIGN_CANDIDATE,
@@ -208,7 +208,8 @@ impl SaneSuccessor {
         match self.has.get(&place) {
             None => {
                 let text = format!(
-                    "{place} was elected in place of {master}, and never had its data, or lost them.",
+                    "{place} was elected to replace {master}, but never had that master's data, or has \
+                     lost it.",
                     place = scene.place_name(place)
                 );
                 let may_stand = factor == 0 || self.emptied.contains(&place);
@@ -216,14 +217,15 @@ impl SaneSuccessor {
             }
             Some(lineage) if !of_shard(lineage) && self.is_of_new_identity(*lineage, old_master, scene) => {
                 let text = format!(
-                    "{place} was elected in place of {master} with the data of the new node at that address.",
+                    "{place} was elected to replace {master}, but has the data of a new node at that \
+                     master's address.",
                     place = scene.place_name(place)
                 );
                 return report(findings, text, Some(known::EMPTY_FILE));
             }
             Some(lineage) if !of_shard(lineage) => {
                 let text = format!(
-                    "{place} was elected in place of {master} with the data of another shard.",
+                    "{place} was elected to replace {master}, but has the data of another shard.",
                     place = scene.place_name(place)
                 );
                 return report(findings, text, self.moved.get(&place).copied());
@@ -235,7 +237,8 @@ impl SaneSuccessor {
         let age_ms = (scene.now_ns - lost_ns) / 1_000_000;
         if age_ms > allowed_ms {
             let text = format!(
-                "{place} was elected in place of {master} with data that is {age_ms} ms old; {allowed_ms} ms are allowed.",
+                "{place} was elected to replace {master}, but its data is {age_ms} ms old; the limit is \
+                 {allowed_ms} ms.",
                 place = scene.place_name(place)
             );
             // By its own clock the data is younger by the amount that the clock was set back (EL-3).

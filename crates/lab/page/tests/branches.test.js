@@ -10,7 +10,7 @@ test("two branches run side by side, and the sentence says where they part and w
   const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   const says = page.locator("#says");
   await kill(page, "n1");
-  await goOnTo(page, /is a master now/);
+  await goOnTo(page, /becomes master/);
   const winner = (await page.locator("#says b").textContent())?.trim() ?? "";
   await page.locator("#acts li button").first().click();
   await page.keyboard.press("b");
@@ -26,7 +26,7 @@ test("two branches run side by side, and the sentence says where they part and w
   assert.equal(await page.locator("#ring .node.down").count(), 1);
   assert.equal(await page.locator("#other-ring .node.down").count(), 2);
   assert.deepEqual(await accessibility(page), []);
-  await goOnTo(page, new RegExp(`Only in A:.*${winner} is a master now.*In B the votes go to n\\d instead of ${winner}`));
+  await goOnTo(page, new RegExp(`Only in A:.*${winner} becomes master.*In B the votes go to n\\d instead of ${winner}`));
 
   // What is done to a node is done to its branch, and the other one stays on the screen.
   const [left, right] = [page.locator("#ring [data-node=n2]"), page.locator("#other-ring [data-node=n2]")];

@@ -10,7 +10,7 @@ test("a reader kills a master, sees why its replica won, and takes it back", asy
   const { page, errors } = await openPage(lab.browser, lab.url);
   const calm = await page.locator("#fingerprint").textContent();
   await kill(page, "n1");
-  await goOnTo(page, /is a master now/);
+  await goOnTo(page, /becomes master/);
   const winner = (await page.locator("#says b").textContent())?.trim();
   assert.match((await page.locator(`[data-node=${winner}]`).getAttribute("aria-label")) ?? "", /a master/);
   assert.match((await page.locator("#election-panel").textContent()) ?? "", new RegExp(`${winner} does.*won.*were needed`));
@@ -74,7 +74,7 @@ test("the servers can be of another version, all of them or one that starts agai
   await kill(page, "n1");
   await changed(page, () => page.locator("#server").selectOption("valkey-8.1"));
   assert.match((await page.locator("#tabs").textContent()) ?? "", /crash n1, valkey-8\.1/);
-  await goOnTo(page, /is a master now/);
+  await goOnTo(page, /becomes master/);
   await page.locator("[data-node=n1]").click();
   await page.locator("#node-menu select").selectOption("valkey-9.1");
   await changed(page, () => page.getByRole("button", { name: "Restart n1" }).click());

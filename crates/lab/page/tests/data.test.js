@@ -42,7 +42,7 @@ test("writes pile up behind a wall, vanish, and a setting saves some in a branch
   assert.equal(await page.locator("#lanes path.client.lost").count(), 1);
   await seek(page, 11_000);
   await ring.getByRole("button", { name: /are lost/ }).click();
-  await page.locator("#why-panel").getByText(/writes: a master without contact to the majority/).waitFor();
+  await page.locator("#why-panel").getByText(/writes: a master acknowledged the write while cut off from the majority/).waitFor();
   assert.deepEqual(await accessibility(page), []);
   await changed(page, () => page.getByRole("button", { name: /^min-replicas-to-write 1/ }).click());
   const lost = async (/** @type {string} */ title) => Number(/(\d+) acknowledged/.exec((await page.locator(title).textContent()) ?? "")?.[1]);
@@ -116,7 +116,7 @@ test("the operator's acts have their effects, and can be undone after a link was
   await seek(page, 15_000);
   await page.locator("#requests").getByText(/SET user:42 Ada → n1: MOVED .* → n6: OK/).waitFor();
   await operate(page, "Rolling restart");
-  await page.locator("#story").getByText(/n1 (starts|is started)/).waitFor({ state: "attached" });
+  await page.locator("#story").getByText(/n1 (starts|is restarted)/).waitFor({ state: "attached" });
   assert.match((await page.locator("#about-text").textContent()) ?? "", /your changes:[^]*failover FORCE to n5[^]*rolling restart/);
   await page.evaluate(() => history.replaceState(null, "", "#"));
   await seek(page, 16_000);

@@ -14,7 +14,7 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   await panel.getByText("1 of 5").waitFor();
   assert.match((await panel.textContent()) ?? "", /n1 is dead and counts as failed.*a replica of n1/s);
   // The page shows the last event of a moment: the node that marks n1 sees the cluster down at once.
-  assert.match((await page.locator("#says").textContent()) ?? "", /sees the cluster down.*marked as failed/);
+  assert.match((await page.locator("#says").textContent()) ?? "", /reports the cluster as down.*marked FAIL/);
   await page.keyboard.press(".");
   await panel.getByText("2 of 5").waitFor();
   await panel.getByRole("button", { name: "it has to copy the rest first" }).click();

@@ -52,7 +52,7 @@ test("a run is leafed through, and each event says why, without a server", async
   const { page, errors } = await openPage(browser, url);
   const says = page.locator("#says");
   assert.match((await says.textContent()) ?? "", /n1 is killed/);
-  for (let event = 0; event < 40 && !/is a master now/.test((await says.textContent()) ?? ""); event++) await page.keyboard.press("ArrowRight");
+  for (let event = 0; event < 40 && !/becomes master/.test((await says.textContent()) ?? ""); event++) await page.keyboard.press("ArrowRight");
   assert.match((await page.locator("[data-node=n4]").getAttribute("aria-label")) ?? "", /a master/);
   assert.ok((await page.locator(".packet").count()) > 0, "messages are there around an election");
   await page.keyboard.press("w");

@@ -8,7 +8,7 @@ const PICTURE = fileURLToPath(new URL("../../../../docs/lab.png", import.meta.ur
 const [browser, lab] = [await startBrowser(), await startLab()];
 const { page } = await openPage(browser, lab.url, { viewport: { width: 1280, height: 820 }, colorScheme: "light", reducedMotion: "reduce" });
 await kill(page, "n1");
-await goOnTo(page, /is a master now/);
+await goOnTo(page, /becomes master/);
 await page.locator("#toast").getByText(/./).waitFor({ state: "hidden" });
 await page.locator(".packet.auth-ack").first().waitFor();
 await page.evaluate(() => /** @type {HTMLElement} */ (document.activeElement).blur());

@@ -31,7 +31,7 @@ test("a run with another seed is seen from its first event on", async () => {
   const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   await kill(page, "n1");
   const killed = await seconds(page);
-  await goOnTo(page, /is a master now/);
+  await goOnTo(page, /becomes master/);
   await page.locator("#dice").click();
   await page.locator("#seed").getByText("seed 2").waitFor();
   assert.ok((await seconds(page)) <= killed);

@@ -22,7 +22,7 @@ test("a cell is explained by what this node learned of that one", async () => {
   await kill(page, "n1");
   await page.locator("#next").click();
   await kill(page, "n6");
-  await goOnTo(page, /is a master now/);
+  await goOnTo(page, /becomes master/);
   await cell("n2", "n1").click();
   assert.match(await answer(page, /Why n2 has marked n1 as failed/), /n1 is killed/);
   await cell("n2", "n6").click();
@@ -39,7 +39,7 @@ test("each event can be asked about, those too that the cluster did not bring ab
   await goOnTo(page, /n1 is killed/);
   await page.keyboard.press("w");
   assert.match(await answer(page, /Why n1 is killed/), /done to the cluster/);
-  await goOnTo(page, /client c1 fails at n1/);
+  await goOnTo(page, /client c1 sees requests to n1 fail/);
   await page.keyboard.press("w");
   assert.match(await answer(page, /Why n1 did not serve/), /n1 is killed/);
   assert.deepEqual(errors, []);
@@ -55,7 +55,7 @@ test("an empty place can be asked about: a lane, a shard without a master, a rep
   await menu.getByRole("button", { name: "Who replaces n1" }).click();
   assert.match(await answer(page, /Why nobody has replaced n1/), /has not noticed yet/);
 
-  await goOnTo(page, /is a master now/);
+  await goOnTo(page, /becomes master/);
   const winner = (await page.locator("#says b").textContent())?.trim();
   const loser = winner === "n4" ? "n7" : "n4";
   await page.locator(`[data-node=${loser}]`).click();
@@ -76,7 +76,7 @@ test("the lanes show an election from close by: who asked, who voted, and who he
   await kill(page, "n1");
   const closeUp = page.locator("#lanes .closeup");
   assert.equal(await closeUp.locator("line").count(), 0, "what is to come is not given away");
-  await goOnTo(page, /is a master now/);
+  await goOnTo(page, /becomes master/);
   assert.equal(await closeUp.locator("line.vote").count(), 2, "both masters that are left vote");
   assert.equal(await closeUp.locator("line.claim").count(), 7, "all others hear of the winner");
   const box = (await closeUp.locator(".asks").boundingBox()) ?? assert.fail("somebody asks");

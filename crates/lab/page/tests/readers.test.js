@@ -12,7 +12,7 @@ for (const colorScheme of /** @type {const} */ (["light", "dark"])) {
     const { page } = await openPage(lab.browser, lab.url, { colorScheme, reducedMotion: "reduce" });
     assert.deepEqual(await accessibility(page), []);
     await kill(page, "n1");
-    await goOnTo(page, /thinks? n1 is down/);
+    await goOnTo(page, /suspects? that n1 is down/);
     assert.deepEqual(await accessibility(page), []);
     await goOnTo(page, /asks for votes/);
     await page.keyboard.press("w");
@@ -35,7 +35,7 @@ test("a small screen has room for the ring, the table, the election and the lane
   const viewport = { width: 1280, height: 720 };
   const { page, errors } = await openPage(lab.browser, lab.url, { viewport, reducedMotion: "reduce" });
   await kill(page, "n1");
-  await goOnTo(page, /is a master now/);
+  await goOnTo(page, /becomes master/);
   assert.equal(await page.evaluate(() => document.documentElement.scrollHeight), viewport.height);
   const bottom = async (/** @type {string} */ part) => {
     const box = (await page.locator(part).boundingBox()) ?? assert.fail(`${part} is not shown`);
@@ -66,7 +66,7 @@ test("with 30 nodes nothing overlaps on any screen, and the story has room", asy
 test("the ring takes the shape of its place, and messages still begin at their senders", async () => {
   const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   await kill(page, "n1");
-  await goOnTo(page, /is a master now/);
+  await goOnTo(page, /becomes master/);
   await page.locator(".trail").first().waitFor({ state: "attached" });
   const shape = () => page.locator("#ring svg").getAttribute("viewBox");
   const before = await shape();

@@ -80,7 +80,7 @@ fn a_line_can_be_asked_why() {
     let run = ask(&mut lab, json!({ "ask": "run", "scenario": killed(), "seed": "1" }));
     let lines = run["lines"].as_array().expect("lines");
     let promoted =
-        lines.iter().find(|line| line["what"].as_str().is_some_and(|it| it.starts_with("is a master now")));
+        lines.iter().find(|line| line["what"].as_str().is_some_and(|it| it.starts_with("becomes master")));
     let question = &promoted.expect("somebody is promoted")["ask"];
     assert_eq!(question["event"], "promoted");
     let mut request = question.clone();

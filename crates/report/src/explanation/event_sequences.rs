@@ -72,12 +72,12 @@ const SEQUENCES: &[EventSequence] = &[
     EventSequence {
         to: &[K::PfailCleared, K::FailCleared, K::FailureReportWithdrawn],
         steps: &[K::Pfail, K::FailureReport, K::Fail, K::FailReceived],
-        needs: "a node first has to be taken for dead",
+        needs: "a node first has to be suspected or marked as failed",
     },
     EventSequence {
         to: &[K::StateOk, K::StateHeld],
         steps: &[K::StateFail, K::StateHeld, K::Started],
-        needs: "the state first has to be fail",
+        needs: "the node first has to report the cluster as down",
     },
     EventSequence {
         to: &[K::Reconfigured, K::RoleSeen, K::MigrationDeclined],
@@ -99,7 +99,7 @@ const SEQUENCES: &[EventSequence] = &[
     EventSequence {
         to: &[K::SlotClosed, K::KeysMigrated, K::MigrateFailed, K::KeyArrived],
         steps: &[K::SlotOpened, K::MigrateFailed, K::KeysMigrated],
-        needs: "an operator first has to open a slot with CLUSTER SETSLOT",
+        needs: "an operator first has to start a slot migration with CLUSTER SETSLOT",
     },
     EventSequence {
         to: &[
@@ -149,12 +149,12 @@ const SEQUENCES: &[EventSequence] = &[
             K::AofError,
             K::ShutdownWaits,
         ],
-        needs: "the process first has to end, or to be stopped",
+        needs: "the process first has to end or be paused",
     },
     EventSequence {
         to: &[K::KeyEvicted],
         steps: &[K::MaxmemoryReached],
-        needs: "the data first have to take more than maxmemory",
+        needs: "memory use first has to exceed maxmemory",
     },
     EventSequence {
         to: &[
@@ -231,7 +231,7 @@ pub(super) fn broken_off(run: RecordedRun<'_>, reached: usize, until_ns: u64) ->
 
 /// What would have been needed first.
 pub(super) fn needs(wanted: &str) -> &'static str {
-    sequence(wanted).map_or("only the timeline or a timer brings it about", |sequence| sequence.needs)
+    sequence(wanted).map_or("only a timeline entry or a timer causes it", |sequence| sequence.needs)
 }
 
 fn sequence(wanted: &str) -> Option<&'static EventSequence> {

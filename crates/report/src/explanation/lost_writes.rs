@@ -10,6 +10,7 @@ use rcsim_observe::{ActionKind, Event, Harm, Loss, LossCause, Place};
 use rcsim_protocol::{Slot, key_slot};
 
 use crate::causality::fault_between;
+use crate::losses::{advice, remedy_in_words, waited};
 use crate::node_states::RecordedRun;
 use crate::verdict::with_commas;
 
@@ -39,7 +40,7 @@ pub(super) fn of<'a>(run: RecordedRun<'_>, losses: impl Iterator<Item = &'a Loss
     let mut remedies: Vec<String> = Vec::new();
     for losses in &groups {
         let group = LossGroup { run, first: losses[0], last: losses[losses.len() - 1] };
-        let cause = format!("decisive: {} ({})", group.first.cause.sentence(), group.first.cause.word());
+        let cause = format!("cause: {} ({})", group.first.cause.sentence(), group.first.cause.word());
         if !evidence.remarks.contains(&cause) {
             evidence.remarks.push(cause);
         }
@@ -51,40 +52,10 @@ pub(super) fn of<'a>(run: RecordedRun<'_>, losses: impl Iterator<Item = &'a Loss
     }
     if !others.is_empty() {
         let count = with_commas(others.iter().map(|losses| losses.len() as u64).sum());
-        evidence.remarks.push(format!("{count} more were lost in other ways; `rcsim run` lists them"));
+        evidence.remarks.push(format!("{count} more writes were lost in other ways; `rcsim run` lists them"));
     }
-    if !remedies.is_empty() {
-        evidence.remarks.push(format!("to lose fewer writes: {}", remedies.join(", or ")));
-    }
+    evidence.remarks.extend(advice(&remedies));
     evidence
-}
-
-/// The number of these writes that WAIT had confirmed on a replica.
-fn waited(losses: &[&Loss]) -> usize {
-    losses.iter().filter(|loss| loss.replicas.is_some_and(|replicas| replicas > 0)).count()
-}
-
-/// A remedy of the ledger as an instruction.
-fn remedy_in_words(remedy: &str, has_waited: bool) -> String {
-    match remedy {
-        "WAIT" if has_waited => "WAIT for all replicas".to_owned(),
-        "no automatic restart before the failover" => {
-            "do not restart a master before its failover".to_owned()
-        }
-        "a restart with the version that wrote the snapshot" => {
-            "restart with the version that wrote the snapshot".to_owned()
-        }
-        "a replica on another host" => "keep a replica on another host".to_owned(),
-        "min-replicas-to-write" => "set min-replicas-to-write".to_owned(),
-        "min-replicas-max-lag" | "cluster-node-timeout" | "cluster-replica-validity-factor" => {
-            format!("lower {remedy}")
-        }
-        "cluster-allow-replica-migration" => format!("set {remedy} no"),
-        "appendonly" => "set appendonly yes".to_owned(),
-        "appendfsync" => "set appendfsync always".to_owned(),
-        "save" => "save snapshots more often".to_owned(),
-        _ => format!("use {remedy}"),
-    }
 }
 
 /// Losses with the same cause and the same nodes, by the first and the last of them.
@@ -101,15 +72,15 @@ impl LossGroup<'_> {
         let by = first.acknowledged_by.map_or("an unknown node".to_owned(), |place| run.names.place(place));
         let (from, to) = (run.time(first.acknowledged_ns), run.time(last.acknowledged_ns));
         let mut remarks = vec![match losses.len() as u64 {
-            1 => format!("{by} acknowledged 1 of them at {from}: {}", last.what()),
+            1 => format!("{by} acknowledged 1 lost write at {from}: {}", last.what()),
             count => format!(
-                "{by} acknowledged {} of them from {from} to {to}; the last was {}",
+                "{by} acknowledged {} lost writes from {from} to {to}; the last was {}",
                 with_commas(count),
                 last.what()
             ),
         }];
         let waited = waited(losses);
-        remarks.extend((waited > 0).then(|| format!("WAIT had confirmed {waited} of them on a replica")));
+        remarks.extend((waited > 0).then(|| format!("WAIT had confirmed {waited} of these writes on a replica")));
         remarks
     }
 

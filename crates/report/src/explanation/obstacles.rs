@@ -115,7 +115,7 @@ impl Obstacles {
 
     /// Adds a reason.
     fn state(&mut self, reason: String) {
-        self.add_remarks([format!("decisive: {reason}")]);
+        self.add_remarks([format!("cause: {reason}")]);
     }
 
     /// Adds records whose own sentences are the reasons.

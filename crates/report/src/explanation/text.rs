@@ -7,7 +7,7 @@ use rcsim_observe::reason::VoteDenied;
 
 use super::{Explanation, refusal};
 use crate::escape::in_line;
-use crate::fitted::{fitted, wrap};
+use crate::fitted::{fitted, legend, wrap, wrap_all};
 use crate::narration::{StoryLine, narrate};
 use crate::node_states::RecordedRun;
 use crate::paint::{Paint, Style};
@@ -36,10 +36,15 @@ struct TextLimits {
 impl Explanation<'_> {
     /// The answer as text, with a line feed after every line. `details` shows everything.
     pub fn human(&self, details: bool, paint: &dyn Paint) -> String {
+self.human_within(details, usize::MAX, paint)
+}
+
+/// The same, in lines of at most `width` characters.
+pub fn human_within(&self, details: bool, width: usize, paint: &dyn Paint) -> String {
         let most = |shown: usize| if details { usize::MAX } else { shown };
         let more = [" (-v shows it)", " (-v shows them)"];
         let (steps, refusals) = (most(STEPS_SHOWN), most(REFUSALS_SHOWN));
-        let blocks = self.text(TextLimits { steps, refusals, width: usize::MAX, more }, paint);
+        let blocks = self.text(TextLimits { steps, refusals, width, more }, paint);
         let lines = blocks.join(&String::new());
         lines.iter().map(|line| format!("{}\n", in_line(line.trim_end()))).collect()
     }
@@ -62,7 +67,7 @@ impl Explanation<'_> {
             blocks.push(self.steps(limits, paint));
         }
         if !self.refusals.is_empty() {
-            let mut lines = vec![paint.paint(Style::Heading, "what was refused or put off")];
+            let mut lines = vec![paint.paint(Style::Heading, "refusals and delays along the way")];
             lines.extend(self.refused(limits, paint));
             blocks.push(lines);
         }
@@ -85,8 +90,8 @@ impl Explanation<'_> {
         shown.extend(last.take(limits.steps.saturating_sub(shown.len())));
         let kept: Vec<StoryLine> = shown.iter().map(|step| lines[*step].clone()).collect();
         let width = count.to_string().len();
-        let mut text = Vec::new();
-        let mut next = 0;
+        let mut text = wrap_all([legend("steps", &kept, paint)], limits.width);
+let mut next = 0;
         let told =
             fitted(&kept, second_digits(self.run.sim_ns), paint, limits.width.saturating_sub(width + 2));
         for (step, lines) in shown.iter().zip(told) {
@@ -130,21 +135,21 @@ pub(super) fn decided(run: RecordedRun<'_>, against: &[usize]) -> Vec<String> {
     told.sort_by_key(|record| (record.at_ns / SECOND_NS, record.place));
     let lines = folded(run, &told);
     let last = lines.len().saturating_sub(DECISIVE_SHOWN);
-    lines[last..].iter().map(|(_, line)| format!("decisive: {}", remark(run, line))).collect()
+    lines[last..].iter().map(|(_, line)| format!("cause: {}", remark(run, line))).collect()
 }
 
 fn remark(run: RecordedRun<'_>, line: &StoryLine) -> String {
-    let (what, why) = (line.what(), line.sentence.why.as_str());
+    let why = line.sentence.why.as_str();
     let voteless = reason_text::vote_denied(VoteDenied::NoVoter);
     let why = if why == voteless { no_voter_replied(run) } else { why.to_owned() };
     let colon = if why.is_empty() { "" } else { ": " };
-    format!("{} {what}{colon}{why}", line.subjects())
+    format!("{}{colon}{why}", line.clause())
 }
 
 /// Why an election fails if no voter replied.
 fn no_voter_replied(run: RecordedRun<'_>) -> String {
     let can_vote = run.nodes.iter().any(|node| node.role == "master" && !node.slots.is_empty());
-    let left = if can_vote { "none of them answered" } else { "there is none left" };
+    let left = if can_vote { "none of them answered" } else { "no such master is left" };
     format!("only masters with slots vote, and {left}")
 }
 
@@ -167,13 +172,13 @@ fn folded(run: RecordedRun<'_>, records: &[Record]) -> Vec<(u8, StoryLine)> {
     all
 }
 
-/// Appends the causes to a line: `reason_text of 1, 2 and 5`.
+/// Appends the causes to a line: `because of steps 1, 2 and 5`.
 fn add_causes(line: &mut StoryLine, causes: &[usize]) {
     let numbers: Vec<String> = causes.iter().map(|cause| (cause + 1).to_string()).collect();
     let told = match numbers.as_slice() {
         [] => return,
-        [one] => one.clone(),
-        [before @ .., last] => format!("{} and {last}", before.join(", ")),
+        [one] => format!("step {one}"),
+        [before @ .., last] => format!("steps {} and {last}", before.join(", ")),
     };
     let why = &mut line.sentence.why;
     *why = if why.is_empty() { format!("because of {told}") } else { format!("{why}; because of {told}") };

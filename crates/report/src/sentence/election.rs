@@ -6,6 +6,7 @@ use rcsim_protocol::NodeIx;
 
 use super::{Interest, Sentence, Symbol, say};
 use crate::reason_text;
+use crate::verdict::counted;
 
 pub(super) fn election(event: &Event, names: &Names) -> Sentence {
     use Interest::{Detail, Story, Trace};
@@ -14,24 +15,24 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
     match event {
         Event::CannotFailover { why } => cannot_failover(*why),
         Event::ElectionScheduled { delay_ms, rank, offset } => {
-            let rest = format!("its election in {delay_ms} ms (rank {rank})");
-            say(Rest, Story, "schedules", rest, format!("replication offset {offset}"))
+            let rest = format!("its election to start in {delay_ms} ms (rank {rank})");
+            say(Rest, Story, "schedules", rest, format!("its replication offset is {offset}"))
         }
         Event::RankWorsened { rank, added_ms } => {
-            let why = format!("rank {rank} now: another replica goes first");
-            say(Rest, Story, "puts", format!("its election off by {added_ms} ms"), why)
+            let why = format!("it dropped to rank {rank}, so another replica goes first");
+            say(Rest, Story, "postpones", format!("its election by {added_ms} ms"), why)
         }
         Event::ElectionStarted { epoch, manual } => {
-            let why = if *manual { "a manual failover" } else { "its master has failed" };
+            let why = if *manual { "for a manual failover" } else { "its master has failed" };
             say(Rest, Story, "asks", format!("for votes in epoch {epoch}"), why)
         }
         Event::VoteGranted { candidate, master, epoch, forced, master_failed, answered } => {
             let why = match (master_failed, forced) {
-                (true, _) => format!("its master {} has failed", n(master)),
-                (false, true) => format!("manual failover: {} may be up", n(master)),
-                (false, false) => format!("although {} is up", n(master)),
+                (true, _) => format!("the candidate's master {} has failed", n(master)),
+                (false, true) => format!("in a manual failover, the master {} need not be down", n(master)),
+                (false, false) => format!("although the candidate's master {} is up", n(master)),
             };
-            let why = if *answered { why } else { format!("{why}; no link to send the vote on") };
+            let why = if *answered { why } else { format!("{why}; the vote is not sent, because the link is down") };
             say(Up, Story, "votes", format!("for {} in epoch {epoch}", n(candidate)), why)
         }
         Event::VoteDenied { candidate, why } => {
@@ -40,7 +41,7 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
                 Down,
                 interest,
                 "refuses",
-                format!("{} its vote", n(candidate)),
+                format!("to vote for {}", n(candidate)),
                 reason_text::vote_denied(*why),
             )
         }
@@ -48,22 +49,23 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
             Rest,
             Detail,
             "gets",
-            format!("the vote of {} in epoch {epoch}", n(from)),
-            format!("{votes} so far"),
+            format!("a vote from {} in epoch {epoch}", n(from)),
+            format!("that makes {votes} so far"),
         ),
         Event::ElectionWon { epoch, votes, needed } => {
-            let why = format!("{votes} votes, {needed} needed");
-            say(Up, Story, "wins", format!("the election of epoch {epoch}"), why)
+            let why = format!("it got {} ({needed} needed)", counted(*votes, "vote"));
+            say(Up, Story, "wins", format!("the election in epoch {epoch}"), why)
         }
         Event::Promoted { cause, old_master, epoch, slots } => {
-            let from = old_master.as_ref().map(|master| format!(" of {}", n(master))).unwrap_or_default();
-            let why = format!("{}; {slots} slots{from}", reason_text::promotion(*cause));
-            say(Up, Story, "is", format!("a master now, config epoch {epoch}"), why)
+            let from = old_master.as_ref().map(|master| format!(" from {}", n(master))).unwrap_or_default();
+            let taken = if *slots == 0 { String::new() } else { format!("; it takes over {slots} slot{}{from}", if *slots == 1 { "" } else { "s" }) };
+let why = format!("{}{taken}", reason_text::promotion(*cause));
+            say(Up, Story, "becomes", format!("master with config epoch {epoch}"), why)
         }
         Event::Reconfigured { master, was_master, cause } => {
-            let change = if *was_master { "was a master" } else { "had another master" };
-            let why = format!("{change}; {}", reason_text::reconfigured(*cause));
-            say(Down, Story, "is", format!("a replica of {} now", n(master)), why)
+            let change = if *was_master { "was a master before" } else { "had another master before" };
+            let why = format!("{} ({change})", reason_text::reconfigured(*cause));
+            say(Down, Story, "becomes", format!("a replica of {}", n(master)), why)
         }
         Event::RoleSeen { node, master, is_master, .. } => {
             let role = match master {
@@ -71,39 +73,39 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
                 Some(master) => format!("a replica of {}", n(master)),
                 None => "a replica of an unknown node".to_owned(),
             };
-            say(Rest, Detail, "sees", format!("that {} is {role} now", n(node)), "")
+            say(Rest, Detail, "sees", format!("that {} is now {role}", n(node)), "")
         }
         Event::ManualFailoverRequested { kind } => {
-            let by_operator = "an operator wants it to take over";
+            let by_operator = "an operator asks it to take over";
             let (command, why) = match kind {
                 ManualFailoverKind::Default => ("CLUSTER FAILOVER", by_operator),
                 ManualFailoverKind::Force => ("CLUSTER FAILOVER FORCE", by_operator),
                 ManualFailoverKind::Takeover => ("CLUSTER FAILOVER TAKEOVER", by_operator),
-                ManualFailoverKind::HandOver => ("to take over", "its master is shutting down"),
+                ManualFailoverKind::HandOver => ("a request to take over", "its master is shutting down"),
             };
-            say(Rest, Story, "is", format!("told {command}"), why)
+            say(Rest, Story, "receives", command, why)
         }
         Event::ManualFailoverPaused { replica } => {
-            say(Down, Story, "pauses", "its clients", format!("{} is to take over", n(replica)))
+            say(Down, Story, "pauses", "its clients", format!("writes wait until {} has taken over", n(replica)))
         }
         Event::ManualFailoverOffset { offset } => say(
             Rest,
             Detail,
             "learns",
-            "how far its paused master is",
-            format!("replication offset {offset}"),
+            "the final offset of its paused master",
+            format!("at replication offset {offset}"),
         ),
         Event::ManualFailoverCaughtUp { offset } => {
-            let why = format!("replication offset {offset}");
-            say(Up, Story, "has", "the whole stream of its paused master", why)
+            let why = format!("at replication offset {offset}");
+            say(Up, Story, "has", "caught up with its paused master", why)
         }
         Event::ManualFailoverTimedOut => {
-            say(Down, Story, "gives", "the manual failover up", "it took too long")
+            say(Down, Story, "aborts", "the manual failover", "it timed out")
         }
-        Event::ManualFailoverEnded => say(Rest, Story, "ends", "the manual failover", "clients go on"),
+        Event::ManualFailoverEnded => say(Rest, Story, "ends", "the manual failover", "paused clients continue"),
         Event::MigrationDeclined { orphan, why } => {
             let to = orphan.as_ref().map(|orphan| format!(" to {}", n(orphan))).unwrap_or_default();
-            say(Rest, Detail, "declines", format!("a move{to}"), reason_text::no_migration(*why))
+            say(Rest, Detail, "declines", format!("to migrate{to}"), reason_text::no_migration(*why))
         }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }
@@ -113,14 +115,14 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
 fn cannot_failover(why: CannotFailover) -> Sentence {
     let (symbol, interest, verb, rest) = match why {
         CannotFailover::DataAge { .. } | CannotFailover::NoFailover => {
-            (Symbol::Down, Interest::Story, "cannot", "stand for election")
+            (Symbol::Down, Interest::Story, "cannot", "start an election")
         }
         CannotFailover::MasterWithoutSlots => {
-            (Symbol::Down, Interest::Detail, "cannot", "stand for election")
+            (Symbol::Down, Interest::Detail, "cannot", "start an election")
         }
-        CannotFailover::Expired => (Symbol::Down, Interest::Story, "gives", "its election up"),
+        CannotFailover::Expired => (Symbol::Down, Interest::Story, "abandons", "its election"),
         CannotFailover::WaitingDelay => {
-            (Symbol::Rest, Interest::Detail, "waits", "for the date of its election")
+            (Symbol::Rest, Interest::Detail, "waits", "to start its election")
         }
         CannotFailover::WaitingVotes => (Symbol::Rest, Interest::Detail, "waits", "for votes"),
     };

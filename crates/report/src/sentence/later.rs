@@ -9,7 +9,7 @@ use crate::reason_text;
 pub(super) fn later(event: &Event, names: &Names) -> Sentence {
     match event {
         Event::ElectionHastened { rank, saved_ms } => {
-            let why = format!("rank {rank} now, and no sibling goes first");
+            let why = format!("it has rank {rank} now, so it need not wait for another replica");
             say(
                 Symbol::Rest,
                 Interest::Story,
@@ -22,8 +22,8 @@ pub(super) fn later(event: &Event, names: &Names) -> Sentence {
             Symbol::Rest,
             Interest::Story,
             "hands over",
-            format!("to {}", names.node(*replica)),
-            "it is about to end",
+            format!("its master role to {}", names.node(*replica)),
+            "it is shutting down",
         ),
         Event::SlotMigration { mark, other, count, first, stage, .. } => {
             let (slots, other) = (slots_from(*count, *first), names.node(*other));
@@ -34,25 +34,25 @@ pub(super) fn later(event: &Event, names: &Names) -> Sentence {
             };
             let way = if *mark == SlotMark::Migrating { "to" } else { "from" };
             let (verb, rest) = match stage {
-                SlotMigrationStage::Started => ("begins to move", format!("{slots} {way} {other}")),
+                SlotMigrationStage::Started => ("starts migrating", format!("{slots} {way} {other}")),
                 SlotMigrationStage::Streaming => ("has sent", format!("the snapshot of {slots} to {other}")),
                 SlotMigrationStage::Paused => {
-                    ("pauses", format!("all writes: {other} gets the last of {slots}"))
+                    ("pauses", format!("all writes, to send {other} the last changes to {slots}"))
                 }
-                SlotMigrationStage::Granted => ("lets", format!("{other} take {slots}")),
-                SlotMigrationStage::Succeeded => ("has moved", format!("{slots} {way} {other}")),
+                SlotMigrationStage::Granted => ("lets", format!("{other} take over {slots}")),
+                SlotMigrationStage::Succeeded => ("has migrated", format!("{slots} {way} {other}")),
             };
-            say(Symbol::Rest, interest, verb, rest, "slots move whole, with all keys")
+            say(Symbol::Rest, interest, verb, rest, "atomic slot migration")
         }
         Event::SlotMigrationFailed { mark, other, count, first, why, .. } => {
             let way = if *mark == SlotMark::Migrating { "to" } else { "from" };
             let rest = format!("{} {way} {}", slots_from(*count, *first), names.node(*other));
-            say(Symbol::Down, Interest::Story, "fails to move", rest, reason_text::slot_migration(*why))
+            say(Symbol::Down, Interest::Story, "fails to migrate", rest, reason_text::slot_migration(*why))
         }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }
 }
 
 fn slots_from(count: u32, first: u16) -> String {
-    if count == 1 { format!("slot {first}") } else { format!("{count} slots from {first} on") }
+    if count == 1 { format!("slot {first}") } else { format!("{count} slots (the first is {first})") }
 }

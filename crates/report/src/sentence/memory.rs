@@ -10,18 +10,18 @@ use super::{Interest, Sentence, Symbol, say};
 pub(super) fn memory(event: &Event) -> Sentence {
     match event {
         Event::MaxmemoryReached { limit, evicts: true } => {
-            let why = format!("its data take more than maxmemory, {limit} bytes");
+            let why = format!("memory use exceeds maxmemory ({limit} bytes)");
             say(Symbol::Rest, Interest::Story, "evicts", "keys from now on", why)
         }
         Event::MaxmemoryReached { limit, evicts: false } => {
             let why =
-                format!("its data take more than maxmemory, {limit} bytes, and the policy is noeviction");
+                format!("memory use exceeds maxmemory ({limit} bytes), and the policy is noeviction");
             say(Symbol::Down, Interest::Story, "refuses", "commands that may need memory", why)
         }
         Event::KeyEvicted { key } => {
             let name = String::from_utf8_lossy(key).escape_debug().to_string();
             let rest = format!("the key {name} of slot {}", key_slot(key));
-            say(Symbol::Rest, Interest::Trace, "evicts", rest, "its data take more than maxmemory")
+            say(Symbol::Rest, Interest::Trace, "evicts", rest, "memory use exceeds maxmemory")
         }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }

@@ -9,7 +9,7 @@ pub(super) fn operations(event: &Event, names: &Names) -> Sentence {
         Event::ProbeFailed { failures, answered, restarts } => {
             let how = if *answered { "the reply was not the expected one" } else { "no reply in time" };
             let why = format!(
-                "{how}; failure {failures} in a row{}",
+                "{how}; this is failure {failures} in a row{}",
                 if *restarts { ", so it is restarted" } else { "" }
             );
             let rest = "its liveness probe";

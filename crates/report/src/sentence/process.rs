@@ -12,27 +12,27 @@ pub(super) fn process(event: &Event, faults: &[FaultLedger]) -> Sentence {
     use Symbol::{Down, Rest, Up};
     match event {
         Event::ConfigSaved { fsync } => {
-            say(Rest, Trace, "writes", "nodes.conf", if *fsync { "durable" } else { "not synced" })
+            say(Rest, Trace, "writes", "nodes.conf", if *fsync { "with fsync" } else { "without fsync" })
         }
         Event::VoteUnsaved { epoch } => say(
             Rest,
             Detail,
             "sends",
-            format!("its vote of epoch {epoch} before nodes.conf has it"),
-            "the link was writable already",
+            format!("its vote for epoch {epoch} before saving it in nodes.conf"),
+            "the socket was already writable",
         ),
-        Event::VoteSent { epoch } => say(Rest, Trace, "sends", format!("its vote of epoch {epoch}"), ""),
+        Event::VoteSent { epoch } => say(Rest, Trace, "sends", format!("its vote for epoch {epoch}"), ""),
         Event::Exited { why: why @ (ExitCause::Assertion | ExitCause::Signal | ExitCause::DebugCommand) } => {
             say(Down, Story, "dies", "in a crash", reason_text::exit(*why))
         }
-        Event::Exited { why } => say(Down, Story, "ends", "the process", reason_text::exit(*why)),
+        Event::Exited { why } => say(Down, Story, "exits", "", reason_text::exit(*why)),
         Event::Started { fresh, .. } => {
-            say(Up, Story, "is", "up", if *fresh { "a new identity" } else { "nodes.conf was read" })
+            say(Up, Story, "is", "up", if *fresh { "started with a new node ID" } else { "started from its nodes.conf" })
         }
         Event::Crashed => say(Down, Story, "dies", "(kill -9)", "its connections are reset"),
-        Event::PoweredOff => say(Down, Story, "loses", "power", "silence; what was not synced is gone"),
-        Event::Paused => say(Down, Story, "stops", "(SIGSTOP)", "its sockets stay open"),
-        Event::Resumed => say(Up, Story, "continues", "(SIGCONT)", ""),
+        Event::PoweredOff => say(Down, Story, "loses", "power", "peers get no connection reset, and data without fsync is lost"),
+        Event::Paused => say(Down, Story, "freezes", "(SIGSTOP)", "its sockets stay open"),
+        Event::Resumed => say(Up, Story, "resumes", "(SIGCONT)", ""),
         Event::ClockJumped { by_ms } => say(Rest, Story, "sees", format!("its clock jump by {by_ms} ms"), ""),
         Event::FaultStarted { fault } => fault::started(faults.get(*fault as usize), *fault),
         Event::FaultEnded { fault } => fault::ended(faults.get(*fault as usize), *fault),

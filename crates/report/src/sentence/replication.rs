@@ -13,19 +13,19 @@ pub(super) fn replication(event: &Event, names: &Names) -> Sentence {
     match event {
         Event::ReplicationUp { master, full, offset } => {
             let why = match full {
-                true => format!("the whole data set was copied, offset {offset}"),
-                false => format!("the stream goes on at offset {offset}"),
+                true => format!("full sync finished at offset {offset}"),
+                false => format!("partial resync from offset {offset}"),
             };
             say(Up, Story, "replicates", format!("from {}", n(master)), why)
         }
         Event::ReplicationDown { why } => {
-            say(Down, Story, "loses", "the stream of its master", reason_text::replication_down(*why))
+            say(Down, Story, "loses", "its replication link", reason_text::replication_down(*why))
         }
         Event::FullResync { offset } => {
-            say(Rest, Detail, "sends", "its whole data set to a replica", format!("offset {offset}"))
+            say(Rest, Detail, "sends", "a full sync to a replica", format!("at offset {offset}"))
         }
         Event::PartialResync { offset } => {
-            say(Rest, Detail, "lets", "a replica go on where it stopped", format!("offset {offset}"))
+            say(Rest, Detail, "accepts", "a partial resync from a replica", format!("at offset {offset}"))
         }
         Event::ReplicaDropped { why, offset } => {
             let why = reason_text::replica_dropped(*why);
@@ -33,15 +33,15 @@ pub(super) fn replication(event: &Event, names: &Names) -> Sentence {
         }
         Event::SyncAborted { why, received } => {
             let why = reason_text::replication_down(*why);
-            say(Down, Story, "loses", "a data set on its way", format!("{why}, after {received} bytes"))
+            say(Down, Story, "aborts", "a full sync", format!("{why}, after {received} bytes"))
         }
         Event::StreamMark { stream, offset, data } => {
-            let why = format!("offset {offset} of {stream}");
-            say(Rest, Trace, "has", format!("data with the digest {data}"), why)
+            let why = format!("at offset {offset} of replication ID {stream}");
+            say(Rest, Trace, "has", format!("data with the checksum {data}"), why)
         }
         Event::KeysDropped { keys } => {
-            let why = "neither replicas nor the append-only file are told";
-            say(Down, Story, "drops", count_of_keys(*keys), why)
+            let why = "the deletion is not propagated to replicas or the append-only file";
+            say(Down, Story, "deletes", count_of_keys(*keys), why)
         }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }

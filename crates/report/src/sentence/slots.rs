@@ -16,16 +16,16 @@ pub(super) fn slots(event: &Event, names: &Names) -> Sentence {
             // The promotion tells the epoch of an election; a new cluster gets its first epochs by a command.
             let interest =
                 if matches!(cause, EpochCause::Election | EpochCause::Command) { Detail } else { Story };
-            say(Rest, interest, "has", format!("config epoch {epoch} now"), reason_text::epoch(*cause))
+            say(Rest, interest, "changes", format!("its config epoch to {epoch}"), reason_text::epoch(*cause))
         }
         Event::EpochCollision { other, epoch } => {
-            let why = "the smaller id gives way and takes a new one";
-            say(Rest, Story, "finds", format!("config epoch {epoch} at {} too", n(other)), why)
+            let why = "the node with the smaller ID takes a new epoch";
+            say(Rest, Story, "finds", format!("that {} has the same config epoch, {epoch}", n(other)), why)
         }
         Event::SlotsMoved { .. } => slots_moved(event, names),
         Event::StaleClaim { sender, owner, answered } => {
-            let why = if *answered { "an UPDATE goes back" } else { "no link to send an UPDATE on" };
-            let rest = format!("{} claim slots that are {}'s", n(sender), n(owner));
+            let why = if *answered { "it corrects the sender with an UPDATE message" } else { "it cannot send an UPDATE, because the link is down" };
+            let rest = format!("{} claim slots that belong to {}", n(sender), n(owner));
             say(Rest, Detail, "sees", rest, why)
         }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
@@ -41,8 +41,8 @@ fn slots_moved(event: &Event, names: &Names) -> Sentence {
     let slots = if *count == 1 { format!("slot {first}") } else { format!("{count} slots") };
     let of = from.map(|from| format!(" of {}", names.node(from))).unwrap_or_default();
     let where_to = match (to, *count) {
-        (Some(to), 1) => format!("goes to {}", names.node(*to)),
-        (Some(to), _) => format!("go to {}", names.node(*to)),
+        (Some(to), 1) => format!("now belongs to {}", names.node(*to)),
+        (Some(to), _) => format!("now belong to {}", names.node(*to)),
         (None, 1) => "has no owner now".to_owned(),
         (None, _) => "have no owner now".to_owned(),
     };
@@ -60,8 +60,8 @@ fn slots_moved(event: &Event, names: &Names) -> Sentence {
 fn epochs(owned: bool, abandoned: bool, from: Epoch, to: Epoch) -> String {
     match (owned, abandoned) {
         (false, _) => String::new(),
-        (true, true) => ", and the owner before gave them up".to_owned(),
-        (true, false) if to > from => format!(" with config epoch {to} > {from}"),
+        (true, true) => ", and the previous owner no longer claims ownership".to_owned(),
+        (true, false) if to > from => format!(", with a higher config epoch ({to} > {from})"),
         (true, false) => String::new(),
     }
 }

@@ -69,7 +69,7 @@ fn unfinished_rollout(run: &Summary, rollout: &str) -> IdleFault {
     let cause = match last_restart {
         Some((node, at_ns)) => {
             let before = crate::time::length((run.sim_ns - at_ns) / 100_000_000 * 100_000_000);
-            format!("its last restart was that of {node}, {before} before the end of the run")
+            format!("it last restarted {node}, {before} before the end of the run")
         }
         None => "it had restarted no node at the end of the run".to_owned(),
     };
@@ -113,7 +113,7 @@ pub(super) fn next_steps(idle: &[IdleFault], verdict: Verdict) -> Vec<String> {
     let mut lines: Vec<String> = idle.iter().take(LINES_SHOWN).map(IdleFault::statement).collect();
     lines.extend((idle.len() > LINES_SHOWN).then(|| format!("… and {} more", idle.len() - LINES_SHOWN)));
     if idle.iter().any(|fault| fault.outcome != UNFINISHED) {
-        lines.push("next: if a fault may stay without effect, give it `\"must-fire\": false`".to_owned());
+        lines.push("next: if it is fine for a fault to have no effect, give it `\"must-fire\": false`".to_owned());
     }
     // The verdict of a vacuous run has named its only fault.
     lines.split_off(usize::from(idle.len() == 1 && verdict == Verdict::Vacuous))
@@ -131,14 +131,14 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
     let plain = |cause: &str, remedy| (cause.to_owned(), remedy);
     let Some(kind) = fault.action_kind().filter(|_| !fault.started_ns.is_empty()) else {
         return plain(
-            "the run ended before its time or its trigger came",
+            "the run ended before its start time or its trigger",
             "check its trigger, or run for longer",
         );
     };
     match kind.subject() {
         ActionSubject::Network if kind.is_fault() => network_fault(run, fault, start),
         ActionSubject::Network => {
-            plain("no network fault was active", "move it into a partition, cut or network fault")
+            plain("no network fault was active", "schedule it during a partition, cut or network fault")
         }
         ActionSubject::Program => {
             plain("its terminal was still busy with an earlier program", "give it another terminal with `as`")
@@ -165,9 +165,9 @@ fn other_host(run: &Summary, kind: ActionKind, target: &String) -> (String, &'st
             (format!("{target} is a client"), "use `pause` or `partition`")
         }
         ActionKind::Crash => {
-            (format!("no program was running on {target}"), "move it into the time of a program")
+            (format!("no program was running on {target}"), "schedule it while a program runs")
         }
-        _ => (format!("{target} is no node"), "name a node"),
+        _ => (format!("{target} is not a node"), "name a node"),
     }
 }
 
@@ -247,9 +247,9 @@ fn network_fault(run: &Summary, fault: &FaultLedger, start: Option<usize>) -> (S
             (format!("{} {were} down", named(&places, &run.names)), "add `restart` first")
         }
         (None, Some(messages)) => {
-            (format!("it waited in vain for {messages}"), "make it last longer, or name other messages")
+            (format!("no traffic matched {messages}"), "make it last longer, or name other messages")
         }
-        (None, None) => ("it hit no packet while it lasted".to_owned(), "make it last longer"),
+        (None, None) => ("no packet crossed it while it lasted".to_owned(), "make it last longer"),
     }
 }
 

@@ -14,12 +14,12 @@ pub fn violation_in_words(id: &str) -> Option<&'static str> {
         "S2" => "a vote was sent before it was saved",
         "S3" => "two replicas were elected in one epoch",
         "S4" => "a replica was elected without a proper majority",
-        "S5" => "a node broke the rules for its epochs",
-        "S6" => "a node cast a vote that it had to refuse",
-        "S7" => "a node's table of slots and roles was inconsistent",
+        "S5" => "a node's epoch went backwards or was inconsistent",
+        "S6" => "a node granted a vote that it should have refused",
+        "S7" => "a node's slot map contradicted its node table",
         "S8" => "slots went to a master with an outdated claim",
         "S9" => "two masters accepted writes for the same slot",
-        "S10" => "writes were lost that had to survive",
+        "S10" => "writes were lost that Redis should have kept",
         "S11" => "a replica with missing or outdated data was elected",
         "S12" => "a master kept keys of a slot that it does not own",
         "S13" => "a master deleted keys without a valid reason",
@@ -42,9 +42,21 @@ pub fn violation_in_words(id: &str) -> Option<&'static str> {
         "L9" => "masters kept the same config epoch",
         "L10" => "the nodes did not agree on the members of the cluster in time",
         "L11" => "slots stayed without a working owner",
-        "L12" => "clients were not led to the owner of a slot",
+        "L12" => "redirections did not lead clients to the owner of a slot",
         _ => return None,
     })
+}
+
+/// The meaning of a finding, then its code: `no replica took over in time (L4)`.
+pub(crate) fn finding_in_words(finding: &Finding) -> String {
+    match finding.kind {
+        FindingKind::Expectation => format!("an expectation was not met ({})", finding.id),
+        FindingKind::Safety | FindingKind::Liveness => effect(&finding.id),
+    }
+}
+
+fn effect(id: &str) -> String {
+    format!("{} ({id})", violation_in_words(id).unwrap_or("an invariant was violated"))
 }
 
 /// The violated invariants that no known weakness explains: `no replica took over in time (L4)`.
@@ -63,18 +75,17 @@ pub(super) fn known_weaknesses(run: &Summary) -> Vec<String> {
     let names = distinct(run.findings.iter().filter_map(|finding| finding.known_as));
     let clause = |name: &str| {
         let effects = effects(run.findings.iter().filter(|finding| finding.known_as == Some(name)));
-        format!("{} because of the known weakness {name}", enumerated(&effects))
+        format!("{} because of the known weakness W-{name}", enumerated(&effects))
     };
     shortened(
         names.into_iter().map(clause).collect(),
-        "more known weakness struck",
-        "more known weaknesses struck",
+        "more known weakness occurred",
+        "more known weaknesses occurred",
     )
 }
 
 fn effects<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
-    let effect =
-        |id: &str| format!("{} ({id})", violation_in_words(id).unwrap_or("an invariant was violated"));
+    
     distinct(findings.map(|finding| finding.id.as_str())).into_iter().map(effect).collect()
 }
 

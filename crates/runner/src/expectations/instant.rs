@@ -8,7 +8,7 @@ use rcsim_world::{World, holds};
 /// Evaluates such an expectation; `None` for other kinds.
 pub(super) fn judge(spec: &Expectation, world: &World, now_ns: u64) -> Option<Result<String, String>> {
     match spec {
-        Expectation::Now { .. } => Some(state(spec, world, now_ns).map(|()| "so it is".to_owned())),
+        Expectation::Now { .. } => Some(state(spec, world, now_ns).map(|()| "yes".to_owned())),
         Expectation::Owner { slots, is } => Some(owner(slots, is, world, now_ns)),
         Expectation::Role { node, is, of } => Some(role(node, *is, of.as_ref(), world, now_ns)),
         _ => None,
@@ -53,7 +53,7 @@ fn role(
     for place in world.nodes_of_target(node) {
         let name = world.place_name(place);
         let Some(me) = view.node(place).and_then(|node| node.peer(node.me())) else {
-            return Err(format!("{name} does not run"));
+            return Err(format!("{name} is not running"));
         };
         let is_master = me.flags.any(NodeFlags::MASTER);
         let master = me.master.and_then(|master| view.place_of(master));
@@ -68,5 +68,5 @@ fn role(
             return Err(seen);
         }
     }
-    Ok("so it is".to_owned())
+    Ok("yes".to_owned())
 }

@@ -222,8 +222,8 @@ impl Expectations {
         let mut all = ExpectationResults::default();
         // Without that entry the run was not the one that the scenario describes, so no miss counts.
         let derailed = unobservable::stalled_entry(end).map(|(id, reason)| {
-            let derailed = format!("{id} never acted, because {reason}");
-            all.add_unjudged(&id, format!("the trigger of {id} comes"), reason);
+            let derailed = format!("{id} never started, because {reason}");
+            all.add_unjudged(&id, format!("the trigger of {id} fires"), reason);
             derailed
         });
         for item in self.items {
@@ -280,7 +280,7 @@ impl ExpectationResults {
     }
 
     fn add_unjudged(&mut self, id: &str, text: String, reason: String) {
-        let seen = format!("not judged: {reason}");
+        let seen = format!("not checked: {reason}");
         self.unjudged.push(Unjudged::new(id, &text, reason));
         self.results.push(ExpectationResult { text, held: None, seen });
     }
@@ -292,7 +292,7 @@ fn because_of(loss: &Loss, found: Finding) -> Finding {
     Finding {
         at_ns: loss.noticed_ns,
         places: loss.acknowledged_by.into_iter().chain([loss.owner]).collect(),
-        text: format!("{}; of the first one: {}", found.text, loss.cause.sentence()),
+        text: format!("{}; cause of the first loss: {}", found.text, loss.cause.sentence()),
         ..found
     }
 }
@@ -380,7 +380,7 @@ impl TrackedExpectation {
         }
         match &self.spec {
             Expectation::Eventually { .. } => match self.bound.outcome() {
-                None => (now, Miss::Unseen, Err("what it counts from never came about in time".to_owned())),
+                None => (now, Miss::Unseen, Err("the event that starts the time limit did not happen in time".to_owned())),
                 Some(Ok(seen)) => (now, Miss::Broken, Ok(seen)),
                 Some(Err((at_ns, seen))) => (at_ns, Miss::Late, Err(seen)),
             },
@@ -410,7 +410,7 @@ impl TrackedExpectation {
             }
             Expectation::Now { .. } | Expectation::Owner { .. } | Expectation::Role { .. } => {
                 let judged = instant::judge(&self.spec, end.world, now);
-                (now, Miss::Broken, judged.unwrap_or_else(|| Err("it was not judged".to_owned())))
+                (now, Miss::Broken, judged.unwrap_or_else(|| Err("it was not checked".to_owned())))
             }
         }
     }
@@ -472,12 +472,12 @@ fn seen_often(count: Count, seen: u64) -> Result<String, String> {
 fn shown(id: &str, findings: &[Finding]) -> Result<String, String> {
     let named = |finding: &&Finding| finding.id == id || finding.known_as == Some(id);
     match findings.iter().filter(named).count() {
-        0 => Err("the run does not show it".to_owned()),
-        times => Ok(format!("shown {}", sentence::often(times as u64))),
+        0 => Err("it did not occur".to_owned()),
+        times => Ok(format!("occurred {}", sentence::often(times as u64))),
     }
 }
 
 fn finding(id: String, at_ns: u64, expected: &str, seen: &str) -> Finding {
-    let (kind, text) = (FindingKind::Expectation, format!("{expected}: {seen}"));
+    let (kind, text) = (FindingKind::Expectation, format!("expected: {expected}; found: {seen}"));
     Finding { id, kind, at_ns, places: Vec::new(), text, known_as: None, led_by: Vec::new() }
 }

@@ -9,19 +9,19 @@ pub(super) fn judge(wanted: bool, consistency: &Consistency) -> (Miss, Result<St
     let broken = consistency.broken.len();
     let keys = broken as u64 + consistency.linearizable + consistency.undecided.len() as u64;
     let seen = match (broken, consistency.broken.first()) {
-        (0, _) => format!("all {keys} keys are"),
+        (0, _) => format!("all {keys} keys are linearizable"),
         (_, None) => String::new(),
-        (_, Some(first)) => format!("{broken} of {keys} keys are not, {} among them", first.key),
+        (_, Some(first)) => format!("{broken} of {keys} keys are not linearizable, for example {}", first.key),
     };
     match consistency.is_linearizable() {
         Some(found) if found == wanted => (Miss::Broken, Ok(seen)),
         Some(_) => (Miss::Broken, Err(seen)),
         None if consistency.undecided.is_empty() => {
-            (Miss::Unseen, Err("there was no key that could be looked at".to_owned()))
+            (Miss::Unseen, Err("no key could be checked".to_owned()))
         }
         None => {
             let undecided = consistency.undecided.len();
-            (Miss::Undecided, Err(format!("{undecided} of {keys} keys took too many steps")))
+            (Miss::Undecided, Err(format!("the check reached its step limit on {undecided} of {keys} keys")))
         }
     }
 }
@@ -38,7 +38,7 @@ mod tests {
         assert_eq!(judge(true, &good), (Miss::Broken, Ok("all 3 keys are".to_owned())));
         assert_eq!(judge(false, &good), (Miss::Broken, Err("all 3 keys are".to_owned())));
         let open = Consistency { undecided: vec!["k".into()], ..good };
-        assert_eq!(judge(true, &open), (Miss::Undecided, Err("1 of 4 keys took too many steps".to_owned())));
+        assert_eq!(judge(true, &open), (Miss::Undecided, Err("the check reached its step limit on 1 of 4 keys".to_owned())));
         assert_eq!(judge(false, &open).0, Miss::Undecided);
         let none =
             Consistency { unchecked: vec![("k".into(), Unchecked::Expires)], ..Consistency::default() };

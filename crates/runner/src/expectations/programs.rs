@@ -33,7 +33,7 @@ pub(super) fn judge(scenario: &Scenario, world: &World, now_ns: u64) -> Vec<Judg
 fn status(run: &ProgramRun, wanted: u8) -> Result<String, String> {
     match run.ended {
         None => Err("it was still running at the end".to_owned()),
-        Some(end) if end.status == i32::from(wanted) => Ok("so it did".to_owned()),
+        Some(end) if end.status == i32::from(wanted) => Ok("yes".to_owned()),
         Some(end) => Err(format!("it exited with {}; it printed {:?}", end.status, last_line(run))),
     }
 }
@@ -48,10 +48,10 @@ fn printed(id: &str, output: &str, from: &mut usize, text: &str) -> (String, Res
     let verdict = match output[*from..].find(text) {
         Some(at) => {
             *from += at + text.len();
-            Ok("so it did".to_owned())
+            Ok("yes".to_owned())
         }
-        None if output.contains(text) => Err("not after what was to come before it".to_owned()),
-        None => Err(format!("it did not; it printed {:?}", end_of(output))),
+        None if output.contains(text) => Err("it was printed, but in the wrong order".to_owned()),
+        None => Err(format!("no; it printed {:?}", end_of(output))),
     };
     (format!("{id} prints {text:?}"), verdict)
 }

@@ -24,7 +24,7 @@ pub(super) fn of(spec: &Expectation) -> String {
             };
             format!("{}{reason}{about} {seen}{}", event.name, at(event.node.as_ref()))
         }
-        Expectation::Finding(id) => format!("the run shows {id}"),
+        Expectation::Finding(id) => finding(id),
         Expectation::LostAcknowledgedWrites { count: number, because } => {
             let because = because.map(|cause| format!(" because of {}", cause.word())).unwrap_or_default();
             match (number.at_least, number.at_most) {
@@ -42,7 +42,7 @@ pub(super) fn of(spec: &Expectation) -> String {
         }
         Expectation::Availability { client, at_least } => {
             let client = whose(client.as_deref());
-            format!("of the operations of {client} at least {at_least} are answered")
+            format!("at least {at_least} of the operations of {client} are answered")
         }
         Expectation::Owner { slots, is } => format!("{is} owns {} in every view", ranges(slots)),
         Expectation::Role { node, is, of } => {
@@ -64,7 +64,7 @@ fn state(state: State, node: Option<&Target>) -> String {
         },
         State::ReplicasAttached => {
             let who = node.map_or("every replica".to_owned(), |node| format!("{node}, if a replica,"));
-            format!("{who} has the stream of its master")
+            format!("{who} has a working replication link")
         }
         State::SlotsCovered => "every slot is served".to_owned(),
         State::EpochsDistinct => "no two masters have the same config epoch".to_owned(),
@@ -78,6 +78,14 @@ fn since(anchor: Option<&Anchor>) -> String {
         FaultRef::Id(id) => id.clone(),
     };
     if anchor.edge == Edge::End { format!("the end of {fault}") } else { fault }
+}
+
+fn finding(id: &str) -> String {
+    match rcsim_check::describe(id) {
+        Some(_) => format!("the run violates invariant {id}"),
+        None if rcsim_check::bug(id).is_some() => format!("the run hits the known weakness W-{}", id.trim_start_matches("W-")),
+        None => format!("the run has the finding {id}"),
+    }
 }
 
 fn whose(client: Option<&str>) -> &str {

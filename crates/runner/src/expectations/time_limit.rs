@@ -62,7 +62,7 @@ impl TimeLimit {
         }
         if let Err(why) = instant::state(spec, world, record.at_ns) {
             self.kept = false;
-            self.failed.get_or_insert((record.at_ns, format!("it was reached, but not kept: {why}")));
+            self.failed.get_or_insert((record.at_ns, format!("it was reached, but did not last: {why}")));
         }
     }
 

@@ -66,7 +66,7 @@ fn obstacle_to_finding(id: &str, end: &RunEnd<'_>) -> Option<String> {
         invariant == id || rcsim_check::describe(invariant).is_some_and(|it| it.weaknesses.contains(&id))
     };
     let unjudged = end.unjudged_invariants.iter().find(|it| may_show_it(&it.id))?;
-    Some(format!("{} was not judged: {}", unjudged.id, unjudged.reason))
+    Some(format!("{} was not checked: {}", unjudged.id, unjudged.reason))
 }
 
 /// Whether further events could not change the result. The events that were seen are true even if others are missing.

@@ -50,7 +50,7 @@ fn check_simulated_nodes(
     let asked: Vec<Place> =
         observers.unwrap_or(&all).iter().filter(is_running).filter(is_asked).copied().collect();
     if asked.is_empty() {
-        return Err("no node that is asked runs".to_owned());
+        return Err("none of these nodes is running".to_owned());
     }
     let nodes: Vec<(Place, &dyn NodeView)> =
         asked.iter().filter_map(|place| Some((*place, view.node(*place)?))).collect();

@@ -44,9 +44,17 @@ describe("a cluster", () => {
     assert.ok((await cluster.time()) >= before + 3500);
     const [promoted] = await cluster.events("promoted");
     assert.deepEqual([promoted.node, promoted.details.old_master], ["n4", "n1"]);
-    assert.match(await cluster.story(), /n1 +is killed[^]*n4 +is a master now/);
+    assert.match(await cluster.story(), /n1 +is killed[^]*n4 +becomes master/);
     await cluster.reset();
     assert.deepEqual(await cluster.events(), []);
+  });
+
+  test("reboots a running node, and cuts one direction", async () => {
+    await cluster.reboot("n4");
+    assert.equal((await cluster.node("n4")).role, "replica");
+    await cluster.cut("n1", "n2", { for: "60s" });
+    await cluster.until("pfail");
+    assert.deepEqual((await cluster.events("pfail")).filter(({ node }) => node !== "n1" && node !== "n2"), []);
   });
 
   test("takes all orders", async () => {

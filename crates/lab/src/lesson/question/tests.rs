@@ -107,14 +107,14 @@ fn the_loser_and_the_winner_get_their_own_answer() {
     assert!(lost.starts_with(&format!("{loser} did not win the election: {winner} did.\n")), "{lost}");
     assert!(lost.contains("had the same data") && lost.contains("n7 scheduled its election"), "{lost}");
     let other = answered("why did n2 lose", 1);
-    assert!(other.contains("promoted did not happen at n2") && other.contains("n2 is a master"), "{other}");
+    assert!(other.contains("why n2 was not promoted") && other.contains("n2 is a master"), "{other}");
 }
 
 #[test]
 fn the_future_is_not_told() {
     assert_eq!(answered("why did it win", 0), "No election is decided yet.");
     let answer = answered("why did n4 win", 0);
-    assert!(answer.starts_with("No election is decided yet.\nwhy promoted did not happen at n4"), "{answer}");
+    assert!(answer.starts_with("No election is decided yet.\nwhy n4 was not promoted"), "{answer}");
     let answer = answered("why is n1 down", 0);
     assert!(answer.starts_with("That has not happened up to this moment"), "{answer}");
 }
