@@ -5,9 +5,12 @@ use std::collections::BTreeSet;
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{Event, Record};
 use rcsim_protocol::Version;
-use rcsim_scenario::{Action, Address, DiskContents, Target};
+use rcsim_scenario::{Action, Address, DiskContents, Span, Target};
 
 use crate::{Error, Simulation};
+
+/// The default `grace` of a scenario's `stop`.
+const STOP_GRACE: Span = Span::from_secs(10);
 
 impl Simulation {
     /// Executes an action of a timeline now. Faults with a length end by themselves. Returns the number of the
@@ -61,6 +64,17 @@ impl Simulation {
         Ok(())
     }
 
+    /// SIGTERM: the process waits for its replicas, saves its data if it is configured to, and exits. It is killed if
+    /// it still runs after 10 s; [`Action::Stop`] takes another limit.
+    ///
+    /// # Errors
+    /// [`Error::UnknownNode`]
+    pub fn stop(&mut self, node: &str) -> Result<(), Error> {
+        let who = self.target(node)?;
+        self.act(Action::Stop { who, grace: STOP_GRACE });
+        Ok(())
+    }
+
     /// The host loses power: its packets are dropped without an answer, and data that was not synced is lost.
     ///
     /// # Errors
@@ -91,7 +105,7 @@ impl Simulation {
         Ok(())
     }
 
-    /// Stops the process (SIGSTOP) until [`Simulation::resume`].
+    /// Pauses the process (SIGSTOP) until [`Simulation::resume`].
     ///
     /// # Errors
     /// [`Error::UnknownNode`]
@@ -115,9 +129,27 @@ impl Simulation {
     ///
     /// # Errors
     /// [`Error::UnknownNode`]
-    pub fn isolate(&mut self, nodes: &[&str]) -> Result<(), Error> {
+    pub fn partition(&mut self, nodes: &[&str]) -> Result<(), Error> {
         let group = nodes.iter().map(|node| self.target(node)).collect::<Result<Vec<_>, _>>()?;
         self.act(Action::Partition { groups: vec![group, vec![Target::Rest]], length: None });
+        Ok(())
+    }
+
+    /// Another name for [`Simulation::partition`].
+    ///
+    /// # Errors
+    /// [`Error::UnknownNode`]
+    pub fn isolate(&mut self, nodes: &[&str]) -> Result<(), Error> {
+        self.partition(nodes)
+    }
+
+    /// Drops all packets from one node to another until [`Simulation::heal`]. The other direction stays open.
+    ///
+    /// # Errors
+    /// [`Error::UnknownNode`]
+    pub fn cut(&mut self, from: &str, to: &str) -> Result<(), Error> {
+        let (from, to) = (self.target(from)?, self.target(to)?);
+        self.act(Action::Cut { from, to, length: None });
         Ok(())
     }
 

@@ -179,10 +179,33 @@ fn stepping_and_looking_change_nothing() {
 }
 
 #[test]
+fn a_fault_method_does_the_same_as_the_scenario_key_of_its_name() {
+    type Method = fn(&mut Simulation) -> Result<(), rcsim::Error>;
+    let methods: [(&str, Method); 7] = [
+        (r#""crash": "n1""#, |cluster| cluster.crash("n1")),
+        (r#""stop": "n1""#, |cluster| cluster.stop("n1")),
+        (r#""power-off": "n1""#, |cluster| cluster.power_off("n1")),
+        (r#""pause": "n1""#, |cluster| cluster.pause("n1")),
+        (r#""partition": [["n1"], ["*"]]"#, |cluster| cluster.partition(&["n1"])),
+        (r#""partition": [["n1"], ["*"]]"#, |cluster| cluster.isolate(&["n1"])),
+        (r#""cut": { "from": "n1", "to": "n2" }"#, |cluster| cluster.cut("n1", "n2")),
+    ];
+    for (entry, method) in methods {
+        let text = format!(r#"{{ "name": "x", "timeline": [{{ "at": "1s", {entry} }}] }}"#);
+        let (mut by_key, mut by_method) = (quick(), quick());
+        by_key.act(rcsim::parse(&text).expect(entry).timeline.remove(0).action);
+        method(&mut by_method).expect("the nodes exist");
+        by_key.run_for(Span::from_secs(2));
+        by_method.run_for(Span::from_secs(2));
+        assert_eq!(by_method.fingerprint(), by_key.fingerprint(), "{entry}");
+    }
+}
+
+#[test]
 fn an_isolated_master_stops_serving_and_is_replaced_and_follows_after_the_heal() {
     let mut cluster = quick();
     cluster.run_for(Span::from_secs(2));
-    cluster.isolate(&["n1"]).expect("there is an n1");
+    cluster.partition(&["n1"]).expect("there is an n1");
     let n1 = cluster.place("n1").expect("there is an n1");
     let refuses = |world: &dyn WorldView| world.node(n1).is_some_and(|node| !node.state_ok());
     assert!(cluster.run_until(Span::from_secs(3), refuses), "ST-5");

@@ -60,7 +60,7 @@ pub use rules::{UnknownRule, unknown as unknown_rule};
 pub use schema::{schema, schema_text};
 pub use settings::setting_value;
 pub use suggest::nearest;
-pub use typed::{Addition, typed_entry};
+pub use typed::{Addition, action_aliases, action_word, typed_entry};
 
 use source::SourceText;
 use table::{SCENARIO, ValueKind};

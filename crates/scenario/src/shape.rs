@@ -97,7 +97,8 @@ fn unknown_key(field: &Field, name: &str, keys: &[&'static Key], diagnostics: &m
     }
     let names = || keys.iter().map(|key| key.name);
     let message = format!("unknown key \"{}\" in this {name}", field.key);
-    let help = match nearest(&field.key, names()) {
+    let action = crate::action_word(&field.key).filter(|word| names().any(|name| name == *word));
+    let help = match action.or_else(|| nearest(&field.key, names())) {
         Some(known) => format!("did you mean \"{known}\"?"),
         None => format!("known keys are {}", alternatives(names())),
     };
@@ -111,7 +112,7 @@ fn check_rules(node: &TreeNode, name: &str, rules: &'static [KeyRule], diagnosti
             KeyRule::AtLeastOne(keys) => at_least_one(node, name, keys, diagnostics, false),
             KeyRule::Needs(key, other) => {
                 if let (Some(field), None) = (node.field(key), node.field(other)) {
-                    let message = format!("\"{key}\" means nothing without \"{other}\"");
+                    let message = format!("\"{key}\" is only valid together with \"{other}\"");
                     diagnostics.error(code::KEYS_EXCLUDE, field.key_place, message).at(&field.value.pointer);
                 }
             }
@@ -138,9 +139,9 @@ fn at_least_one(
 }
 
 fn exclude(first: &Field, second: &Field, diagnostics: &mut Diagnostics) {
-    let message = format!("\"{}\" and \"{}\" exclude each other", first.key, second.key);
+    let message = format!("\"{}\" and \"{}\" cannot be combined", first.key, second.key);
     let error = diagnostics.error(code::KEYS_EXCLUDE, second.key_place, message).at(&second.value.pointer);
-    error.also(first.key_place, "the other one").help("make two of it, or remove one key");
+    error.also(first.key_place, "the conflicting key").help("split this into two, or remove one key");
 }
 
 // ---- unions -----------------------------------------------------------------------------------------------
@@ -206,7 +207,7 @@ fn check_tagless(
     }
     if strangers.is_empty() {
         let tags = alternatives(union.variants.iter().map(|variant| variant.tag()));
-        let message = format!("this {} does not say what it is", union.name);
+        let message = format!("this {} has no key that says what kind it is", union.name);
         let error = diagnostics.error(code::MISSING_KEY, opening(node), message);
         error.at(&node.pointer).help(format!("it needs one of {tags}"));
     }

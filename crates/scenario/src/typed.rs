@@ -10,18 +10,20 @@ use crate::limits::LONGEST_DURATION;
 use crate::model::{ActionKind, Entry, RestartChange, Scenario, Span, When};
 use crate::read::Vocabulary;
 
-/// Actions that consist of a word and node names; and other words for them.
-const DEEDS: [(ActionKind, &[&str]); 6] = [
+/// The actions that can be typed as a word and node names, each with its aliases. The name of an action is its key in
+/// a scenario file.
+const TYPED_ACTIONS: [(ActionKind, &[&str]); 10] = [
     (ActionKind::Crash, &["kill"]),
     (ActionKind::Stop, &["terminate"]),
     (ActionKind::PowerOff, &["poweroff"]),
     (ActionKind::Pause, &["freeze", "suspend"]),
     (ActionKind::Resume, &["continue", "unpause", "unfreeze"]),
     (ActionKind::Restart, &["start", "revive"]),
+    (ActionKind::Backup, &[]),
+    (ActionKind::Partition, &["isolate", "disconnect"]),
+    (ActionKind::Cut, &[]),
+    (ActionKind::Heal, &["reconnect", "unpartition"]),
 ];
-/// Actions on the network.
-const PARTITION: [&str; 4] = ["partition", "cut", "isolate", "disconnect"];
-const HEAL: [&str; 3] = ["heal", "reconnect", "unpartition"];
 
 /// The keys of an entry that define its time.
 const TIMES: [&str; 7] = ["at", "when", "every", "from", "to", "times", "after"];
@@ -35,18 +37,19 @@ pub struct Addition {
     pub restart_changes: BTreeMap<String, RestartChange>,
 }
 
-/// Parses a line to a timeline entry without a time: `crash n1 n2`, `kill n1`, `pause n1 for 10s`, `partition n1`, `heal`,
-/// `redis-cli -h n1 PING`, or an entry as JSON. `None` for other lines. Node names are not checked.
+/// Parses a line to a timeline entry without a time: `crash n1 n2`, `pause n1 for 10s`, `partition n1`,
+/// `cut from n1 to n2`, `heal`, `redis-cli -h n1 PING`, or an entry as JSON. `None` for other lines. Node names are not
+/// checked.
 ///
 /// # Errors
-/// The line looks like JSON but is invalid.
+/// The line looks like JSON or like a one-way cut, but is invalid.
 pub fn typed_entry(line: &str) -> Result<Option<Value>, String> {
     let line = line.trim();
     if line.starts_with('{') {
         let entry: Value =
             serde_json::from_str(line).map_err(|error| format!("this is not JSON: {error}"))?;
         return match TIMES.iter().find(|key| entry.get(key).is_some()) {
-            Some(key) => Err(format!("this is done now: leave out \"{key}\"")),
+            Some(key) => Err(format!("this action happens now: leave out \"{key}\"")),
             None => Ok(Some(entry)),
         };
     }
@@ -59,21 +62,45 @@ pub fn typed_entry(line: &str) -> Result<Option<Value>, String> {
         }
         None => {}
     }
-    if HEAL.contains(&&*word) {
-        return Ok(Some(json!({ "heal": true })));
-    }
     let (names, length) = names_and_length(rest);
-    let deed = DEEDS.iter().find(|(deed, others)| deed.word() == word || others.contains(&&*word));
-    let mut entry = match deed {
-        _ if names.is_empty() => return Ok(None),
-        Some((deed, _)) => json!({ deed.word(): names }),
-        None if PARTITION.contains(&&*word) => json!({ "partition": [names, ["*"]] }),
-        None => return Ok(None),
+    let is_word = |name: &str, word: &str| name.eq_ignore_ascii_case(word);
+    let mut entry = match (typed_action(&word), &names[..]) {
+        (Some(ActionKind::Heal), _) => return Ok(Some(json!({ "heal": true }))),
+        (None, _) | (_, []) => return Ok(None),
+        (Some(ActionKind::Cut), [from, senders @ .., last]) if is_word(from, "from") => {
+            match senders.iter().position(|name| is_word(name, "to")).filter(|at| *at > 0) {
+                Some(at) => {
+                    let receivers = [&senders[at + 1..], &[*last]].concat();
+                    json!({ "cut": { "from": senders[..at], "to": receivers } })
+                }
+                None => return Err("a one-way cut is written as: cut from n1 to n2".to_owned()),
+            }
+        }
+        // `cut n1`, without a direction, is a released way to write `partition n1`.
+        (Some(ActionKind::Partition | ActionKind::Cut), _) => json!({ "partition": [names, ["*"]] }),
+        (Some(action), _) => json!({ action.word(): names }),
     };
     if let Some(length) = length {
         entry["for"] = length.into();
     }
     Ok(Some(entry))
+}
+
+/// The name of the action that a typed word means, in any case: `crash` for `crash` and for `kill`.
+pub fn action_word(word: &str) -> Option<&'static str> {
+    typed_action(word).map(ActionKind::word)
+}
+
+/// The other words that can be typed for the action with this name.
+pub fn action_aliases(name: &str) -> &'static [&'static str] {
+    TYPED_ACTIONS.iter().find(|(action, _)| action.word() == name).map_or(&[], |(_, aliases)| aliases)
+}
+
+fn typed_action(word: &str) -> Option<ActionKind> {
+    let word = word.to_ascii_lowercase();
+    let found =
+        TYPED_ACTIONS.iter().find(|(action, aliases)| action.word() == word || aliases.contains(&&*word));
+    found.map(|(action, _)| *action)
 }
 
 /// The names in `n1, n2 and n3 for 10s`, and how long. `-9` is left out: people who type `kill` may add it.
@@ -101,7 +128,7 @@ impl Scenario {
         match added.entries.pop() {
             Some(entry) if added.entries.is_empty() && added.restart_changes.is_empty() => Ok(entry),
             _ => {
-                Err("only a single, plain action is possible here; a scenario file can have this one"
+                Err("only a single, simple action is possible here; put this one into a scenario file"
                     .to_owned())
             }
         }
@@ -181,6 +208,39 @@ mod tests {
             typed_entry(r#"{ "at": "9s", "heal": true }"#).is_err_and(|why| why.contains("leave out \"at\""))
         );
         assert!(typed_entry("{ \"crash\": ").is_err_and(|why| why.contains("not JSON")));
+    }
+
+    fn typed_kind(line: &str) -> ActionKind {
+        let entry = typed_entry(line).expect(line).expect(line);
+        let entry = Scenario::named("x").entry_at(Span::from_secs(1), entry, &Vocabulary::default());
+        entry.expect(line).action.kind()
+    }
+
+    #[test]
+    fn a_typed_action_has_the_name_of_its_scenario_key_and_keeps_its_aliases() {
+        for (action, aliases) in TYPED_ACTIONS {
+            let nodes = if action == ActionKind::Cut { "from n1 to n2" } else { "n1" };
+            for word in aliases.iter().copied().chain([action.word()]) {
+                assert_eq!(typed_kind(&format!("{word} {nodes}")), action, "{word}");
+            }
+        }
+        assert_eq!(typed_kind("cut n1"), ActionKind::Partition);
+    }
+
+    #[test]
+    fn a_cut_has_senders_and_receivers() {
+        let cut = json!({ "cut": { "from": ["n1", "n4"], "to": ["n2", "n3"] }, "for": "5s" });
+        assert_eq!(typed_entry("CUT FROM n1 n4 TO n2, n3 for 5s"), Ok(Some(cut)));
+        for line in ["cut from n1", "cut from n1 to", "cut from to n2"] {
+            assert!(typed_entry(line).is_err_and(|why| why.ends_with("cut from n1 to n2")), "{line}");
+        }
+    }
+
+    #[test]
+    fn an_alias_in_a_file_is_answered_with_the_key() {
+        let text = r#"{ "name": "x", "timeline": [{ "at": "1s", "kill": "n1" }] }"#;
+        let errors = crate::parse(text, "x", &Vocabulary::default()).expect_err("kill is no key");
+        assert!(errors.to_string().contains("did you mean \"crash\"?"), "{errors}");
     }
 
     #[test]

@@ -184,12 +184,17 @@ export class Cluster implements AsyncDisposable {
     await this.#break("resume", targets);
   }
 
-  /** Starts processes that have ended; those that run are stopped first, as by SIGTERM. */
+  /** Starts nodes that are down. Unlike `restart` in a scenario, it also reboots nodes that are running. */
   async restart(...targets: Target[]): Promise<void> {
     await this.#act(["reboot", ...readTargets(targets).names].join(" "));
   }
 
-  /** Starts processes that have ended; those that run are left alone. */
+  /** Stops running nodes with SIGTERM, then starts all the given nodes. The same as `RCSIM reboot`. */
+  async reboot(...targets: Target[]): Promise<void> {
+    await this.#act(["reboot", ...readTargets(targets).names].join(" "));
+  }
+
+  /** Starts nodes that are down, and leaves running nodes alone. The same as `restart` in a scenario. */
   async startNodes(...targets: Target[]): Promise<void> {
     await this.#break("restart", targets);
   }
@@ -202,7 +207,13 @@ export class Cluster implements AsyncDisposable {
     await this.#break("partition", targets);
   }
 
-  /** Ends all partitions. */
+  /** Drops all packets from `source` to `target`, until `heal` or for a while. The other direction stays open. */
+  async cut(source: Target, target: Target, options?: Lasting): Promise<void> {
+    const { names, lasting } = readTargets(options ? [source, target, options] : [source, target]);
+    await this.#act({ cut: { from: names[0], to: names[1] }, ...lasting });
+  }
+
+  /** Ends all partitions, cuts and network faults. */
   async heal(): Promise<void> {
     await this.#act({ heal: true });
   }

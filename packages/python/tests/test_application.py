@@ -118,6 +118,17 @@ def test_restart_replaces_a_running_process_and_start_does_not(redis_cluster: rc
     assert run_id() == before
     redis_cluster.restart("n1")
     assert run_id() != before
+    before = run_id()
+    redis_cluster.reboot("n1")
+    assert run_id() != before
+
+
+def test_a_cut_silences_one_node_for_another_until_it_is_healed(redis_cluster: rcsim.Cluster) -> None:
+    redis_cluster.cut("n1", "n2")
+    redis_cluster.until("pfail")
+    assert {event.node for event in redis_cluster.events("pfail")} <= {"n1", "n2"}
+    redis_cluster.heal()
+    redis_cluster.until("cluster-ok")
 
 
 def test_failovers_and_slot_moves_lose_nothing(redis_cluster: rcsim.Cluster) -> None:

@@ -192,11 +192,15 @@ class Cluster:
         self._act({"resume": _targets(nodes, master_of, replica_of)})
 
     def restart(self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None) -> None:
-        """Starts processes that have ended; those that run are stopped first, as by SIGTERM."""
+        """Starts nodes that are down. Unlike `restart` in a scenario, it also reboots nodes that are running."""
+        self._act(" ".join(["reboot", *_targets(nodes, master_of, replica_of)]))
+
+    def reboot(self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None) -> None:
+        """Stops running nodes with SIGTERM, then starts all the given nodes. The same as `RCSIM reboot`."""
         self._act(" ".join(["reboot", *_targets(nodes, master_of, replica_of)]))
 
     def start(self, *nodes: Target) -> None:
-        """Starts processes that have ended; those that run are left alone."""
+        """Starts nodes that are down, and leaves running nodes alone. The same as `restart` in a scenario."""
         self._act({"restart": _targets(nodes, None, None)})
 
     def partition(
@@ -212,8 +216,12 @@ class Cluster:
         """
         self._act({"partition": [_targets(nodes, master_of, replica_of), ["*"]]}, for_)
 
+    def cut(self, source: Target, target: Target, *, for_: Span | None = None) -> None:
+        """Drops all packets from `source` to `target`, until `heal` or for `for_`. The other direction stays open."""
+        self._act({"cut": {"from": _name(source), "to": _name(target)}}, for_)
+
     def heal(self) -> None:
-        """Ends all partitions."""
+        """Ends all partitions, cuts and network faults."""
         self._act({"heal": True})
 
     def lose_reply(self, command: str, key: str | None = None, nth: int = 1) -> None:
