@@ -131,9 +131,9 @@ fn parting(pairs: &[Pair]) -> String {
     let (with, without) =
         if pair.log_ms.is_some() { ("the log", "the simulation") } else { ("the simulation", "the log") };
     let agreed = if promotion.is_none() && pairs.iter().any(|pair| pair.event == "promoted") {
-        "they agree on every promotion, and part here: "
+        "they agree on every promotion, but differ here: "
     } else {
-        "they part here: "
+        "they differ here: "
     };
     format!("{agreed}{} in {with}, not in {without}", pair.text())
 }

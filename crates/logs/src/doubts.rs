@@ -64,17 +64,28 @@ fn causes(night: &Night, events: &[StatedEvent], faults: &[Fault]) -> Vec<String
     ];
     let questions = [
         without_log(FaultKind::Unreachable).map(|nodes| {
-            format!("why {nodes} did not answer: rcsim found nothing that tells a crash from a stop, a standstill or a network fault")
+            format!(
+                "why {nodes} did not answer: these lines fit a crash, a shutdown, a frozen process and a \
+             network fault alike"
+            )
         }),
-        without_log(FaultKind::Crash).map(|nodes| format!("whether {nodes} crashed or shut down: only a node's own log shows it")),
+        without_log(FaultKind::Crash)
+            .map(|nodes| format!("whether {nodes} crashed or shut down: only a node's own log shows it")),
         unexplained(&["state-fail"], &["fail", "reset", "left-shard"]).map(|nodes| {
-            format!("why {nodes} reported the cluster as down: a slot without a master, masters that are down and a network fault all do that")
+            format!(
+                "why {nodes} reported the cluster as down: the cause may be an unassigned slot, failed \
+             masters or a network fault"
+            )
         }),
         unexplained(&["master-lost", "master-silent", "replica-lost", "master-unreachable"], &dropped)
             .map(|nodes| format!("why replication failed at {nodes}: rcsim found no cause in these lines")),
-        unexplained(&["election-won", "election-lost", "election-started", "reconfigured", "vote"], &["fail", "slot-imported", "shutdown-failover"])
-            .map(|nodes| format!("what led to the election or the change of master that {nodes} logged")),
-        unexplained(&["pfail"], &[]).map(|nodes| format!("why the nodes that {nodes} reported as unreachable did not answer")),
+        unexplained(
+            &["election-won", "election-lost", "election-started", "reconfigured", "vote"],
+            &["fail", "slot-imported", "shutdown-failover"],
+        )
+        .map(|nodes| format!("what led to the election or the change of master that {nodes} logged")),
+        unexplained(&["pfail"], &[])
+            .map(|nodes| format!("why the nodes that {nodes} reported as unreachable did not answer")),
         names(night, new.flat_map(|event| event.nodes.clone()))
             .map(|nodes| format!("whether {nodes} started for the first time, or had lost nodes.conf")),
     ];
@@ -102,13 +113,14 @@ fn identities(night: &Night) -> Vec<String> {
     let guessed = all().filter(|node| night.members[*node].ids.is_guessed);
     let questions = [
         with(&|log| !log.may_be.is_empty()).map(|nodes| {
-            format!("whether {nodes} are different nodes, or one node at different times: one file for each node settles it")
+            format!("whether {nodes} are different nodes, or one node at different times: give one file per node \
+             to settle this")
         }),
         with(&|log| log.is_mixed).map(|nodes| {
             format!("whether the lines of {nodes} are all from one node: they contradict each other, as those of several nodes with the same pid do")
         }),
         names(night, nameless).map(|nodes| format!("the node ID of {nodes}: it may be one of those that other logs name")),
-        names(night, guessed).map(|nodes| format!("the node ID of {nodes} for sure: it is guessed from the other logs")),
+        names(night, guessed).map(|nodes| format!("the node ID of {nodes} with certainty: it is guessed from the other logs")),
     ];
     questions.into_iter().flatten().collect()
 }
@@ -117,7 +129,7 @@ fn unused_lines(log: &Log) -> impl Iterator<Item = String> {
     let kinds = [
         (log.unknown_warnings, "the meaning of", "warning", "that rcsim does not know"),
         (log.timeless, "the time and node of", "message", "without a timestamp"),
-        (log.sentinel, "anything from", "line", "of Redis Sentinel, which is no part of a cluster"),
+        (log.sentinel, "anything from", "line", "of Redis Sentinel, which is not part of a cluster"),
     ];
     let used = kinds.into_iter().filter(|(unused, ..)| unused.count > 0);
     used.map(|(Unused { count, first_line }, what, noun, which)| match count {

@@ -160,23 +160,25 @@ impl Fault {
             FaultKind::Crash => format!("{nodes} crashed or {is} killed"),
             FaultKind::RestartAsNew => format!("{nodes} restarted without nodes.conf, as a new node"),
             FaultKind::Unreachable => format!("{nodes} did not answer the other nodes"),
-            FaultKind::PowerOff => format!("the host of {nodes} was gone"),
+            FaultKind::PowerOff => format!("the host of {nodes} was down"),
             FaultKind::Stop => format!("{nodes} {is} stopped"),
-            FaultKind::Restart => format!("{nodes} started again"),
-            FaultKind::Pause => format!("{nodes} stood still"),
+            FaultKind::Restart => format!("{nodes} restarted"),
+            FaultKind::Pause => format!("{nodes} froze"),
             FaultKind::Partition if self.sides.len() > 2 => {
                 let sides: Vec<String> = self.sides.iter().map(|side| list(night, side)).collect();
-                format!("the network fell into {} parts: {}", sides.len(), sides.join(" | "))
+                format!("the network split into {} parts: {}", sides.len(), sides.join(" | "))
             }
             FaultKind::Partition => format!("{nodes} {is} cut off from the other nodes"),
-            FaultKind::LinkCut => format!("{nodes} lost each other, and no other node"),
+            FaultKind::LinkCut => {
+                format!("{nodes} lost contact with each other, but not with any other node")
+            }
             FaultKind::ReplicationCut => format!("the replication link of {nodes} was interrupted"),
             FaultKind::Failover(how, outcome) => {
                 let command = how.command().join(" ");
                 match outcome {
                     Outcome::Promoted => format!("an operator made {nodes} the master: {command}"),
                     Outcome::TimedOut => format!("the manual failover to {nodes} timed out: {command}"),
-                    Outcome::Unknown => format!("{nodes} got {command}; rcsim found no result"),
+                    Outcome::Unknown => format!("{nodes} received {command}; rcsim found no result"),
                 }
             }
             FaultKind::Disk(Trouble::SaveFailed) => format!("{nodes} could not save its data"),

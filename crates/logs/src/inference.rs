@@ -110,7 +110,7 @@ fn doubt_beginnings(faults: &mut [Fault], timeout_ms: i64) {
         if fault.kind.is_noticed_late() {
             fault.certainty = Certainty::Unsure;
             fault.within_ms = timeout_ms * 3 / 2;
-            fault.because.push("when it began depends on the node timeout, which is unknown".to_owned());
+            fault.because.push("the start time depends on the node timeout, which is unknown".to_owned());
         }
     }
 }
@@ -139,7 +139,7 @@ fn troubles(night: &Night) -> Vec<Fault> {
                 Trouble::AofFailed => "that its append-only file cannot be written",
                 Trouble::SlowDisk => "that an fsync takes too long",
             };
-            let because = format!("it says {what}, at {}", clock(moment.at_ms));
+            let because = format!("its log says {what}, at {}", clock(moment.at_ms));
             // The server waits two seconds before it says that a disk is slow.
             let waited_ms = if trouble == Trouble::SlowDisk { 2_000 } else { 0 };
             let mut fault = Fault::said(moment.at_ms - waited_ms, kind, node, because);

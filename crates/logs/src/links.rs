@@ -109,14 +109,14 @@ fn cut_off(night: &Night, node: usize, since_ms: i64, timeout_ms: i64) -> Fault 
         until_ms: Some(since_ms + timeout_ms / 10),
         sides: vec![vec![node], others],
         certainty: Certainty::Unsure,
-        or: vec!["it stood still for a moment"],
+        or: vec!["the process froze for a moment"],
         ..Fault::said(since_ms, FaultKind::Partition, node, because)
     }
 }
 
 fn link_cut(night: &Night, (by, subject): NodePair, since_ms: i64, timeout_ms: i64) -> Fault {
     let because = format!(
-        "{} suspected {} from {}, and the logs show no other node that did",
+        "{} suspected {} from {}, and no other node logged that suspicion",
         list(night, &[by]),
         list(night, &[subject]),
         clock(since_ms)
@@ -132,7 +132,7 @@ fn link_cut(night: &Night, (by, subject): NodePair, since_ms: i64, timeout_ms: i
         } else {
             Certainty::Unsure
         },
-        or: vec!["one of them was slow for a moment"],
+        or: vec!["one of the two nodes was slow for a moment"],
         ..Fault::said(since_ms, FaultKind::LinkCut, by, because)
     }
 }

@@ -101,7 +101,13 @@ impl Log {
     /// A replica marks the lines of its start as a master's. Its first line as a replica shows that it never was one.
     fn drop_role_of_start(&mut self) {
         let Some(&(since_ms, LoggedRole::Master)) = self.roles.last() else { return };
-        let start = self.moments.iter().rev().take_while(|moment| moment.said.is_of_start());
+        let is_loading =
+            |said: &LogStatement| matches!(said, LogStatement::KeysLoaded(_) | LogStatement::DataLoaded(_));
+        let start = self
+            .moments
+            .iter()
+            .rev()
+            .take_while(|moment| moment.said.is_of_start() || is_loading(&moment.said));
         let started_ms =
             start.filter(|moment| moment.said == LogStatement::Starting).map(|moment| moment.at_ms).next();
         if started_ms.is_some_and(|started_ms| started_ms <= since_ms) {

@@ -13,7 +13,7 @@ pub(crate) const RETURN_MS: i64 = 700;
 /// Nodes need this long to find each other again, and mark some as failed meanwhile: they hear of old suspicions.
 const REUNION_MS: i64 = 1_500;
 
-const MORE_OFTEN: &str = "the network came and went more often than the logs tell";
+const MORE_OFTEN: &str = "the network failed and recovered more often than the logs show";
 
 /// A node that ran without the majority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -230,7 +230,7 @@ fn of_losses(
     let lost: Vec<usize> = losses.iter().map(|loss| loss.node).collect();
     let heard: Vec<usize> = losses.iter().filter(|loss| !loss.is_silent).map(|loss| loss.node).collect();
     let because = format!(
-        "{} ran, and reported the cluster as down or missed other nodes from {}",
+        "{} kept running, and reported the cluster as down or lost contact with other nodes from {}",
         list(night, &heard),
         clock(since_ms)
     );
@@ -251,7 +251,7 @@ fn of_losses(
         fault.certainty = Certainty::Unsure;
         if until_ms.is_none_or(|until_ms| until_ms - since_ms > timeout_ms) {
             let masters = main.iter().filter(|node| night.is_master(**node, since_ms) == Some(true));
-            fault.because.push(format!("{} wrote nothing meanwhile", list(night, &main)));
+            fault.because.push(format!("{} logged nothing during that time", list(night, &main)));
             return Fault {
                 kind: FaultKind::Pause,
                 nodes: masters.copied().collect(),
@@ -259,17 +259,17 @@ fn of_losses(
                 ..fault
             };
         }
-        fault.or.push("the other nodes stood still");
+        fault.or.push("the other nodes were frozen");
     }
     if heard.len() < lost.len() {
         fault.certainty = Certainty::Unsure;
-        fault.or.push("those that say nothing of it stood still");
+        fault.or.push("the nodes that logged nothing were frozen");
     }
     if is_open {
         fault.certainty = Certainty::Unsure;
-        fault.or.push("some of these nodes were on another side");
+        fault.or.push("some of these nodes were on another side of the partition");
     } else if sides.iter().any(|side| side.len() > 1) {
-        fault.or.push("nodes on the same side did not reach each other either");
+        fault.or.push("nodes on the same side of the partition could not reach each other either");
     }
     if !outages.iter().any(|outage| is_missed(outage, losses, timeout_ms)) {
         fault.certainty = Certainty::Unsure;
@@ -280,8 +280,11 @@ fn of_losses(
             && (since_ms - timeout_ms / 2..until_ms.unwrap_or(i64::MAX)).contains(&outage.failed_ms)
     });
     if let Some(first) = missed.min_by_key(|outage| outage.failed_ms) {
-        let why =
-            format!("others marked {} as FAIL at {}", list(night, &[first.subject]), clock(first.failed_ms));
+        let why = format!(
+            "other nodes marked {} as FAIL at {}",
+            list(night, &[first.subject]),
+            clock(first.failed_ms)
+        );
         fault.because.push(why);
         fault.at_ms = fault.at_ms.min(first.began_ms(timeout_ms));
     }

@@ -146,7 +146,7 @@ fn said_end(ending: ProcessEnd, node: usize) -> Option<Fault> {
         ProcessEnd::Asked(at_ms, Some(by)) => {
             (at_ms, FaultKind::Stop, format!("it was asked to shut down, by {by}"))
         }
-        ProcessEnd::Asked(at_ms, None) => (at_ms, FaultKind::Stop, "it shut down in order".to_owned()),
+        ProcessEnd::Asked(at_ms, None) => (at_ms, FaultKind::Stop, "it shut down cleanly".to_owned()),
         ProcessEnd::Crashed(at_ms, Some(cause)) => {
             (at_ms, FaultKind::Crash, format!("the cause in its log: {cause}"))
         }
@@ -178,7 +178,7 @@ fn restart(member: &NightMember, node: usize, index: usize) -> Fault {
         Some(_) => {
             Fault::said(at_ms, FaultKind::Restart, node, "a new process found its nodes.conf".to_owned())
         }
-        None => Fault::said(at_ms, FaultKind::Restart, node, "a new process began".to_owned()),
+        None => Fault::said(at_ms, FaultKind::Restart, node, "a new process started".to_owned()),
     }
 }
 
@@ -193,13 +193,13 @@ fn unsaid_end(
 ) -> Fault {
     let has_line = night.members[node].last_line_before(last_ms + 1).is_some();
     let because = match has_line {
-        true => format!("its log breaks off after {} without a shutdown", clock(last_ms)),
-        false => "its log has nothing of this process".to_owned(),
+        true => format!("its log ends after {} without a shutdown message", clock(last_ms)),
+        false => "its log has no lines from this process".to_owned(),
     };
     let mut fault = Fault::said(last_ms, FaultKind::Crash, node, because);
     let is_incomplete = !has_line || night.members[node].is_poorly_known();
     if is_incomplete {
-        fault.or.push("it was stopped, and these lines are missing");
+        fault.or.push("it was shut down, and those log lines are missing");
     }
     let missed = outages
         .iter()
@@ -236,10 +236,10 @@ fn unsaid_end(
                 Some(witness) => {
                     fault.kind = FaultKind::PowerOff;
                     fault.because.push(format!(
-                        "nothing closed its replication connection with {}",
+                        "its replication connection with {} was never closed",
                         night.members[witness].name
                     ));
-                    fault.or.push("it was killed while it stood still or was cut off");
+                    fault.or.push("it was killed while it was frozen or cut off");
                 }
                 None => fault.or.push("its host lost power"),
             }

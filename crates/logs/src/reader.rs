@@ -32,7 +32,8 @@ pub enum LogError {
     Io(#[from] io::Error),
     /// No server wrote it.
     #[error(
-        "{found}; bring the logs of redis-server or valkey-server (`logfile` in redis.conf, `docker logs`, `journalctl`)"
+        "{found}; give rcsim the logs of redis-server or valkey-server (`logfile` in redis.conf, `docker \
+         logs`, `journalctl`)"
     )]
     NoLog {
         /// The real content of the file.
@@ -146,6 +147,6 @@ fn instead(first: &str) -> String {
         _ if first.contains('@') && (first.contains("master") || first.contains("slave")) => {
             "this is CLUSTER NODES, which `rcsim doctor` and `rcsim import nodes` read".to_owned()
         }
-        _ => format!("no line is a log line of a server, with pid and time; it begins with: {shown}"),
+        _ => format!("no line is a server's log line, with pid and time; the input begins with: {shown}"),
     }
 }

@@ -57,7 +57,7 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
     let timeout = Span::from_millis(u64::try_from(explanation.timeout_ms).unwrap_or(15_000));
     scenario.cluster.settings.push(("cluster-node-timeout".to_owned(), timeout.as_millis().to_string()));
     if !explanation.is_timeout_known {
-        assumed.push(format!("the node timeout is {timeout}; --node-timeout says it if you know it"));
+        assumed.push(format!("the node timeout is {timeout}; set --node-timeout if you know the real value"));
     }
 
     let names = scenario.node_names();
@@ -66,7 +66,9 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
         && night.members.iter().all(|member| !member.is_poorly_known());
     let is_simulated = |node: &usize| names.contains(&night.members[*node].name);
     if explanation.faults.len() > MOST_FAULTS {
-        assumed.push(format!("the first {MOST_FAULTS} faults are enough; --from and --to choose others"));
+        assumed.push(format!(
+            "only the first {MOST_FAULTS} faults matter; use --from and --to to choose others"
+        ));
     }
     for fault in explanation.faults.iter().take(MOST_FAULTS) {
         let master =
@@ -78,7 +80,7 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
         let length = |until_ms: i64| virtual_ms[&until_ms].saturating_sub(virtual_ms[&fault.at_ms]).max(1);
         let length = fault.until_ms.map(|until_ms| Span::from_millis(length(until_ms)));
         if fault.kind == FaultKind::Unreachable {
-            assumed.push(format!("{} stood still while it did not answer", nodes[0]));
+            assumed.push(format!("{} was frozen while it did not answer", nodes[0]));
         }
         if let Some(action) = action(night, fault, &nodes, length) {
             let kind = action.kind();
@@ -174,7 +176,9 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
         }
     };
     while names.len() < 3 {
-        let what = "there are masters that the logs do not name: a cluster has three".to_owned();
+        let what =
+            "the cluster has masters that the logs do not name, because a cluster needs at least three"
+                .to_owned();
         names.push(stranger(assumed, what));
     }
     let count = names.len();
@@ -184,7 +188,7 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
         let master = night.master_of(*replica, at_ms).or_else(|| replaced.get(replica).copied());
         if let Some(master) = master.filter(|_| night.master_of(*replica, at_ms).is_none()) {
             assumed.push(format!(
-                "{} is a replica of {}, whose FAIL it followed with an election",
+                "{} is a replica of {}, because it started an election after that node's FAIL",
                 name(replica),
                 name(&master)
             ));
@@ -242,7 +246,7 @@ fn natural(name: &str) -> (String, usize, String) {
 /// The simulated server that is closest.
 fn version(told: Option<&str>, assumed: &mut Vec<String>) -> Version {
     let Some(told) = told else {
-        assumed.push("the servers are Redis 7.0, because no log says the version".to_owned());
+        assumed.push("the servers are Redis 7.0, because no log shows the version".to_owned());
         return Version::default();
     };
     let (server, numbers) = told.split_once(' ').unwrap_or(("redis", told));

@@ -64,7 +64,7 @@ fn cut(night: &Night, replica: usize, moment: &TimedStatement, known: &[Fault]) 
     });
     let back_ms = later.find(|later| matches!(later.said, LogStatement::Synced(_)))?.at_ms;
     let name = master.map_or("its master", |master| night.members[master].name.as_str());
-    let lost = if is_silence { "heard nothing for too long from" } else { "lost the connection to" };
+    let lost = if is_silence { "timed out waiting for" } else { "lost the connection to" };
     let because =
         format!("it {lost} {name} at {}, and was in sync again at {}", clock(at_ms), clock(back_ms));
     let (began_ms, within_ms) = if is_silence { silence_began(member, at_ms) } else { (at_ms, 0) };
@@ -80,8 +80,8 @@ fn cut(night: &Night, replica: usize, moment: &TimedStatement, known: &[Fault]) 
     match masters_lines.iter().rfind(|line| line.said.has_effect(Effect::DropsReplica)).map(|line| &line.said)
     {
         Some(LogStatement::Notice(notice)) => fault.because.push(format!("{name} {}", notice.sentence)),
-        _ if is_silence => fault.or.push("its master stood still"),
-        _ => fault.or.push("one of the two closed it on purpose, as with CLIENT KILL"),
+        _ if is_silence => fault.or.push("its master was frozen"),
+        _ => fault.or.push("one of the two nodes closed the connection on purpose, as with CLIENT KILL"),
     }
     if master.is_none_or(|master| night.members[master].is_poorly_known()) {
         fault.certainty = Certainty::Unsure;
@@ -153,7 +153,7 @@ fn dead_master<'a>(
         ..Fault::said(lost.unwrap_or(refusal).at_ms, FaultKind::Crash, master, String::new())
     })?;
     if let Some(double) = double {
-        fault.doubt(format!("it may be {}, whose address no log tells", list(night, &double.nodes)));
+        fault.doubt(format!("it may be {}, whose address is in no log", list(night, &double.nodes)));
     }
     Some(fault)
 }

@@ -33,7 +33,7 @@ pub fn report(night: &Night, explanation: &NightExplanation, assumed: &[String])
     stated.extend(explanation.events.iter().map(|event| of_event(night, event)));
     stated.sort_by_key(|(at_ms, _)| *at_ms);
     text += &part(night, "what the logs state", &stated);
-    text += &part(night, "what is inferred", &of_faults(&inferred));
+    text += &part(night, "what rcsim infers from them", &of_faults(&inferred));
     let has_unknown = night
         .members
         .iter()
@@ -43,7 +43,7 @@ pub fn report(night: &Night, explanation: &NightExplanation, assumed: &[String])
         text += "\nrcsim recognises no fault in these lines; that does not prove that there was none\n";
     }
     for (title, items) in
-        [("cannot tell", &explanation.open_questions[..]), ("assumed for the scenario", assumed)]
+        [("what rcsim cannot tell", &explanation.open_questions[..]), ("assumed for the scenario", assumed)]
     {
         if !items.is_empty() {
             text += &format!("\n{title}\n");
@@ -76,7 +76,7 @@ fn head(night: &Night, explanation: &NightExplanation) -> String {
     let rows: Vec<Vec<String>> = (0..listed).map(|index| node(night, index, at_ms)).collect();
     text.extend(table(&rows, &[Align::Left; 4]).iter().map(|line| format!("  {line}\n")));
     if strangers > MOST_STRANGERS {
-        text += &format!("  and {strangers} nodes that these logs name\n");
+        text += &format!("  and {strangers} more nodes that these logs mention\n");
     }
     text
 }
@@ -92,11 +92,11 @@ fn node(night: &Night, index: usize, at_ms: i64) -> Vec<String> {
         (None, _) => "role unknown".to_owned(),
     };
     if first.is_none() && last.is_some() {
-        role = if last == Some(true) { "master in the end" } else { "replica in the end" }.to_owned();
+        role = if last == Some(true) { "master at the end" } else { "replica at the end" }.to_owned();
     } else if first != last {
         role += if last == Some(true) { ", later master" } else { ", later replica" };
     }
-    let log = member.log.as_ref().map_or("named by other nodes", |log| log.name.as_str());
+    let log = member.log.as_ref().map_or("no log; mentioned by other nodes", |log| log.name.as_str());
     let ahead_ms = member.clock.ahead_ms;
     let direction = if ahead_ms > 0 { "ahead" } else { "behind" };
     let ahead = ahead_ms.abs();
@@ -129,7 +129,7 @@ fn part(night: &Night, title: &str, entries: &[Entry]) -> String {
             text += &format!("  {}  {lines}", clock(*at_ms));
         } else if index == SHOWN {
             text += &format!(
-                "  … {} more (--from and --to choose a time; --format json has all)\n",
+                "  … {} more (narrow the time with --from and --to; --format json lists all)\n",
                 hidden.len()
             );
         }
@@ -167,9 +167,9 @@ fn of_fault(night: &Night, fault: &Fault) -> Entry {
         }
     };
     let mut text = format!("{}{until}{doubt}\n", fault.text(night));
-    text.extend(fault.because.iter().map(|because| format!("{BELOW}{because}\n")));
+    text.extend(fault.because.iter().map(|because| format!("{BELOW}evidence: {because}\n")));
     if !fault.or.is_empty() {
-        text += &format!("{BELOW}or: {}\n", fault.or.join("; or "));
+        text += &format!("{BELOW}also possible: {}\n", fault.or.join("; or "));
     }
     (fault.at_ms, text)
 }

@@ -89,7 +89,7 @@ fn handover(night: &Night, master: usize, replica: usize, index: usize) -> Optio
         .iter()
         .any(|moment| moment.said == LogStatement::ElectionWon);
     let because = format!(
-        "{} asked it at {} to hand over, and it heard that at {}",
+        "{} asked it at {} to hand over, and it received the request at {}",
         replica.name,
         clock(asked.at_ms),
         clock(heard_ms)
@@ -98,9 +98,9 @@ fn handover(night: &Night, master: usize, replica: usize, index: usize) -> Optio
         until_ms: Some(heard_ms),
         certainty: Certainty::Unsure,
         or: vec![
-            "a slow command or script kept it busy",
+            "a slow command or script blocked the node",
             "the network delayed the request",
-            "the two clocks differ",
+            "the clocks of the two nodes differ",
         ],
         ..Fault::said(asked.at_ms, FaultKind::Pause, master, because)
     })

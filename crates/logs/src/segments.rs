@@ -86,7 +86,7 @@ impl Segments {
 
     /// Describes the content of a file without usable lines.
     pub(crate) fn instead(&self) -> Option<&'static str> {
-        let sentinel = "this is a log of Redis Sentinel, which is no part of a cluster";
+        let sentinel = "this is a log of Redis Sentinel, which is not part of a cluster";
         let timeless = "it has messages of a server but not their full timestamps, with the date, so rcsim cannot tell what happened";
         let warnings =
             "it has only warnings about the settings of the host, so rcsim cannot tell what happened";

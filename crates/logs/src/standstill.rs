@@ -58,7 +58,7 @@ fn of_demotion(night: &Night, node: usize, at_ms: i64, timeout_ms: i64) -> Optio
         within_ms: timeout_ms / 2,
         until_ms: Some(down_ms),
         certainty: Certainty::Unsure,
-        or: vec!["a slow command, fork or disk kept it busy", "the network cut it off"],
+        or: vec!["a slow command, fork or disk blocked the node", "the network cut the node off"],
         ..Fault::said(began_ms, FaultKind::Pause, node, because)
     })
 }
@@ -83,15 +83,17 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
         return without_log(night, outage, guess_ms, fault);
     }
     let back_ms = outage.cleared_ms.unwrap_or(i64::MAX);
-    let mut fault = fault(FaultKind::Pause, Certainty::Likely, &["a slow command or script kept it busy"]);
+    let mut fault =
+        fault(FaultKind::Pause, Certainty::Likely, &["a slow command or script blocked the node"]);
     if member.first_line_after(outage.failed_ms).is_some_and(|at_ms| at_ms < back_ms - timeout_ms) {
         fault.certainty = Certainty::Unsure;
-        fault.or.push("the network cut it off");
+        fault.or.push("the network cut the node off");
     }
     if back_ms - outage.failed_ms < timeout_ms / 2 {
         // Then a node that was cut off has not noticed it yet.
         fault.certainty = Certainty::Unsure;
-        fault.or = vec!["the network cut it off for a moment", "a slow command or script kept it busy"];
+        fault.or =
+            vec!["the network cut the node off for a moment", "a slow command or script blocked the node"];
     }
     // Where the network came and went, it may have done so here too.
     let is_near = |other: &Fault| {
@@ -100,7 +102,7 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
     };
     if known.iter().any(|other| other.kind == FaultKind::Partition && is_near(other)) {
         fault.certainty = Certainty::Unsure;
-        fault.or = vec!["the network cut it off", "a slow command or script kept it busy"];
+        fault.or = vec!["the network cut the node off", "a slow command or script blocked the node"];
     }
     match member.last_line_before(outage.failed_ms) {
         Some(last_ms) => fault.at_ms = fault.at_ms.max(last_ms),
@@ -118,26 +120,27 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
         _ => None,
     });
     if let Some((began_ms, said_ms)) = script {
-        fault.because.push(format!("it says at {} that a script runs for too long", clock(said_ms)));
+        fault.because.push(format!("it logged a slow script at {}", clock(said_ms)));
         // After that time a server with a slow script answers other nodes again, but no clients.
-        let or = vec!["the script ran on after that, which no log tells"];
+        let or = vec!["the script kept running after that, which no log would show"];
         return Fault { at_ms: began_ms, within_ms: 0, certainty: Certainty::Said, or, ..fault };
     }
     match member.first_line_after(outage.failed_ms) {
         Some(first_ms) => {
             fault.until_ms = Some(first_ms);
-            fault
-                .because
-                .push(format!("it wrote nothing before {}, and the same process went on", clock(first_ms)));
+            fault.because.push(format!(
+                "it logged nothing until {}, and then continued as the same process",
+                clock(first_ms)
+            ));
         }
         None if outage.cleared_ms.is_some() => {
-            let back = format!("it was back at {}, and no new process had begun", clock(back_ms));
+            let back = format!("it was back at {}, without a restart", clock(back_ms));
             fault.doubt(back);
             fault.or.push("its log ends before the cause");
         }
         None => {
             fault.certainty = Certainty::Unsure;
-            fault.because.push("it wrote nothing from then on".to_owned());
+            fault.because.push("it logged nothing from then on".to_owned());
             let has_partner = (0..night.members.len()).any(|other| {
                 let died = known.iter().any(|fault| {
                     fault.kind.ends_process()
@@ -149,11 +152,11 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
                     && night.are_partners(node, other, guess_ms)
             });
             (fault.kind, fault.or) = match has_partner {
-                true => (FaultKind::PowerOff, vec!["its process stands still", "the network cut it off"]),
-                false => (FaultKind::Crash, vec!["its host lost power", "its process stands still"]),
+                true => (FaultKind::PowerOff, vec!["its process is frozen", "the network cut the node off"]),
+                false => (FaultKind::Crash, vec!["its host lost power", "its process is frozen"]),
             };
             if has_partner {
-                fault.because.push("nothing closed its replication connections".to_owned());
+                fault.because.push("its replication connections were never closed".to_owned());
             }
         }
     }

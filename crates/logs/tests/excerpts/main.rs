@@ -134,7 +134,7 @@ fn single_lines_are_told_as_they_stand_and_no_fault_is_inferred() {
         ),
         (
             "M # Failover auth denied to <b>: already voted for epoch 12",
-            "refused its vote to node-2b2b2b2b: it had already voted in epoch 12",
+            "denied its vote to node-2b2b2b2b: it had already voted in epoch 12",
         ),
         ("S # Unable to AUTH to MASTER: -WRONGPASS invalid username-password pair", "wrong password"),
         ("S # Unexpected reply to PSYNC from primary: -NOAUTH Authentication required.", "masterauth"),
@@ -159,7 +159,7 @@ fn single_lines_are_told_as_they_stand_and_no_fault_is_inferred() {
         ("M # A line of a server from the future", "the meaning of 1 warning"),
     ] {
         let (role, message) = line.split_at(1);
-        of(&format!("5:{role} @00:00.000{message}")).says(sentence).has_faults(&[]).omits("what is inferred");
+        of(&format!("5:{role} @00:00.000{message}")).says(sentence).has_faults(&[]).omits("what rcsim infers");
     }
 }
 
@@ -212,7 +212,7 @@ fn passwords_and_control_characters_are_not_repeated() {
         .omits("made-up");
 }
 
-// ---- what is inferred -------------------------------------------------------------------------------------------
+// ---- what rcsim infers -------------------------------------------------------------------------------------------
 
 #[test]
 fn a_new_valkey_node_that_is_alone_has_no_fault() {
@@ -259,7 +259,7 @@ fn a_master_that_finds_itself_replaced_may_have_stood_still() {
         900:M @00:50.200 # Configuration change detected. Reconfiguring myself as a replica of <b>")
     .has_faults(&[("pause", Certainty::Unsure)])
     .says("master, later replica")
-    .says("or the network cut it off");
+    .says("or the network cut the node off");
 }
 
 #[test]

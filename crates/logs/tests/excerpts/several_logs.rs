@@ -47,7 +47,16 @@ fn a_sync_request_tells_the_addresses_of_both_ends() {
 #[test]
 fn a_replica_that_starts_before_its_master_shows_no_fault() {
     let answer = of_files(&[("a.log", MASTER), ("b.log", REPLICA), ("c.log", BYSTANDER)]);
-    answer.has_faults(&[]).omits("named by other nodes");
+    answer.has_faults(&[]).omits("mentioned by other nodes");
+}
+
+#[test]
+fn a_replica_that_loads_its_data_at_the_start_was_never_a_master() {
+    let loading = "Done loading RDB, keys loaded: 3, keys expired: 0.
+        1:M @00:00.001 * DB loaded from disk: 0.000 seconds";
+    let replica = REPLICA.replace("RDB file was saved with checksum disabled: no check performed.", loading);
+    let night = of_files(&[("a.log", MASTER), ("b.log", &replica)]).night;
+    assert_eq!((night.members[1].name.as_str(), night.is_master(1, night.span_ms().0)), ("b", Some(false)));
 }
 
 #[test]
@@ -65,7 +74,7 @@ fn a_death_that_closes_no_connection_may_be_a_power_loss() {
     );
     let answer = of_files(&[("a.log", &master), ("b.log", &replica)]);
     answer.has_faults(&[("power-off", Certainty::Unsure), ("restart", Certainty::Said)]);
-    answer.says("nothing closed its replication connection with b");
+    answer.says("its replication connection with b was never closed");
 }
 
 #[test]
