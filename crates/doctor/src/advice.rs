@@ -36,7 +36,7 @@ impl Adviser<'_> {
             Step::Wait(_) => is_only_step.then(|| "wait".to_owned()),
             Step::Reconnect => Some("restore the network".to_owned()),
             Step::Start(nodes) => Some(format!("bring back {}", state.names(nodes))),
-            Step::Meet(_) => Some("introduce the nodes".to_owned()),
+            Step::Meet(_) => Some("join the nodes with CLUSTER MEET".to_owned()),
             Step::Force(node) | Step::Takeover(node) => Some(format!("promote {}", state.name(*node))),
             Step::Replicate(_) => Some("assign replicas".to_owned()),
             Step::Forget(nodes) => Some(format!("forget {}", state.names(nodes))),
@@ -170,8 +170,8 @@ impl Adviser<'_> {
             Step::Meet(pairs) => {
                 let nodes: Vec<usize> = pairs.iter().map(|(_, node)| *node).collect();
                 match nodes.iter().all(|node| state.nodes[*node].view.is_none()) && state.links.is_whole() {
-                    true => format!("In case of a CLUSTER RESET, introduce {} to the cluster again.", state.names(&nodes)),
-                    false => format!("Introduce {} to the cluster. The bus ports must be open.", state.names(&nodes)),
+                    true => format!("If a CLUSTER RESET was run, join {} to the cluster again.", state.names(&nodes)),
+                    false => format!("Join {} to the cluster. The bus ports must be open.", state.names(&nodes)),
                 }
             }
             Step::Force(node) => {
@@ -189,7 +189,7 @@ impl Adviser<'_> {
                 };
                 format!("Make {}.", joined(&pairs.iter().map(pair).collect::<Vec<_>>(), "and"))
             }
-            Step::Forget(nodes) => format!("Remove {} from the table of every node.", state.names(nodes)),
+            Step::Forget(nodes) => format!("Make every node forget {}.", state.names(nodes)),
             Step::AddSlots(shares) => {
                 let share =
                     |(node, slots): &(usize, _)| format!("{} to {}", slots_text(slots), state.name(*node));
@@ -204,7 +204,7 @@ impl Adviser<'_> {
                     .to_owned()
             }
             Step::Fix { assigns: true } => {
-                "Give each slot without an owner to the master that has keys of it, or else to any master."
+                "Give each slot without an owner to the master that has keys in that slot, or else to any master."
                     .to_owned()
             }
             Step::Drain { source, target, slots } => format!(
@@ -229,8 +229,9 @@ impl Adviser<'_> {
             state.open_slots.iter().filter(|mark| !mark.is_source).map(|mark| mark.slot).collect();
         (is_check && !slots.without(&imported).is_empty()).then(|| {
             format!(
-                "The target {} is a guess, because the check does not name it. If CLUSTER NODES on {} shows another one, \
-                 give doctor that output instead: keys that were already moved there would be lost. ",
+                "The target {} is a guess, because the output of `--cluster check` does not name it. If \
+                 CLUSTER NODES on {} shows another target, give doctor that output instead: keys that \
+                 were already moved there would be lost. ",
                 state.name(target),
                 state.name(source)
             )
@@ -258,8 +259,10 @@ impl Adviser<'_> {
     fn new_addresses(self) -> Option<Instruction> {
         let entry = self.0.entry_node().filter(|_| !self.0.views.iter().any(|view| view.hears_others()))?;
         Some(Instruction {
-            text: "Or, if they already run at new addresses, as pods do after a restart, introduce each one:"
-                .to_owned(),
+            text:
+                "Or, if they already run at new addresses, as pods do after a restart, send CLUSTER MEET for \
+             each one:"
+                    .to_owned(),
             commands: vec![Commands(self.0).at(entry, "CLUSTER MEET NEW-IP NEW-PORT")],
         })
     }
@@ -314,7 +317,8 @@ impl Adviser<'_> {
         vec![
             sentence("If a node should be running at that address, open its bus port to all other nodes."),
             instruction(
-                "Otherwise some member still lists a dead node there, and spreads it. Find its id:",
+                "Otherwise some member still lists a dead node at that address, and spreads it by \
+                 gossip. Find its id:",
                 call("CLUSTER NODES | grep fail"),
             ),
             instruction("If that node has no slots, have all members forget it:", call("CLUSTER FORGET ID")),

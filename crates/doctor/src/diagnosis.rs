@@ -59,8 +59,9 @@ fn network(state: &ClusterState) -> Vec<String> {
         let sides: Vec<String> =
             links.groups.iter().map(|group| format!("({})", state.names(group))).collect();
         sentences.push(format!(
-            "these groups of nodes run, but do not reach each other: {}. The network or a firewall blocks the cluster \
-             bus, or the nodes have moved to addresses that the input does not show",
+            "these groups of nodes are running, but cannot reach each other: {}. The network or a \
+             firewall blocks the cluster bus, or the nodes have moved to addresses that the input does \
+             not show",
             listed(&sides)
         ));
     }
@@ -87,14 +88,14 @@ fn missing_node(state: &ClusterState, index: usize) -> String {
             format!("{name} seems to have been removed with CLUSTER FORGET while it had slots")
         }
         (Status::Replaced, Some(new)) if node.has_address() => {
-            format!("{name} is an old id: {} listens at its address now", state.name(new))
+            format!("{name} is an outdated node id: {} listens at its address now", state.name(new))
         }
         (Status::Replaced, _) => format!(
             "{name} has lost its address (noaddr): a node with another id answered there. It has restarted without \
              its nodes.conf, or its IP went to another node and it may still run elsewhere"
         ),
         (Status::Silent, _) => {
-            format!("{name} has not answered{since}, but is not marked FAIL: it is down or out of reach")
+            format!("{name} has not answered{since}, but is not marked FAIL: it is down or unreachable")
         }
         _ => format!("{name} has not answered{since}: it is down or cut off"),
     };
@@ -201,7 +202,8 @@ fn membership(state: &ClusterState) -> Vec<String> {
     }
     if state.views.iter().all(|view| view.nodes.len() == 1 && !view.is_partial) && state.nodes.len() > 1 {
         sentences.push(
-            "each node knows only itself: they have never met, or have all lost their nodes.conf".to_owned(),
+            "each node knows only itself: the nodes have never met, or have all lost their nodes.conf"
+                .to_owned(),
         );
         return sentences;
     }
@@ -331,8 +333,8 @@ fn handshakes(state: &ClusterState) -> Option<String> {
     addresses.dedup();
     (!addresses.is_empty()).then(|| {
         format!(
-            "a handshake with {} is unfinished. If that lasts, the bus port there is closed, or the address is that of \
-             a dead node that some member still lists",
+            "a handshake with {} is unfinished. If it stays so, the bus port there is closed, or the \
+             address belongs to a dead node that some member still lists",
             listed(&addresses)
         )
     })
@@ -345,7 +347,7 @@ fn unexplained(state: &ClusterState) -> Vec<String> {
         .collect();
     let down = (!failing.is_empty()).then(|| {
         format!(
-            "CLUSTER INFO of {} has cluster_state:fail, but the tables do not show why",
+            "CLUSTER INFO of {} shows cluster_state:fail, but the node tables do not show why",
             state.names(&failing)
         )
     });

@@ -175,7 +175,7 @@ fn instead(lines: &[Line]) -> String {
     let found = if lines.iter().all(|line| line.text.trim().is_empty()) {
         "the text is empty"
     } else if has("cluster support disabled") {
-        "this server is no member of a cluster: it runs without `cluster-enabled yes`"
+        "this server is not part of a cluster: it runs without `cluster-enabled yes`"
     } else if has("Waiting for the cluster to join") {
         "this is the plan of `--cluster create`, not the state of the nodes. If it waits for ever, check that the nodes \
          reach each other's bus port (the client port + 10000) at the addresses that it lists"

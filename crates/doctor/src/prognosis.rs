@@ -30,7 +30,10 @@ pub(crate) fn prognosis(state: &ClusterState, untreated: &[(Case, Outcome)]) -> 
     }
     let (is, runs) = (agreeing(silent.len(), "is", "are"), agreeing(silent.len(), "runs", "run"));
     let if_running = match is_only_a_link_in_doubt(state) {
-        true => format!("if {names} {runs}, and the other nodes have contact: {}", service(state, &of(true))),
+        true => format!(
+            "if {names} {runs}, and the other nodes can reach each other: {}",
+            service(state, &of(true))
+        ),
         false => format!(
             "if {names} {runs} behind a partition: cannot tell, because nothing is known about that side"
         ),
@@ -62,7 +65,7 @@ fn failover(state: &ClusterState, master: usize, outcomes: &[&Outcome]) -> Optio
     let Some(latest) = winners.iter().map(|(_, after)| *after).max() else {
         let is_open = !state.nodes[master].runs() && !replicas.is_empty();
         return is_open.then(|| {
-            format!("no takeover from {name} is to be expected: {}", obstacle(state, master, &replicas))
+            format!("no replica will take over from {name}: {}", obstacle(state, master, &replicas))
         });
     };
     let who: BTreeSet<String> = winners.iter().map(|(node, _)| state.name(*node).to_owned()).collect();
@@ -94,8 +97,8 @@ fn obstacle(state: &ClusterState, master: usize, replicas: &[usize]) -> String {
         format!("{names} {has} not been in sync with {name} recently enough to start an election")
     } else if state.is_takeover_overdue(master) {
         format!(
-            "it would have happened by now. Usually the replica has restarted since {name} failed, or its data is too \
-             old; its log has the reason"
+            "a failover would have happened by now. Usually the replica has restarted since {name} \
+             failed, or its data is too old; its log has the reason"
         )
     } else {
         format!("the data of {names} is too old for an election")

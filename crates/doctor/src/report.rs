@@ -29,8 +29,9 @@ pub fn report(clusters: &[ClusterState]) -> String {
     let mut parts: Vec<String> = clusters.iter().map(|cluster| answer(cluster).0).collect();
     if clusters.len() > 1 {
         let heading = format!(
-            "The input shows {} clusters that have no node in common, or one cluster before and after it was created \
-             anew. Do not join them with CLUSTER MEET: where their slots overlap, one side deletes its keys.",
+            "The input shows {} clusters that have no node in common, or one cluster before and after it \
+             was recreated. Do not join them with CLUSTER MEET: where their slots overlap, one side \
+             deletes its keys.",
             clusters.len()
         );
         parts.insert(0, wrapped("", "", &heading));
@@ -55,12 +56,16 @@ fn answer(state: &ClusterState) -> (String, Vec<Repair>) {
     let mut sections = vec![nodes(state), section("about the input", state.notes())];
     sections.push(match (wrong.is_empty(), state.is_partial()) {
         (true, false) => match &state.tool_error {
-            Some(error) => {
-                wrapped("", "", &format!("the tables show no fault, and do not explain this error: {error}"))
-            }
+            Some(error) => wrapped(
+                "",
+                "",
+                &format!("the node tables show no fault, and do not explain this error: {error}"),
+            ),
             None => "nothing is wrong in this output\n".to_owned(),
         },
-        (true, true) => "the lines that were read show no fault, but others seem to be missing\n".to_owned(),
+        (true, true) => {
+            "the lines that were read show no fault, but other lines seem to be missing\n".to_owned()
+        }
         (false, _) => section("what is wrong", &wrong),
     });
     sections.push(section("warnings", &risks(state)));
@@ -119,15 +124,16 @@ fn simulated(state: &ClusterState, is_broken: bool) -> (Vec<String>, Vec<Repair>
         sections.extend(is_broken.then(|| none.to_owned()));
         return (sections, repairs);
     }
-    let choice = if repairs.len() > 1 { " Take the first one whose conditions hold." } else { "" };
+    let choice =
+        if repairs.len() > 1 { " Use the first repair whose conditions apply to your cluster." } else { "" };
     let method = format!(
-        "Each repair was simulated, with keys, in {cases} for what the input does not show; the result is the worst \
-         one.{choice} Add your own password and TLS options to the commands."
+        "Each repair was simulated, with keys, in {cases} that cover what the input does not show; the \
+         worst result is reported.{choice} Add your own password and TLS options to the commands."
     );
     sections.push(format!("what helps\n{}", wrapped("  ", "  ", &method)));
     if repairs.len() > 1 && state.missing_masters().len() > 1 {
         let hint = "If the checks give different results for different shards, do only the steps for one shard, and \
-                    then ask doctor again.";
+         then run doctor again.";
         sections.push(wrapped("  ", "  ", hint));
     }
     for (index, repair) in repairs.iter().enumerate() {
@@ -145,19 +151,19 @@ fn follow_up(state: &ClusterState, repairs: &[Repair]) -> Vec<Instruction> {
     let instruction =
         |text: &str, command: String| Instruction { text: text.to_owned(), commands: vec![command] };
     let mut advice = vec![instruction(
-        "Check the whole cluster, and ask doctor again if anything is left:",
+        "Check the whole cluster, and run doctor again if any problem remains:",
         commands.manager(&format!("check {member}")),
     )];
     let is_unseen =
         |node: usize| state.nodes[node].status == Status::Replaced && state.successor_of(node).is_none();
     let text = match (0..state.nodes.len()).any(is_unseen) {
         true => {
-            "The process that has taken the lost address may still be outside the cluster. Add it, or any other \
-                 empty node, as a replica. If it is refused because it has keys, do not delete them before you have \
-                 seen that the cluster has them too:"
+            "The process that now has the lost node's address may still be outside the cluster. Add it, \
+             or any other empty node, as a replica. If it is refused because it has keys, do not delete \
+             them until you have checked that the cluster has them too:"
         }
         false => {
-            "To give a master a replica, add an empty node; it follows the master with the fewest replicas:"
+            "To give a master a replica, add an empty node; it replicates the master with the fewest replicas:"
         }
     };
     if repairs.iter().any(|repair| repair.most_without_replica > 0) || (0..state.nodes.len()).any(is_unseen) {
@@ -194,7 +200,8 @@ fn gaps(state: &ClusterState, has_work: bool) -> Vec<String> {
     let is_check = state.views.iter().any(|view| view.source == Source::Check);
     if !viewless.is_empty() && !is_check {
         gaps.push(format!(
-            "the tables of {}: they may differ, and only a node's own table shows its open slots",
+            "the CLUSTER NODES output of {}: each node's view may differ, and only its own output shows \
+             its open slots",
             state.names(&viewless)
         ));
     }
@@ -205,7 +212,10 @@ fn gaps(state: &ClusterState, has_work: bool) -> Vec<String> {
         gaps.push(format!("the number of keys and the state of replication on each {nodes}"));
     }
     if has_work && state.known_timeout().is_none() {
-        gaps.push(format!("the node timeout: times are for the default of {}", about(state.timeout())));
+        gaps.push(format!(
+            "the node timeout: the times shown assume the default of {}",
+            about(state.timeout())
+        ));
     }
     if !gaps.is_empty() {
         gaps.push(COLLECT.to_owned());
@@ -219,7 +229,7 @@ fn nodes(state: &ClusterState) -> String {
         _ if !viewers.is_empty() => format!("as seen by {}", state.names(&viewers)),
         Some(Source::Check) => "from redis-cli --cluster check".to_owned(),
         Some(Source::Shards) => "from CLUSTER SHARDS".to_owned(),
-        _ => "from a table without the flag myself".to_owned(),
+        _ => "from a node table that has no line with the flag myself".to_owned(),
     };
     let address = |index: usize| match &state.nodes[index] {
         node if node.port == 0 => "no address".to_owned(),

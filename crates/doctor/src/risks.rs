@@ -20,7 +20,8 @@ pub(crate) fn risks(state: &ClusterState) -> Vec<String> {
     if masters.len() < 3 {
         let count = counted(masters.len(), "master");
         sentences.push(format!(
-            "with only {count}, no majority is left to elect a replica when one fails; three are needed"
+            "with only {count}, no majority is left to elect a replica when a master fails; three \
+             masters are needed"
         ));
     }
     let running: Vec<usize> = masters.into_iter().filter(|master| state.nodes[*master].runs()).collect();

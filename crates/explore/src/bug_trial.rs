@@ -104,7 +104,8 @@ impl BugTrial {
         let version = self.scenario.cluster.version;
         match !self.bug.is_in(version) && self.count_in_model(&self.scenario, go_on) > 0 {
             true => TrialAnswer::CannotTell(format!(
-                "seed {seed} has the outcome of the bug, but so has the model of {version}, which does not have the bug"
+                "seed {seed} shows the bug's symptom, but so does the model of {version}, which does not \
+                 have the bug"
             )),
             false => TrialAnswer::Seen { seed },
         }

@@ -51,20 +51,21 @@ pub enum FolderError {
     },
     /// The folder already contains a sweep.
     #[error(
-        "there is a sweep in {path} already: `{resume}` goes on with it, or choose another folder",
+        "there is a sweep in {path} already: resume it with `{resume}`, or choose another folder",
         path = .0.display(),
         resume = to_resume(.0)
     )]
     Taken(PathBuf),
     /// Another process is writing to the folder.
     #[error(
-        "another rcsim works on the sweep in {path}: wait until it has ended, or end it; `{resume}` then makes what is missing",
+        "another rcsim process is working on the sweep in {path}: wait until it ends, or stop it; \
+         `{resume}` then runs the missing seeds",
         path = .0.display(),
         resume = to_resume(.0)
     )]
     Busy(PathBuf),
     /// The folder contains no sweep.
-    #[error("there is no sweep in {}: it is a folder that `rcsim explore --out` has made", .0.display())]
+    #[error("there is no sweep in {}: name a folder that `rcsim explore --out` has written", .0.display())]
     NoSweep(PathBuf),
     /// A line of results or the definition cannot be parsed.
     #[error("{} is damaged: {why}", path.display())]
@@ -88,7 +89,7 @@ pub enum FolderError {
     },
     /// The folders to merge belong to different sweeps.
     #[error(
-        "{} is not of the same sweep as {}: scenario, seeds, options and version must be equal",
+        "{} does not belong to the same sweep as {}: scenario, seeds, options and version must be equal",
         other.display(),
         first.display()
     )]
@@ -115,7 +116,7 @@ pub enum FolderError {
         other_servers: String,
     },
     /// A seed has two different results, although the input was the same.
-    #[error("seed {seed} has a result in {} that differs from the one elsewhere", path.display())]
+    #[error("seed {seed} has a different result in {} than in another part", path.display())]
     Contradiction {
         /// The seed.
         seed: u64,

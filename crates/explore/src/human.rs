@@ -68,7 +68,7 @@ impl SweepReport<'_> {
         let done = self.swept.tally.runs;
         let how_far = match self.swept.stop {
             SweepStop::Complete => format!("all {done} done"),
-            SweepStop::Budget => format!("{done} of {} done, then the budget was used up", seeds.count()),
+            SweepStop::Budget => format!("{done} of {} done before the budget ran out", seeds.count()),
             SweepStop::Interrupted => format!("{done} of {} done, then interrupted", seeds.count()),
             SweepStop::PartsMissing => {
                 format!("{done} of {} done, the other parts are missing", seeds.count())
@@ -103,7 +103,8 @@ impl SweepReport<'_> {
         groups.sort_by_key(|(signature, group)| (std::cmp::Reverse(group.runs.count), *signature));
         let lines = groups.into_iter().flat_map(|(signature, group)| {
             let mark = if weight == Weight::Counts { "✗" } else { "·" };
-            let head = format!("{mark} {signature}");
+            let weakness = signature.weakness().map(|name| format!(" (the known weakness W-{name})"));
+            let head = format!("{mark} {signature}{}", weakness.unwrap_or_default());
             let style = if weight == Weight::Counts { Style::Bad } else { Style::Dim };
             vec![
                 self.paint.paint(style, &head),
@@ -118,19 +119,19 @@ impl SweepReport<'_> {
     fn weaknesses(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for (name, groups) in self.swept.tally.weaknesses() {
-            lines.push(self.paint.paint(Style::Doubt, &format!("– {name}")));
+            lines.push(self.paint.paint(Style::Doubt, &format!("– W-{name}")));
             for (id, group) in groups {
                 lines.push(format!("    {id} in {}", often(group.runs)));
                 lines.extend([self.example(group), self.command(group)]);
             }
         }
-        self.section("known weaknesses of real servers (docs/known-weaknesses.md)", lines)
+        self.section("known weaknesses of real servers (`rcsim lookup CODE` explains each)", lines)
     }
 
     fn limits_of_binaries(&self) -> Vec<String> {
         let tally = &self.swept.tally;
         let unjudged =
-            tally.unjudged.iter().map(|(id, runs)| format!("{id} was not judged in {}", often(*runs)));
+            tally.unjudged.iter().map(|(id, runs)| format!("{id} could not be checked in {}", often(*runs)));
         let notes = tally.notes.iter().map(|(note, runs)| match runs.count == tally.runs {
             true => note.clone(),
             false => format!("{note} ({})", often(*runs)),
@@ -151,12 +152,15 @@ impl SweepReport<'_> {
         let coverage = &self.swept.tally.coverage;
         let (events, situations) = (coverage.events().len(), coverage.situations().count());
         let all = rcsim_observe::event_names().len();
-        let mut lines = vec![format!("{events} of {all} events, {situations} situations")];
+        let mut lines = vec![format!(
+            "{events} of {all} event types happened, in {situations} situations (a situation is an event in \
+         one node state)"
+        )];
         if let Some(last) = coverage.last_new() {
             let quiet = self.swept.tally.nothing_new_for();
             lines.push(match quiet {
-                0 => format!("the last seed, {last}, showed a new situation: more seeds will show more"),
-                _ => format!("nothing new for {quiet} seeds, since seed {last}"),
+                0 => format!("the last seed, {last}, still reached a new situation, so more seeds are likely to find more"),
+                _ => format!("no new situation in the last {quiet} seeds, since seed {last}"),
             });
         }
         if in_full {
@@ -188,12 +192,12 @@ impl SweepReport<'_> {
             RunConclusion::Judged(rcsim_observe::Verdict::Unknown)
                 if self.swept.stop != SweepStop::Complete =>
             {
-                (Style::Doubt, "every seed that was run passed, and some were not run")
+                (Style::Doubt, "every seed that ran passed, but some seeds did not run")
             }
             RunConclusion::Bug => {
-                (Style::Bad, "a run ended in a panic, which is a bug in rcsim; please report it")
+                (Style::Bad, "rcsim panicked in a run, which is a bug in rcsim; please report it")
             }
-            _ => (Style::Bad, "this is the gravest of all runs"),
+            _ => (Style::Bad, "this is the worst verdict of all runs"),
         };
         let code = if self.swept.stop == SweepStop::Interrupted { 130 } else { ended.exit_code() };
         let word = self.paint.paint(style, &format!("verdict: {}", ended.name()));
@@ -264,8 +268,8 @@ mod tests {
             "seeds         3 to 5, all 3 done\n",
             "  violated  3  first seed 3\n",
             "findings\n  ✗ S1: N voted twice in epoch #.\n      3 seeds, the first 3\n      n3 voted twice in epoch 3.\n",
-            "  – EL-05\n      L4 in 3 seeds, the first 3\n",
-            "  nothing new for 1 seeds, since seed 4\n",
+            "  – W-EL-05\n      L4 in 3 seeds, the first 3\n",
+            "  no new situation in the last 1 seeds, since seed 4\n",
             "verdict: violated (exit code 1)",
         ] {
             assert!(text.contains(told), "{told:?} is in\n{text}");

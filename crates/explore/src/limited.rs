@@ -28,7 +28,7 @@ pub(crate) fn read_line(reader: &mut impl BufRead, line: &mut String) -> io::Res
     let length = reader.take(LONGEST_LINE as u64).read_line(line)?;
     if length == LONGEST_LINE {
         let why = format!(
-            "a line has more than the limit of {} MiB; rcsim did not write this file",
+            "a line exceeds the limit of {} MiB, so rcsim did not write this file",
             LONGEST_LINE >> 20
         );
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, why));

@@ -16,10 +16,10 @@ pub struct Seeds {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum SeedsError {
     /// There are no seeds.
-    #[error("a sweep over 0 seeds runs nothing: allowed is at least 1")]
+    #[error("a sweep over 0 seeds runs nothing: use at least 1 seed")]
     None,
     /// The range exceeds the greatest seed.
-    #[error("{count} seeds from {first} on are too many: the last seed is {last}", last = u64::MAX)]
+    #[error("{count} seeds from {first} on are too many: the highest possible seed is {last}", last = u64::MAX)]
     TooMany {
         /// The first seed.
         first: u64,
@@ -96,7 +96,7 @@ pub struct Shard {
 
 /// The text is not a valid shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("a shard is its number, / and how many there are, such as 1/4 to 4/4")]
+#[error("write a shard as NUMBER/TOTAL, such as 1/4 to 4/4")]
 pub struct ShardError;
 
 impl FromStr for Shard {

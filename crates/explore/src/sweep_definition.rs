@@ -95,7 +95,7 @@ impl SweepDefinition {
         let parsed = rcsim_scenario::parse(scenario, "scenario.json", &rcsim_runner::vocabulary());
         let scenario = parsed.map_err(|diagnostics| {
             let first = diagnostics.iter().find(|it| it.severity == Severity::Error);
-            damaged(&folder.join("scenario.json"), first.map_or("it is no scenario", |it| &it.message))
+            damaged(&folder.join("scenario.json"), first.map_or("it is not a scenario", |it| &it.message))
         })?;
         let fields = || -> Option<SweepDefinition> {
             let words = value["command"].as_array()?.iter().map(|word| Some(word.as_str()?.to_owned()));
@@ -114,7 +114,7 @@ impl SweepDefinition {
                 binaries: BinaryRecord::list_from_json(&value["binaries"])?,
             })
         };
-        fields().ok_or_else(|| damaged(&path, "a key is missing or has no such value"))
+        fields().ok_or_else(|| damaged(&path, "a key is missing or has an invalid value"))
     }
 }
 

@@ -129,7 +129,7 @@ impl Tally {
             .extend((hidden > 0).then(|| format!("known weaknesses caused findings of {hidden} more kinds")));
         if !self.unjudged.is_empty() {
             let ids: Vec<&str> = self.unjudged.keys().map(String::as_str).collect();
-            clauses.push(format!("not judged with these binaries: {}", ids.join(", ")));
+            clauses.push(format!("not checked with these binaries: {}", ids.join(", ")));
         }
         clauses
     }

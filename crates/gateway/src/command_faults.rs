@@ -54,7 +54,9 @@ impl CommandFault {
         };
         let Some(command) = when.get("command") else { return Ok(None) };
         if let Some(other) = when.keys().find(|key| !["command", "key", "nth"].contains(&key.as_str())) {
-            return Err(format!("\"{other}\" means nothing beside \"command\"; \"key\" and \"nth\" do"));
+            return Err(format!(
+                "\"{other}\" cannot be combined with \"command\"; only \"key\" and \"nth\" can"
+            ));
         }
         let text =
             |value: &Value, name| value.as_str().map(str::to_owned).ok_or(format!("\"{name}\" must be text"));
@@ -65,15 +67,13 @@ impl CommandFault {
         let fault = CommandFault {
             name: text(command, "command")?,
             key: when.get("key").map(|key| text(key, "key")).transpose()?,
-            remaining: nth.ok_or("\"nth\" must be a whole number from 1")?,
+            remaining: nth.ok_or("\"nth\" must be a whole number of at least 1")?,
             loses_reply: loses_reply.ok_or("\"lose-reply\" must be true or false")?,
             entry: (!entry.is_empty()).then_some(Value::Object(entry)),
         };
         match fault.loses_reply || fault.entry.is_some() {
             true => Ok(Some(fault)),
-            false => {
-                Err("say what happens then, such as \"lose-reply\": true or \"crash\": \"it\"".to_owned())
-            }
+            false => Err("add an action, such as \"lose-reply\": true or \"crash\": \"it\"".to_owned()),
         }
     }
 

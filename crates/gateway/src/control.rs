@@ -128,7 +128,11 @@ impl Gateway {
             self.simulation.check_real_servers_of(action)?;
             match action {
                 Action::Check(_) if !is_rollout => {
-                    return Err("a check reports to the verdict of a scenario, which does not exist here; send the command to a node instead".to_owned());
+                    return Err(
+                        "\"check\" needs the verdict of a scenario run, so it does not work here; send a \
+                     command to a node instead"
+                            .to_owned(),
+                    );
                 }
                 Action::Restart { address: Address::New, .. }
                 | Action::Upgrade { address: Address::New, .. }
@@ -139,7 +143,10 @@ impl Gateway {
                     );
                 }
                 _ if action.program().is_some_and(|program| program.terminal == CLIENTS_NAME) => {
-                    return Err(format!("\"{CLIENTS_NAME}\" are the real clients; no program can run there"));
+                    return Err(format!(
+                        "the name \"{CLIENTS_NAME}\" stands for the real clients, so it cannot be the \
+                     terminal of a program"
+                    ));
                 }
                 _ => {}
             }
@@ -224,7 +231,7 @@ impl Gateway {
             let place = self.simulation.place(name).ok()?;
             Some(match now[place.index()] {
                 Process::Running => format!("{name} runs"),
-                Process::Paused => format!("{name} is stopped"),
+                Process::Paused => format!("{name} is paused"),
                 Process::Down => format!("{name} is down"),
                 Process::Off => format!("{name} has no power"),
             })
@@ -270,7 +277,7 @@ fn entry_of(line: &str, words: &[&str]) -> Result<Value, String> {
         (Some("lose-reply"), [command, key]) => {
             Ok(json!({ "when": { "command": command, "key": key }, "lose-reply": true }))
         }
-        _ => typed_entry(line)?.ok_or_else(|| format!("there is nothing like \"{}\"", line.trim())),
+        _ => typed_entry(line)?.ok_or_else(|| format!("unknown order \"{}\"", line.trim())),
     }
 }
 

@@ -26,17 +26,15 @@ pub enum GatewayError {
         ip: IpAddr,
     },
     /// Too few ports between the first one and 65535 for all nodes and their cluster buses.
-    #[error(
-        "too few ports from {first} on: each node needs one, and its cluster bus the port 10000 above it"
-    )]
+    #[error("too few ports from {first} on: each node needs a client port, and a bus port 10000 above it")]
     TooFewPorts {
         /// The first port.
         first: u16,
     },
     /// The scenario sets the address or port of this node, so clients would be redirected past the gateway.
     #[error(
-        "the scenario gives {node} an address or a port of its own, so clients would be sent there; leave out \
-         \"address\", \"port\" and \"cluster-announce-…\""
+        "the scenario gives {node} its own address or port, where real clients could not reach it; leave \
+         out \"address\", \"port\" and \"cluster-announce-…\""
     )]
     OwnAddress {
         /// The node.
@@ -49,7 +47,7 @@ pub enum GatewayError {
         name: &'static str,
     },
     /// Real servers cannot take part, because virtual time does not pass as theirs.
-    #[error("a real server lives in real time, so the cluster bus is open to it only with --speed 1")]
+    #[error("real servers run in real time, so opening the cluster bus requires --speed 1")]
     NotRealTime,
     /// The operating system cannot poll the sockets.
     #[error("cannot poll the sockets: {0}")]

@@ -226,7 +226,7 @@ impl Gateway {
     pub fn obstacle_to_reset(&self) -> Option<&'static str> {
         let is_in_the_way = self.real_servers.is_some() && !self.simulation.real_servers().is_empty();
         is_in_the_way.then_some(
-            "real servers are members of this cluster, and cannot go back to its start; end them and start again",
+            "real servers have joined this cluster, and cannot be reset; stop them and start again",
         )
     }
 

@@ -77,8 +77,8 @@ impl Gateway {
                     .to_owned(),
             ),
             Some(until) => Some(format!(
-                "rcsim follows a million writes at a time, so it cannot tell whether more of those before {} are lost; \
-                 `RCSIM story` has the known losses",
+                "rcsim tracks only a million writes at a time, so it cannot tell whether more writes \
+                 from before {} are lost; `RCSIM story` lists the known losses",
                 Span::from_millis(until.as_millis())
             )),
             None => None,

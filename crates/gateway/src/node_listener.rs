@@ -131,7 +131,10 @@ fn find_free_port(ip: IpAddr, listeners: &[NodeListener]) -> io::Result<(TcpList
         }
         refused.push(listener);
     }
-    Err(io::Error::new(io::ErrorKind::AddrNotAvailable, "no free port has room for a cluster bus above it"))
+    Err(io::Error::new(
+        io::ErrorKind::AddrNotAvailable,
+        "found no free port that is low enough for a bus port 10000 above it",
+    ))
 }
 
 /// Returns the scenario with the nodes at the addresses of these listeners, so that redirections lead clients there.

@@ -29,7 +29,7 @@ struct Endpoint {
 impl Gateway {
     /// Starts an operation; `None` if the words are no such order.
     pub(crate) fn start_operation(&mut self, words: &[&str]) -> Option<Result<Started, String>> {
-        let usage = |usage: &str| Err(format!("it is {usage}"));
+        let usage = |usage: &str| Err(format!("usage: {usage}"));
         Some(match (words.first()?.to_ascii_lowercase().as_str(), &words[1..]) {
             ("failover", [node, mode @ ..]) if mode.len() <= 1 => self.fail_over(node, mode.first().copied()),
             ("failover", _) => usage("failover <node> [force|takeover]"),
@@ -63,7 +63,7 @@ impl Gateway {
     }
 
     fn reshard(&mut self, from: &str, to: &str, count: &str) -> Result<Started, String> {
-        let count: u16 = count.parse().map_err(|_| format!("\"{count}\" is no number of slots"))?;
+        let count: u16 = count.parse().map_err(|_| format!("\"{count}\" is not a number of slots"))?;
         let (from, to) = (self.endpoint(from)?, self.endpoint(to)?);
         let id_of = |node: &Endpoint| format!("$(redis-cli -h {} cluster myid)", node.name);
         let (from_id, to_id) = (id_of(&from), id_of(&to));
@@ -88,7 +88,7 @@ impl Gateway {
             .parse()
             .ok()
             .and_then(Slot::new)
-            .ok_or(format!("\"{slot}\" is no slot: they are 0 to 16383"))?;
+            .ok_or(format!("\"{slot}\" is not a slot: slots are 0 to 16383"))?;
         let (from, to) = (self.endpoint(&format!("master-of:{}", number.number()))?, self.endpoint(to)?);
         if from.name == to.name {
             return Ok(Started::with_remark(format!(

@@ -5,26 +5,29 @@ use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{END_OF, Span, State, nearest};
 
 /// The reply to `RCSIM HELP`.
-const HELP: [&str; 19] = [
+const HELP: [&str; 20] = [
     "RCSIM <order>. Orders are:",
-    "crash|stop|power-off|pause|resume|restart <node> …",
-    "partition <node> …: these on one side, all others on the other; heal ends it.",
-    "reboot <node> …: stops those that run, and starts all again.",
-    "failover <node> [force|takeover]: makes this replica, or a replica of this master, the master.",
+    "crash|stop|power-off|pause|resume|restart <node> …: acts on these nodes; restart starts a node that is down.",
+    "partition <node> …: blocks all traffic between these nodes and the other hosts; heal ends the partition.",
+    "cut from <node> to <node>: drops the packets in this direction only; heal ends the cut.",
+    "reboot <node> …: stops the nodes that are running, then starts all given nodes.",
+    "failover <node> [force|takeover]: promotes this replica, or a replica of this master.",
     "reshard <from> <to> <number of slots>, move-slot <slot> <to>: move slots with their keys.",
-    "rollout [ordinal|replicas-first|failover-first]: begins to restart all nodes, one after the other.",
+    "rollout [ordinal|replicas-first|failover-first]: starts a rolling restart of all nodes.",
     "lose-reply <command> [<key>]: the next such command is executed, but its client gets no reply.",
-    "{ … }: an entry of a timeline, without its time or with a \"when\".",
+    "{ … }: any timeline entry of a scenario; it acts now, unless it has a \"when\".",
     "A <node> may also be masters, replicas, master-of:{key}, replica-of:n1 …",
-    "UNTIL <event or state> [WITHIN <span>]: lets virtual time pass until then, such as promoted or slots-covered.",
-    "UNTIL end-of:<id>: the same until this entry has ended; the reply is the output of its program.",
-    "ADVANCE <span>: lets virtual time pass, such as 10s, before the reply.",
+    "UNTIL <event or state> [WITHIN <duration>]: advances virtual time until, for example, promoted or \
+     slots-covered.",
+    "UNTIL end-of:<id>: advances virtual time until this timeline entry has ended, and returns its \
+     program's output.",
+    "ADVANCE <duration>: advances virtual time, for example by 10s, and then replies.",
     "TIME: the virtual time in milliseconds.",
     "NODES: names, ports, roles and slots, as JSON.",
     "STORY: what has happened since the start or the last reset.",
-    "EVENTS: the same as JSON.",
-    "LOST-WRITES: the writes that clients saw acknowledged and that are gone, as JSON.",
-    "RESET: a new cluster, as at the start and without data.",
+    "EVENTS: the events since the start or the last reset, as JSON.",
+    "LOST-WRITES: the acknowledged writes that were lost, as JSON.",
+    "RESET: replaces the cluster by a new, empty one.",
 ];
 
 /// How much virtual time `RCSIM UNTIL` lets pass at most, unless the order says otherwise.
@@ -129,7 +132,7 @@ impl Order {
                 let limit = match rest {
                     [] => Ok(UNTIL_LIMIT),
                     [within, limit] if within.eq_ignore_ascii_case("within") => span(limit),
-                    _ => Err(Reply::err("it is RCSIM UNTIL <event or state> [WITHIN <span>]")),
+                    _ => Err(Reply::err("usage: RCSIM UNTIL <event or state> [WITHIN <duration>]")),
                 };
                 Goal::of(goal).map_err(Reply::err).and_then(|goal| Ok(Order::Until(goal, limit?)))
             }

@@ -19,7 +19,7 @@ pub(crate) fn reply(command: &Command, token: usize) -> Reply {
         () if is("COMMAND") => Reply::Array(Vec::new()),
         () if is("RESET") => Reply::simple("RESET"),
         () if is("CLIENT") || is("SELECT") || is("AUTH") || is("QUIT") => Reply::ok(),
-        () => Reply::err("no node listens here, only the gateway. Try RCSIM HELP."),
+        () => Reply::err("this is rcsim's control port, not a node. Try RCSIM HELP."),
     }
 }
 

@@ -99,8 +99,8 @@ impl RealServerSockets {
         if lag > self.tolerated_lag {
             self.tolerated_lag = 2 * lag;
             self.troubles.push(format!(
-                "the simulation is {} s behind the real servers: this machine is too slow or too busy for it, and its \
-                 nodes seem slow to them",
+                "the simulation is {} s behind the real servers: this machine is too slow or too busy, \
+                 so the simulated nodes look slow to the real ones",
                 lag.as_secs()
             ));
         }
@@ -173,7 +173,8 @@ impl RealServerSockets {
         let (node, first) = &mut socket.unknown;
         first.extend_from_slice(bytes);
         let from = socket.socket.peer_addr().map_err(|error| error.to_string())?;
-        let refused = |why| format!("{from} is no server of a cluster; it opened the bus of {node}: {why}");
+        let refused =
+            |why| format!("{from} connected to the bus port of {node}, but is not a cluster node: {why}");
         match simulation.accept_bus_connection(node, from.ip(), first).map_err(refused)? {
             Some(connection) => {
                 socket.connection = Some(connection);
@@ -181,7 +182,7 @@ impl RealServerSockets {
                 self.tokens.insert(connection, token);
             }
             None if first.len() > MAX_UNKNOWN => {
-                return Err(refused("its first packet does not end".to_owned()));
+                return Err(refused("its first packet is incomplete".to_owned()));
             }
             None => {}
         }

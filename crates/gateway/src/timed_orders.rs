@@ -122,7 +122,7 @@ impl TimedOrders {
     /// The cluster is replaced: clients that wait for an event get an error.
     pub(crate) fn cancel(&mut self) -> Vec<(usize, Reply)> {
         let waiting = std::mem::take(self).waiting;
-        let reply = || Reply::err("the cluster was reset meanwhile");
+        let reply = || Reply::err("the cluster was reset in the meantime");
         waiting.into_iter().map(|order| (order.token, reply())).collect()
     }
 }
@@ -139,7 +139,7 @@ fn reply_at_end(id: &str, status: i32, wants_output: bool, simulation: &Simulati
         ["-done", "-restart", ""].iter().find_map(|step| simulation.has_entry_ended(&format!("{id}{step}")));
     match (last_step, simulation.programs().iter().rfind(|program| program.id == id)) {
         (None, _) => Ok(Reply::err(format_args!("no entry of the timeline has the id \"{id}\""))),
-        (Some(false), _) => Err("it is still under way".to_owned()),
+        (Some(false), _) => Err("it is still running".to_owned()),
         (Some(true), Some(program)) => {
             Ok(match program.ended.map(|end| end.status).filter(|it| *it != status) {
                 Some(other) => Reply::err(format_args!("{id} exited with {other}: {}", last_output(program))),

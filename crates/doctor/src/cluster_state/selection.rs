@@ -56,7 +56,7 @@ pub(super) fn current(all: &[RecordedView]) -> (Vec<RecordedView>, Vec<String>) 
     }
     for id in outdated(&views) {
         notes.push(format!(
-            "the output of {}… was not used: the other nodes have lost that node since",
+            "the output of {}… was not used: the other nodes have since lost contact with that node",
             id.short()
         ));
         views.retain(|view| view.me().is_none_or(|me| me.id != id));
@@ -64,8 +64,8 @@ pub(super) fn current(all: &[RecordedView]) -> (Vec<RecordedView>, Vec<String>) 
     notes.extend(time_gap(&views));
     if views.iter().any(|view| view.source == Source::File) {
         notes.push(
-            "a nodes.conf shows the table as it was last saved, and not whether its node runs; this answer assumes that \
-             it runs and still sees the same"
+            "a nodes.conf shows the node table as it was last saved, but not whether the node is \
+             running; this diagnosis assumes that the node is running and its table is unchanged"
                 .to_owned(),
         );
     }
@@ -83,8 +83,8 @@ pub(super) fn doubt_completeness(views: &mut [RecordedView]) -> Option<String> {
     }
     view.is_partial = assigned < SLOT_COUNT / 2;
     (!view.is_partial).then(|| {
-        "some slots have no owner here. All that follows assumes that no line of the table is missing; adding the \
-         output of CLUSTER INFO settles that"
+        "some slots have no owner in this input. The diagnosis assumes that no line of the node table is \
+         missing; add the output of CLUSTER INFO to confirm that"
             .to_owned()
     })
 }
@@ -147,7 +147,8 @@ fn time_gap(views: &[RecordedView]) -> Option<String> {
     let gap_ms = times().max()? - times().min()?;
     (gap_ms > SAME_MOMENT_MS).then(|| {
         format!(
-            "the outputs are {} apart, unless the clocks differ; this answer treats them as one moment",
+            "the outputs were taken {} apart, unless the clocks differ; this diagnosis treats them as \
+             simultaneous",
             about(Span::from_millis(gap_ms.unsigned_abs()))
         )
     })

@@ -32,7 +32,7 @@ impl Section<'_> {
         } else if has("cluster support disabled") {
             "runs without `cluster-enabled yes`"
         } else {
-            "gave no node table to redis-cli"
+            "returned no CLUSTER NODES output"
         };
         input.notes.push(format!("{}:{port} {why}", in_line(host)));
     }

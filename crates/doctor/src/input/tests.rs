@@ -182,7 +182,7 @@ fn a_text_without_nodes_is_refused_with_what_it_is() {
     let error = |text: &str| Input::default().add("paste", text).expect_err(text).to_string();
     for (text, expected) in [
         ("", "the text is empty"),
-        ("ERR This instance has cluster support disabled", "no member of a cluster"),
+        ("ERR This instance has cluster support disabled", "not part of a cluster"),
         ("cluster_state:fail\ncluster_slots_assigned:16384", "this is CLUSTER INFO"),
         ("{ \"name\": \"x\" }", "no line describes a node"),
         ("1111… 10.0.0.1:6379 master - 0 0 1 connected", "line 1 is not a whole line"),

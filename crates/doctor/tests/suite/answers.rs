@@ -39,7 +39,7 @@ fn a_master_without_an_address_is_replaced_by_its_replica_and_not_by_fix() {
 #[test]
 fn an_overdue_takeover_is_not_promised_and_each_repair_names_the_copy_that_it_can_wipe() {
     let steps = [
-        "no takeover from n1 is to be expected",
+        "no replica will take over from n1",
         "repair 1: bring back n1 (only if n1 has its data files)",
         "if n1 starts without its data, all keys of slots 0-5460 are lost: n4 deletes any copy",
         "repair 2: promote n4, bring back n1 (only if n4 has keys)",
@@ -171,7 +171,7 @@ fn a_partition_costs_the_writes_of_the_master_that_was_replaced() {
     );
     let rest = beside_two_masters(60, &["1 master,fail -", "4 master - 0-5460"]);
     let steps = [
-        "do not reach each other",
+        "cannot reach each other",
         "n1 and n2 both claim slots 0-5460",
         "restore the network",
         "that n1 had not sent to n2",
@@ -407,7 +407,11 @@ fn a_single_table_with_unowned_slots_may_be_an_excerpt() {
         &["only 1 master", "is down"],
     );
     assert_says(&answer(&(two_lines + "cluster_known_nodes:2\n")), &["ADDSLOTS"], &["missing"]);
-    assert_says(&answer(&beside_two_masters(0, &[])), &["assumes that no line of the table is missing"], &[]);
+    assert_says(
+        &answer(&beside_two_masters(0, &[])),
+        &["assumes that no line of the node table is missing"],
+        &[],
+    );
 }
 
 #[test]

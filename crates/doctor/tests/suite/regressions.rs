@@ -88,7 +88,7 @@ fn a_replica_that_should_have_taken_over_long_ago_is_not_expected_to_nc_4() {
     let text = tables(&file, Some(Span::from_secs(75))).concat();
     assert_says(
         &answer(&text),
-        &["no takeover from n1 is to be expected", "-h 10.0.0.4 -p 6379 CLUSTER FAILOVER"],
+        &["no replica will take over from n1", "-h 10.0.0.4 -p 6379 CLUSTER FAILOVER"],
         &[],
     );
 }

@@ -10,8 +10,8 @@ use super::{Compared, Comparison, RunFigures, Variant};
 
 const STYLE: &str = include_str!("page.css");
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'";
-const HOW_TO_READ: &str = "\
-The line goes from the 5th to the 95th percentile, its thick part is the middle half, and the mark stands at the median.";
+const HOW_TO_READ: &str = "The line spans the 5th to the 95th percentile, its thick part covers the middle half of the runs, and \
+ the mark is the median.";
 
 /// The commands that the page names.
 pub struct PageCommands<'a> {
@@ -70,7 +70,7 @@ const COSTS: [Drawback; 5] = [
         says: |column| column.sum(|run| run.unreachable).to_string(),
     },
     Drawback {
-        best: "Answers clients most",
+        best: "Most operations answered",
         name: "operations answered",
         of: |column| {
             let (answered, operations) = column.answered();
@@ -86,8 +86,10 @@ const COSTS: [Drawback; 5] = [
 /// What is counted, with the title of its plot.
 const COUNTS: [(&str, ColumnCount); 4] = [
     ("Needless failovers: promotions without a fault", |column| column.sum(|run| run.needless)),
-    ("Masters that no replica replaced, whether they came back or not", |column| column.missed(PROMOTED)),
-    ("Lost writes that had been acknowledged", |column| column.sum(|run| run.lost)),
+    ("Failed masters that no replica replaced, whether they came back or not", |column| {
+        column.missed(PROMOTED)
+    }),
+    ("Acknowledged writes that were lost", |column| column.sum(|run| run.lost)),
     ("Acknowledged writes that cannot be read at the end", |column| column.sum(|run| run.unreachable)),
 ];
 
@@ -111,12 +113,16 @@ impl Comparison {
             text(scenario),
             self.seeds_say(runs),
             section("At a glance", "glance", &glance(&columns)),
-            section("After a master is gone", "", &recovery(&columns)),
-            section("What it costs", "", &costs(&columns)),
+            section("After a master fails", "", &recovery(&columns)),
+            section("Side effects", "", &costs(&columns)),
             self.clients_part(&columns),
             section("Findings", "", &findings(&columns, commands)),
             section("All figures", "", &self.figures_part(&columns)),
-            section("The same again", "", &format!("<p><code>{}</code></p>\n", text(&commands.again))),
+            section(
+                "Repeat this comparison",
+                "",
+                &format!("<p><code>{}</code></p>\n", text(&commands.again))
+            ),
         )
     }
 
@@ -157,9 +163,9 @@ impl Comparison {
             plot(client, axis, &rows)
         });
         let plots: String = plots.collect();
-        let text =
-            "<p class=\"note\">Operations answered in each run, in percent of those that were due.</p>\n";
-        section("What clients got", "", &format!("{text}{plots}"))
+        let text = "<p class=\"note\">Operations answered in each run, as a percentage of the scheduled \
+             operations.</p>\n";
+        section("Availability for clients", "", &format!("{text}{plots}"))
     }
 
     /// The same table as on the command line: the exact figures, and the text alternative of the plots.
@@ -198,7 +204,7 @@ impl Comparison {
             cells
         };
         let text_before =
-            "<p class=\"note\">Times since a master was gone: median, 5th to 95th percentile.</p>\n";
+            "<p class=\"note\">Times since a master failed: median, 5th to 95th percentile.</p>\n";
         text_before.to_owned()
             + &table(
                 "all",
@@ -250,7 +256,7 @@ fn glance(columns: &[Column<'_>]) -> String {
             format!("{}: {}", names.join(" and "), text(&(cost.says)(named[0])))
         };
         items.push_str(&format!(
-            "<dt>{}</dt><dd>{}</dd><dd class=\"note\">last is {}</dd>\n",
+            "<dt>{}</dt><dd>{}</dd><dd class=\"note\">worst: {}</dd>\n",
             cost.best,
             with(least),
             with(most)
@@ -266,7 +272,7 @@ fn glance(columns: &[Column<'_>]) -> String {
 /// When the stages of the failovers came, on one scale.
 fn recovery(columns: &[Column<'_>]) -> String {
     if columns.iter().all(|column| column.failovers().next().is_none()) {
-        return "<p>No fault took a master away, so there was nothing to recover from.</p>\n".to_owned();
+        return "<p>No master failed, so there was nothing to recover from.</p>\n".to_owned();
     }
     let spreads = columns.iter().flat_map(|column| STAGES.map(|stage| column.spread(stage)));
     let axis = Axis::new(AxisUnit::Time, 0, spreads.flatten().map(|spread| spread.high).max().unwrap_or(0));
@@ -282,7 +288,7 @@ fn recovery(columns: &[Column<'_>]) -> String {
     let plots = [
         stage("Until all slots are served", SERVED),
         stage("Until a replica is promoted", PROMOTED),
-        stage("Until the first node says FAIL", FAIL),
+        stage("Until the first node marks the master as FAIL", FAIL),
     ];
     format!("<p class=\"note\">{HOW_TO_READ}</p>\n{}", plots.concat())
 }

@@ -34,13 +34,15 @@ pub enum ResultsError {
         error: io::Error,
     },
     /// Another process writes into it.
-    #[error("{path} is in use by another comparison: wait for its end, or name another file")]
+    #[error("{path} is in use by another comparison: wait until it ends, or name another file")]
     Busy {
         /// The file.
         path: String,
     },
     /// It belongs to another comparison.
-    #[error("{path}, line {line}, is of another comparison, or of another version of rcsim: name a new file")]
+    #[error(
+        "{path}, line {line}, belongs to another comparison or another version of rcsim: name a new file"
+    )]
     Other {
         /// The file.
         path: String,
@@ -49,7 +51,7 @@ pub enum ResultsError {
     },
     /// Its runs were made with other servers.
     #[error(
-        "{path}, line {line}, was made with other servers: give the same binaries as then, or name a new file"
+        "{path}, line {line}, was made with other servers: use the same binaries as before, or name a new file"
     )]
     OtherServers {
         /// The file.
@@ -74,7 +76,7 @@ pub enum ResultsError {
         path: String,
     },
     /// A line is no result.
-    #[error("{path}, line {line}, is no result of a comparison")]
+    #[error("{path}, line {line}, is not a result of rcsim compare")]
     Damaged {
         /// The file.
         path: String,

@@ -10,9 +10,12 @@ use super::{Compared, Comparison};
 use crate::binary_record::BinaryRecord;
 
 const LEGEND: &str = "\
-Median [5th..95th percentile] in ms since a master was gone. never: masters that no replica replaced; needless: \
-promotions without a fault; lost, unreachable: acknowledged writes of all runs; answered: operations of clients; \
-findings: in how many runs";
+Times are in ms since a master failed: median [5th..95th percentile].
+never: failed masters that no replica replaced, including masters that came back by themselves.
+needless: promotions without a fault.
+lost, unreachable: acknowledged writes, summed over all runs.
+answered: the share of client operations that succeeded.
+findings: the number of runs with each finding.";
 
 impl Comparison {
     /// The comparison as a table: a row for each combination. If there are several clients, a second table has the
@@ -22,7 +25,7 @@ impl Comparison {
         let mut parts = vec![self.figures(&columns)];
         let clients = self.clients();
         if clients.len() > 1 {
-            parts.push(format!("Answered, by client:\n{}", self.availability(&clients, &columns)));
+            parts.push(format!("Operations answered, by client:\n{}", self.availability(&clients, &columns)));
         }
         parts.extend(self.has_binaries().then(|| self.describe_servers(runs).join("\n")));
         format!("{}\n\n{LEGEND}\n", parts.join("\n\n"))

@@ -190,7 +190,7 @@ fn orders_have_a_port_that_outlives_all_nodes() {
             ("OK".to_owned(), "OK".to_owned())
         );
         assert_eq!(TestClient::connect(ports[0]).expect("n1 listens again").ask("PING"), "PONG");
-        assert!(gateway.ask("GET a").starts_with("-ERR no node listens here"));
+        assert!(gateway.ask("GET a").starts_with("-ERR this is rcsim's control port"));
         assert!(gateway.ask("RCSIM { \"at\": \"9s\", \"heal\": true }").contains("leave out \"at\""));
     });
 }
@@ -204,7 +204,7 @@ fn orders_wait_for_the_replies_before_them() {
             (0..6).filter_map(|_| n1.read_reply()).map(|reply| reply.to_string()).collect();
         assert_eq!((&*replies[0], &*replies[2], &*replies[4], &*replies[5]), ("a", "b", "OK", "c"));
         assert!(
-            replies[1].parse::<u64>().is_ok() && replies[3].starts_with("-ERR there is nothing"),
+            replies[1].parse::<u64>().is_ok() && replies[3].starts_with("-ERR unknown order"),
             "{replies:?}"
         );
         assert!(n1.ask("RCSIM TIME").parse::<u64>().is_ok_and(|ms| ms >= 3_600_000));
@@ -479,7 +479,7 @@ fn a_client_asks_what_has_happened_since_the_last_reset() {
         let (story, events, events_after_reset) = client.join().expect("its assertions hold");
         assert_eq!(taken.iter().any(|record| record.event.name() == "promoted"), takes);
         let at = |sentence: &str| story.find(sentence).unwrap_or_else(|| panic!("{sentence}: {story}"));
-        assert!(at("is killed (kill -9)") < at("is a master now"), "{story}");
+        assert!(at("is killed (kill -9)") < at("becomes master"), "{story}");
         assert_eq!(events.matches("\"event\":\"promoted\"").count(), 1, "{events}");
         assert!(events.starts_with("[{\"at_ms\":"), "{events}");
         assert!(!events_after_reset.contains("crashed"), "{events_after_reset}");
