@@ -8,8 +8,8 @@ pub(crate) const BYTE_ORDER_MARK: char = '\u{feff}';
 pub enum NotText {
     /// An invalid UTF-8 byte, usually from an older encoding.
     #[error(
-        "line {line} has the byte 0x{byte:02x}, which is no UTF-8; the file may be in an older encoding such as \
-         Windows-1252: save it as UTF-8"
+        "line {line} has the byte 0x{byte:02x}, which is not UTF-8; the file may be in an older encoding \
+         such as Windows-1252: save it as UTF-8"
     )]
     ForeignByte {
         /// The line, from 1.
@@ -18,7 +18,7 @@ pub enum NotText {
         byte: u8,
     },
     /// Incomplete UTF-16.
-    #[error("it begins as UTF-16 and does not go on so; save it as UTF-8")]
+    #[error("it begins as UTF-16, but the rest is not valid UTF-16; save it as UTF-8")]
     BrokenUtf16,
     /// UTF-32 is not supported.
     #[error("it is UTF-32; save it as UTF-8")]

@@ -63,46 +63,48 @@ pub use traffic::Traffic;
 pub use zones::Zones;
 
 object! {
-    /// One scenario: with a seed and the version of rcsim it determines a run.
+    /// A scenario describes a cluster, its clients, its faults and what is expected. The same scenario, seed and
+    /// version of rcsim always give the same run.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub struct Scenario = "scenario" {
-        /// Short title, shown at the head of every report.
+        /// A short title, shown at the top of every report.
         pub name: String = required("name", r#""a master dies""#),
-        /// What happens and why it is worth watching; a list is read as paragraphs.
+        /// What happens in the scenario, and why it is interesting. In a list, each element is a paragraph.
         pub description: Option<String> =
             optional("description", r#"["A master dies.", "Its replica takes over."]"#).of(ValueKind::Lines),
         /// The nodes and how they start.
         pub cluster: Cluster = with_default("cluster", "{}", r#"{ "masters": 3 }"#),
         /// The clients and their load.
         pub clients: Vec<ClientSpec> = with_default("clients", "[]", r#"[ { "name": "c1" } ]"#),
-        /// The network without faults.
+        /// The network's behaviour when no fault is active.
         pub network: NetworkSpec = with_default("network", "{}", r#"{ "latency": "1ms" }"#),
-        /// The disks without faults.
+        /// The disks' behaviour when no fault is active.
         pub disk: DiskSpec = with_default("disk", "{}", r#"{ "fsync": "2ms" }"#),
         /// How long processes take to fork, save and load.
         pub process: ProcessSpec = with_default("process", "{}", r#"{ "load-per-key": "1ms" }"#),
-        /// What is done to the cluster, in any order.
+        /// The faults and other actions. The order of the entries does not matter.
         pub timeline: Vec<Entry> = with_default("timeline", "[]", r#"[ { "at": "20s", "crash": "n1" } ]"#),
-        /// Random faults, drawn before the run.
+        /// Random faults, picked from the seed before the run starts.
         pub nemesis: Option<Nemesis> = optional("nemesis", r#"{ "faults": { "crash": 1 } }"#),
-        /// What must hold over the whole run; the built-in invariants judge in any case.
+        /// Expectations for the whole run. The built-in invariants are always checked as well.
         pub expect: Vec<Expectation> = with_default("expect", "[]", r#"[ { "event": "promoted" } ]"#),
-        /// The steps of a lesson, for `rcsim learn`; they change nothing in the run.
+        /// The steps of a lesson, for `rcsim learn`. They do not affect the run.
         pub lesson: Vec<LessonStep> =
             with_default("lesson", "[]", r#"[ { "event": "promoted", "says": "The replica is a master now." } ]"#),
-        /// Events from real logs; `rcsim run` shows them beside the run, which they do not change.
+        /// Events from real logs, which `rcsim run` compares with the run. They do not affect the run.
         pub log: Vec<LogMoment> =
             with_default("log", "[]", r#"[ { "at": "25s", "event": "promoted", "node": "n4" } ]"#),
         /// Virtual time at which the run ends.
         pub until: Span = with_default("until", r#""60s""#, r#""90s""#),
-        /// The seed to use when the command line names none.
+        /// The seed to use if `--seed` is not given.
         pub seed: Option<u64> = optional("seed", r#""0x51ed270b""#).of(ValueKind::Seed),
-        /// How bus messages travel.
+        /// Whether cluster bus messages are encoded to bytes.
         pub wire: Wire = with_default("wire", r#""fast""#, r#""checked""#),
-        /// Weaknesses of real servers that the run may show without failing, by the entry of the weakness or by the finding.
+        /// Known weaknesses of real servers that do not fail the run. Give the ID of the weakness, or the name of the
+        /// finding.
         pub known_weaknesses: Vec<String> =
             with_default("known-weaknesses", "[]", r#"["EL-05"]"#).of(ValueKind::List(0, &ValueKind::Weakness)),
-        /// What the run may cost.
+        /// Limits on the work that the run may take.
         pub budget: Option<Budget> = optional("budget", r#"{ "events": 1000000 }"#),
     }
 }
@@ -110,18 +112,18 @@ object! {
 words! {
     /// How bus messages are transferred.
     Wire {
-        /// bus messages travel as values
+        /// bus messages are passed as values, without encoding
         Fast = "fast",
-        /// every bus message is encoded and decoded on every hop, and compared
+        /// every bus message is encoded, decoded and compared with the original
         Checked = "checked",
     }
 }
 
 object! {
-    /// What a run may cost before it ends with the verdict "unknown" (exit code 6).
+    /// A run that exceeds these limits ends with the verdict "unknown" (exit code 6).
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct Budget = "budget" {
-        /// Events that the engine may process.
+        /// The maximum number of events that the simulation may process.
         pub events: u64 = required("events", "1000000").of(ValueKind::Whole(1, u64::MAX)),
     }
 }

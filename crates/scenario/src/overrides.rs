@@ -38,8 +38,8 @@ pub(crate) fn apply(root: &mut TreeNode, index: usize, option: &(&str, &str), di
             Ok(next) => next,
             Err(message) => {
                 diagnostics.error(code::OVERRIDE, segment_place, message).help(
-                    "a path follows keys, list positions, and the id or name of list elements, as in \
-                     \"cluster.settings.cluster-node-timeout\"; \"+\" is a new element of a list",
+                    "a path consists of keys, list indexes, and the id or name of list elements, as in \
+                     \"cluster.settings.cluster-node-timeout\"; \"+\" appends a new element to a list",
                 );
                 return;
             }

@@ -11,8 +11,9 @@ const HEAD: &str = "\
 
 <!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-scenario generated -->
 
-Every key of a scenario; [the scenario format](scenario-format.md) is the guide. In brackets: the kind of the value, and what holds without it.
-`rcsim schema` has an example of each key, `rcsim check --explain all` prints what the error codes mean.
+This page lists every key of a scenario; [the scenario format](scenario-format.md) is the guide. The brackets after a key give
+the type of its value, and its default. `rcsim schema` has an example of each key, and `rcsim lookup RC0101` explains an error
+code.
 ";
 
 /// A shorter sentence on an object says no more than its name.
@@ -100,7 +101,7 @@ impl ExplainedKeys {
         }
         for same in again.chunk_by(|one, next| one.1 == next.1) {
             let names: Vec<&str> = same.iter().map(|(name, _)| name.as_str()).collect();
-            let _ = writeln!(page, "* {}: as for `{}`", names.join(", "), same[0].1);
+            let _ = writeln!(page, "* {}: the same as for `{}`", names.join(", "), same[0].1);
         }
     }
 
@@ -116,7 +117,7 @@ impl ExplainedKeys {
         }
         let text: String = words.iter().map(|(word, doc)| format!(" `{word}`: {doc};")).collect();
         if let Some((_, first)) = self.words.iter().find(|(written, _)| *written == text) {
-            return format!(" The states are those of `{first}`.");
+            return format!(" The states are the same as for `{first}`.");
         }
         let shown = format!("{}.", text.trim_end_matches(';'));
         self.words.push((text, variant));
@@ -179,7 +180,7 @@ fn kind_text(kind: &ValueKind) -> String {
         ValueKind::Integer => "integer".to_owned(),
         ValueKind::Seed => "seed".to_owned(),
         ValueKind::Quantity(Quantity::Span) => "duration".to_owned(),
-        ValueKind::Quantity(Quantity::Shift) => "step of a clock".to_owned(),
+        ValueKind::Quantity(Quantity::Shift) => "signed duration".to_owned(),
         ValueKind::Quantity(Quantity::Ppm) => "drift".to_owned(),
         ValueKind::Quantity(Quantity::Ratio) => "ratio".to_owned(),
         ValueKind::Quantity(Quantity::Rate) => "rate".to_owned(),
@@ -191,19 +192,19 @@ fn kind_text(kind: &ValueKind) -> String {
         ValueKind::Weakness => "weakness or finding name".to_owned(),
         ValueKind::Safeguard => "rule names".to_owned(),
         ValueKind::Target(_) => "[target](scenario-format.md#targets)".to_owned(),
-        ValueKind::Messages => "bus message type or list of them".to_owned(),
+        ValueKind::Messages => "bus message type, or a list of them".to_owned(),
         ValueKind::Traffic => {
             let words: Vec<String> = Traffic::all().map(|traffic| format!("`{}`", traffic.word())).collect();
-            format!("{}, or list of them", words.join(", "))
+            format!("{}, or a list of them", words.join(", "))
         }
-        ValueKind::Anchor => "action word, id, or `end-of:` and one of them".to_owned(),
+        ValueKind::Anchor => "action name or entry id, optionally after `end-of:`".to_owned(),
         ValueKind::Settings => "[settings](scenario-format.md#settings)".to_owned(),
         ValueKind::Slots => "slots".to_owned(),
         ValueKind::OwnSlots => "slots or `none`".to_owned(),
         ValueKind::Ip => "IP address".to_owned(),
         ValueKind::HostName => "host names".to_owned(),
         ValueKind::Quantiles => "list of points".to_owned(),
-        ValueKind::Pair(of) => format!("two of: {}", kind_text(of)),
+        ValueKind::Pair(of) => format!("pair of: {}", kind_text(of)),
         ValueKind::List(_, ValueKind::Word(_)) => "list of words".to_owned(),
         ValueKind::List(_, of) => format!("list of {}", kind_text(of)),
         ValueKind::Object(object) => link(object.name),

@@ -222,7 +222,10 @@ fn plain_name(kind: &ValueKind) -> &'static str {
 fn plain_definitions() -> Vec<(&'static str, Json)> {
     let seed = any_of([
         whole(0, u64::MAX),
-        pattern("^(0x[0-9a-fA-F][0-9a-fA-F_]*|[0-9][0-9_]*)$", "Decimal or 0x."),
+        pattern(
+            "^(0x[0-9a-fA-F][0-9a-fA-F_]*|[0-9][0-9_]*)$",
+            "A decimal number, or a hexadecimal one with 0x.",
+        ),
     ]);
     vec![
         ("duration", pattern("^[0-9]+(ns|us|ms|s|min|h)$", "A whole number and a unit.")),
@@ -230,14 +233,20 @@ fn plain_definitions() -> Vec<(&'static str, Json)> {
         ("drift", pattern("^[+-]?[0-9]+ppm$", "Parts per million.")),
         (
             "ratio",
-            pattern("^([0-9]+/[0-9]+|[0-9]+(\\.[0-9]+)?%)$", "One number over another, or a percentage."),
+            pattern("^([0-9]+/[0-9]+|[0-9]+(\\.[0-9]+)?%)$", "A fraction such as 3/1000, or a percentage."),
         ),
         ("rate", pattern("^[0-9]+/(ms|s|min)$", "A whole number per unit of time.")),
         ("bandwidth", pattern("^[0-9]+(B|kB|MB|GB|KiB|MiB)/s$", "Bytes per second.")),
         ("seed", seed),
         ("name", pattern("^[a-zA-Z][a-zA-Z0-9_-]*$", "Letters, digits, - and _.")),
-        ("event", pattern("^[a-z0-9-]+$", "The name of an event; `rcsim list events` prints them all.")),
-        ("fault", pattern("^(end-of:)?[a-zA-Z][a-zA-Z0-9_-]*$", "An action word or the id of an entry.")),
+        ("event", pattern("^[a-z0-9-]+$", "The name of an event; `rcsim list events` lists all events.")),
+        (
+            "fault",
+            pattern(
+                "^(end-of:)?[a-zA-Z][a-zA-Z0-9_-]*$",
+                "The name of an action, or the id of a timeline entry.",
+            ),
+        ),
         (
             "slots",
             pattern(

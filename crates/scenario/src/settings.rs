@@ -57,7 +57,7 @@ pub(crate) fn check_version(node: &TreeNode, version: Version, diagnostics: &mut
                 error.at(&field.value.pointer).help(format!("it exists in {releases}: see \"version\""));
             }
             Err(reason) => {
-                let message = format!("\"{}\" refuses this value in {version}", directive.name);
+                let message = format!("invalid value for \"{}\" in {version}", directive.name);
                 let error = diagnostics.error(code::BAD_SETTING, field.value.place, message);
                 error.at(&field.value.pointer).label(reason.to_string());
             }
@@ -125,10 +125,10 @@ pub fn setting_value(name: &str, text: &str) -> String {
 
 fn unknown(field: &Field, diagnostics: &mut Diagnostics) {
     let names = || Settings::names().map(|directive| directive.name);
-    let message = format!("Redis has no setting \"{}\" that is simulated", field.key);
+    let message = format!("the setting \"{}\" is unknown, or not simulated", field.key);
     let help = match nearest(&field.key, names()) {
         Some(known) => format!("did you mean \"{known}\"?"),
-        None => "`rcsim list settings` prints them all".to_owned(),
+        None => "`rcsim list settings` lists all supported settings".to_owned(),
     };
     diagnostics.error(code::UNKNOWN_SETTING, field.key_place, message).at(&field.value.pointer).help(help);
 }
@@ -136,7 +136,7 @@ fn unknown(field: &Field, diagnostics: &mut Diagnostics) {
 fn check_value(field: &Field, directive: &Directive, diagnostics: &mut Diagnostics) {
     let node = &field.value;
     if let Err(reason) = value(field, directive) {
-        let message = format!("\"{}\" refuses this value", directive.name);
+        let message = format!("invalid value for \"{}\"", directive.name);
         let error = diagnostics.error(code::BAD_SETTING, node.place, message).at(&node.pointer);
         error.label(reason).help(format!("its default is \"{}\"", show(directive.name, directive.default)));
     } else if directive.name == "cluster-enabled" && value(field, directive).as_deref() == Ok("no") {
@@ -173,6 +173,6 @@ fn in_unit(text: &str, unit: Unit) -> Result<String, String> {
 fn whole(span: Span, unit: Span, name: &str) -> Result<String, String> {
     match span.as_nanos() % unit.as_nanos() {
         0 => Ok((span.as_nanos() / unit.as_nanos()).to_string()),
-        _ => Err(format!("this setting counts whole {name}")),
+        _ => Err(format!("this setting must be a whole number of {name}")),
     }
 }

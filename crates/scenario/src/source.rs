@@ -182,7 +182,7 @@ pub(crate) fn read(
             Some(value) => Some(reader.node(&value, String::new())),
             None => {
                 let place = TextRange { source, start: offset, end: offset };
-                reader.diagnostics.error(code::SYNTAX, place, "this text holds no scenario".to_owned());
+                reader.diagnostics.error(code::SYNTAX, place, "this text contains no scenario".to_owned());
                 None
             }
         },
@@ -299,11 +299,11 @@ impl JsonParser<'_> {
     }
 
     fn report_duplicate(&mut self, earlier: &Field, later: &Field, pointer: &str) {
-        let message = format!("the key \"{}\" stands twice in this object", later.key);
+        let message = format!("the key \"{}\" appears twice in this object", later.key);
         self.diagnostics
             .error(code::DUPLICATE_KEY, later.key_place, message)
             .at(pointer)
-            .also(earlier.key_place, "first here")
+            .also(earlier.key_place, "first used here")
             .help("remove one of the two");
     }
 }

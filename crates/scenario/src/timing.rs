@@ -108,7 +108,7 @@ impl<'t> Timing<'t> {
                 self.check_before_end(&placed.node, key, *from, until);
                 if *every == Span::ZERO {
                     let node = place(&placed.node, "every");
-                    let message = "the distance between two times must be more than zero".to_owned();
+                    let message = "the interval must be more than zero".to_owned();
                     self.diagnostics.error(code::OUT_OF_RANGE, node.place, message).at(&node.pointer);
                 } else if times.is_none() {
                     let window_ns = to.unwrap_or(until).min(until).as_nanos().saturating_sub(from.as_nanos());
@@ -226,7 +226,7 @@ impl<'t> Timing<'t> {
     fn too_late(&mut self, bound: &Bound, latest: Span, until: Span) {
         let node = place(&bound.node, "within");
         let end = latest.saturating_add(bound.within);
-        let message = "the run ends before this bound".to_owned();
+        let message = "the run ends before this time limit".to_owned();
         let error = self.diagnostics.error(code::BOUND_AFTER_END, node.place, message).at(&node.pointer);
         error
             .label(format!("counted from {latest}, it ends at {end}; the run ends at {until}"))
@@ -260,10 +260,10 @@ impl<'t> Timing<'t> {
                     .help("make it shorter, or set a later \"until\"");
             }
             (_, None) => {
-                error.help("say how long: \"for\": \"6s\"");
+                error.help("give it a duration, such as \"for\": \"6s\"");
             }
         }
-        error.also(bound.node.place, "this counts from its end");
+        error.also(bound.node.place, "this time limit starts when that fault ends");
     }
 
     // ---- moments ------------------------------------------------------------------------------------------

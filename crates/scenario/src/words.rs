@@ -130,7 +130,7 @@ pub(crate) fn anchor(text: &str) -> Result<Anchor, QuantityError> {
         None => {
             let message = format!("cannot read \"{text}\" as a fault");
             let help =
-                "it is an action word, the id of an entry, or \"end-of:\" and one of the two".to_owned();
+                "write the name of an action or the id of an entry, optionally after \"end-of:\"".to_owned();
             return Err(QuantityError { message, help });
         }
     };

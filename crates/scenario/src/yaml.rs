@@ -29,11 +29,12 @@ pub(crate) fn read(text: &str, source: usize, diagnostics: &mut Diagnostics) -> 
     let mut budget = Budget::default();
     let mut parser = YamlParser::new(text, source, &mut budget, diagnostics)?;
     let Some(root) = parser.document().ok()? else {
-        parser.refuse(parser.at(0..0), "this text holds nothing".to_owned());
+        parser.refuse(parser.at(0..0), "this text is empty".to_owned());
         return None;
     };
     if let Some((_, span)) = parser.next().ok()? {
-        parser.refuse(parser.place(span), "a second document begins here; one is read at a time".to_owned());
+        parser
+            .refuse(parser.place(span), "a second YAML document begins here; only one is allowed".to_owned());
         return None;
     }
     Some(root)
@@ -134,7 +135,7 @@ fn depth(node: &TreeNode) -> usize {
 fn likely_cause(text: &str) -> Option<String> {
     let line_with = |sought: &str| text.lines().position(|line| line.contains(sought)).map(|index| index + 1);
     if text.trim_start().starts_with("```") {
-        return Some("the lines with ``` are those of a web page: leave them out".to_owned());
+        return Some("the lines with ``` were copied from a web page: remove them".to_owned());
     }
     if let Some(line) = line_with("\u{a0}") {
         return Some(format!(
@@ -270,7 +271,7 @@ impl<'t, 'd> YamlParser<'t, 'd> {
                 self.depth -= 1;
                 return Ok(TreeNode { pointer: pointer.to_owned(), ..self.alias(anchor, place)? });
             }
-            _ => return Err(self.refuse(place, "nothing of this kind can stand here".to_owned())),
+            _ => return Err(self.refuse(place, "this kind of value is not allowed here".to_owned())),
         };
         self.depth -= 1;
         let node = TreeNode { place, pointer: pointer.to_owned(), data };
@@ -280,11 +281,12 @@ impl<'t, 'd> YamlParser<'t, 'd> {
             Some("!override") if self.is_compose => Tag::Override.wrap(node),
             Some("!!str" | "!!map" | "!!seq") if self.is_compose => node,
             Some(other) if self.is_compose => {
-                return Err(
-                    self.refuse(place, format!("the tag {other} is not read; !reset and !override are"))
-                );
+                return Err(self.refuse(
+                    place,
+                    format!("the tag {other} is not supported; only !reset and !override are"),
+                ));
             }
-            Some(_) => return Err(self.refuse(place, "tags are not read".to_owned())),
+            Some(_) => return Err(self.refuse(place, "YAML tags are not supported".to_owned())),
         };
         if anchor != 0 {
             self.spend(size(&node), place)?;
@@ -296,7 +298,7 @@ impl<'t, 'd> YamlParser<'t, 'd> {
     /// The value of an anchor; its values are counted again.
     fn alias(&mut self, anchor: usize, place: TextRange) -> Result<TreeNode, ReportedError> {
         let Some((size, depth)) = self.anchors.get(&anchor).map(|node| (size(node), depth(node))) else {
-            return Err(self.refuse(place, "this stands for something that holds it".to_owned()));
+            return Err(self.refuse(place, "this alias refers to a value that contains it".to_owned()));
         };
         self.spend(size, place)?;
         self.check_depth(depth, place)?;
@@ -354,14 +356,14 @@ impl<'t, 'd> YamlParser<'t, 'd> {
             if let Some(first) =
                 places.insert(key.clone(), key_place).filter(|_| self.is_compose || !is_merge)
             {
-                let message = format!("the key \"{key}\" stands twice in this mapping");
+                let message = format!("the key \"{key}\" appears twice in this mapping");
                 let help = if is_merge {
                     "list the anchors under one key, as in <<: [*a, *b]"
                 } else {
                     "remove one of the two"
                 };
                 let error = self.diagnostics.error(code::DUPLICATE_KEY, key_place, message).at(pointer);
-                error.also(first, "first here").help(help);
+                error.also(first, "first used here").help(help);
                 return Err(ReportedError);
             }
             if is_merge {
@@ -475,14 +477,14 @@ mod tests {
     #[test]
     fn what_is_no_yaml_or_too_much_is_refused_at_its_place() {
         for (text, part) in [
-            ("a: 1\na: 2\n", "stands twice"),
+            ("a: 1\na: 2\n", "appears twice"),
             ("a: [1, 2\n", "this is not YAML"),
             ("a: *b\n", "this is not YAML"),
-            ("a: !reset 1\n", "tags are not read"),
-            ("a: 1\n---\nb: 2\n", "a second document"),
+            ("a: !reset 1\n", "tags are not supported"),
+            ("a: 1\n---\nb: 2\n", "a second YAML document"),
             ("? [a]\n: 1\n", "a key must be text"),
-            ("", "holds nothing"),
-            ("```yml\na: 1\n```\n", "leave them out"),
+            ("", "is empty"),
+            ("```yml\na: 1\n```\n", "remove them"),
             ("a:\u{a0} b\nc: 1\n", "line 1 has a no-break space"),
             ("a:\n\tb: 1\n", "line 2 is indented with a tab"),
         ] {

@@ -127,7 +127,7 @@ fn a_dockerfile_may_have_a_target_and_here_documents() {
 #[test]
 fn modules_and_acl_files_are_checked() {
     let module = "--loadmodule /opt/redis-stack/lib/rejson.so";
-    assert_noted(&three("redis/redis-stack:7.4.0-v1", module, "", ""), &[], "is taken to load");
+    assert_noted(&three("redis/redis-stack:7.4.0-v1", module, "", ""), &[], "is assumed to load");
     assert_refused(&three("redis:7.4", module, "", ""), "has no module");
     let file = |login: &str| {
         let creator = scripted("init", "redis:7.4", &format!("{CREATE} {login}"));
@@ -148,7 +148,7 @@ fn assumptions_about_the_machine_are_noted_and_mistakes_for_docker_are_errors() 
     };
     assert!(
         accepted(&single("192.0.2.7"), &[]).conditions[0]
-            .starts_with("192.0.2.7 is taken for an address of your machine")
+            .starts_with("192.0.2.7 is assumed to be an address of your machine")
     );
     assert_noted(&single("host.docker.internal"), &[], "on Linux it does not");
     let created = |address: &str| {
@@ -193,7 +193,7 @@ fn an_unknown_image_with_only_the_variables_of_grokzen_is_taken_for_a_fork() {
         )
     };
     assert_refused(&file(""), "rest on a guess");
-    assert_noted(&file(""), CONFIRMED, "taken for a fork of mix3/valkey-cluster");
+    assert_noted(&file(""), CONFIRMED, "assumed to be a fork of mix3/valkey-cluster");
     assert_refused(&file("PASSWORD=x"), "cannot tell");
     accepted(&file("").replace("services: {", "services: {first: {image: grokzen/redis-cluster}, "), &[]);
     assert_refused(&file("").replace("8005", "8002"), "cannot tell");

@@ -70,7 +70,7 @@ impl Project<'_> {
         }
         container.absent = absent;
         import.note(format!(
-            "the script of {} also asks {}, outside this cluster; those calls are taken to succeed",
+            "the script of {} also queries {}, outside this cluster; those calls are assumed to succeed",
             container.service.name,
             container.absent_addresses()
         ));

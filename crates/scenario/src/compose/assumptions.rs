@@ -71,13 +71,13 @@ impl Project<'_> {
             let text = address.to_string();
             let condition = if text != MACHINE.1 || self.spells_out(MACHINE.1) {
                 format!(
-                    "{text} is taken for an address of your machine; on a machine without it the nodes cannot reach each other, \
-                         and no cluster forms"
+                    "{text} is assumed to be an address of your machine; on a machine without it the \
+                     nodes cannot reach each other, and no cluster forms"
                 )
             } else if !self.nodes.iter().all(|node| is_defined(&self.containers[node.container])) {
                 format!(
-                    "{0} is taken to resolve, as in Docker Desktop; on Linux it does not, and no cluster forms without \
-                         extra_hosts: [\"{0}:host-gateway\"]",
+                    "{0} is assumed to resolve, as in Docker Desktop; on Linux it does not, and no \
+                     cluster forms without extra_hosts: [\"{0}:host-gateway\"]",
                     MACHINE.0
                 )
             } else {
@@ -136,14 +136,19 @@ impl Project<'_> {
             if let Some(version) = start.version.filter(|_| image::kind(&start.image).1.starts_with("sha256"))
             {
                 import.assume(format!(
-                    "an image that is named only by its digest is taken for {version}; --set cluster.version=... chooses another version"
+                    "an image that is named only by its digest is assumed to be {version}; --set \
+                     cluster.version=... chooses another version"
                 ));
             }
             if let Some(version) = start.version.filter(|_| image::is_valkey_7(&start.image)) {
                 import.note(format!("{} is a fork of Redis 7.2, and is simulated as {version}", start.image));
             }
             if start.mounts.iter().any(mounts::Mount::is_on_windows) {
-                import.assume("a mount begins with a drive letter, so your machine is taken for Windows; Docker on Linux refuses such a path".to_owned());
+                import.assume(
+                    "a mount begins with a drive letter, so your machine is assumed to run Windows; Docker \
+                 on Linux refuses such a path"
+                        .to_owned(),
+                );
             }
             let is_root = |user: &String| ["root", "0"].contains(&user.split(':').next().unwrap_or_default());
             let is_unprivileged = service.user.as_ref().map_or(is_bitnami, |user| !is_root(user));
@@ -162,8 +167,10 @@ impl Project<'_> {
                 .iter()
                 .any(|path| is_closed(path) && is_missing(path))
             {
-                import.assume("the mounted folders for data and logs are taken to be writable; on Linux Docker makes a missing folder for root, and a \
-                     server that runs as another user ends with \"Permission denied\""
+                import.assume(
+                    "the mounted folders for data and logs are assumed to be writable; on Linux Docker \
+                 creates a missing folder as root, and a server that runs as another user exits with \
+                 \"Permission denied\""
                         .to_owned(),
                 );
             }

@@ -96,14 +96,15 @@ impl Bitnami<'_> {
         let needs_address = self.is_cluster && !variables.says("CLUSTER_DYNAMIC_IPS", true);
         let (why, help) = if self.is_cluster && variables.own("NODES").is_none() {
             (
-                format!("ends at once: its image needs {prefix}NODES"),
+                format!("exits at once: its image needs {prefix}NODES"),
                 "set it to the names of all nodes".to_owned(),
             )
         } else if !has_password && !self.allows_empty_password() {
             let help = format!("set {prefix}PASSWORD, or ALLOW_EMPTY_PASSWORD=yes");
-            ("ends at once: its image wants a password".to_owned(), help)
+            ("exits at once: its image requires a password".to_owned(), help)
         } else if needs_address && variables.own("CLUSTER_ANNOUNCE_IP").is_none() {
-            let why = format!("ends at once: without dynamic addresses it needs {prefix}CLUSTER_ANNOUNCE_IP");
+            let why =
+                format!("exits at once: without dynamic addresses it needs {prefix}CLUSTER_ANNOUNCE_IP");
             (why, format!("set it, or leave {prefix}CLUSTER_DYNAMIC_IPS out"))
         } else if variables.says("TLS_ENABLED", false) {
             (

@@ -137,7 +137,7 @@ fn no_nodes(project: &Project<'_>, import: &mut Import<'_>) {
         let place = container.service.argv_place;
         let Some(path) = &other.configured.missing else { continue };
         let message = format!(
-            "\"{}\" is no node: {path} does not exist, so Docker mounts an empty folder and Redis starts with its defaults",
+            "\"{}\" is not a node: {path} does not exist, so Docker mounts an empty folder and Redis starts with its defaults",
             other.name
         );
         if import.diagnostics.says_nothing_at(place) {
@@ -208,7 +208,7 @@ fn check_ports(project: &Project<'_>, import: &mut Import<'_>) {
             let address = project.namespaces[container.namespace].address;
             if let Some(first) = taken.insert((address, port), &server.name) {
                 let message = format!(
-                    "\"{}\" ends at once: \"{first}\" has port {port} of the same network already",
+                    "\"{}\" exits at once: \"{first}\" has port {port} of the same network already",
                     server.name
                 );
                 let place = server.configured.place_of("port", container.service.argv_place);

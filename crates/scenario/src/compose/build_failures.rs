@@ -34,7 +34,7 @@ pub(super) fn check(built: &BuiltImage, service: &Service, import: &mut Import<'
     let Some(build) = &service.build else { return Some(()) };
     if let Some(why) = outdated_step(built) {
         import.assume(format!(
-            "the image of \"{}\" is taken to exist already; a new build probably fails, because {why}",
+            "the image of \"{}\" is assumed to exist already; a new build probably fails, because {why}",
             service.name
         ));
     }

@@ -62,7 +62,7 @@ impl Project<'_> {
             let container = &mut self.containers[index];
             container.is_in_other_cluster = is_of_other;
             if container.script.take().is_some() && !container.only_prepares_files() {
-                let what = format!("the script of {}: no part of the cluster", container.service.name);
+                let what = format!("the script of {}: not part of the cluster", container.service.name);
                 import.ignore(&what, container.service.place);
             }
             container.rehearsal.calls.clear();

@@ -54,7 +54,7 @@ fn split(text: &str) -> Result<Split, &'static str> {
                 escaped => Some(escaped),
             },
             (_, Some(sign)) if letter == sign => closer.take().filter(|sign| matches!(sign, ')' | '`')),
-            ('(', Some(')')) => return Err("a parenthesis stands inside $(...), outside quotes"),
+            ('(', Some(')')) => return Err("there is a parenthesis inside $(...), outside quotes"),
             ('\'' | '"', Some('`')) => None,
             (_, Some(_)) => Some(letter),
             (' ' | '\t' | '\r' | '\n', None) => {
@@ -77,7 +77,7 @@ fn split(text: &str) -> Result<Split, &'static str> {
                 closer = Some(')');
                 Some(letter)
             }
-            ('(' | ')', None) => return Err("a parenthesis stands outside quotes"),
+            ('(' | ')', None) => return Err("there is a parenthesis outside quotes"),
             (_, None) => Some(letter),
         };
         word.get_or_insert_default().extend(kept);

@@ -137,7 +137,7 @@ pub(super) fn configure(at: ServerStart<'_>, import: &mut Import<'_>) -> Configu
     }
     if let Some((place, name)) = start.module_setting.take().filter(|_| !start.has_module) {
         let message =
-            format!("\"{name}\" cannot be honoured: it is the setting of a module, and none is loaded");
+            format!("\"{name}\" cannot be simulated: it is the setting of a module, and none is loaded");
         start.refuse(code::NOT_SIMULATED, place, message);
     }
     start.read_acl_file();
@@ -285,7 +285,7 @@ impl ConfigStart<'_, '_> {
             }
             (None, None) => {
                 let message =
-                    format!("{} ends at once: no file is mounted at {absolute}", self.at.server.argv[0]);
+                    format!("{} exits at once: no file is mounted at {absolute}", self.at.server.argv[0]);
                 self.refuse(code::NOT_SIMULATED, place, message);
                 return None;
             }
@@ -305,7 +305,7 @@ impl ConfigStart<'_, '_> {
             return;
         }
         let message = format!(
-            "{} ends at once: {absolute} is not there, because {host} does not exist",
+            "{} exits at once: {absolute} is not there, because {host} does not exist",
             self.at.server.argv[0]
         );
         self.refuse(code::NOT_COMPOSE, place, message);
@@ -412,7 +412,7 @@ impl ConfigStart<'_, '_> {
         let is_simulated = !matches!(error, LineError::Refused(Reason::NotSimulated(_)));
         let is_malformed = matches!(error, LineError::WrongNumber | LineError::UnbalancedQuotes);
         let (code, message) = match self.release.exact {
-            _ if !is_simulated => (code::NOT_SIMULATED, format!("\"{text}\" cannot be honoured")),
+            _ if !is_simulated => (code::NOT_SIMULATED, format!("\"{text}\" cannot be simulated")),
             Some(release) if release == Release::of(self.configured.version) => {
                 (code::BAD_CONF, format!("{} does not start with \"{text}\"", release.vendor()))
             }
@@ -507,17 +507,17 @@ fn judge(configured: &Configured, at: ServerStart<'_>, import: &mut Import<'_>) 
         (
             settings.daemonize && at.is_alone,
             "daemonize",
-            "the container would end at once: its process goes to the background",
+            "the container would exit at once, because its process goes to the background",
         ),
         (
             open_to_nobody && !at.shares_network,
             "protected-mode",
-            "in protected mode without a password nobody else gets in",
+            "in protected mode without a password, no other host can connect",
         ),
         (
             set("bind") && only_loopback && !at.shares_network,
             "bind",
-            "nobody else could connect to these addresses",
+            "no other host could connect to these addresses",
         ),
         (settings.port == 0, "port", "a node without a port is not simulated"),
     ];
@@ -525,7 +525,7 @@ fn judge(configured: &Configured, at: ServerStart<'_>, import: &mut Import<'_>) 
     for (_, name, why) in wrong.into_iter().filter(|(wrong, ..)| *wrong) {
         let place = configured.place_of(name, at.place);
         if import.diagnostics.says_nothing_at(place) {
-            import.error(code::NOT_SIMULATED, place, format!("\"{name}\" cannot be honoured: {why}"));
+            import.error(code::NOT_SIMULATED, place, format!("\"{name}\" cannot be simulated: {why}"));
         }
     }
     let version = configured.version;
@@ -539,7 +539,7 @@ fn judge(configured: &Configured, at: ServerStart<'_>, import: &mut Import<'_>) 
             // The release of the image takes a value that the simulated version lacks.
             if import.diagnostics.says_nothing_at(place) {
                 let message = format!(
-                    "\"{name}\" cannot be honoured: {version} is simulated, which refuses this value"
+                    "\"{name}\" cannot be simulated: {version} is simulated, which refuses this value"
                 );
                 import.error(code::NOT_SIMULATED, place, message).label(error.reason.to_string());
             }
@@ -558,7 +558,7 @@ fn check_tls(configured: &mut Configured, at: ServerStart<'_>, import: &mut Impo
         let folder = crate::model::absolute(&at.server.folder, &configured.settings.dir);
         let path = &crate::model::absolute(&folder, &configured.settings.get(name).unwrap_or_default());
         if at.server.files.contains_key(path) || at.may_be_prepared(path) || at.may_be_in_image(path) {
-            import.note("the TLS certificates are taken to be there when the servers start".to_owned());
+            import.note("the TLS certificates are assumed to be there when the servers start".to_owned());
             continue;
         }
         let mounted = mounts::file(at.mounts, path, import.surroundings);

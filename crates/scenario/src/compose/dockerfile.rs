@@ -327,7 +327,7 @@ pub(super) fn run_steps(
             system.folders.extend(step.made_folders);
             (is_known, system.has_unknown_files) = (false, true);
             import.note(
-                "RUN instructions with programs that are not simulated are taken to succeed".to_owned(),
+                "RUN instructions with programs that are not simulated are assumed to succeed".to_owned(),
             );
         }
     }

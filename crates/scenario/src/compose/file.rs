@@ -64,7 +64,7 @@ pub(super) fn refuse_other_formats(text: &str, source: usize, import: &mut Impor
         (None, _, Some(place)) => (
             place,
             "this is a scenario file of valkey-fuzzer",
-            "rcsim run reads it as it is; rcsim import fuzzer writes a scenario of it",
+            "rcsim run reads it directly; rcsim import fuzzer converts it to a scenario",
         ),
         _ => return Some(()),
     };
@@ -185,7 +185,7 @@ pub(super) fn judge(node: &TreeNode, keys: &Keys, import: &mut Import<'_>) {
         if keys.ignored.contains(&key.as_str()) {
             import.ignore(key, *key_place);
         } else if let Some((_, why)) = keys.missing.iter().find(|(other, _)| other == key) {
-            let message = format!("\"{key}\" cannot be honoured: {why}");
+            let message = format!("\"{key}\" cannot be simulated: {why}");
             import.error(code::NOT_SIMULATED, *key_place, message).at(&value.pointer);
         }
     }

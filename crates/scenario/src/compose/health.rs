@@ -168,7 +168,7 @@ impl Project<'_> {
             rehearsal.missing_files.iter().any(|path| container.rehearsal.written.contains_key(path));
         if reads_marker || (!has_nodes && container.rehearsal.status().is_some()) {
             let what = format!(
-                "the health check of {}: it is taken for healthy when its script is done",
+                "the health check of {}: it is assumed to be healthy when its script is done",
                 service.name
             );
             import.ignore(&what, check.place);

@@ -261,7 +261,7 @@ pub(super) fn start(
         }
         ImageKind::Bitnami if is_own_entrypoint && is_option => {
             let message = format!(
-                "\"{}\" ends at once: its image takes the first word of the command for a program",
+                "\"{}\" exits at once: its image takes the first word of the command for a program",
                 service.name
             );
             import
@@ -314,7 +314,7 @@ fn as_grokzen_fork(image: &str, service: &Service, import: &mut Import<'_>) -> O
     let mut ports = ready_made::grokzen_ports(&service.environment);
     let has_its_ports = ports.all(|port| service.ports.iter().any(|it| u32::from(it.target) == port));
     (kind == ImageKind::Unknown && is_unchanged && has_its_variables && has_its_ports).then(|| {
-        import.guess(service.place, format!("rcsim does not know {image}; by its name, variables and ports it is taken for a fork of {original}, and is simulated as that image"));
+        import.guess(service.place, format!("rcsim does not know {image}; by its name, variables and ports it is assumed to be a fork of {original}, and is simulated as that image"));
         format!("{original}:{tag}")
     })
 }
@@ -372,7 +372,7 @@ fn note_unread(service: &Service, image: &str, cause: UnreadCause, import: &mut 
 }
 
 pub(super) fn pass_over<T>(service: &Service, why: &str, import: &mut Import<'_>) -> Option<T> {
-    import.ignore(&format!("the service {}, {why}: no part of the cluster", service.name), service.place);
+    import.ignore(&format!("the service {}, {why}: not part of the cluster", service.name), service.place);
     None
 }
 

@@ -264,7 +264,7 @@ fn script_text(
     }
     let named: Vec<String> = named.unwrap_or("sh").split_whitespace().map(str::to_owned).collect();
     let Some(shell) = shell.or_else(|| ShellCall::read(&named)) else {
-        let message = format!("{path} is no shell script, and {} is not simulated", named.join(" "));
+        let message = format!("{path} is not a shell script, and {} is not simulated", named.join(" "));
         import.error(code::NOT_SIMULATED, service.argv_place, message);
         return None;
     };

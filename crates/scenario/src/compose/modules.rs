@@ -31,7 +31,7 @@ pub(super) fn check(
     };
     if is_bundled && at.has_entrypoint && !at.image.contains("redis-stack") {
         let message = format!(
-            "\"loadmodule\" cannot be honoured: the entrypoint of {} may load {path}, too, and a server that loads a module twice ends",
+            "\"loadmodule\" cannot be simulated: the entrypoint of {} may load {path}, too, and a server that loads a module twice ends",
             at.image
         );
         return Err((code::NOT_SIMULATED, message));
@@ -39,9 +39,9 @@ pub(super) fn check(
     if !exists {
         return Err((
             code::NOT_COMPOSE,
-            format!("the server ends at once: its container has no module {path}"),
+            format!("the server exits at once: its container has no module {path}"),
         ));
     }
-    import.note(format!("the module {path} is taken to load, and is not simulated: the servers lack its commands and data types"));
+    import.note(format!("the module {path} is assumed to load, and is not simulated: the servers lack its commands and data types"));
     Ok(())
 }

@@ -149,7 +149,8 @@ impl Project<'_> {
             return match self.is_passed_over(host) {
                 true => nowhere(
                     format!(
-                        "the service \"{host}\" is passed over, because its image or command is not that of a known server"
+                        "the service \"{host}\" is ignored, because its image or command is not that of \
+                         a known server"
                     ),
                     "if it is a node, give it the image redis or valkey/valkey and its settings",
                 ),
@@ -492,7 +493,8 @@ impl Project<'_> {
             let message = "the nodes have a password, and redis-cli gets none: they answer NOAUTH".to_owned();
             refuse("--cluster create", message, "add -a PASSWORD, or set REDISCLI_AUTH".to_owned());
         } else if !call.is_confirmed() {
-            let message = "redis-cli asks whether it may create the cluster, and nobody answers".to_owned();
+            let message = "redis-cli asks for confirmation before it creates the cluster, and nobody answers"
+                .to_owned();
             refuse("--cluster create", message, "add --cluster-yes".to_owned());
         }
     }

@@ -21,8 +21,8 @@ pub(super) const MACHINE: (&str, &str) = ("host.docker.internal", "192.168.65.25
 const END: &str = "END_OF_MOUNTED_FILE";
 
 /// The help for a script whose command YAML has split into several lines.
-pub(super) const SPLIT_HELP: &str = "YAML does not join the lines of a > text that are indented deeper than its first \
-    line, so each is a command: indent all lines alike, or end the lines to be joined with \\";
+pub(super) const SPLIT_HELP: &str = "YAML does not join the lines of a > text that are indented deeper than its first line, so each is a \
+ separate command: indent all lines equally, or end the lines to be joined with \\";
 
 /// Reads a script, and reports what is wrong with it.
 pub(super) fn read(text: &str, place: TextRange, import: &mut Import<'_>) -> Option<Script> {
@@ -43,7 +43,7 @@ pub(super) fn read(text: &str, place: TextRange, import: &mut Import<'_>) -> Opt
         }
         Err(ScriptError { at, message }) => {
             let place = import.diagnostics.place_in(place, text, at);
-            let message = format!("this script cannot be honoured: {message}");
+            let message = format!("this script cannot be simulated: {message}");
             let error = import.error(code::NOT_SIMULATED, place, message);
             if is_split {
                 error.help(SPLIT_HELP);

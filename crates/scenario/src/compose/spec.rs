@@ -118,7 +118,7 @@ pub(super) const SERVICE: Keys = Keys {
         "userns_mode",
         "uts",
     ],
-    missing: &[("volumes_from", "disks that are shared are not simulated; name the volumes of this service")],
+    missing: &[("volumes_from", "shared disks are not simulated; name the volumes of this service")],
 };
 
 pub(super) const NETWORK: Keys = Keys {

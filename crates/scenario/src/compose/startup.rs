@@ -90,7 +90,7 @@ impl Project<'_> {
             if !is_made && start.system.folder(&start.mounts, &folder, import.surroundings) == Folder::Missing
             {
                 let message = format!(
-                    "\"{}\" ends at once: its container has no folder {folder} for \"{directive}\"",
+                    "\"{}\" exits at once: its container has no folder {folder} for \"{directive}\"",
                     node.name
                 );
                 return refuse(place, message, "make the folder first, mount it, or use /data", import);
@@ -99,7 +99,7 @@ impl Project<'_> {
                 && (directive != "dir" || !settings.cluster_config_file.starts_with('/'))
             {
                 let message = format!(
-                    "\"{}\" ends at once: its server does not run as root, and may not write to {folder} for \"{directive}\"",
+                    "\"{}\" exits at once: its server does not run as root, and may not write to {folder} for \"{directive}\"",
                     node.name
                 );
                 return refuse(
@@ -176,7 +176,7 @@ impl Project<'_> {
                 return;
             }
             let message =
-                format!("\"{}\" ends at once: its container does not have the address {address}", node.name);
+                format!("\"{}\" exits at once: its container does not have the address {address}", node.name);
             return refuse(place, message, "bind 0.0.0.0", import);
         }
         let words = || bind.split_whitespace().map(|word| word.trim_start_matches('-'));

@@ -45,7 +45,7 @@ pub(super) fn play(container: &mut Container<'_>, host_lines: &str, import: &mut
     let is_optional = is_beside && !script::mentions_forming(&whole);
     if is_optional && (Script::new(&text).is_err() || rehearsal.refusal().is_some()) {
         let what =
-            format!("the service {}, which runs other programs, too: no part of the cluster", service.name);
+            format!("the service {}, which runs other programs, too: not part of the cluster", service.name);
         import.possible_nodes.push(PossibleNode::new(service, UnreadCause::Programs));
         import.unread_services.insert(service.name.clone());
         import.suspect_creator(service, &UnreadCause::Programs.to_string());
@@ -130,7 +130,7 @@ fn failure(
     if let Some(why) = rehearsal.refusal() {
         return Some(Objection {
             code: code::NOT_SIMULATED,
-            message: format!("cannot be honoured: {why}"),
+            message: format!("cannot be simulated: {why}"),
             help: None,
         });
     }
@@ -214,7 +214,7 @@ fn for_terminal(text: &str, rehearsal: &Rehearsal, stage: &Stage<'_>) -> Result<
     }
     let (code, message) =
         match (rehearsal.errors.lines().find(|line| !line.starts_with("Could not connect")), refusal) {
-            (_, Some(why)) => (code::NOT_SIMULATED, format!("cannot be honoured: {why}")),
+            (_, Some(why)) => (code::NOT_SIMULATED, format!("cannot be simulated: {why}")),
             _ if rehearsal.ending == Some(rcsim_shell::Ending::Unfinished)
                 && rehearsal.calls.len() > MANY_CALLS =>
             {

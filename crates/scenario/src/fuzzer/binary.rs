@@ -24,7 +24,7 @@ pub(super) fn version(
                 let message = format!("\"{reference}\" names no artifact of this file");
                 import
                     .error(code::NOT_FUZZER, node.place, message)
-                    .help("it is artifacts.ID.binary, and ID stands under \"artifacts\"");
+                    .help("write artifacts.ID.binary, where ID is listed under \"artifacts\"");
                 return None;
             };
             texts(artifact).find_map(version_of).or_else(|| id.and_then(version_of))

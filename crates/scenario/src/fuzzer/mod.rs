@@ -98,17 +98,17 @@ fn scenario(root: &TreeNode, import: &mut FuzzerImport) -> Option<Scenario> {
         return None;
     }
     if let Some(components) = root.field("components").filter(|_| root.get("scenario_id").is_none()) {
-        let message = "this defines an experiment; it is no scenario";
+        let message = "this file defines an experiment; it is not a scenario";
         import.refuse(components.key_place, message).help("import a scenario file that uses an experiment");
         return None;
     }
     if let Some(services) = root.field(COMPOSE) {
-        let help = "rcsim run reads it as it is; rcsim import compose writes a scenario of it";
+        let help = "rcsim run reads it directly; rcsim import compose converts it to a scenario";
         import.refuse(services.key_place, "this is a Docker Compose file").help(help);
         return None;
     }
     if root.get("scenario_id").is_none() {
-        let message = "this is no scenario file of valkey-fuzzer: it has no \"scenario_id\"";
+        let message = "this is not a valkey-fuzzer scenario file: it has no \"scenario_id\"";
         let help = "rcsim run reads scenarios of rcsim and Docker Compose files as they are";
         import.error(code::NOT_FUZZER, root.place, message).help(help);
         return None;

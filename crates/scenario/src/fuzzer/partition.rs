@@ -25,7 +25,7 @@ pub(super) fn timeline(
     let shard = deployment.shards.iter().find(|shard| shard[0] == primary);
     let Some(shard) = shard.filter(|shard| shard.len() > 1) else {
         let place = inputs.get("isolate").unwrap_or(inputs.node);
-        let message = format!("{primary} is no primary with a replica, so it has no successor");
+        let message = format!("{primary} is not a primary with a replica, so it has no successor");
         let first = deployment.shards.iter().map(|shard| shard[0].as_str()).collect::<Vec<_>>().join(", ");
         import.error(code::NOT_FUZZER, place.place, message).help(format!("the primaries are {first}"));
         return None;
@@ -36,7 +36,7 @@ pub(super) fn timeline(
     };
     if !shard[1..].contains(&successor) {
         let place = inputs.get("successor").unwrap_or(inputs.node).place;
-        let message = format!("{successor} is no replica of {primary}");
+        let message = format!("{successor} is not a replica of {primary}");
         import
             .error(code::NOT_FUZZER, place, message)
             .help(format!("its replicas are {}", shard[1..].join(", ")));

@@ -70,12 +70,12 @@ pub(super) fn read(
                 }
                 Ok(LineMeaning::ReplicaOf(true)) => {
                     let message = format!(
-                        "\"{name}\" cannot be honoured: replicaof directive not allowed in cluster mode"
+                        "\"{name}\" cannot be simulated: replicaof directive not allowed in cluster mode"
                     );
                     import.refuse(field.key_place, message).at(&field.value.pointer);
                 }
                 Ok(LineMeaning::LoadModule | LineMeaning::ModuleSetting) => {
-                    let message = format!("\"{name}\" cannot be honoured: modules are not simulated");
+                    let message = format!("\"{name}\" cannot be simulated: modules are not simulated");
                     import.refuse(field.key_place, message).at(&field.value.pointer);
                 }
                 Ok(LineMeaning::Include(_)) => {
@@ -116,7 +116,7 @@ fn has((name, value): (&str, &str), versions: &[Version], field: &Field, import:
 fn unknown(name: &str, field: &Field, import: &mut FuzzerImport) {
     let help = match nearest(name, Settings::names().map(|directive| directive.name)) {
         Some(near) => format!("did you mean \"{near}\"?"),
-        None => "`rcsim list settings` prints those that the simulator knows".to_owned(),
+        None => "`rcsim list settings` lists all supported settings".to_owned(),
     };
     let message = format!("no server has a setting \"{name}\"");
     import.error(code::BAD_CONF, field.key_place, message).at(&field.value.pointer).help(help);

@@ -17,7 +17,7 @@ use crate::read::Reading;
 use crate::source::TreeNode;
 use crate::table::{ENDS, KeyRule, NAME, PROCESSES, TEXTS, ValueKind};
 
-const STALL: ValueKind = ValueKind::Word(&[("stall", "does not return before the fault ends")]);
+const STALL: ValueKind = ValueKind::Word(&[("stall", "does not return until the fault ends")]);
 
 const fn lasts() -> DeclaredKey {
     optional("for", r#""6s""#)
@@ -30,196 +30,200 @@ variants! {
     pub enum Action [ActionKind] {
         /// A process dies.
         Crash by Crashing(
-            /// Whose process dies, as by `kill -9`: connections are reset, the page cache survives.
+            /// The nodes whose process is killed, as by `kill -9`: connections are reset, the page cache survives.
             Target
         ),
         /// A host dies.
         PowerOff by PoweringOff(
-            /// Whose host dies: black hole, and what was not synced is lost.
+            /// The nodes whose host loses power: it drops all packets, and data that was not synced is lost.
             Target
         ),
         /// A process ends by SIGTERM.
         Stop by Stopping {
-            /// Whose process gets SIGTERM: it waits for its replicas, writes what it has to, and ends.
+            /// The nodes whose process gets SIGTERM: it waits for its replicas, saves as configured, and exits.
             who: Target,
-            /// A process that is still there after this is killed.
+            /// The process is killed if it still runs after this time.
             grace: Span,
         },
         /// A process starts again.
         Restart by Restarting {
-            /// Which nodes; those that run already are left alone.
+            /// The nodes to start; nodes that are already running are left alone.
             who: Target,
-            /// What the new process finds on its disk.
+            /// The disk contents that the new process starts with.
             disk: DiskContents,
             /// The address of the new process.
             address: Address,
         },
         /// A snapshot is copied aside.
         Backup(
-            /// The snapshot on the disk (`dump.rdb`) is copied aside, as it is: `SAVE` makes a new one. A `restart`
-            /// with `"disk": "backup"` puts the last copy back.
+            /// Saves a copy of the node's `dump.rdb` as it is on the disk; send `SAVE` first for a fresh one. A
+            /// `restart` with `"disk": "backup"` restores the last copy.
             Target = required("backup", r#""all""#)
         ),
-        /// A process is stopped.
+        /// A process is paused.
         Pause {
-            /// SIGSTOP.
+            /// Pauses the process with SIGSTOP.
             who: Target = required("pause", r#""n1""#).of(PROCESSES),
-            /// How long; without it, until a `resume` or the end of the run.
+            /// The duration of the pause. By default it lasts until a `resume` or the end of the run.
             length: Option<Span> = lasts(),
         },
-        /// A stopped process goes on.
+        /// A paused process continues.
         Resume(
-            /// SIGCONT.
+            /// Resumes a paused process with SIGCONT.
             Target = required("resume", r#""n1""#).of(PROCESSES)
         ),
-        /// A black hole between groups.
+        /// A network partition.
         Partition {
-            /// Groups between which nothing passes, both ways; `*` is all others. A host in no group keeps all links.
+            /// Blocks all traffic between these groups, in both directions; `*` means all other hosts. A host that is
+            /// in no group keeps all its links.
             groups: Vec<Vec<Target>> = required("partition", r#"[["n1", "c1"], ["*"]]"#).of(ValueKind::List(2, &ENDS)),
-            /// How long; without it, until a `heal` or the end of the run.
+            /// The duration of the fault. By default it lasts until a `heal` or the end of the run.
             length: Option<Span> = lasts(),
         },
-        /// A one-way black hole.
+        /// Blocks the traffic in one direction.
         Cut {
-            /// Which way is cut.
+            /// The blocked direction.
             "cut" {
-                //! Nothing passes from the one to the other; the way back is open.
+                //! Traffic from the senders to the receivers is blocked; the opposite direction stays open.
 
                 /// The senders.
                 from: Target = required("from", r#""n1""#).of(ENDS),
                 /// The receivers.
                 to: Target = required("to", r#""n2""#).of(ENDS),
             } = required("cut", r#"{ "from": "n1", "to": "n2" }"#),
-            /// How long; without it, until a `heal` or the end of the run.
+            /// The duration of the fault. By default it lasts until a `heal` or the end of the run.
             length: Option<Span> = lasts(),
         },
-        /// The network is whole again.
+        /// All network faults end.
         Heal by Healing,
-        /// A worse link.
+        /// A degraded link.
         Network by WorseLink {
             /// The two ends.
             between: (Target, Target),
-            /// One-way time of a segment.
+            /// The one-way latency of a TCP segment.
             latency: Option<Distribution>,
-            /// Share of segments that are lost and sent again.
+            /// The share of TCP segments that are lost and retransmitted.
             loss: Option<Ratio>,
             /// Bus messages of these kinds are dropped.
             drop: Vec<MessageKind>,
             /// New connections are refused.
             refuse: bool,
-            /// Standing connections are reset once, when the fault begins.
+            /// Established connections are reset once, when the fault begins.
             reset: bool,
-            /// What each direction carries.
+            /// The bandwidth in each direction.
             bandwidth: Option<Bandwidth>,
-            /// Only the way from the first end to the second is meant.
+            /// The fault affects only the direction from the first end to the second.
             one_way: bool,
-            /// Until the link is as before.
+            /// The duration of the fault.
             length: Option<Span>,
         },
-        /// A wall clock goes wrong.
+        /// Makes a wall clock jump or drift.
         Clock {
-            /// Which clock, and what is wrong with it.
+            /// The node and the fault.
             "clock fault" where [KeyRule::AtLeastOne(&["jump", "drift"])] {
                 //! A faulty wall clock.
 
-                /// Whose clock.
+                /// The node whose clock is affected.
                 node: Target = required("node", r#""n1""#),
-                /// One step, forward or back.
+                /// The clock jumps once by this amount, forward or back.
                 jump: Option<Shift> = optional("jump", r#""-10s""#),
-                /// A wrong speed.
+                /// The clock runs too fast or too slow by this rate.
                 drift: Option<Ppm> = optional("drift", r#""200ppm""#),
             } = required("clock", r#"{ "node": "n1", "jump": "-10s" }"#),
-            /// How long; then a step is taken back and the speed is right again. Without it, for good.
+            /// The duration of the fault; afterwards the jump is undone and the drift stops. By default the fault is
+            /// permanent.
             length: Option<Span> = lasts(),
         },
-        /// A disk goes wrong.
+        /// Makes a disk stall, fail or fill up.
         Disk {
-            /// Which disk, and what is wrong with it.
+            /// The node and the fault.
             "disk fault" where [KeyRule::AtLeastOne(&["fsync", "write", "full"])] {
-                //! What is wrong with a disk.
+                //! A faulty disk.
 
-                /// Whose disk.
+                /// The node whose disk is affected.
                 node: Target = required("node", r#""n2""#),
-                /// What happens to fsync.
+                /// How fsync behaves during the fault.
                 fsync: Option<FsyncFault> = optional("fsync", r#""stall""#),
-                /// What happens to writes and to changes of file names.
+                /// How writes and changes of file names behave during the fault.
                 writes_stall: bool = optional("write", r#""stall""#).of(STALL),
-                /// No space is left.
+                /// The disk has no space left.
                 full: bool = with_default("full", "false", "true"),
             } = required("disk", r#"{ "node": "n2", "fsync": "stall" }"#),
-            /// How long; without it, until the end of the run.
+            /// The duration of the fault. By default it lasts until the end of the run.
             length: Option<Span> = lasts(),
         },
-        /// A slow event loop.
+        /// Slows down a node's event loop.
         Slow {
             /// Node and delay.
             "slow" {
                 //! A slow event loop.
 
-                /// Whose event loop.
+                /// The node whose event loop is slow.
                 node: Target = required("node", r#""n1""#),
-                /// The extra time of one turn.
+                /// The extra time that each iteration of the event loop takes.
                 each_loop: Span = required("loop", r#""80ms""#),
             } = required("slow", r#"{ "node": "n1", "loop": "80ms" }"#),
-            /// How long; without it, until the end of the run.
+            /// The duration of the fault. By default it lasts until the end of the run.
             length: Option<Span> = lasts(),
         },
-        /// A raw command of the operator.
+        /// Sends a Redis command to a node.
         Command {
-            /// The node, and the words of the command.
+            /// The node and command.
             "command" {
                 //! A command and its recipients.
 
-                /// To which nodes it is sent.
+                /// The nodes that receive the command.
                 node: Target = required("node", r#""n4""#),
-                /// Command and arguments. An argument `id-of:n1` stands for the node id of n1, `ip-of:n1`,
-                /// `port-of:n1` for its address.
+                /// The command and its arguments. The arguments `id-of:n1`, `ip-of:n1` and `port-of:n1` are replaced by
+                /// the node ID, IP address and port of n1.
                 argv: Vec<Argument> = required("argv", r#"["CLUSTER", "FAILOVER"]"#).of(TEXTS),
             } = required("command", r#"{ "node": "n4", "argv": ["CLUSTER", "FAILOVER"] }"#),
-            /// What the reply must be: exactly this text, or an object. An integer is compared in decimal, nil as
-            /// `(nil)`, an array as its members one per line, an error with its code and without `-`.
+            /// The expected reply: its exact text, or an object with a condition. An integer is compared in decimal,
+            /// nil as `(nil)`, an array as one element per line, and an error with its code but without `-`.
             reply: Option<ReplyPattern> = optional("reply", r#""OK""#),
         },
         /// A call of redis-cli.
         Cli {
-            /// `redis-cli` runs with these arguments, as a program inside the simulation. They may begin with its name, or
-            /// with `valkey-cli`; the tool is that of the node they name. Words are split as by a shell; `n1` is a host
-            /// name; `{id-of:n1}`, `{ip-of:n1}` and `{port-of:n1}` are its id, IP and port.
+            /// Runs `redis-cli` with these arguments inside the simulation. The line may begin with `redis-cli` or
+            /// `valkey-cli`; rcsim uses the tool version of the node that the arguments name. Words are split as in a
+            /// shell. `n1` is a host name, and `{id-of:n1}`, `{ip-of:n1}` and `{port-of:n1}` are replaced by its node
+            /// ID, IP address and port.
             line: CommandLine = required("cli", r#""--cluster check n1:6379""#),
-            /// The terminal: a host of its own, which other entries may crash, pause or cut off. It runs one program after
-            /// the other.
+            /// The name of the terminal that runs the program. A terminal is a separate host, which other entries can
+            /// crash, pause or cut off. It runs one program at a time.
             terminal: String = with_default("as", r#""cli""#, r#""op1""#).of(NAME),
-            /// The lines that are typed when it asks for one, a second each. Without them its standard input is empty.
+            /// The lines to type when the program asks for input; each takes one second. By default its standard input
+            /// is empty.
             typed: Vec<String> = optional("types", r#"["yes"]"#).of(TEXTS),
-            /// What the exit status must be.
+            /// The expected exit status.
             exit: Option<u8> = optional("exit", "0"),
-            /// What its standard output must contain, in this order.
+            /// Texts that the standard output must contain, in this order.
             prints: Vec<String> = optional("prints", r#"["[OK] All 16384 slots covered."]"#).of(TEXTS),
         },
         /// A script runs.
         Script {
-            /// A script of `sh`, or of `bash` if its first line says so, that is interpreted inside the simulation: with
-            /// variables, conditions, loops, pipes, redis-cli and small programs such as `grep`.
+            /// Runs an `sh` script inside the simulation (`bash` if its first line says so). It can use variables,
+            /// conditions, loops, pipes, redis-cli and small programs such as `grep`.
             script: Script = required("sh", r#""sleep 10 && (redis-cli --cluster check n1:6379 || true) && echo done""#),
-            /// The terminal: a host of its own, as for `cli`.
+            /// The name of the terminal that runs the script, as for `cli`.
             terminal: String = with_default("as", r#""sh""#, r#""creator""#).of(NAME),
-            /// What the exit status must be.
+            /// The expected exit status.
             exit: Option<u8> = optional("exit", "0"),
-            /// What its standard output must contain, in this order.
+            /// Texts that the standard output must contain, in this order.
             prints: Vec<String> = optional("prints", r#"["[OK] All 16384 slots covered."]"#).of(TEXTS),
         },
         /// Expectations at that moment.
         Check(
-            /// What must hold at this moment; an `eventually` counts from here. An empty list is a mark that other entries can
-            /// follow (`since`).
+            /// Checks these expectations at this moment; the time limit of an `eventually` starts here. An empty list
+            /// is a marker that other entries can refer to with `since`.
             Vec<Expectation> = required("check", r#"[ { "state": "cluster-ok" } ]"#)
         ),
     } also {
         /// Starts the process again as another version of the server: an upgrade, or the way back.
         Upgrade as Restart by Restarting {
-            /// Which nodes; those that run already are left alone.
+            /// The nodes to start; nodes that are already running are left alone.
             who: Target,
-            /// What the new process finds on its disk.
+            /// The disk contents that the new process starts with.
             disk: DiskContents,
             /// The address of the new process.
             address: Address,
@@ -241,9 +245,9 @@ variants! {
             loss: Option<Ratio>,
             /// Bus messages of these kinds are dropped.
             drop: Vec<MessageKind>,
-            /// Only the way from the first end to the second is meant.
+            /// The fault affects only the direction from the first end to the second.
             one_way: bool,
-            /// Until the link is as before.
+            /// The duration of the fault.
             length: Option<Span>,
         },
     }
@@ -252,13 +256,13 @@ variants! {
 words! {
     /// What a restarted process finds on its disk.
     DiskContents {
-        /// what the last process left there
+        /// the files that the previous process left
         Kept = "kept",
-        /// nothing, not even nodes.conf: it is a new node
+        /// an empty disk, without nodes.conf, so the process starts as a new node
         Empty = "empty",
-        /// as `kept`, but nothing on an `ephemeral` disk
+        /// like `kept`, but empty if the node is `ephemeral`
         Volumes = "volumes",
-        /// as `kept`, but the snapshot of the last `backup`
+        /// like `kept`, but with the snapshot of the last `backup`
         Backup = "backup",
     }
 }
@@ -266,14 +270,14 @@ words! {
 words! {
     /// The address of a restarted process.
     Address {
-        /// where the last process listened
+        /// the address of the previous process
         Same = "same",
-        /// at an address that is new in this run
+        /// an address that has not been used in this run
         New = "new",
     }
 }
 
-/// What happens to fsync.
+/// How fsync behaves during the fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FsyncFault {
     /// It does not return before the fault ends.
@@ -287,9 +291,9 @@ pub enum FsyncFault {
 }
 
 object! {
-    /// An fsync that takes long.
+    /// A slow fsync.
     struct SlowFsync = "slow fsync" {
-        /// How long.
+        /// The time that each fsync takes.
         slow: Distribution = required("slow", r#""2s""#),
     }
 }
@@ -297,9 +301,9 @@ object! {
 impl KeyValue for FsyncFault {
     const KIND: ValueKind = ValueKind::Or(
         &ValueKind::Word(&[
-            ("stall", "does not return before the fault ends"),
+            ("stall", "does not return until the fault ends"),
             ("fail", "returns an error"),
-            ("lie", "returns at once and has written nothing"),
+            ("lie", "reports success immediately, without writing anything"),
         ]),
         &SlowFsync::KIND,
     );
@@ -332,7 +336,7 @@ pub struct ProgramSpec<'a> {
     pub title: String,
     /// What its exit status must be.
     pub exit: Option<u8>,
-    /// What its standard output must contain, in this order.
+    /// Texts that the standard output must contain, in this order.
     pub prints: &'a [String],
 }
 

@@ -13,14 +13,15 @@ use crate::table::{ENDS, KeyRule, NODE_NAME, NODES_AND_TERMINALS, ValueKind};
 
 const fn away() -> DeclaredKey {
     optional("for", r#""6s""#).means(
-        "How long the process is gone; then it starts again with its disk and its address. Without it, until a `restart`.",
+        "The downtime; afterwards the process restarts with the same disk and address. By default it \
+         stays down until a `restart`.",
     )
 }
 
 object! {
     /// A process dies.
     pub(super) struct Crashing = "crash" {
-        /// The process dies as by `kill -9`: connections are reset, the page cache survives.
+        /// Kills the process, like `kill -9`: connections are reset, and the page cache survives.
         who: Target = required("crash", r#""n1""#).of(NODES_AND_TERMINALS),
         away: Option<Span> = away(),
     }
@@ -29,7 +30,7 @@ object! {
 object! {
     /// A host dies.
     pub(super) struct PoweringOff = "power-off" {
-        /// The host dies: black hole, and what was not synced is lost.
+        /// The host loses power: it drops all packets, and data that was not synced is lost.
         who: Target = required("power-off", r#""n1""#),
         away: Option<Span> = away(),
     }
@@ -38,9 +39,9 @@ object! {
 object! {
     /// A process ends by SIGTERM.
     pub(super) struct Stopping = "stop" {
-        /// SIGTERM: the process waits for its replicas, writes what it has to, and ends.
+        /// Sends SIGTERM: the process waits for its replicas, saves as configured, and exits.
         who: Target = required("stop", r#""all""#),
-        /// A process that is still there after this is killed.
+        /// The process is killed if it still runs after this time.
         grace: Span = with_default("grace", r#""10s""#, r#""1s""#),
         away: Option<Span> = away(),
     }
@@ -74,17 +75,18 @@ object! {
     /// A process starts again.
     #[derive(Debug)]
     pub(super) struct Restarting = "restart" {
-        /// The process starts again; one that runs is left alone.
+        /// Starts a node that is down; a running node is left alone.
         who: Target = required("restart", r#""n1""#),
-        /// What the new process finds on its disk.
+        /// The disk contents that the new process starts with.
         disk: DiskContents = with_default("disk", r#""kept""#, r#""empty""#),
-        /// Where it listens.
+        /// The address that the new process listens on.
         address: Address = with_default("address", r#""same""#, r#""new""#),
-        /// Its server version from now on. Without it, as before.
+        /// The server version of the new process. By default the version stays the same.
         version: Option<Version> = optional("version", r#""valkey-9.1""#),
-        /// Settings that change from now on.
+        /// Settings that change for the new process and all later ones.
         settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "appendonly": "yes" }"#),
-        /// Instead of `address`: it listens at the address that this node gave up last, if that is free; else at a new one.
+        /// Instead of `address`: the new process takes the address that the named node last gave up. If that address is
+        /// not free, it gets a new one.
         old_address_of: Option<String> = optional("old-address-of", r#""n2""#).of(NODE_NAME),
     }
 }
@@ -110,7 +112,7 @@ impl From<Action> for Restarting {
 }
 
 object! {
-    /// The network is whole again.
+    /// All network faults end.
     #[derive(Debug)]
     pub(super) struct Healing = "heal" {
         /// Ends all partitions, cuts and network faults.
@@ -123,40 +125,40 @@ same! {
 }
 
 object! {
-    /// A worse link.
+    /// A degraded link.
     #[derive(Debug)]
     pub(super) struct WorseLink = "network" {
-        /// Which links, and what is wrong with them.
+        /// Degrades the links between two sets of hosts.
         network: LinkFault = required("network", r#"{ "between": ["n1", "*"], "loss": "1/20" }"#),
-        /// How long; without it, until a `heal` or the end of the run.
+        /// The duration of the fault. By default it lasts until a `heal` or the end of the run.
         length: Option<Span> = optional("for", r#""6s""#),
     }
 }
 
 object! {
-    /// What is wrong with the links between two ends; what is not given stays as it is.
+    /// The faults of the links between two ends. Properties that are not given stay unchanged.
     #[derive(Debug)]
     struct LinkFault = "network fault" where [KeyRule::AtLeastOne(&["latency", "loss", "drop", "refuse", "reset", "bandwidth"])] {
-        /// The two ends.
+        /// The two ends of the affected links.
         between: (Target, Target) = required("between", r#"["n1", "*"]"#).of(ValueKind::Pair(&ENDS)),
-        /// One-way time of a segment.
+        /// The one-way latency of a TCP segment.
         latency: Option<Distribution> = optional("latency", r#""150ms""#),
-        /// Share of segments that are lost and sent again.
+        /// The share of TCP segments that are lost and retransmitted.
         loss: Option<Ratio> = optional("loss", r#""1/100""#),
-        /// Only these messages take the latency and the loss. What is sent behind a late one on the same connection waits for
-        /// it.
+        /// `latency` and `loss` apply only to these message types. Later messages on the same connection wait for a
+        /// delayed one, as in TCP.
         only: Vec<Traffic> = with_default("messages", "[]", r#""fail""#),
-        /// How many messages at most take the latency, get lost or vanish; without it, all do.
+        /// The maximum number of messages that are delayed, lost or dropped. By default there is no limit.
         count: Option<u64> = optional("count", "1").of(ValueKind::Whole(1, u64::MAX)),
-        /// Bus messages of these kinds vanish.
+        /// Bus messages of these types are dropped.
         drop: Vec<MessageKind> = with_default("drop", "[]", r#""fail""#),
         /// New connections are refused.
         refuse: bool = with_default("refuse", "false", "true"),
-        /// Standing connections are reset once, at the beginning.
+        /// Established connections are reset once, when the fault begins.
         reset: bool = with_default("reset", "false", "true"),
-        /// What each direction carries.
+        /// The bandwidth in each direction.
         bandwidth: Option<Bandwidth> = optional("bandwidth", r#""64kB/s""#),
-        /// Only the way from the first end to the second is meant.
+        /// The fault affects only the direction from the first end to the second.
         one_way: bool = with_default("one-way", "false", "true"),
     }
 }

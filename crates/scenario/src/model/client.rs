@@ -5,53 +5,54 @@ use crate::keys::{completed, object, optional, required, with_default, words};
 use crate::table::{NAME, NODE_NAME, ValueKind};
 
 object! {
-    /// One cluster-aware client: it keeps a slot map, follows redirections, gives up and tries again.
+    /// A cluster-aware client: it keeps a slot map, follows redirects, times out and retries.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub struct ClientSpec = "client" {
-        /// Its name.
+        /// The client's name.
         pub name: String = required("name", r#""c1""#).of(NAME),
-        /// What it sends.
+        /// The commands that the client sends.
         pub workload: Workload = with_default("workload", r#""registers""#, r#""counters""#),
-        /// The client library that it imitates (`docs/clients.md`).
+        /// The client library whose behaviour is imitated (`docs/clients.md`).
         pub profile: Profile = with_default("profile", r#""plain""#, r#""redis-py""#),
-        /// How often it starts an operation; one that is due while another runs waits for its end.
+        /// How often the client starts an operation. An operation that is due while another is running waits for it.
         pub rate: Rate = with_default("rate", r#""200/s""#, r#""10/s""#),
-        /// How its operations follow each other.
+        /// How the client schedules its operations.
         pub pacing: Pacing = with_default("pacing", r#""paced""#, r#""open""#),
-        /// How many operations may be under way at once; those that go to one node are pipelined.
+        /// The maximum number of operations in flight; operations for the same node are pipelined.
         pub concurrency: u32 = with_default("concurrency", "1", "16").of(ValueKind::Whole(1, 100_000)),
         /// How many operations start at once.
         pub burst: u32 = with_default("burst", "1", "10").of(ValueKind::Whole(1, 10_000)),
-        /// What its keys begin with; without it, its name. Clients with the same prefix share keys.
+        /// The prefix of the client's keys; by default the client's name. Clients with the same prefix share keys.
         pub prefix: Option<String> = optional("prefix", r#""shared""#).of(NAME),
-        /// How many keys it uses.
+        /// The number of keys that the client uses.
         pub keys: u32 = with_default("keys", "100", "1000").of(ValueKind::Whole(1, 10_000_000)),
-        /// How often each key is taken.
+        /// How the operations are distributed over the keys.
         pub spread: Spread = with_default("spread", r#""uniform""#, r#""hot""#),
-        /// How many keys share one hash tag, and so one slot; operations on several keys take all of one tag.
+        /// The number of keys that share a hash tag, and so a slot. A multi-key operation uses all keys of one tag.
         pub group: u32 = with_default("group", "1", "3").of(ValueKind::Whole(1, 10_000_000)),
-        /// The share of reads; of a queue or a stream, that of its consumers.
+        /// The share of operations that are reads; for a queue or a stream, the share that consume.
         pub reads: Ratio = with_default("reads", r#""1/2""#, r#""90%""#),
-        /// Which node it asks for reads; without it as its profile says.
+        /// The nodes that reads are sent to. The default depends on the profile.
         pub reads_from: Option<ReadsFrom> = optional("reads-from", r#""replica""#),
-        /// How long sessions, hashes, windows of a rate limiter, cached values and locks live; how long an entry of a stream
-        /// may be under way before another consumer takes it over.
+        /// The TTL of sessions, hashes, rate-limiter windows, cached values and locks. For a stream: how long an entry
+        /// may be pending before another consumer claims it.
         pub life: Span = with_default("life", r#""30s""#, r#""500ms""#),
-        /// How long it takes to load what a cache does not have, or to work under a lock.
+        /// The time that the client needs to load a value after a cache miss, or to do its work while it holds a lock.
         pub load: Span = with_default("load", r#""10ms""#, r#""50ms""#),
         /// Writes are followed by WAIT.
         pub wait: Option<Wait> = optional("wait", r#"{ "replicas": 1, "timeout": "100ms" }"#),
-        /// The password of the nodes (requirepass), sent first on every connection by AUTH or HELLO.
+        /// The nodes' password (requirepass), which the client sends with AUTH or HELLO on every new connection.
         pub password: Option<String> = optional("password", r#""secret""#),
-        /// The node on whose side of a partition it stands, unless the partition names the client itself.
+        /// In a partition the client is on this node's side, unless the partition names the client itself.
         pub near: Option<String> = optional("near", r#""n1""#).of(NODE_NAME),
-        /// How long it waits for one reply; without it as its profile says (plain: 1s).
+        /// The timeout for one reply. The default depends on the profile (plain: 1s).
         pub timeout: Option<Span> = optional("timeout", r#""500ms""#),
-        /// How often it tries again after a passing error or a broken connection; without it as its profile says (plain: 5).
+        /// The number of retries after a temporary error or a broken connection. The default depends on the profile
+        /// (plain: 5).
         pub retries: Option<u32> = optional("retries", "16").of(ValueKind::Whole(0, 1_000)),
-        /// How many redirections it follows for one operation; without it as its profile says (plain: 16).
+        /// The maximum number of redirects for one operation. The default depends on the profile (plain: 16).
         pub redirects: Option<u32> = optional("redirects", "16").of(ValueKind::Whole(0, 1_000)),
-        /// The least pause between a reply and the next operation.
+        /// The minimum pause between a reply and the next operation.
         pub think: Span = with_default("think", r#""0s""#, r#""10ms""#),
     }
 }
@@ -62,7 +63,7 @@ object! {
     pub struct Wait = "wait" {
         /// How many replicas must have the write.
         pub replicas: u32 = required("replicas", "1").of(ValueKind::Whole(1, 1_000)),
-        /// How long it waits at most.
+        /// The timeout of WAIT.
         pub timeout: Span = with_default("timeout", r#""1s""#, r#""100ms""#),
     }
 }
@@ -70,7 +71,7 @@ object! {
 words! {
     /// The workload of a client.
     Workload {
-        /// SET and GET of single keys, every written value unique
+        /// SET and GET of single keys; every written value is unique
         Registers = "registers",
         /// INCR and GET
         Counters = "counters",
@@ -80,11 +81,11 @@ words! {
         MultiKey = "multi-key",
         /// MULTI ... EXEC around SET or GET of all keys of a hash tag
         Transactions = "transactions",
-        /// SET with a time to live, and GET
+        /// SET with a TTL, and GET
         Sessions = "sessions",
         /// INCR per user and window, and EXPIRE after the first INCR
         RateLimiter = "rate-limiter",
-        /// GET; what is missing is loaded and SET with a time to live
+        /// GET; after a miss the value is loaded and SET with a TTL
         CacheAside = "cache-aside",
         /// SADD and SREM of unique members, and SMEMBERS
         Sets = "sets",
@@ -96,7 +97,7 @@ words! {
         Streams = "streams",
         /// RPUSH of unique elements, and BLPOP
         Queues = "queues",
-        /// SET with NX and a time to live, and a script that releases the lock
+        /// SET with NX and a TTL, and a script that releases the lock
         Locks = "locks",
     }
 }
@@ -104,7 +105,7 @@ words! {
 words! {
     /// The client library that a client imitates.
     Profile {
-        /// a careful client of no particular make
+        /// a careful generic client that imitates no particular library
         Plain = "plain",
         /// `redis-cli -c`
         RedisCli = "redis-cli",
@@ -112,7 +113,7 @@ words! {
         RedisPy = "redis-py",
         /// Jedis 7, class RedisClusterClient
         Jedis = "jedis",
-        /// Lettuce 7 as delivered, with adaptive topology refresh
+        /// Lettuce 7 with its defaults, which include adaptive topology refresh
         Lettuce = "lettuce",
         /// Lettuce 7 with periodic topology refresh as well
         LettuceAdaptive = "lettuce-adaptive",
@@ -124,7 +125,7 @@ words! {
         NodeRedis = "node-redis",
         /// Valkey GLIDE 2, class GlideClusterClient
         ValkeyGlide = "valkey-glide",
-        /// Lettuce 6 as delivered: no topology refresh
+        /// Lettuce 6 with its defaults: no topology refresh
         Lettuce6 = "lettuce@6",
         /// redis-py 5 to 7
         RedisPy7 = "redis-py@7",
@@ -136,23 +137,23 @@ words! {
 words! {
     /// When the operations of a client start.
     Pacing {
-        /// one is due at every beat; time that was lost by waiting is not made up for
+        /// operations start at the given rate, and the client does not catch up after waiting
         Paced = "paced",
-        /// the next starts when one has ended; the rate does not count
+        /// each operation starts when the previous one ends; the rate is ignored
         Closed = "closed",
-        /// one is due at every beat, and those that had to wait start as soon as they may
+        /// operations are due at the given rate, and delayed ones start as soon as possible
         Open = "open",
     }
 }
 
 words! {
-    /// How often each key is taken.
+    /// How the operations are distributed over the keys.
     Spread {
-        /// all equally often
+        /// all keys are used equally often
         Uniform = "uniform",
-        /// the first about as often as the next two together, as the next four ...
+        /// the first key is used about as often as the next two together, or the four after those, and so on
         Zipf = "zipf",
-        /// nine of ten operations go to the first hundredth of the keys
+        /// 90% of the operations use the first 1% of the keys
         Hot = "hot",
     }
 }
@@ -162,9 +163,9 @@ words! {
     ReadsFrom {
         /// the master of the slot
         Master = "master",
-        /// a replica of it, after READONLY
+        /// a replica of that master, after READONLY
         Replica = "replica",
-        /// any of them
+        /// the master or any of its replicas
         Any = "any",
     }
 }

@@ -15,21 +15,23 @@ use crate::table::{KeyRule, NAME, ValueKind};
 const SLOTS: u32 = SLOT_COUNT as u32;
 
 object! {
-    /// The nodes: masters `n1`.., then the replicas, dealt round-robin. Every node is a host of its own.
+    /// The nodes are named `n1`, `n2`, …: first the masters, then the replicas, which are assigned to the masters
+    /// round-robin. Each node runs on its own host.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub struct Cluster = "cluster" {
-        /// How many masters.
+        /// The number of masters.
         pub masters: u16 = with_default("masters", "3", "5").of(ValueKind::Whole(1, 1_000)),
-        /// How many replicas each master has.
+        /// The number of replicas per master.
         pub replicas: u16 = with_default("replicas", "1", "2").of(ValueKind::Whole(0, 20)),
-        /// One name for each master and replica, in order, instead of `n1`..
+        /// Names for the masters and replicas, in order, instead of `n1`, `n2`, ….
         pub names: Vec<String> = with_default("names", "[]", r#"["redis-1", "redis-2", "redis-3"]"#).of(NAMES),
-        /// How many empty nodes `e1`.. run beside the cluster without belonging to it.
+        /// The number of empty nodes (`e1`, `e2`, …) that run but are not members of the cluster.
         pub extra: u16 = with_default("extra", "0", "1").of(ValueKind::Whole(0, 100)),
-        /// The number of zones `a`, `b`, …, over which masters and the nodes of each shard are spread; or the name of the zone
-        /// of each master and replica, in order. `zone:a` is then a target.
+        /// The number of zones (`a`, `b`, …) to spread the masters and the nodes of each shard over; or a list with the
+        /// zone of each master and replica, in order. Faults can then target `zone:a`.
         pub zones: Option<Zones> = optional("zones", "3"),
-        /// Whether the cluster is formed and stable at time 0; otherwise all nodes start bare.
+        /// Whether the cluster is already formed and stable at time 0. If not, all nodes start empty and do not know
+        /// each other.
         pub formed: bool = with_default("formed", "true", "false"),
         /// Whether the nodes have a redis.conf.
         pub config_file: ConfigFile = with_default("config-file", r#""none""#, r#""writable""#),
@@ -37,11 +39,12 @@ object! {
         pub settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "cluster-node-timeout": "5s" }"#),
         /// The server version of the nodes.
         pub version: Version = with_default("version", r#""redis-7.0""#, r#""valkey-9.1""#),
-        /// Rules that all nodes do without; `rcsim rules` prints them. The nodes then differ from real servers.
+        /// Safeguards that are switched off on all nodes; `rcsim rules` lists them. The nodes then differ from real
+        /// servers.
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),
-        /// Restarts the nodes that keep failing it.
+        /// A liveness probe, which restarts nodes that keep failing it.
         pub liveness_probe: Option<LivenessProbe> = optional("liveness-probe", r#"{ "every": "5s" }"#),
-        /// What is different on single nodes.
+        /// Overrides for single nodes.
         pub nodes: Vec<NodeOverride> = with_default("nodes", "[]", r#"[ { "name": "n4", "clock": { "offset": "-2s" } } ]"#),
     } also {
         /// The further changes that `restart` entries make, by the id of the entry.
@@ -54,9 +57,9 @@ const NAMES: ValueKind = ValueKind::List(0, &NAME);
 words! {
     /// Whether nodes have a redis.conf, for CONFIG REWRITE.
     ConfigFile {
-        /// they have none, so CONFIG REWRITE is refused
+        /// there is no redis.conf, so CONFIG REWRITE is refused
         None = "none",
-        /// CONFIG REWRITE keeps what CONFIG SET changed for the next process
+        /// CONFIG REWRITE works, so changes by CONFIG SET can survive a restart
         Writable = "writable",
         /// CONFIG REWRITE is refused, as for a file that is mounted into a container
         ReadOnly = "read-only",
@@ -64,41 +67,45 @@ words! {
 }
 
 object! {
-    /// What is different on one node.
+    /// Overrides for one node.
     #[derive(Clone, Debug, Default, PartialEq, Eq)]
     pub struct NodeOverride = "node" where [KeyRule::Needs("down-for", "nodes-conf")] {
-        /// The node.
+        /// The node's name.
         pub name: String = required("name", r#""n4""#).of(NAME),
-        /// Settings that win over those of the cluster.
+        /// Settings that override the cluster's settings on this node.
         pub settings: Vec<(String, String)> =
             with_default("settings", "{}", r#"{ "cluster-replica-no-failover": "yes" }"#),
-        /// Its server version, if not that of the cluster.
+        /// The node's server version, if it differs from the cluster's.
         pub version: Option<Version> = optional("version", r#""valkey-9.1""#),
-        /// Further rules that this node does without.
+        /// Further safeguards that are switched off on this node.
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),
-        /// Its zone, instead of the one that `zones` gives it.
+        /// The node's zone, instead of the zone that `zones` assigns.
         pub zone: Option<String> = optional("zone", r#""eu-west-1a""#).of(NAME),
-        /// How far its wall clock is from virtual time.
+        /// The offset and drift of the node's wall clock.
         pub clock: ClockSpec = with_default("clock", "{}", r#"{ "drift": "200ppm" }"#),
-        /// The slots it owns at time 0 instead of its even share; only for masters of a formed cluster. With `none` it owns none,
-        /// and the others share them all.
+        /// The slots that this master owns at time 0, instead of an even share; only in a formed cluster. With `none`
+        /// it owns no slots, and the other masters share all slots.
         pub slots: Option<Vec<SlotRange>> = optional("slots", r#""0-8191""#).of(ValueKind::OwnSlots),
-        /// The master it follows at time 0 instead of the one dealt to it; only for replicas of a formed cluster.
+        /// The master of this replica at time 0, instead of the round-robin choice; only in a formed cluster.
         pub replica_of: Option<String> = optional("replica-of", r#""n2""#).of(NAME),
-        /// The IP address of its host; without it, one of 10.0.0.0/8. Nodes on one machine share it, and need a `port` each.
+        /// The IP address of the node's host; by default an address in 10.0.0.0/8. Nodes with the same address share a
+        /// machine, and each needs its own `port`.
         pub address: Option<IpAddr> = optional("address", r#""172.19.0.2""#),
-        /// Names beside its own that programs can connect to.
+        /// Additional host names under which programs can reach the node.
         pub aliases: Vec<String> =
             with_default("aliases", "[]", r#"["redis-1.example.org"]"#).of(ValueKind::List(0, &ValueKind::HostName)),
-        /// Addresses and ports of other machines that lead to ports of this one, such as the published ports of a container.
+        /// Addresses and ports of other machines that forward to this node's ports, such as the published ports of a
+        /// container.
         pub published: Vec<PublishedPort> = with_default("published", "[]", r#"[ { "address": "192.0.2.10", "port": 7001, "to": 6379 } ]"#),
-        /// Terminals on its machine: they have its address, and `localhost` leads to it.
+        /// Terminals that run on the node's machine: they share its address, and reach the node as `localhost`.
         pub terminals: Vec<String> = with_default("terminals", "[]", r#"["setup"]"#).of(NAMES),
-        /// Whether its disk goes with its container: a `restart` that finds `volumes` finds nothing there.
+        /// Whether the node's disk is lost with its container: a `restart` with `"disk": "volumes"` then finds an empty
+        /// disk.
         pub ephemeral: bool = with_default("ephemeral", "false", "true"),
-        /// Whether each start replaces former addresses of nodes in its nodes.conf by the present ones, as Bitnami's images do.
+        /// Whether the node, at each start, replaces outdated node addresses in its nodes.conf by the current ones, as
+        /// Bitnami's images do.
         pub repairs_addresses: bool = with_default("repairs-addresses", "false", "true"),
-        /// The lines of its nodes.conf at time 0, if its cluster is not `formed`. The nodes in these lines start
+        /// The lines of the node's nodes.conf at time 0, if the cluster is not `formed`. The nodes in these lines start
         /// with their links up and their replicas in sync.
         pub nodes_conf: Vec<String> = with_default(
             "nodes-conf",
@@ -106,7 +113,7 @@ object! {
             r#"["07c37dfeb235213a872192d90877d0cd55635b91 10.0.0.1:6379@16379 myself,master - 0 0 1 connected 0-16383"]"#,
         )
         .of(ValueKind::List(0, &ValueKind::Text)),
-        /// How long it has been down at time 0.
+        /// How long the node has already been down at time 0.
         pub down_for: Option<Span> = optional("down-for", r#""10min""#),
     }
 }
@@ -115,11 +122,11 @@ object! {
     /// A port forwarded to a node.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct PublishedPort = "published port" {
-        /// The other address.
+        /// The address that forwards to the node.
         pub address: IpAddr = required("address", r#""192.0.2.10""#),
-        /// The port there.
+        /// The port at that address.
         pub port: u16 = required("port", "7001").of(ValueKind::Whole(1, 65_535)),
-        /// The port of the node: that for clients, or that of the bus.
+        /// The node's port that receives the traffic: its client port or its bus port.
         pub to: u16 = required("to", "6379").of(ValueKind::Whole(1, 65_535)),
     }
 }
@@ -128,9 +135,9 @@ object! {
     /// A node's wall clock.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
     pub struct ClockSpec = "clock of a node" {
-        /// The difference at time 0.
+        /// The clock's offset from virtual time at time 0.
         pub offset: Shift = with_default("offset", r#""+0s""#, r#""-2s""#),
-        /// How the difference grows.
+        /// The rate at which the offset grows.
         pub drift: Ppm = with_default("drift", r#""0ppm""#, r#""200ppm""#),
     }
 }

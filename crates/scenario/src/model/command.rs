@@ -100,24 +100,24 @@ variants! {
     enum ReplyKeys {
         /// The beginning.
         StartsWith(
-            /// It begins so, and is no error.
+            /// The reply starts with this text, and is not an error.
             String = required("starts-with", r#""cluster_state:ok""#)
         ),
         /// A part.
         Contains(
-            /// It contains this, and is no error.
+            /// The reply contains this text, and is not an error.
             String = required("contains", r#""connected""#)
         ),
         /// A lower bound.
         AtLeast {
-            /// It is a number, and not less.
+            /// The reply is a number, and at least this value.
             at_least: i64 = required("at-least", "90"),
-            /// It is not more.
+            /// The number is at most this value.
             at_most: Option<i64> = optional("at-most", "100"),
         },
         /// An upper bound.
         AtMost(
-            /// It is a number, and not more.
+            /// The reply is a number, and at most this value.
             i64 = required("at-most", "100")
         ),
         /// A number with both bounds.
@@ -127,7 +127,7 @@ variants! {
         ),
         /// An error.
         Error(
-            /// It is an error that begins so.
+            /// The reply is an error that starts with this text.
             String = required("error", r#""ERR You should send""#)
         ),
     }
@@ -145,7 +145,7 @@ same! {
 
 static REPLY: Union = Union {
     name: "reply",
-    doc: "What a reply must be.",
+    doc: "A condition that a reply must meet.",
     common: &[],
     rules: &[],
     variants: ReplyKeys::VARIANTS,

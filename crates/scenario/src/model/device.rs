@@ -12,15 +12,15 @@ object! {
     /// The network between all hosts, clients included: one TCP connection per link, ordered and reliable.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub struct NetworkSpec = "network" {
-        /// One-way time of a segment.
+        /// The one-way latency of a TCP segment.
         pub latency: Distribution =
             with_default("latency", r#"{ "exponential": { "mean": "850us", "min": "100us" } }"#, r#""1ms""#),
-        /// One-way time between hosts in different zones; without it, `latency`. A client is in the zone of the node that it is
-        /// `near`.
+        /// The one-way latency between hosts in different zones; by default the same as `latency`. A client is in the
+        /// zone of the node that it is `near`.
         pub between_zones: Option<Distribution> = optional("between-zones", r#""2ms""#),
-        /// Share of segments that are lost and sent again.
+        /// The share of TCP segments that are lost and retransmitted.
         pub loss: Ratio = with_default("loss", r#""0/1""#, r#""1/100""#),
-        /// What each direction of a link carries; without it size costs no time.
+        /// The bandwidth of a link in each direction; by default unlimited.
         pub bandwidth: Option<Bandwidth> = optional("bandwidth", r#""10MB/s""#),
     }
 }
@@ -34,10 +34,10 @@ impl Default for NetworkSpec {
 }
 
 object! {
-    /// The disk of every host: a page cache, and what is durable.
+    /// The disk of every host. Writes go to a page cache, and become durable with fsync.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub struct DiskSpec = "disk" {
-        /// Time of one fsync.
+        /// The time that one fsync takes.
         pub fsync: Distribution = with_default("fsync", r#"{ "uniform": ["300us", "1200us"] }"#, r#""5ms""#),
     }
 }
@@ -53,11 +53,11 @@ object! {
     /// How long processes take for their own work. The defaults were measured with short strings.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct ProcessSpec = "process" {
-        /// How long a process stands still to fork, for each GiB of its memory.
+        /// How long a fork blocks the process, per GiB of its memory.
         pub fork_per_gib: Span = with_default("fork-per-gib", r#""29ms""#, r#""200ms""#),
-        /// How long a child takes for one key of a snapshot or log.
+        /// The time that a forked child needs to write one key of an RDB or AOF file.
         pub save_per_key: Span = with_default("save-per-key", r#""1us""#, r#""1ms""#),
-        /// How long it takes to load one key of a snapshot, or one command of a log.
+        /// The time to load one key of an RDB file, or one command of an AOF.
         pub load_per_key: Span = with_default("load-per-key", r#""1450ns""#, r#""1ms""#),
     }
 }
@@ -73,37 +73,38 @@ variants! {
     /// How a length of time is drawn.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum Distribution {
-        /// Equal chances between two values.
+        /// Uniformly distributed between two values.
         Uniform by UniformBounds(Span, Span),
         /// Short times are common, long ones rare.
         Exponential {
-            /// Mean and least value.
+            /// The mean and minimum.
             "exponential" {
                 //! An exponential distribution with a minimum.
 
-                /// Mean of the whole, the least value included.
+                /// The mean, including the minimum.
                 mean: Span = required("mean", r#""2ms""#),
-                /// The least value.
+                /// The minimum.
                 min: Span = with_default("min", r#""0s""#, r#""500us""#),
             } = required("exponential", r#"{ "mean": "2ms", "min": "500us" }"#),
         },
-        /// Mostly one distribution, now and then another.
+        /// Usually one distribution, and occasionally another.
         Bimodal {
             /// The two cases.
             "bimodal" {
                 //! A mix of two distributions.
 
-                /// The usual case.
+                /// The usual distribution.
                 usual: Box<Distribution> = required("usual", r#""1ms""#),
-                /// The other case.
+                /// The occasional distribution.
                 other: Box<Distribution> = required("other", r#""80ms""#),
-                /// How often the other case is taken.
+                /// The probability of the occasional distribution.
                 share: Ratio = required("share", r#""1/50""#),
             } = required("bimodal", r#"{ "usual": "1ms", "other": "80ms", "share": "1/50" }"#),
         },
-        /// Measured; between two points the value is interpolated.
+        /// A measured distribution; values between two points are interpolated.
         Quantiles(
-            /// Pairs of percentile (a whole number, or text with tenths) and value, both ascending, from 0 to 100.
+            /// Pairs of a percentile (a whole number, or a string with tenths) and a duration. Both ascend, and the
+            /// percentiles run from 0 to 100.
             Vec<(u16, Span)> = required("quantiles", r#"[[0, "200us"], [50, "400us"], ["99.9%", "9ms"], [100, "20ms"]]"#)
         ),
     } also {
@@ -114,17 +115,17 @@ variants! {
 
 static DISTRIBUTION: Union = Union {
     name: "distribution",
-    doc: "How a length of time is drawn. A plain duration is always the same.",
+    doc: "A distribution of random durations. A plain duration means a constant.",
     common: &[],
     rules: &[],
     variants: Distribution::VARIANTS,
 };
 
 object! {
-    /// Equal chances between two values.
+    /// Uniformly distributed between two values.
     #[derive(Debug)]
     struct UniformBounds = "uniform" {
-        /// Every value between the least and the largest is equally likely.
+        /// Every value between the minimum and the maximum is equally likely.
         uniform: (Span, Span) = required("uniform", r#"["250us", "750us"]"#),
     }
 }
@@ -146,7 +147,7 @@ impl KeyValue for Distribution {
         if let Some(Distribution::Exponential { mean, min }) = &distribution
             && mean < min
         {
-            let message = format!("the mean {mean} is below the least value {min}");
+            let message = format!("the mean {mean} is below the minimum {min}");
             reading.refuse_order(node.get(tag)?, message);
         }
         distribution

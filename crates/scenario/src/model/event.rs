@@ -20,8 +20,8 @@ pub struct EventFilter {
 /// The key by which triggers and expectations choose events by the node that they are about.
 pub(super) const fn about() -> DeclaredKey {
     optional("about", r#""n1""#).means(
-        "Only events about these nodes count: the one marked FAIL, the candidate of a vote. `rcsim list \
-         events --explain NAME` names that node's role.",
+        "Only events about these nodes count, such as the node that is marked FAIL or the candidate of a \
+         vote. `rcsim lookup EVENT` says which node an event is about.",
     )
 }
 
@@ -29,7 +29,7 @@ pub(super) const fn about() -> DeclaredKey {
 pub(super) const fn reason() -> DeclaredKey {
     optional("reason", r#""data-age""#)
         .of(ValueKind::Reason)
-        .means("Only events with this reason count; `rcsim list events --explain NAME` prints the reasons.")
+        .means("Only events with this reason count; `rcsim lookup EVENT` lists the reasons.")
 }
 
 impl EventFilter {

@@ -20,105 +20,106 @@ variants! {
     /// an `eventually` then starts at the check).
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum Expectation {
-        /// A state is reached in time and kept: it holds without a break from the end of the bound at the latest until the
+        /// The cluster must reach a state within a time limit. The state must then hold without interruption until the
         /// next timeline entry acts or the run ends.
         Eventually {
             /// The state.
             state: State = required("eventually", r#""cluster-ok""#),
-            /// The bound.
+            /// The time limit.
             within: Span = required("within", r#""12s""#),
-            /// What the bound counts from: an action word, the id of an entry, or the end of one (`end-of:partition`). Without
-            /// it, from the end of the last fault.
+            /// The start of the time limit: the name of an action, the id of an entry, or the end of either
+            /// (`end-of:partition`). By default the end of the last fault.
             of: Option<Anchor> = optional("of", r#""crash""#),
-            /// In the view of these nodes; without it, of every live node of the cluster.
+            /// The nodes that must see this state; by default all running nodes of the cluster.
             node: Option<Target> = optional("node", r#""n1""#),
         },
         /// A state holds at the end of the run, or at the moment of the check.
         Now {
             /// The state.
             state: State = required("state", r#""converged""#),
-            /// In the view of these nodes; without it, of every live node of the cluster.
+            /// The nodes that must see this state; by default all running nodes of the cluster.
             node: Option<Target> = optional("node", r#""n1""#),
         },
-        /// An event is seen, once or more unless a count is given.
+        /// An event must happen, at least once unless a count is given.
         Event by SeenEvent {
             /// Its name.
             name: String,
-            /// Only events of these nodes count.
+            /// Only events on these nodes count.
             node: Option<Target>,
             /// How often.
             count: Count,
         },
-        /// An event is not seen.
+        /// An event must never happen.
         Never by UnseenEvent {
             /// Its name.
             name: String,
-            /// Only events of these nodes count.
+            /// Only events on these nodes count.
             node: Option<Target>,
         },
-        /// The run shows this finding, or one of this known weakness: the scenario demonstrates it, and fails without it.
+        /// The run must produce this finding, or a finding caused by this known weakness. The scenario fails if it does
+        /// not.
         Finding(
             /// Its name.
             String = required("finding", r#""S11""#).of(ValueKind::Finding)
         ),
-        /// How many acknowledged writes are lost.
+        /// The expected number of lost acknowledged writes.
         LostAcknowledgedWrites {
             /// The number.
             count: Count = required("lost-acknowledged-writes", r#"{ "at-most": 50 }"#),
-            /// Only those that are gone for this reason count.
+            /// Only writes that were lost for this reason count.
             because: Option<LossCause> = optional("because", r#""isolated-master""#),
         },
-        /// How many operations are answered with success.
+        /// The expected number of successful operations.
         Answered {
             /// The number.
             count: Count = required("answered", r#"{ "at-least": 1000 }"#),
-            /// Only operations of this client count; without it, those of all.
+            /// Only this client's operations count; by default those of all clients.
             client: Option<String> = optional("client", r#""c1""#).of(CLIENT_NAME),
         },
-        /// How many reads of registers, sessions, counters and lists did not see a write that had been acknowledged before they
-        /// were asked for, and is not lost.
+        /// The expected number of stale reads. A read of a register, session, counter or list is stale if it misses a
+        /// write that was acknowledged before the read began and is not lost.
         StaleReads {
             /// The number.
             count: Count = required("stale-reads", r#"{ "at-least": 1 }"#),
-            /// Only operations of this client count; without it, those of all.
+            /// Only this client's operations count; by default those of all clients.
             client: Option<String> = optional("client", r#""c1""#).of(CLIENT_NAME),
         },
         /// Whether the clients' history is linearizable, key by key. Redis Cluster does not promise that.
         Linearizable(
-            /// `true`: every key is; `false`: some key is not.
+            /// `true`: every key must be linearizable; `false`: at least one key must not be.
             bool = required("linearizable", "false")
         ),
-        /// At least this share of the operations that were due are answered with success; those that hang, and those behind
-        /// them, count.
+        /// At least this share of the scheduled operations must succeed. Operations that hang, or that wait behind a
+        /// hanging one, count as not successful.
         Availability {
             /// The least share.
             at_least: Ratio = required("availability", r#""95%""#),
-            /// Only operations of this client count; without it, those of all.
+            /// Only this client's operations count; by default those of all clients.
             client: Option<String> = optional("client", r#""c1""#).of(CLIENT_NAME),
         },
-        /// Slots belong to a node in the view of every live node.
+        /// All running nodes must see this node as the owner of these slots.
         Owner {
-            /// Which and whose.
+            /// The slots and owner.
             "owner" {
                 //! The owner of slots.
 
                 /// The slots.
                 slots: Vec<SlotRange> = required("slots", r#""0-5460""#),
-                /// The node.
+                /// The node that must own them.
                 is: Target = required("is", r#""n4""#),
             } = required("owner", r#"{ "slots": "0-5460", "is": "n4" }"#),
         },
-        /// A node has this role in its own view.
+        /// A node must have this role, in its own view.
         Role {
-            /// Slots and owner.
+            /// The node and role.
             "role" {
-                //! What a node is.
+                //! The role of a node.
 
-                /// The node.
+                /// The node that must own them.
                 node: Target = required("node", r#""n1""#),
                 /// The role.
                 is: NodeRole = required("is", r#""replica""#),
-                /// The master it follows; only for replicas.
+                /// The master that the node must replicate; only for replicas.
                 of: Option<Target> = optional("of", r#""n4""#),
             } = required("role", r#"{ "node": "n1", "is": "replica", "of": "n4" }"#),
         },
@@ -135,23 +136,24 @@ variants! {
 
 pub(crate) static EXPECT: Union = Union {
     name: "expectation",
-    doc: "One thing that must hold. In `expect` it is judged over the whole run, in a `check` entry over the run so far.",
+    doc: "A condition that must hold. In `expect` it is checked over the whole run; in a `check` entry, over \
+     the run so far.",
     common: &[],
     rules: &[],
     variants: Expectation::VARIANTS,
 };
 
 object! {
-    /// An event is seen.
+    /// An event must happen.
     #[derive(Debug)]
     struct SeenEvent = "event" {
         /// Its name.
         name: String = required("event", r#""election-won""#).of(ValueKind::Event),
-        /// Only events of these nodes count.
+        /// Only events on these nodes count.
         node: Option<Target> = optional("node", r#""n4""#),
         about: Option<Target> = about(),
         reason: Option<String> = reason(),
-        /// How often: a number is exact, an object gives bounds.
+        /// How often the event must happen: an exact number, or an object with bounds.
         count: Count = with_default("count", r#"{ "at-least": 1 }"#, "1"),
     }
 }
@@ -163,12 +165,12 @@ same! {
 }
 
 object! {
-    /// An event is not seen.
+    /// An event must never happen.
     #[derive(Debug)]
     struct UnseenEvent = "never" {
         /// Its name.
         name: String = required("never", r#""promoted""#).of(ValueKind::Event),
-        /// Only events of these nodes count.
+        /// Only events on these nodes count.
         node: Option<Target> = optional("node", r#""n4""#),
         about: Option<Target> = about(),
         reason: Option<String> = reason(),
@@ -212,11 +214,11 @@ words! {
 words! {
     /// A state of the cluster, or of single nodes where an expectation names them.
     State {
-        /// `cluster_state:ok` in every view
+        /// every node reports `cluster_state:ok`
         ClusterOk = "cluster-ok",
-        /// `cluster_state:fail` in every view
+        /// every node reports `cluster_state:fail`
         ClusterFail = "cluster-fail",
-        /// all views agree on members, roles and slot owners, and no node is PFAIL or FAIL
+        /// all nodes agree on members, roles and slot owners, and no node is PFAIL or FAIL
         Converged = "converged",
         /// every replica's link to its master is up
         ReplicasAttached = "replicas-attached",
@@ -257,9 +259,9 @@ object! {
     /// Bounds of a number.
     #[derive(Debug)]
     struct CountBounds = "count" where [KeyRule::AtLeastOne(&["at-least", "at-most"])] {
-        /// The least number; without it 0.
+        /// The minimum; by default 0.
         at_least: Option<u64> = optional("at-least", "1"),
-        /// The largest number.
+        /// The maximum.
         at_most: Option<u64> = optional("at-most", "3"),
     }
 }

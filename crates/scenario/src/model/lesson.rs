@@ -18,9 +18,9 @@ pub struct LessonStep {
     pub says: String,
     /// What is shown of the state.
     pub shows: Option<Aspect>,
-    /// What the reader is asked before the run goes on.
+    /// A question for the reader, asked before the run continues.
     pub question: Option<Question>,
-    /// Commands that are worth trying now.
+    /// Commands that the reader is invited to try at this step.
     pub tries: Vec<String>,
 }
 
@@ -33,7 +33,7 @@ pub enum Moment {
     Event {
         /// Name of the event.
         name: String,
-        /// Only events of this node count.
+        /// Only events on this node count.
         node: Option<String>,
         /// How long after it; zero: right after it, before anything else happens.
         after: Span,
@@ -46,7 +46,7 @@ object! {
     pub struct Question = "question" {
         /// The question.
         pub asks: String = required("asks", r#""Who is master now?""#),
-        /// What can be answered; exactly one answer is right.
+        /// The possible answers; exactly one is right.
         pub answers: Vec<Answer> =
             required("answers", r#"[ { "says": "n1", "reply": "It is dead." }, { "says": "n4", "right": true, "reply": "Yes." } ]"#)
                 .of(ValueKind::List(2, &Answer::KIND)),
@@ -59,9 +59,9 @@ object! {
     pub struct Answer = "answer" {
         /// The answer.
         pub says: String = required("says", r#""n4""#),
-        /// Whether it is the right one.
+        /// Whether this is the right answer.
         pub is_right: bool = with_default("right", "false", "true"),
-        /// The reply to a reader who chooses it.
+        /// The text shown to a reader who chooses this answer.
         pub reply: String = required("reply", r#""Yes: it has the data.""#).of(ValueKind::Lines),
     }
 }
@@ -69,31 +69,31 @@ object! {
 // ---- keys -------------------------------------------------------------------------------------------------
 
 object! {
-    /// A moment at which `rcsim learn` stops the run, and what is said and asked there. Steps follow each other: an event is
-    /// the first of its name after the step before.
+    /// A moment at which `rcsim learn` pauses the run, with the text and question shown there. Steps happen in order: a
+    /// step with `event` waits for the first such event after the previous step.
     struct StepKeys = "lesson step" where [
         KeyRule::ExactlyOne(&["at", "event"]),
         KeyRule::Needs("node", "event"),
         KeyRule::Needs("after", "event"),
     ] {
-        /// The run is stopped at this time.
+        /// The run pauses at this time.
         at: Option<Span> = optional("at", r#""20s""#),
-        /// The run is stopped right after this event.
+        /// The run pauses right after this event.
         event: Option<String> = optional("event", r#""promoted""#).of(ValueKind::Event),
-        /// Only events of this node count.
+        /// Only events on this node count.
         node: Option<String> = optional("node", r#""n4""#).of(NODE_NAME),
-        /// With `event`: how long after it; without it, at once.
+        /// With `event`: the delay between the event and the pause; by default none.
         after: Option<Span> = optional("after", r#""2s""#),
-        /// The text; a list is read as paragraphs.
+        /// The text to show. In a list, each element is a paragraph.
         says: String = required("says", r#""n4 is a master now.""#).of(ValueKind::Lines),
-        /// What is shown of the state at this moment.
+        /// The parts of the cluster's state to show at this step.
         shows: Option<Aspect> = optional("shows", r#""beliefs""#),
-        /// What the reader is asked before the run goes on.
+        /// A question for the reader, asked before the run continues.
         question: Option<Question> = optional(
             "question",
             r#"{ "asks": "Who is master?", "answers": [ { "says": "n1", "reply": "It is dead." }, { "says": "n4", "right": true, "reply": "Yes." } ] }"#,
         ),
-        /// Commands that are worth trying now.
+        /// Commands that the reader is invited to try at this step.
         tries: Vec<String> = with_default("try", "[]", r#"["rcsim explain lessons/kill-a-master"]"#),
     }
 }

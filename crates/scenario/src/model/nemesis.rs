@@ -10,29 +10,30 @@ use crate::source::TreeNode;
 use crate::table::{Key, Need, ObjectSpec, ValueKind};
 
 object! {
-    /// A random fault plan. `rcsim plan FILE --seed N` prints the explicit timeline that it becomes.
+    /// The nemesis injects random faults. `rcsim plan FILE --seed N` prints the faults that one seed picks, as an
+    /// explicit timeline.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub struct Nemesis = "nemesis" {
-        /// No fault begins earlier.
+        /// The earliest time at which a fault may begin.
         pub from: Span = with_default("from", r#""10s""#, r#""20s""#),
-        /// Every fault is over here; without it, at two thirds of the run, which leaves time to recover.
+        /// All faults have ended by this time; by default at two thirds of the run, which leaves time to recover.
         pub to: Span = optional("to", r#""60s""#),
-        /// The families of faults to draw from, each with its weight.
+        /// The fault types to pick from, each with its weight.
         pub faults: Vec<(NemesisFault, u32)> = required("faults", r#"{ "crash": 1, "partition": 2 }"#),
-        /// Shortest and longest time between the beginnings of two faults.
+        /// The shortest and longest time between the starts of two faults.
         pub gap: (Span, Span) = with_default("gap", r#"["1s", "8s"]"#, r#"["500ms", "4s"]"#),
-        /// Shortest and longest length of a fault.
+        /// The shortest and longest duration of a fault.
         pub length: (Span, Span) = with_default("length", r#"["500ms", "12s"]"#, r#"["1s", "20s"]"#),
         /// How many faults may overlap.
         pub at_most_at_once: u32 = with_default("at-most-at-once", "1", "2").of(ValueKind::Whole(1, 100)),
         /// Whether more than half of the masters always run and reach each other.
         pub keep_majority: bool = with_default("keep-majority", "true", "false"),
-        /// The servers that the nodes are, drawn for each at the start and again when a fault ends its process. Without
-        /// it, the versions of the cluster stay.
+        /// The server versions to pick from. Each node gets a random one at the start, and again when a fault ends its
+        /// process. By default the cluster's versions stay.
         pub versions: Vec<Version> = with_default("versions", "[]", r#"["valkey-8.1", "valkey-9.1"]"#),
-        /// The nodes that faults may hit: names or zones. Without it, all nodes.
+        /// The nodes that faults may hit: names or zones. By default all nodes.
         pub nodes: Option<Target> = optional("nodes", r#"["n1", "n4"]"#),
-        /// What one fault hits.
+        /// Whether each fault hits one node or a whole zone.
         pub unit: FaultUnit = with_default("unit", r#""node""#, r#""zone""#),
     }
 }
@@ -42,7 +43,7 @@ words! {
     FaultUnit {
         /// one node
         Node = "node",
-        /// all nodes of one zone; `keep-majority` then keeps more than half of the zones
+        /// all nodes of one zone; `keep-majority` then keeps more than half of the zones up
         Zone = "zone",
     }
 }
@@ -52,13 +53,13 @@ words! {
     NemesisFault {
         /// `kill -9`, then a restart with the disk kept.
         Crash = "crash",
-        /// The host dies, then a restart with what was synced.
+        /// The host loses power, then restarts with the data that was synced.
         PowerOff = "power-off",
         /// SIGSTOP, then SIGCONT.
         Pause = "pause",
-        /// Two groups that do not hear each other.
+        /// A partition into two groups.
         Partition = "partition",
-        /// A one-way black hole between two nodes.
+        /// The traffic from one node to another is blocked, in one direction.
         Cut = "cut",
         /// A slow or lossy link.
         Network = "network",
@@ -116,7 +117,7 @@ impl NemesisFault {
 
 const WEIGHTS: ObjectSpec = ObjectSpec {
     name: "nemesis faults",
-    doc: "Weights of the fault families; a family of weight 0 is never drawn, and one weight at least is not 0.",
+    doc: "The weight of each fault type. A type with weight 0 is never picked; at least one weight must be above 0.",
     keys: &{
         let ValueKind::Word(faults) = NemesisFault::KIND else { panic!("faults are words") };
         let mut keys = [weight(faults[0]); NemesisFault::ALL.len()];

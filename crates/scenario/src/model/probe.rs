@@ -5,20 +5,20 @@ use crate::keys::{object, with_default, words};
 use crate::table::ValueKind;
 
 object! {
-    /// A command that is sent to each node again and again. A node that keeps failing it is restarted, as by Kubernetes.
+    /// A command that is sent to each node periodically. A node that keeps failing it is restarted, as in Kubernetes.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct LivenessProbe = "liveness probe" {
-        /// What is sent, and which reply passes.
+        /// The command to send, and the reply that counts as healthy.
         pub check: ProbeCheck = with_default("check", r#""ping""#, r#""cluster-ok""#),
-        /// How long a new process is left alone.
+        /// The delay before a new process is first probed.
         pub initial_delay: Span = with_default("initial-delay", r#""0s""#, r#""30s""#),
-        /// The interval of the attempts; at least 100 ms.
+        /// The interval between attempts; at least 100 ms.
         pub every: Span = with_default("every", r#""10s""#, r#""5s""#),
-        /// An attempt without a reply in this time has failed.
+        /// An attempt fails if no reply arrives within this time.
         pub timeout: Span = with_default("timeout", r#""1s""#, r#""5s""#),
         /// After this many failures in a row the process gets SIGTERM.
         pub failures: u32 = with_default("failures", "3", "5").of(ValueKind::Whole(1, 1_000_000)),
-        /// A process that is still there this long after the SIGTERM is killed.
+        /// The process is killed if it still runs this long after the SIGTERM.
         pub grace: Span = with_default("grace", r#""30s""#, r#""10s""#),
     }
 }

@@ -26,7 +26,7 @@ impl FromStr for Shift {
             None => (false, text.strip_prefix('+').unwrap_or(text)),
         };
         let by = rest.parse().map_err(|_| {
-            refusal(text, "a step of a clock", "it is a duration with a sign, as in \"-10s\" or \"+3s\"")
+            refusal(text, "a clock jump", "write a duration with a sign, as in \"-10s\" or \"+3s\"")
         })?;
         Ok(Shift { back, by })
     }
@@ -39,7 +39,8 @@ impl FromStr for Ppm {
         let number = text.strip_suffix("ppm").and_then(|number| number.parse::<i32>().ok());
         let value = number.filter(|value| value.unsigned_abs() <= 500_000);
         value.map(Ppm).ok_or_else(|| {
-            let help = "it is a whole number from -500000 to 500000 and ppm, as in \"200ppm\" or \"-50ppm\"";
+            let help =
+                "write a whole number from -500000 to 500000 followed by ppm, as in \"200ppm\" or \"-50ppm\"";
             refusal(text, "a drift", help)
         })
     }
@@ -55,8 +56,7 @@ impl FromStr for Ratio {
         };
         let fits = |(numerator, denominator): &(u32, u32)| *denominator > 0 && numerator <= denominator;
         parts.filter(fits).map(|(numerator, denominator)| Ratio { numerator, denominator }).ok_or_else(|| {
-            let help =
-                "a ratio is one whole number over another, at most 1, or a percentage: \"3/1000\", \"0.3%\"";
+            let help = "a ratio is a fraction of at most 1, or a percentage: \"3/1000\", \"0.3%\"";
             refusal(text, "a ratio", help)
         })
     }
@@ -100,7 +100,7 @@ impl FromStr for Bandwidth {
         let bytes = scaled(text, &BANDWIDTH_UNITS).filter(|bytes| *bytes > 0);
         bytes.map(Bandwidth).ok_or_else(|| {
             let help =
-                "it is a whole number and one of B/s, kB/s, MB/s, GB/s, KiB/s, MiB/s, as in \"10MB/s\"";
+                "write a whole number followed by B/s, kB/s, MB/s, GB/s, KiB/s or MiB/s, as in \"10MB/s\"";
             refusal(text, "a bandwidth", help)
         })
     }

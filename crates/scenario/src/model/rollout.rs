@@ -10,29 +10,31 @@ use crate::source::TreeNode;
 use crate::table::{ObjectSpec, ValueKind};
 
 object! {
-    /// Nodes restart one after the other, as in a StatefulSet or a maintenance window.
+    /// A rolling restart: the nodes restart one at a time, as in a StatefulSet or a maintenance window.
     pub(crate) struct Rollout = "rollout" {
-        /// The nodes: `all`, names, or a zone.
+        /// The nodes to restart: `all`, names, or a zone.
         pub(crate) nodes: Target = required("rollout", r#""all""#),
-        /// Which node comes next.
+        /// The order in which the nodes restart.
         pub(crate) order: RolloutOrder = with_default("order", r#""ordinal""#, r#""failover-first""#),
         /// A script that runs before each node gets its SIGTERM. In it `redis-cli` talks to that node, and `$NODE` is its name.
         pub(crate) pre_stop: Option<Script> = optional("pre-stop", r#""redis-cli save""#),
-        /// How long the `pre-stop` script may take, and then the shutdown, before they are killed.
+        /// The time limit for the `pre-stop` script, and then again for the shutdown; after it the script or the
+        /// process is killed.
         pub(crate) grace: Span = with_default("grace", r#""30s""#, r#""10s""#),
-        /// The time from the end of a process to the start of the next one.
+        /// The downtime of each node, from the exit of the old process to the start of the new one.
         pub(crate) away: Span = with_default("away", r#""5s""#, r#""20s""#),
-        /// What each new process finds on its disk.
+        /// The disk contents that each new process starts with.
         pub(crate) disk: DiskContents = with_default("disk", r#""kept""#, r#""empty""#),
-        /// Where each new process listens.
+        /// The address that each new process listens on.
         pub(crate) address: RolloutAddress = with_default("address", r#""same""#, r#""new""#),
-        /// The server version of the new processes. Without it, as before.
+        /// The server version of the new processes. By default the version stays the same.
         pub(crate) version: Option<Version> = optional("version", r#""valkey-9.1""#),
         /// Settings that change for the new processes.
         pub(crate) settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "appendonly": "yes" }"#),
-        /// What must hold after a restart, before the next node is stopped. If it never does, the rollout stalls.
+        /// The condition that must hold after a restart before the next node is stopped. If it never holds, the rollout
+        /// stalls.
         pub(crate) ready: Readiness = with_default("ready", r#""cluster-ok""#, r#""synced""#),
-        /// A further wait after a node is ready, as `minReadySeconds`.
+        /// An extra wait after a node is ready, like `minReadySeconds`.
         pub(crate) min_ready: Span = with_default("min-ready", r#""0s""#, r#""10s""#),
     }
 }
@@ -45,11 +47,12 @@ words! {
     RolloutOrder {
         /// the last node first, as in a StatefulSet
         Ordinal = "ordinal",
-        /// as `rollout` lists them
+        /// in the order that `rollout` lists them
         Listed = "listed",
         /// the nodes that are replicas at time 0, then the masters
         ReplicasFirst = "replicas-first",
-        /// as `replicas-first`, and a node that is a master at its turn first hands over to a replica with CLUSTER FAILOVER
+        /// like `replicas-first`, but a node that is a master when its turn comes first hands over to a replica with
+        /// CLUSTER FAILOVER
         FailoverFirst = "failover-first",
     }
 }
@@ -57,11 +60,11 @@ words! {
 words! {
     /// The addresses after a rollout.
     RolloutAddress {
-        /// where its last process listened
+        /// the address of the node's previous process
         Same = "same",
-        /// at an address that is new in this run
+        /// an address that has not been used in this run
         New = "new",
-        /// at the old address of the node before it; the first node gets a new one
+        /// the old address of the node that restarted before it; the first node gets a new address
         Reused = "reused",
     }
 }
@@ -71,11 +74,11 @@ words! {
     ReadyState {
         /// the node has `cluster_state:ok`
         ClusterOk = "cluster-ok",
-        /// its process has started
+        /// the node's process has started
         Started = "started",
-        /// as `cluster-ok`, and if the node is a replica, it has finished syncing
+        /// like `cluster-ok`, and a replica has also finished syncing
         Synced = "synced",
-        /// as `synced` on all nodes, and all agree on roles and slots and suspect no node
+        /// `synced` holds on all nodes, they agree on roles and slots, and no node is suspected
         Healthy = "healthy",
     }
 }
@@ -83,11 +86,12 @@ words! {
 object! {
     /// A script that decides whether a restarted node is ready.
     pub(crate) struct ReadinessProbe = "readiness probe" {
-        /// The node is ready when this exits with 0. In it `redis-cli` talks to that node, and `$NODE` is its name.
+        /// The node is ready when this script exits with 0. In the script, `redis-cli` talks to that node, and `$NODE`
+        /// is its name.
         pub(crate) script: Script = required("sh", r#""redis-cli ping | grep -q PONG""#),
         /// The pause before each attempt.
         pub(crate) every: Span = with_default("every", r#""5s""#, r#""1s""#),
-        /// An attempt that takes longer has failed.
+        /// An attempt that takes longer than this counts as failed.
         pub(crate) timeout: Span = with_default("timeout", r#""1s""#, r#""5s""#),
     }
 }

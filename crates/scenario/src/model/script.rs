@@ -132,7 +132,8 @@ fn refusal(name: &str) -> String {
     ];
     match nearest(name, known) {
         _ if name.contains('\u{a0}') => format!(
-            "before or in \"{}\" is a no-break space, as copied from a web page: type a blank instead",
+            "there is a no-break space before or in \"{}\", as copied from a web page: type a normal \
+             space instead",
             name.replace('\u{a0}', " ").trim()
         ),
         Some(near) => format!("the program \"{name}\" is not simulated; did you mean \"{near}\"?"),

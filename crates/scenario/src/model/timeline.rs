@@ -23,7 +23,7 @@ pub struct Entry {
 /// When an entry acts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum When {
-    /// Once, at this time.
+    /// The entry acts once, at this time.
     At(Span),
     /// Again and again.
     Every {
@@ -93,7 +93,7 @@ pub enum Awaited {
 // ---- keys -------------------------------------------------------------------------------------------------
 
 object! {
-    /// Exactly one action, and its time.
+    /// A timeline entry has exactly one action, and the time at which it acts.
     pub(crate) struct EntryKeys = "timeline entry" where [
         KeyRule::ExactlyOne(&["at", "every", "when"]),
         KeyRule::Needs("from", "every"),
@@ -101,29 +101,29 @@ object! {
         KeyRule::Needs("times", "every"),
         KeyRule::Needs("after", "when"),
     ] {
-        /// Its name in reports and in `of`; without it the action word and a number, such as `crash-1`.
+        /// The entry's name in reports and in `of`; by default the action's name and a number, such as `crash-1`.
         id: Option<String> = optional("id", r#""first-crash""#).of(NAME),
-        /// Once, at this time.
+        /// The entry acts once, at this time.
         at: Option<Span> = optional("at", r#""20s""#),
-        /// Repeatedly, at this interval.
+        /// The entry acts repeatedly, at this interval.
         every: Option<Span> = optional("every", r#""5s""#),
-        /// With `every`: the first time; without it, one interval after the start.
+        /// With `every`: the time of the first repetition; by default one interval after the start.
         from: Option<Span> = optional("from", r#""10s""#),
-        /// With `every`: no time is later; without it, the end of the run.
+        /// With `every`: the latest time of a repetition; by default the end of the run.
         to: Option<Span> = optional("to", r#""60s""#),
-        /// With `every`: how often at most.
+        /// With `every`: the maximum number of repetitions.
         times: Option<u32> = optional("times", "3").of(ValueKind::Whole(1, 1_000_000)),
-        /// Once, when an event is seen, a state is reached, or other entries have acted.
+        /// The entry acts once: when an event happens, a state is reached, or other entries have acted.
         when: Option<Trigger> = optional("when", r#"{ "event": "promoted" }"#),
-        /// With `when`: how long after that; without it, at once.
+        /// With `when`: the delay between the trigger and the action; by default none.
         after: Option<Span> = optional("after", r#""10s""#),
-        /// Whether a run in which the entry had no effect is vacuous (exit code 5).
+        /// Whether the run is inconclusive (the verdict `vacuous`, exit code 5) if this entry has no effect.
         pub(crate) must_fire: bool = with_default("must-fire", "true", "false"),
     }
 }
 
 object! {
-    /// What an entry waits for: an event or states, after other entries if it names some.
+    /// The trigger of an entry: an event or a set of states, optionally after other entries have acted.
     struct Trigger = "trigger" where [
         KeyRule::AtLeastOne(&["event", "states", "since"]),
         KeyRule::Needs("about", "event"),
@@ -132,20 +132,20 @@ object! {
     ] {
         /// The name of an event.
         event: Option<String> = optional("event", r#""election-started""#).of(ValueKind::Event),
-        /// Only events of these nodes count; with `states`, the states are those in the view of these nodes.
+        /// Only events on these nodes count. With `states`: the nodes that must see those states.
         node: Option<Target> = optional("node", r#""n4""#),
         about: Option<Target> = about(),
         reason: Option<String> = reason(),
-        /// Which of these events counts: 1 is the first.
+        /// The entry waits for the nth matching event; 1 is the first.
         nth: u32 = with_default("nth", "1", "2").of(ValueKind::Whole(1, 1_000_000_000)),
-        /// Instead of an event: states of the cluster that hold at the same time, as in `eventually`. They are looked at every
-        /// 100 ms.
+        /// Instead of an event: cluster states that must hold at the same time, as in `eventually`. They are checked
+        /// every 100 ms.
         states: Vec<State> = optional("states", r#"["slots-covered", "replicas-attached"]"#)
             .of(ValueKind::List(1, &<State as KeyValue>::KIND)),
-        /// Ids of other entries. Only what comes after all of them have acted counts. `end-of:ID` waits for the end of an entry:
-        /// of its fault, its program or its rollout, or until the processes that it stops have exited.
+        /// The ids of other entries; waiting begins only after all of them have acted. `end-of:ID` waits for the end of
+        /// an entry: until its fault, program or rollout has ended, or the processes that it stops have exited.
         since: Vec<String> = optional("since", r#"["crash-1"]"#).of(TEXTS),
-        /// How long it waits at most, from time 0 or from the last entry of `since` on. Then the entry acts all the same.
+        /// The maximum wait, counted from time 0 or from the last entry of `since`. After it, the entry acts anyway.
         within: Option<Span> = optional("within", r#""30s""#),
     }
 }

@@ -29,8 +29,8 @@ impl Reading<'_> {
             let is_shared = !written.insert(prefix);
             let Some(place) = node.get("prefix").filter(|_| is_shared) else { continue };
             let message = format!("another client writes numbers to the keys of \"{prefix}\"");
-            let help = "give this one \"reads\": \"1/1\", or a prefix of its own: registers, sessions, hashes and \
-                        operations on several keys have one writer";
+            let help = "give this client \"reads\": \"1/1\", or its own prefix: the keys of registers, sessions, \
+             hashes and multi-key workloads can have only one writer";
             self.diagnostics.error(code::NAME_TWICE, place.place, message).at(&place.pointer).help(help);
         }
     }
@@ -65,7 +65,7 @@ impl Reading<'_> {
             let place = node.get("group").unwrap_or(node);
             let error = self.diagnostics.error(code::TOO_LARGE, place.place, message).at(&place.pointer);
             error.help(
-                "set a smaller \"group\": an operation of this workload takes all keys of one hash tag",
+                "set a smaller \"group\": each operation of this workload uses all keys of one hash tag",
             );
         }
     }

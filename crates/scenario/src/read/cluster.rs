@@ -91,7 +91,7 @@ impl Reading<'_> {
                 let free = settings::ports(&all).map(|port| endpoints.insert((address, port)));
                 taken.insert(address);
                 if free.contains(&false) {
-                    let help = "nodes on one machine share its address and need a \"port\" each, and one for the bus";
+                    let help = "nodes on one machine share its address, so each needs its own \"port\" and its own bus port";
                     self.known_twice(node, address).help(help);
                 }
             }
@@ -136,7 +136,7 @@ impl Reading<'_> {
             return None;
         };
         let Some(member) = member.take() else {
-            let message = format!("the node \"{name}\" stands twice in this list");
+            let message = format!("the node \"{name}\" appears twice in this list");
             self.diagnostics.error(code::NAME_TWICE, place.place, message).at(&place.pointer);
             return None;
         };
@@ -163,25 +163,27 @@ impl Reading<'_> {
         if let Some(field) = node.field("slots").filter(|_| !matches!(member.role, MemberRole::Master(_))) {
             refuse(
                 field,
-                format!("\"{}\" is no master of a formed cluster, so it owns no slots", member.name),
+                format!("\"{}\" is not a master of a formed cluster, so it owns no slots", member.name),
             );
         }
         if let Some(field) = node.field("nodes-conf").filter(|_| member.role != MemberRole::Bare) {
-            let message =
-                format!("\"{}\" is a member of a formed cluster, which writes this file itself", member.name);
+            let message = format!(
+                "\"{}\" is a member of a formed cluster, so it writes its nodes.conf itself",
+                member.name
+            );
             let error = self.diagnostics.error(code::IMPOSSIBLE_CLUSTER, field.value.place, message);
-            error.at(&field.value.pointer).help("say \"formed\": false");
+            error.at(&field.value.pointer).help("set \"formed\": false");
             return;
         }
         let Some(field) = node.field("replica-of") else { return };
         if !matches!(member.role, MemberRole::Replica(_)) {
-            refuse(field, format!("\"{}\" is no replica of a formed cluster", member.name));
+            refuse(field, format!("\"{}\" is not a replica of a formed cluster", member.name));
         }
         let is_master = |other: &&Member| matches!(other.role, MemberRole::Master(_));
         let masters = plain.iter().filter(is_master).map(|other| &*other.name);
         if let Some(master) = field.value.text().filter(|name| !masters.clone().any(|master| master == *name))
         {
-            refuse(field, format!("\"{master}\" is no master of this cluster"));
+            refuse(field, format!("\"{master}\" is not a master of this cluster"));
         }
     }
 
@@ -225,7 +227,7 @@ impl Reading<'_> {
             let message = format!("with {voters} {masters}{with_slots} a dead master is never replaced");
             let warning = self.diagnostics.warning(code::NO_QUORUM, placed.node.place, message);
             warning.at(&placed.node.pointer).help("use three masters or more");
-            warning.note("the survivors are no majority (rules FD-8, FD-17)");
+            warning.note("the surviving masters are not a majority (rules FD-8, FD-17)");
         }
     }
 }

@@ -14,7 +14,7 @@ impl Reading<'_> {
         let events = || self.vocabulary.events.iter().copied();
         if !events().any(|known| known == name) {
             let message = format!("there is no event \"{name}\"");
-            let help = did_you_mean(name, events(), "`rcsim list events` prints them all");
+            let help = did_you_mean(name, events(), "`rcsim list events` lists all events");
             self.diagnostics.error(code::UNKNOWN_EVENT, node.place, message).at(&node.pointer).help(help);
         }
     }
@@ -30,9 +30,12 @@ impl Reading<'_> {
 
     fn check_about(&mut self, filter: &TreeNode, kind: EventKind) {
         let Some(node) = filter.get("about").filter(|_| kind.about().is_none()) else { return };
-        let message = format!("\"{}\" is about no other node than the one where it happens", kind.name());
+        let message = format!(
+            "the event \"{}\" does not involve a second node, so \"about\" cannot match",
+            kind.name()
+        );
         let error = self.diagnostics.error(code::KEYS_EXCLUDE, node.place, message).at(&node.pointer);
-        error.help("that one is \"node\"");
+        error.help("use \"node\" for the node where the event happens");
     }
 
     fn check_reason(&mut self, filter: &TreeNode, kind: EventKind) {
@@ -45,7 +48,7 @@ impl Reading<'_> {
             self.diagnostics.error(code::KEYS_EXCLUDE, node.place, message).at(&node.pointer);
         } else if !kind.reasons().contains(&reason) {
             let message = format!("\"{}\" never has the reason \"{reason}\"", kind.name());
-            let all = format!("it has {}", alternatives(known.clone()));
+            let all = format!("its reasons are {}", alternatives(known.clone()));
             let help = did_you_mean(reason, known, &all);
             self.diagnostics.error(code::UNKNOWN_WORD, node.place, message).at(&node.pointer).help(help);
         }

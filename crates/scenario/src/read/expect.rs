@@ -70,7 +70,7 @@ impl Reading<'_> {
                 continue;
             }
             if wanted.contains(name) {
-                let message = format!("another expectation wants the event \"{name}\" to be seen");
+                let message = format!("another expectation requires the event \"{name}\" to happen");
                 self.diagnostics
                     .error(code::CONTRADICTION, forbidding.place, message)
                     .at(&forbidding.pointer);

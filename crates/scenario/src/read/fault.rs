@@ -64,7 +64,7 @@ impl Reading<'_> {
             has_all |= *target == Target::All;
             if !named.insert(target.to_string()) || is_covered {
                 let place = &list.elements()[group];
-                let message = format!("\"{target}\" stands twice in this partition");
+                let message = format!("\"{target}\" appears twice in this partition");
                 let error = self.diagnostics.error(code::OVERLAP, place.place, message).at(&place.pointer);
                 error.help("\"*\" is every host that no other group names");
             }
@@ -76,16 +76,17 @@ impl Reading<'_> {
         let key = if fault.get("messages").is_some() { "messages" } else { "count" };
         for whole in ["refuse", "reset", "bandwidth"] {
             let Some(node) = fault.get(whole) else { continue };
-            let message = format!("\"{whole}\" concerns the whole link, and \"{key}\" single messages");
+            let message =
+                format!("\"{whole}\" affects the whole link, but \"{key}\" selects single messages");
             let error = self.diagnostics.error(code::KEYS_EXCLUDE, node.place, message).at(&node.pointer);
-            error.help("make two entries of it");
+            error.help("split this into two timeline entries");
         }
         let slows = ["latency", "loss"].iter().any(|key| fault.get(key).is_some());
         if let Some(node) = fault.get("messages").filter(|_| !slows) {
-            let message =
-                "\"messages\" says what \"latency\" and \"loss\" concern, and neither is there".to_owned();
+            let message = "\"messages\" selects what \"latency\" and \"loss\" apply to, but neither is given"
+                .to_owned();
             let error = self.diagnostics.error(code::KEYS_EXCLUDE, node.place, message).at(&node.pointer);
-            error.help("give one of them; bus messages that are to vanish stand under \"drop\"");
+            error.help("add \"latency\" or \"loss\"; to drop bus messages, list them under \"drop\"");
         }
     }
 

@@ -19,7 +19,7 @@ impl Reading<'_> {
             if right != 1 {
                 let message = format!("{right} of these answers are right");
                 let error = self.diagnostics.error(code::ONE_ANSWER, answers.place, message);
-                error.at(&answers.pointer).help("exactly one of them has \"right\": true");
+                error.at(&answers.pointer).help("exactly one answer must have \"right\": true");
             }
         }
     }
@@ -30,11 +30,11 @@ impl Reading<'_> {
         for node in steps.iter().filter_map(|step| step.get("at")) {
             let Some(at) = node.text().and_then(|text| text.parse::<Span>().ok()) else { continue };
             if at < last {
-                let message = format!("a step before this one is at {last}");
+                let message = format!("an earlier step in the list is at {last}");
                 self.diagnostics.error(code::ENDS_FIRST, node.place, message).at(&node.pointer);
             }
             if until.is_some_and(|until| at > until) {
-                let message = "the run is over before this step".to_owned();
+                let message = "the run ends before this step".to_owned();
                 self.diagnostics.error(code::AFTER_END, node.place, message).at(&node.pointer);
             }
             last = last.max(at);

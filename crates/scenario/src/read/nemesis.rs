@@ -27,7 +27,7 @@ impl Reading<'_> {
             self.require_zones(unit);
         }
         if let Some(faults) = node.get("faults").filter(|_| nemesis.faults.is_empty()) {
-            let message = "every family of faults has weight 0".to_owned();
+            let message = "every fault type has weight 0".to_owned();
             let error = self.diagnostics.error(code::MISSING_KEY, faults.place, message).at(&faults.pointer);
             error.help("add a weight, as in { \"crash\": 1 }");
         }
@@ -39,7 +39,7 @@ impl Reading<'_> {
         let draws = to.as_nanos().saturating_sub(from.as_nanos()) / mean_gap_ns;
         if draws > MOST_DRAWS {
             let place = node.get("gap").unwrap_or(node);
-            let message = format!("the nemesis would draw about {draws} faults; the limit is {MOST_DRAWS}");
+            let message = format!("the nemesis would inject about {draws} faults; the limit is {MOST_DRAWS}");
             let error = self.diagnostics.error(code::TOO_LARGE, place.place, message).at(&place.pointer);
             error.help("set a longer \"gap\" or an earlier \"until\"; `rcsim explore` tries many short runs");
         }

@@ -25,13 +25,13 @@ impl Reading<'_> {
             None
         };
         if members.iter().any(|member| matches!(member, Target::Terminal(_))) {
-            return refuse("a killed program does not start again", "remove \"for\", or use \"pause\"");
+            return refuse("a killed program cannot be restarted", "remove \"for\", or use \"pause\"");
         }
         let later = |time: &Span| time.saturating_add(away);
         let when = match &fault.when {
             When::Every { every, .. } if away >= *every => {
                 return refuse(
-                    "the nodes would still be down at the next time",
+                    "the nodes would still be down when this entry repeats",
                     "make \"for\" shorter than \"every\"",
                 );
             }

@@ -97,8 +97,9 @@ impl Reading<'_> {
                 Target::Node(name) if !name.starts_with(TARGETS_OF) => nodes.push(name.clone()),
                 Target::All => nodes.extend(self.nodes.clone()?),
                 other => {
-                    let message =
-                        format!("\"{other}\" is only known during the run; here nodes must be named");
+                    let message = format!(
+                        "\"{other}\" is only resolved during the run, but a rollout needs its nodes in advance"
+                    );
                     let error = self.diagnostics.error(code::WRONG_TARGET, place.place, message);
                     error
                         .at(&place.pointer)

@@ -62,7 +62,7 @@ impl Reading<'_> {
     /// Two values stand in the wrong order.
     pub(crate) fn refuse_order(&mut self, node: &TreeNode, message: String) {
         let error = self.diagnostics.error(code::ENDS_FIRST, node.place, message).at(&node.pointer);
-        error.help("the smaller one comes first");
+        error.help("put the smaller value first");
     }
 
     /// The finding must exist, or the weakness that findings are recognised as.
@@ -71,9 +71,9 @@ impl Reading<'_> {
         let (findings, weaknesses) = (self.vocabulary.findings, self.vocabulary.weaknesses);
         let (what, first, second, all) = match kind {
             ValueKind::Weakness => {
-                ("weakness or finding", weaknesses, findings, "`rcsim bugs` prints them all")
+                ("weakness or finding", weaknesses, findings, "`rcsim bugs` lists all weaknesses")
             }
-            _ => ("finding", findings, weaknesses, "`rcsim list invariants` prints them all"),
+            _ => ("finding", findings, weaknesses, "`rcsim list invariants` lists all invariants"),
         };
         let known = first.iter().chain(second).copied();
         if !known.clone().any(|known| known == name) {

@@ -118,23 +118,24 @@ impl<'a> Reading<'a> {
                     return;
                 }
                 let help = "kill or signal its process yourself";
-                (format!("\"{name}\" is a real server, on which only network faults act"), help)
+                (format!("\"{name}\" is a real server, so only network faults can be applied to it"), help)
             }
             Target::Client(name) if !allowed.clients || !matches!(target, Target::Client(_)) => {
                 let help = "a client can be paused, partitioned and cut off";
-                (format!("the client \"{name}\" means nothing here: a node is wanted"), help)
+                (format!("the client \"{name}\" is not allowed here: expected a node"), help)
             }
             Target::Terminal(name) if !allowed.terminals || !matches!(target, Target::Terminal(_)) => {
                 let help = "a terminal can be crashed, paused, partitioned and cut off";
-                (format!("the terminal \"{name}\" means nothing here: a node is wanted"), help)
+                (format!("the terminal \"{name}\" is not allowed here: expected a node"), help)
             }
             Target::Rest if !allowed.rest => {
-                let help = "\"*\" is all other hosts in a partition, a cut or a network fault; all nodes are \"all\"";
-                ("\"*\" means nothing here".to_owned(), help)
+                let help = "\"*\" means all other hosts, and only in a partition, a cut or a network fault; for all \
+                 nodes write \"all\"";
+                ("\"*\" is not allowed here".to_owned(), help)
             }
             Target::It if !self.entry.is_some_and(|entry| entry.is_triggered) => {
                 let help = "only an entry with \"when\" has a triggering event";
-                ("\"it\" means nothing here: no event triggers this".to_owned(), help)
+                ("\"it\" is not allowed here: no event triggers this entry".to_owned(), help)
             }
             _ => return,
         };

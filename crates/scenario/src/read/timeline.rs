@@ -15,7 +15,7 @@ use crate::shape::variant_of;
 use crate::source::{TextRange, TreeData, TreeNode};
 use crate::table::{Need, ValueKind};
 
-const ID_HELP: &str = "it is the \"id\" of another entry, or what reports call it: \"crash-1\"";
+const ID_HELP: &str = "use the \"id\" of another entry, or its name in reports, such as \"crash-1\"";
 
 impl KeyValue for Entry {
     const KIND: ValueKind = ValueKind::Union(|| &TIMELINE);
@@ -123,7 +123,7 @@ impl Reading<'_> {
 
     fn check_step_id(&mut self, id: &str, node: &TreeNode) {
         if !self.entry_ids.insert(id.to_owned()) {
-            let message = format!("a step of this entry gets the id \"{id}\", which is taken");
+            let message = format!("a step of this entry gets the id \"{id}\", which is already in use");
             let error = self.diagnostics.error(code::NAME_TWICE, node.place, message).at(&node.pointer);
             error.help("give one of the two entries another \"id\"");
         }
@@ -141,9 +141,9 @@ impl Reading<'_> {
     /// An entry waits for an event or for states.
     fn check_awaited(&mut self, trigger: &TreeNode) {
         if let (Some(event), Some(states)) = (trigger.field("event"), trigger.field("states")) {
-            let message = "\"event\" and \"states\" exclude each other".to_owned();
+            let message = "\"event\" and \"states\" cannot be combined".to_owned();
             let error = self.diagnostics.error(code::KEYS_EXCLUDE, states.key_place, message);
-            error.at(&states.value.pointer).also(event.key_place, "the other one");
+            error.at(&states.value.pointer).also(event.key_place, "the conflicting key");
             error.help(
                 "let one entry wait for the event, and another one for the states \"since\" that entry",
             );
@@ -177,7 +177,7 @@ impl Reading<'_> {
                     ),
                     true => (
                         format!("\"{}\" and \"{id}\" never act: they wait for each other", entry.id),
-                        "give one of them a time".to_owned(),
+                        "give one of the two entries a time with \"at\"".to_owned(),
                     ),
                 };
                 self.diagnostics.error(code::UNKNOWN_FAULT, name.place, message).at(&name.pointer).help(help);
@@ -234,13 +234,13 @@ impl Reading<'_> {
     /// Checks an id that the file gives; `first` is the place of its first use.
     fn check_id(&mut self, id: &str, value: &TreeNode, first: TextRange) {
         if ActionKind::from_word(id).is_some() {
-            let message = format!("\"{id}\" is an action word, so it cannot be an id");
+            let message = format!("\"{id}\" is the name of an action, so it cannot be an id");
             self.diagnostics.error(code::NAME_TWICE, value.place, message).at(&value.pointer);
         }
         if first != value.place {
-            let message = format!("the id \"{id}\" is taken");
+            let message = format!("the id \"{id}\" is already in use");
             let error = self.diagnostics.error(code::NAME_TWICE, value.place, message).at(&value.pointer);
-            error.also(first, "first here");
+            error.also(first, "first used here");
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::model::{Cluster, MemberRole, Target, Zones};
 use crate::source::TreeNode;
 use crate::words::ZONE;
 
-const ADD_ZONES: &str = "add them, as in \"cluster\": { \"zones\": 3 }";
+const ADD_ZONES: &str = "add zones, as in \"cluster\": { \"zones\": 3 }";
 
 impl Reading<'_> {
     /// Checks the number of zone names, and warns of each zone whose loss stops the cluster.
@@ -51,12 +51,16 @@ impl Reading<'_> {
                 let message = format!("zone {zone} has {masters} of {} masters", shards.len());
                 warn(
                     message,
-                    "without it no majority can elect replicas: spread the masters over three zones",
+                    "if this zone fails, no majority is left to elect replicas: spread the masters over \
+                     three zones",
                 );
             }
             if let Some((master, _)) = whole {
                 let message = format!("zone {zone} has {master} and all its replicas");
-                warn(message, "without it their slots are gone: put a replica into another zone");
+                warn(
+                    message,
+                    "if this zone fails, no node can serve their slots: put a replica into another zone",
+                );
             }
         }
     }

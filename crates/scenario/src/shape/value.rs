@@ -121,7 +121,7 @@ fn wanted(kind: &ValueKind) -> &'static str {
         ValueKind::Whole(..) | ValueKind::Integer => "a whole number",
         ValueKind::Seed => "a seed (a whole number, or text with one)",
         ValueKind::Quantity(Quantity::Span) => "a duration such as \"250ms\"",
-        ValueKind::Quantity(Quantity::Shift) => "a step such as \"-10s\"",
+        ValueKind::Quantity(Quantity::Shift) => "a signed duration such as \"-10s\"",
         ValueKind::Quantity(Quantity::Ppm) => "a drift such as \"200ppm\"",
         ValueKind::Quantity(Quantity::Ratio) => "a ratio such as \"3/1000\"",
         ValueKind::Quantity(Quantity::Rate) => "a rate such as \"200/s\"",
@@ -132,7 +132,7 @@ fn wanted(kind: &ValueKind) -> &'static str {
         ValueKind::Weakness => "the name of a weakness or finding",
         ValueKind::Slots => "slots such as \"0-5460\"",
         ValueKind::OwnSlots => "slots such as \"0-5460\", or \"none\"",
-        ValueKind::Anchor => "an action word or the id of an entry",
+        ValueKind::Anchor => "the name of an action or the id of an entry",
         ValueKind::Name(_) => "a name",
         ValueKind::Ip => "an IP address such as \"172.19.0.2\"",
         ValueKind::Safeguard => "the name of a rule",
@@ -167,18 +167,19 @@ fn check_text(text: &str, kind: &ValueKind) -> Result<(), InvalidValue> {
         ValueKind::Word(known) => word(text, known),
         ValueKind::Name(_) if !words::is_name(text) => Err(bad(QuantityError {
             message: format!("\"{text}\" cannot be a name"),
-            help: "names are letters, digits, - and _, begin with a letter, and are no target words"
+            help: "a name has letters, digits, - and _, begins with a letter, and must not be a target word \
+             such as \"all\""
                 .to_owned(),
         })),
         ValueKind::Slots => words::slots(text).map(|_| ()).map_err(|error| (code::BAD_SLOT, error)),
         ValueKind::OwnSlots => words::own_slots(text).map(|_| ()).map_err(|error| (code::BAD_SLOT, error)),
         ValueKind::Ip if text.parse::<IpAddr>().is_err() => Err(bad(QuantityError {
             message: format!("cannot read \"{text}\" as an IP address"),
-            help: "it is one such as \"172.19.0.2\"".to_owned(),
+            help: "write an address such as \"172.19.0.2\"".to_owned(),
         })),
         ValueKind::HostName if !words::is_host_name(text) => Err(bad(QuantityError {
             message: format!("\"{text}\" cannot be the name of a host"),
-            help: "names of hosts are letters, digits, -, _ and ., and no address".to_owned(),
+            help: "a host name has letters, digits, -, _ and ., and must not be an IP address".to_owned(),
         })),
         ValueKind::Anchor => words::anchor(text).map(|_| ()).map_err(bad),
         ValueKind::Safeguard if Rule::named(text).is_none() => {
@@ -247,7 +248,7 @@ fn word(text: &str, known: &[(&str, &str)]) -> Result<(), InvalidValue> {
 fn unknown_word<'a>(text: &str, known: impl Iterator<Item = &'a str> + Clone) -> InvalidValue {
     let help = match nearest(text, known.clone()) {
         Some(near) => format!("did you mean \"{near}\"?"),
-        None => format!("it is {}", alternatives(known)),
+        None => format!("expected {}", alternatives(known)),
     };
     (code::UNKNOWN_WORD, QuantityError { message: format!("unknown word \"{text}\""), help })
 }

@@ -154,8 +154,8 @@ fn a_health_check_that_may_give_up_before_the_cluster_is_up_is_a_condition() {
 #[test]
 fn the_condition_for_the_machine_names_what_the_file_has_written() {
     for (host, condition) in [
-        ("192.168.65.254", "192.168.65.254 is taken for an address"),
-        ("host.docker.internal", "host.docker.internal is taken to resolve"),
+        ("192.168.65.254", "192.168.65.254 is assumed to be an address"),
+        ("host.docker.internal", "host.docker.internal is assumed to resolve"),
     ] {
         let main = format!(
             "services: {{a: {{image: 'redis:7', ports: ['6379:6379', '16379:16379'], \

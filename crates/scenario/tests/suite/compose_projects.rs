@@ -309,7 +309,7 @@ fn a_file_that_cannot_work_with_docker_is_told_why() {
         ),
         refused(
             three("    command: redis-server /conf/r.conf\n    volumes: ['./none:/conf']", ""),
-            &["none/r.conf does not exist", "ends at once"],
+            &["none/r.conf does not exist", "exits at once"],
         ),
         Refused {
             text: three(

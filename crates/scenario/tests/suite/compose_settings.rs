@@ -108,7 +108,7 @@ fn what_is_not_simulated_is_not_blamed_on_the_server() {
         ("example/cache", "maxmemory-policy allkeys-lrm"),
     ] {
         let errors = errors(image, line);
-        assert!(errors.contains("cannot be honoured") && !errors.contains("does not start"), "{errors}");
+        assert!(errors.contains("cannot be simulated") && !errors.contains("does not start"), "{errors}");
     }
     assert!(settings("redis:8", "search-timeout 5").is_empty(), "the image loads the module");
     assert!(settings("redis:7.4", "replicaof a 1\nreplicaof no one").is_empty());
