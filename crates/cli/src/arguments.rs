@@ -1,7 +1,8 @@
-//! The command line arguments and their help. The doc comments are the help texts. `-h` is short; `--help` starts
-//! with examples.
+//! The command line arguments and their help. The doc comments are the help texts. `-h` is short; `--help` adds
+//! examples.
 
 mod catalogues;
+mod help;
 mod imports;
 mod questions;
 mod servers;
@@ -14,7 +15,10 @@ use rcsim_protocol::Rule;
 use rcsim_runner::KnownWeaknesses;
 use rcsim_scenario::Span;
 
-pub(crate) use catalogues::{BugsArguments, Catalogue, ListArguments, RulesArguments, TableFormat};
+pub(crate) use catalogues::{
+    BugsArguments, Catalogue, ListArguments, LookupArguments, RulesArguments, TableFormat,
+};
+pub(crate) use help::parse;
 pub(crate) use imports::{FuzzerArguments, ImportKind, LogsArguments, LogsFormat, NodesArguments};
 pub(crate) use questions::{
     DiffArguments, ExplainArguments, LabArguments, LearnArguments, LessonFormat, ServeArguments, ServeFormat,
@@ -28,38 +32,35 @@ pub(crate) use sweeps::{
 
 const EXAMPLES: &str = "\
 Examples:
-  rcsim                                            a cluster is created, and a master of it killed
   rcsim learn                                      how Redis Cluster works, lesson by lesson
-  rcsim lab                                        a live cluster in your browser: break it, ask why
-  rcsim run lessons/hello -v                       an embedded scenario, with details
-  rcsim run my.json --seed 0x51ed_270b             another seed, another run
+  rcsim lab                                        break a live cluster in your browser
+  rcsim run lessons/hello -v                       run a built-in scenario, with details
+  rcsim run my.json --seed 0x51ed_270b             run your scenario with another seed
   rcsim run my.json --set cluster.settings.cluster-node-timeout=2000
-  rcsim run my.json --format json | jq .verdict    one object for programs
-  rcsim explore library/nemesis-3+3 --seeds 1000   a thousand seeds on all cores
-  rcsim run my.json --server ./valkey-server       real server binaries in virtual time, not the model
-  rcsim shrink my.json --seed 7 --out small.json   a small scenario that shows the same
-  rcsim explain small.json                         how it came about, step by step
-  rcsim serve                                      a cluster for your own client, on port 7000 and up
-  redis-cli CLUSTER NODES | rcsim doctor -         what is wrong with my cluster, and what helps?
-  rcsim import logs n1.log n2.log n3.log           what happened last night?
-  rcsim plan my.json --seed 7 > plan.json          the faults that seed 7 draws, as a scenario
-  rcsim run docker-compose.yml                     the cluster of a compose file
-  rcsim run cluster-chaos.yaml                     a scenario file of valkey-fuzzer
-  rcsim check scenarios                            are all these files well formed?
-  rcsim list events --explain vote-denied          what does this name mean?";
+  rcsim run my.json --format json | jq .verdict    get the result as JSON
+  rcsim run my.json --server ./valkey-server       run a real server binary in virtual time
+  rcsim run docker-compose.yml                     simulate the cluster of a compose file
+  rcsim run cluster-chaos.yaml                     run a valkey-fuzzer scenario
+  rcsim explore library/nemesis-3+3 --seeds 1000   run a thousand seeds on all cores
+  rcsim shrink my.json --seed 7 --out small.json   reduce a failing run to a small scenario
+  rcsim explain small.json                         trace the failure back to its cause
+  rcsim serve                                      connect your own client, from port 7000 up
+  redis-cli CLUSTER NODES | rcsim doctor -         diagnose a real cluster, and suggest repairs
+  rcsim import logs n1.log n2.log n3.log           reconstruct an incident from server logs
+  rcsim lookup L4                                  explain a code from a report";
 
 const RUN_EXAMPLES: &str = "\
 Examples:
-  rcsim run                                        the default scenario, lessons/first-cluster
+  rcsim run                                        run the default scenario, lessons/first-cluster
   rcsim run lessons/hello --seed 7
-  rcsim run my.json --trace trace.ndjson           every event into a file
-  rcsim run my.json --trace run.pftrace            a timeline for https://ui.perfetto.dev
-  rcsim run my.json --trace run.pcapng             all network packets, for Wireshark
-  rcsim run my.json --history history.edn          what clients saw, for other checkers
-  rcsim run lessons/kill-a-master --html run.html  the run as a page, to be leafed through
-  rcsim run my.json --twice                        is the same input the same run?
-  rcsim run my.json --server redis-server          real server binaries in virtual time, not the model
-  rcsim run my.json --server n1=./valkey-server    one binary among models
+  rcsim run my.json --trace trace.ndjson           write every event to a file
+  rcsim run my.json --trace run.pftrace            write a timeline for https://ui.perfetto.dev
+  rcsim run my.json --trace run.pcapng             capture all network packets for Wireshark
+  rcsim run my.json --history history.edn          write the client history for other checkers
+  rcsim run lessons/kill-a-master --html run.html  save the run as an interactive web page
+  rcsim run my.json --twice                        check that the run is deterministic
+  rcsim run my.json --server redis-server          run a real server binary in virtual time
+  rcsim run my.json --server n1=./valkey-server    run a real binary on n1, and simulate the others
   rcsim run my.json --server redis-server --logs logs --debug-at 20s";
 
 const CLI_EXAMPLES: &str = "\
@@ -70,23 +71,29 @@ Examples:
 --cluster-slots 10 --cluster-yes";
 
 const CLI_EXIT_CODES: &str = "\
-Exit codes: that of redis-cli; 2 usage or scenario error, 6 it did not end in time, 70 a bug in rcsim.";
+Exit codes: the exit code of redis-cli; 2 invalid arguments or scenario; 6 redis-cli did not finish in time;
+70 a bug in rcsim.";
 
 const EXIT_CODES: &str = "\
-Exit codes: 0 all held, 1 violated, 2 usage or scenario error, 3 not recovered in time, 4 not deterministic, \
-5 vacuous, 6 budget spent, 70 a bug in rcsim.";
+Exit codes: 0 passed; 1 an invariant or expectation was violated; 2 invalid arguments or scenario;
+3 the cluster did not recover in time; 4 two runs of the same input differed; 5 inconclusive;
+6 a budget ran out; 70 a bug in rcsim. `rcsim lookup 5` explains an exit code.";
 
-/// Simulates Redis Cluster 7.0.15 deterministically, and injects faults
+const ABOUT: &str = "\
+rcsim simulates Redis Cluster and Valkey in one process, with a virtual network, disks and clocks.
+It injects faults, checks what the cluster does, and explains why. The same seed gives the same run.
+Without a command, it runs a demo: six nodes form a cluster, and one master crashes.";
+
 #[derive(Debug, Parser)]
-#[command(name = "rcsim", version, before_long_help = EXAMPLES, after_help = EXIT_CODES)]
+#[command(name = "rcsim", version, about = ABOUT, before_long_help = EXAMPLES, after_help = EXIT_CODES)]
 pub(crate) struct Arguments {
     /// When to use colour; auto respects NO_COLOR and CLICOLOR_FORCE
     #[arg(long, global = true, value_enum, default_value_t, value_name = "WHEN")]
     pub(crate) color: ColorMode,
-    /// Show more details; twice: show everything
+    /// Show more details; -vv shows everything
     #[arg(short, long, global = true, action = ArgAction::Count)]
     pub(crate) verbose: u8,
-    /// Only show findings, missed expectations and the verdict
+    /// Only show problems (violated invariants, unmet expectations) and the verdict
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     pub(crate) quiet: bool,
     /// Without a command, the default scenario is run
@@ -105,56 +112,59 @@ pub(crate) enum ColorMode {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CliCommand {
-    /// Run a scenario and judge it
+    /// Run a scenario: print what happens, and check the invariants
     #[command(before_long_help = RUN_EXAMPLES, after_help = EXIT_CODES)]
     Run(RunArguments),
-    /// Run a scenario with many seeds in parallel, and group the findings
+    /// Run a scenario with many seeds in parallel, and group the failures
     #[command(before_long_help = sweeps::EXPLORE_EXAMPLES, after_help = sweeps::EXPLORE_EXIT_CODES)]
     Explore(ExploreArguments),
-    /// Shrink a scenario that shows a finding
+    /// Reduce a failing scenario to a small one that fails in the same way
     #[command(before_long_help = sweeps::SHRINK_EXAMPLES, after_help = sweeps::SHRINK_EXIT_CODES)]
     Shrink(ShrinkArguments),
-    /// Add a scenario that shows a finding to a folder of regression tests
+    /// Save a failing scenario as a regression test
     Pin(PinArguments),
     /// Learn how Redis Cluster works, step by step
     #[command(before_long_help = questions::LEARN_EXAMPLES)]
     Learn(LearnArguments),
-    /// Watch a live cluster in the browser, and break it there
+    /// Watch a live cluster in the browser, and inject faults with the mouse
     #[command(before_long_help = questions::LAB_EXAMPLES)]
     Lab(LabArguments),
-    /// Make a simulated cluster available to real clients, on ports of this machine
+    /// Serve a simulated cluster on local ports, so that real clients can connect
     #[command(before_long_help = questions::SERVE_EXAMPLES)]
     Serve(ServeArguments),
-    /// Explain why an invariant was violated, or why something happened or did not happen
+    /// Explain why a run failed, or why an event did or did not happen
     #[command(before_long_help = questions::EXPLAIN_EXAMPLES)]
     Explain(ExplainArguments),
-    /// Compare two runs: show the first difference and its effects
+    /// Compare two runs: show where they diverge, and what follows from it
     #[command(before_long_help = questions::DIFF_EXAMPLES)]
     Diff(DiffArguments),
-    /// Compare settings or versions: the same seeds with each of them, side by side
+    /// Compare settings or versions by running the same seeds with each
     #[command(before_long_help = sweeps::COMPARE_EXAMPLES, after_help = sweeps::COMPARE_EXIT_CODES)]
     Compare(CompareArguments),
-    /// Merge the parts of a sweep or of a comparison
+    /// Merge the results of `explore` or `compare` that were split with --shard
     #[command(after_help = sweeps::EXPLORE_EXIT_CODES)]
     Merge(MergeArguments),
     /// Validate scenario files without running them
     Check(CheckArguments),
-    /// Print the random faults for a seed, as a scenario with explicit faults
+    /// Print a scenario with its random faults replaced by those that one seed picks
     Plan(PlanArguments),
-    /// Run a scenario up to a given time, and execute redis-cli there
+    /// Run a scenario up to a given time, then run redis-cli against the cluster
     #[command(before_long_help = CLI_EXAMPLES, after_help = CLI_EXIT_CODES)]
     Cli(CallArguments),
-    /// Show what breaks if a rule of the protocol is switched off
+    /// Switch off a safeguard of the protocol, and show what breaks
     #[command(before_long_help = sweeps::ABLATE_EXAMPLES)]
     Ablate(AblateArguments),
-    /// Print the rules of the protocol that can be switched off
+    /// List the safeguards: the protocol rules that can be switched off
     Rules(RulesArguments),
-    /// Print a list: scenarios, events, faults, invariants or settings
+    /// List the built-in scenarios, events, faults, invariants or settings
     List(ListArguments),
-    /// Print the known bugs of Redis Cluster: whether 7.0.15 has them, and the scenario for each
+    /// Explain a code or a name in rcsim's output, such as S10, EL-11 or RC0207
+    #[command(before_long_help = catalogues::LOOKUP_EXAMPLES)]
+    Lookup(LookupArguments),
+    /// List the known bugs of Redis Cluster and Valkey, and how to reproduce them
     #[command(before_long_help = catalogues::BUGS_EXAMPLES)]
     Bugs(BugsArguments),
-    /// Convert a file of another tool to a scenario
+    /// Turn server logs, CLUSTER NODES, a compose file or a fuzzer file into a scenario
     Import {
         /// The kind of file
         #[command(subcommand)]
@@ -162,14 +172,14 @@ pub(crate) enum CliCommand {
     },
     /// Print the JSON Schema of scenarios
     Schema,
-    /// Say what is wrong with a real cluster, from its CLUSTER NODES, and what helps
+    /// Diagnose a real cluster from its CLUSTER NODES output, and suggest repairs
     #[command(after_long_help = DOCTOR_EXAMPLES)]
     Doctor(DoctorArguments),
     /// Measure the speed of simulated clusters on this machine
     Bench(BenchArguments),
     /// Print the completion script for a shell
     Completions {
-        /// The shell
+        /// The shell to generate the script for
         shell: clap_complete::Shell,
     },
     /// Print the manual page
@@ -182,13 +192,13 @@ pub(crate) enum CliCommand {
 
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ScenarioArguments {
-    /// The seed: decimal or 0x…, underscores allowed [default: the scenario's, else 1]
+    /// The seed for all randomness: decimal or 0x…, underscores allowed [default: the scenario's seed, or 1]
     #[arg(long, value_parser = seed, env = "RCSIM_SEED")]
     pub(crate) seed: Option<u64>,
     /// Override a value of the scenario, such as cluster.settings.cluster-node-timeout=2000; repeatable
     #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
     pub(crate) set: Vec<(String, String)>,
-    /// Switch off a rule in all nodes, such as one-vote-per-epoch (see `rcsim rules`); repeatable
+    /// Switch off a safeguard on all nodes, such as one-vote-per-epoch (see `rcsim rules`); repeatable
     #[arg(long, value_name = "RULE", value_parser = rule, value_delimiter = ',')]
     pub(crate) without: Vec<Rule>,
     #[command(flatten)]
@@ -198,22 +208,22 @@ pub(crate) struct ScenarioArguments {
 /// Options for compose files.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ComposeFileArguments {
-    /// A compose file, or another one to merge into it, as with `docker compose -f`; repeatable
+    /// A compose file; repeat the option to merge several files, as with `docker compose -f`
     #[arg(short = 'f', long = "file", value_name = "FILE")]
     pub(crate) files: Vec<String>,
     /// Also start the compose services with this profile; repeatable
     #[arg(long, value_name = "NAME")]
     pub(crate) profile: Vec<String>,
-    /// Create the cluster, for a compose file whose nodes are joined by hand
+    /// Create the cluster, if the compose file starts nodes but never joins them
     #[arg(long)]
     pub(crate) create: bool,
-    /// Keep the real passwords of a compose file, instead of placeholders that can be shared
+    /// Keep the real passwords of a compose file; by default they are replaced so that results can be shared
     #[arg(long = "keep-passwords")]
     pub(crate) keeps_passwords: bool,
     /// The values of `--set` and `--vary` as `path=value`: a password among them is not replaced.
     #[arg(skip)]
     pub(crate) changes: Vec<String>,
-    /// Simulate the cluster that has this service, if a compose file has several
+    /// If a compose file has several clusters, simulate the one that contains this service
     #[arg(long, value_name = "SERVICE")]
     pub(crate) cluster: Option<String>,
 }
@@ -226,15 +236,15 @@ pub(crate) struct RunArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// End the run at this virtual time, such as 45s, instead of the end of the scenario
+    /// End the run at this virtual time, such as 45s [default: the scenario's `until`]
     #[arg(long, value_name = "TIME", value_parser = span)]
     pub(crate) until: Option<Span>,
-    /// The output format: a story, one JSON object, one JSON object per event followed by the summary, or what
-    /// continuous integration reads: a file of JUnit, or annotations of GitHub
+    /// The output format: text, one JSON object, one JSON line per event followed by the summary, a JUnit file, or
+    /// GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: RunFormat,
-    /// Write the run to this file: for Perfetto if it ends in .pftrace, as a packet capture for Wireshark if it ends in
-    /// .pcapng or .pcap, otherwise every event as a JSON line, followed by the summary; repeatable
+    /// Write a trace to this file; repeatable. The extension sets the format: .pftrace for Perfetto, .pcapng or .pcap
+    /// for Wireshark, anything else for one JSON line per event followed by the summary
     #[arg(long, value_name = "FILE")]
     pub(crate) trace: Vec<PathBuf>,
     /// Write all client operations to this file: as EDN for Jepsen if it ends in .edn, otherwise as JSON lines
@@ -243,13 +253,13 @@ pub(crate) struct RunArguments {
     /// Write the run to this file as an interactive web page
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
-    /// Run twice and compare the fingerprints
+    /// Run twice, and check that both runs are identical
     #[arg(long)]
     pub(crate) twice: bool,
-    /// Whether findings that real servers show as well count
+    /// Whether known bugs of real servers fail the run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
-    /// Use only the kinds of faults that a sweep with --swarm would use for this seed
+    /// Use the same random subset of fault types that `rcsim explore --swarm` uses for this seed
     #[arg(long)]
     pub(crate) swarm: bool,
     /// Write the log, nodes.conf and data files of each server binary to this new or empty folder
@@ -263,10 +273,10 @@ pub(crate) struct RunArguments {
 /// How to treat findings that are known weaknesses of real servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum KnownWeaknessMode {
-    /// They are listed and do not count
+    /// Report known bugs, but do not fail the run
     #[default]
     Allow,
-    /// They count, unless the scenario allows them
+    /// Fail the run, unless the scenario allows that bug
     Fail,
 }
 
@@ -301,14 +311,14 @@ pub(crate) enum CheckFormat {
 
 const DOCTOR_EXAMPLES: &str = "\
 Examples:
-  redis-cli CLUSTER NODES | rcsim doctor -                 from one node's table
-  rcsim doctor --collect > collect.sh                      a script that asks all nodes
-  sh collect.sh redis-cli -h 10.0.0.1 | rcsim doctor -     a surer answer, from its output";
+  redis-cli CLUSTER NODES | rcsim doctor -                 diagnose from one node's view
+  rcsim doctor --collect > collect.sh                      get a script that queries all nodes
+  sh collect.sh redis-cli -h 10.0.0.1 | rcsim doctor -     diagnose from all views: more reliable";
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct DoctorArguments {
-    /// Output of the collect script, CLUSTER NODES, CLUSTER SHARDS or `redis-cli --cluster check`, or nodes.conf; `-` for
-    /// standard input
+    /// Files with the output of the --collect script, CLUSTER NODES, CLUSTER SHARDS or `redis-cli --cluster check`, or
+    /// a nodes.conf; `-` for standard input
     #[arg(required_unless_present = "collect")]
     pub(crate) files: Vec<String>,
     /// Print a read-only shell script that gathers the input from all nodes with your own redis-cli
@@ -332,10 +342,10 @@ pub(crate) struct CheckArguments {
     /// Files, or folders with .json files
     #[arg(required_unless_present = "explain")]
     pub(crate) paths: Vec<PathBuf>,
-    /// The output format: the result of each file, a file of JUnit, or annotations of GitHub
+    /// The output format: one line per file, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: CheckFormat,
-    /// Say what a code such as RC0101 means, or what `all` of them do
+    /// Explain an error code such as RC0101; `all` explains every code
     #[arg(long, value_name = "CODE")]
     pub(crate) explain: Option<String>,
 }
@@ -346,7 +356,7 @@ pub(crate) struct PlanArguments {
     pub(crate) scenario: String,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
-    /// Use only the kinds of faults that a sweep with --swarm would use for this seed
+    /// Use the same random subset of fault types that `rcsim explore --swarm` uses for this seed
     #[arg(long)]
     pub(crate) swarm: bool,
 }
@@ -365,7 +375,7 @@ pub(crate) struct CallArguments {
     /// The time limit for redis-cli, in virtual time
     #[arg(long, value_name = "TIME", value_parser = span, default_value = "1h")]
     pub(crate) limit: Span,
-    /// The arguments of redis-cli; node names are host names, {id-of:n1} is a node id
+    /// The arguments of redis-cli. Use node names as host names; {id-of:n1} is replaced by the node ID of n1
     #[arg(required = true, last = true, value_name = "ARGUMENT")]
     pub(crate) words: Vec<String>,
 }
@@ -374,16 +384,16 @@ pub(crate) struct CallArguments {
 pub(crate) struct BenchArguments {
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// Sizes of the clusters, in nodes [default: 6,50,200,1000; with --server 6,30; with clients 6]
+    /// The cluster sizes to measure, in nodes [default: 6,50,200,1000; with --server 6,30; with --clients 6]
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=4000))]
     pub(crate) nodes: Option<Vec<u32>>,
     /// Add this many clients, each with 64 operations in progress
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub(crate) clients: Option<u32>,
-    /// Virtual seconds for each size [default: fewer for larger clusters]
+    /// Virtual seconds to simulate for each size [default: fewer for larger clusters]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seconds: Option<u32>,
-    /// The seed
+    /// The seed for all randomness
     #[arg(long, value_parser = seed, default_value = "1")]
     pub(crate) seed: u64,
 }
@@ -395,8 +405,7 @@ fn seed(text: &str) -> Result<u64, String> {
         _ if digits.starts_with('+') => "".parse(),
         _ => digits.parse(),
     };
-    number
-        .map_err(|_| "a seed is a number of 64 bits, decimal or with 0x, such as 7 or 0x51ed_270b".to_owned())
+    number.map_err(|_| "a seed is a 64-bit number, decimal or with 0x, such as 7 or 0x51ed_270b".to_owned())
 }
 
 fn rule(name: &str) -> Result<Rule, String> {
@@ -408,7 +417,7 @@ fn rule(name: &str) -> Result<Rule, String> {
 }
 
 fn assignment(text: &str) -> Result<(String, String), String> {
-    let (path, value) = text.split_once('=').ok_or("it is a path, = and a value, such as until=90s")?;
+    let (path, value) = text.split_once('=').ok_or("expected PATH=VALUE, such as until=90s")?;
     Ok((path.to_owned(), value.to_owned()))
 }
 

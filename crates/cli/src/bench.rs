@@ -28,7 +28,8 @@ const WARM_UP_MS: u64 = 200;
 /// Measures a cluster of each size, with or without clients, and prints a line for each.
 pub(crate) fn bench(arguments: &BenchArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     if cfg!(debug_assertions) {
-        terminal.note("this binary is not optimised; for figures use `cargo run --release -- bench`");
+        terminal
+            .note("this build is not optimised; for meaningful figures use `cargo run --release -- bench`");
     }
     let binaries = OpenBinaries::open(&arguments.servers)?;
     let servers = binaries.servers_for(&Scenario::named("bench"))?;

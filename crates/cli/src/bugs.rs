@@ -14,6 +14,9 @@ use crate::exit::{CommandError, Exit};
 use crate::library;
 use crate::terminal::Terminal;
 
+const LEGEND: &str =
+    "these IDs name bugs, not rules; the second column says whether Redis 7.0.15 has the bug";
+
 /// Prints all bugs, or the details of one.
 pub(crate) fn bugs(arguments: &BugsArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     if arguments.versions {
@@ -31,8 +34,11 @@ pub(crate) fn bugs(arguments: &BugsArguments, terminal: &Terminal) -> Result<Exi
         return of_binary::try_bugs(path, bugs, arguments, terminal);
     }
     let text = match (arguments.format, one) {
-        (TableFormat::Human, None) => rcsim_runner::bugs().map(overview).collect(),
-        (TableFormat::Human, Some(bug)) => explain(bug),
+        (TableFormat::Human, None) => {
+            terminal.note(LEGEND);
+            rcsim_runner::bugs().map(overview).collect()
+        }
+        (TableFormat::Human, Some(bug)) => crate::lookup::wrapped(&explain(bug), terminal.report_width()),
         (TableFormat::Json, None) => {
             format!("{:#}\n", Value::Array(rcsim_runner::bugs().map(object).collect()))
         }
@@ -43,47 +49,62 @@ pub(crate) fn bugs(arguments: &BugsArguments, terminal: &Terminal) -> Result<Exi
 }
 
 fn unknown(id: &str) -> CommandError {
-    CommandError::Message(format!("there is no bug {id}; `rcsim bugs` shows all"))
+    CommandError::Message(format!(
+        "there is no bug {id}; `rcsim bugs` lists all bugs, and `rcsim lookup` explains other codes"
+    ))
 }
 
 /// Two lines: the description, and how it is demonstrated.
 fn overview(bug: &Bug) -> String {
     let shown = match bug.shown {
         Demonstration::By(scenario) => format!("{scenario}{}", among(bug.finds)),
-        Demonstration::Not(why) => format!("not shown: {why}"),
+        Demonstration::Not(why) => format!("no scenario: {why}"),
     };
     let (id, presence) = (bug.id, bug.presence.word());
-    format!("{id:<6} {presence:<9} {}\n{:17}{shown}; cure: {}\n", bug.title, "", bug.cured)
+    format!("{id:<6} {presence:<9} {}\n{:17}{shown}; fix: {}\n", bug.title, "", bug.cured)
 }
 
 fn among(finds: &[&str]) -> String {
     if finds.is_empty() { String::new() } else { format!(" finds {}", finds.join(", ")) }
 }
 
-fn explain(bug: &Bug) -> String {
+/// Names a bug so that it cannot be mistaken for the rule with the same ID: `the known weakness W-EL-11`.
+pub(crate) fn kind_and_id(bug: &Bug) -> String {
+    match bug.presence {
+        Presence::No => format!("the bug {}", bug.id),
+        _ => format!("the known weakness W-{}", bug.id),
+    }
+}
+
+/// All details of a bug.
+pub(crate) fn explain(bug: &Bug) -> String {
     let list = |ids: &[&str]| if ids.is_empty() { "none".to_owned() } else { ids.join(", ") };
-    let mut text = format!("{}\n{}\n\n", bug.id, bug.title);
+    let kind = match bug.presence {
+        Presence::No => "a bug that was fixed before Redis 7.0.15, or was never in Redis".to_owned(),
+        _ => format!("a known weakness of real servers, also written W-{}", bug.id),
+    };
+    let mut text = format!("{}: {kind}\n{}\n\n", bug.id, bug.title);
     if let Some(story) = story(bug) {
         write!(text, "{story}\n\n").expect("text");
     }
-    let mut line = |name: &str, value: &str| writeln!(text, "{name:<11} {value}").expect("text");
-    line("In 7.0.15:", bug.presence.word());
+    let mut line = |name: &str, value: &str| writeln!(text, "{name:<16} {value}").expect("text");
+    line("In Redis 7.0.15:", bug.presence.word());
     if bug.presence != Presence::No {
         line("Versions:", &by_version::versions_with(bug).join(", "));
         line("Seen on:", &seen::describe(bug));
     }
-    line("Cure:", bug.cured);
+    line("Fix:", bug.cured);
     line("Upstream:", if bug.upstream.is_empty() { "none is known" } else { bug.upstream });
-    line("Can break:", &list(bug.breaks));
+    line("Can violate:", &list(bug.breaks));
     if let Some(conditions) = rcsim_runner::conditions(bug.id) {
-        line("Covers:", &format!("a finding if {conditions}"));
+        line("Recognised if:", &conditions.to_string());
     }
     match bug.shown {
         Demonstration::By(scenario) => {
-            line("Shown by:", &format!("rcsim run {scenario}"));
-            line("Finds:", &list(bug.finds));
+            line("Reproduce with:", &format!("rcsim run {scenario}"));
+            line("That run finds:", &list(bug.finds));
         }
-        Demonstration::Not(why) => line("Not shown:", why),
+        Demonstration::Not(why) => line("No scenario:", why),
     }
     if bug.presence != Presence::No {
         line("More:", &format!("docs/known-weaknesses.md, W-{}", bug.id));
@@ -130,7 +151,7 @@ mod tests {
         for bug in rcsim_runner::bugs() {
             assert_eq!(overview(bug).lines().count(), 2, "{}", bug.id);
             let text = explain(bug);
-            assert!(text.starts_with(bug.id) && text.contains("Cure:"), "{text}");
+            assert!(text.starts_with(bug.id) && text.contains("Fix:"), "{text}");
             assert_eq!(object(bug)["id"], bug.id);
         }
     }

@@ -39,18 +39,21 @@ pub(crate) fn call(arguments: &CallArguments, terminal: &Terminal) -> Result<Exi
     let is_local = |line: &str| line.starts_with("Could not connect to ") && line.contains(" at 127.0.0.1:");
     if shown.lines().next().is_some_and(is_local) {
         let name = &scenario.cluster.members()[0].name;
-        terminal
-            .note(&format!("redis-cli runs on a host of its own here; say which node it asks: -h {name}"));
+        terminal.note(&format!(
+            "redis-cli runs on its own simulated host; name the node to connect to: -h {name}"
+        ));
     }
     match run.ended {
         Some(end) => Ok(Exit::Program(end.status)),
         None if !go_on() => {
-            terminal.interrupted("redis-cli did not come to its end; above is what it printed until then");
+            terminal.interrupted("redis-cli did not finish; its output so far is above");
             Ok(Exit::Interrupted)
         }
         None => {
-            terminal
-                .note(&format!("still running {} after it began; --limit gives it longer", arguments.limit));
+            terminal.note(&format!(
+                "still running after {}; raise --limit to give it more time",
+                arguments.limit
+            ));
             Ok(Exit::Judged(rcsim_observe::Verdict::Unknown))
         }
     }

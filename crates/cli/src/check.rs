@@ -23,7 +23,7 @@ pub(crate) fn check(arguments: &CheckArguments, terminal: &Terminal) -> Result<E
         collect(path, &mut files, &mut BTreeSet::new())?;
     }
     if files.is_empty() {
-        return Err(CommandError::Message("there is no .json file in what was named".to_owned()));
+        return Err(CommandError::Message("the given paths contain no .json file".to_owned()));
     }
     let (mut wrong, mut checks) = (0, Vec::new());
     for file in &files {
@@ -51,7 +51,7 @@ fn check_file(
     let name = path.display().to_string();
     let text = match source::readable(source::read(path)?, &Default::default(), terminal) {
         Err(CommandError::AlreadyPrinted) => {
-            let message = "it cannot be imported: see the messages on standard error".to_owned();
+            let message = "the file cannot be imported: see the messages on standard error".to_owned();
             let failure = Some(FailedCheck { kind: "import".to_owned(), message, details: String::new() });
             checks.push(Check { name: name.clone(), file: Some(name), failure, ..Check::default() });
             return Ok("error");
@@ -104,7 +104,7 @@ fn explain(id: &str, terminal: &Terminal) -> Result<Exit, CommandError> {
     }
     let Some(code) = rcsim_scenario::explain(&id) else {
         let ids = rcsim_scenario::CODES.iter().map(|code| code.id).collect::<Vec<_>>().join(", ");
-        return Err(CommandError::Message(format!("there is no code {id}; there are {ids}")));
+        return Err(CommandError::Message(format!("there is no error code {id}; the codes are {ids}")));
     };
     terminal.result(&format!("{}: {}\n\n{}\n", code.id, code.title, code.why))?;
     Ok(Exit::Done)

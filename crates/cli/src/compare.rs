@@ -31,7 +31,7 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
             let (file, mut done) = ResultsFile::open(path, &whole).map_err(|error| because(&error))?;
             done.retain(|(_, seed), _| comparison.seeds.contains(*seed));
             if !done.is_empty() {
-                terminal.note(&format!("{} runs are in {} already", done.len(), path.display()));
+                terminal.note(&format!("resuming: {} runs are already in {}", done.len(), path.display()));
             }
             (Some(file), done)
         }
@@ -66,8 +66,8 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
     }
     if (done.len() as u64) < all {
         let next = match arguments.out {
-            Some(_) => "the same command goes on",
-            None => "with --out FILE the same command could go on",
+            Some(_) => "repeat the same command to resume",
+            None => "use --out FILE next time, so that the command can resume",
         };
         terminal.interrupted(&format!("{} of {all} runs are in the table; {next}", done.len()));
         return Ok(Exit::Interrupted);
@@ -81,7 +81,7 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
         ExploreFormat::Human => TableFormat::Human,
         ExploreFormat::Json => TableFormat::Json,
         ExploreFormat::Junit | ExploreFormat::Github => {
-            let message = "a comparison has no verdict to report: allowed is --format human or json";
+            let message = "a comparison has no verdict to report: use --format human or json";
             return Err(CommandError::Message(message.to_owned()));
         }
     };
@@ -92,7 +92,8 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     if (done.len() as u64) < all {
         let (count, out) = (done.len(), rcsim_report::shell::quoted(&arguments.out.display().to_string()));
         terminal.note(&format!(
-            "{count} of {all} runs are in the table; rcsim compare without --shard and with --out {out} makes the rest"
+            "{count} of {all} runs are in the table; to add the rest, run rcsim compare without --shard \
+             and with --out {out}"
         ));
         return Ok(Exit::of(RunConclusion::Judged(Verdict::Unknown)));
     }
@@ -176,8 +177,8 @@ fn check_model_is_used(values: &[(String, String)], chosen: &ServerArguments) ->
         let covers = |other: &&ServerChoice| other.nodes == model.nodes || width(other) > width(&model);
         if let Some(other) = chosen.choices.iter().find(covers) {
             return Err(CommandError::Message(format!(
-                "--vary {path}=model does not take these nodes from {}; name each node that runs that binary, as in \
-                 --server n1=PATH",
+                "--vary {path}=model cannot override --server {} for these nodes; instead name each node \
+                 that runs that binary, as in --server n1=PATH",
                 other.path
             )));
         }

@@ -127,7 +127,7 @@ impl Surroundings for ComposeFolder {
         let kind = fs::metadata(&path).map_err(|error| error.to_string())?;
         // Reading a pipe or a device may never end.
         if !kind.is_file() && path != Path::new("/dev/null") {
-            return Err(if kind.is_dir() { "it is a folder" } else { "it is no regular file" }.to_owned());
+            return Err(if kind.is_dir() { "it is a folder" } else { "it is not a regular file" }.to_owned());
         }
         let mut bytes = Vec::new();
         let read =
@@ -138,8 +138,7 @@ impl Surroundings for ComposeFolder {
         // Other encodings are accepted, because invalid characters in comments do no harm.
         match String::from_utf8_lossy(&bytes) {
             text if text.contains('\0') => {
-                Err("it is no UTF-8, and programs in containers read nothing else; save it as UTF-8"
-                    .to_owned())
+                Err("it is not UTF-8, which programs in containers expect; save it as UTF-8".to_owned())
             }
             text => Ok(text.into_owned()),
         }

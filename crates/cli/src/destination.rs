@@ -24,7 +24,7 @@ impl Destination {
             made.map_err(|error| {
                 let (path, folder) = (path.display(), folder.display());
                 CommandError::Message(format!(
-                    "cannot write {path}: cannot make the folder {folder}: {error}"
+                    "cannot write {path}: cannot create the folder {folder}: {error}"
                 ))
             })?;
         }
@@ -41,7 +41,7 @@ impl Destination {
     pub(crate) fn open_new(path: &Path) -> Result<Destination, CommandError> {
         if fs::metadata(path).is_ok_and(|there| there.len() > 0) {
             return Err(CommandError::Message(format!(
-                "cannot write {}: there is such a file already, and it is not overwritten; choose another name",
+                "cannot write {}: the file already exists and is not overwritten; choose another name",
                 path.display()
             )));
         }
@@ -123,7 +123,7 @@ mod tests {
         let Err(CommandError::Message(why)) = Destination::open_new(&path) else { panic!("it is there") };
         assert!(why.contains("not overwritten"), "{why}");
         let Err(CommandError::Message(why)) = Destination::open(&path.join("c")) else { panic!("no folder") };
-        assert!(why.contains("cannot make the folder"), "{why}");
+        assert!(why.contains("cannot create the folder"), "{why}");
         fs::remove_dir_all(&folder).expect("the folder of this test");
     }
 }

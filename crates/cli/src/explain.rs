@@ -30,7 +30,7 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     let go_on = || !interrupted.load(Ordering::Relaxed);
     let (run, _) = rcsim_runner::run_with_servers(&scenario, &options, &servers, &go_on, &mut states)?;
     if interrupted.load(Ordering::Relaxed) {
-        terminal.interrupted("the run was broken off, so nothing can be explained");
+        terminal.interrupted("the run was interrupted, so nothing can be explained");
         return Ok(Exit::Interrupted);
     }
     let answer = Explanation::of(
@@ -47,7 +47,8 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
                 known_weaknesses: arguments.known_weaknesses,
                 ..RunArguments::default()
             };
-            let text = answer.human(terminal.level > Some(Interest::Story), &Ansi);
+            let text =
+                answer.human_within(terminal.level > Some(Interest::Story), terminal.report_width(), &Ansi);
             terminal.result(&format!("{text}\n{}\n", reproduction::of_run(&again, seed)))?;
         }
     }
@@ -74,21 +75,24 @@ fn question<'a>(
         let expected = rcsim_runner::expectation_of_finding(scenario, finding);
         let event = expected.and_then(|expected| event_of(expected, finding, run));
         if event.is_some() {
-            terminal.note(&format!("{} does not hold: {}", finding.id, finding.text));
+            terminal.note(&format!("an expectation was not met ({}): {}", finding.id, finding.text));
         }
         return Ok(event.unwrap_or(ExplanationRequest::Finding(finding)));
     }
     let all: Vec<&str> = run.findings.iter().map(|finding| finding.id.as_str()).collect();
     match &arguments.finding {
         Some(id) if all.is_empty() => {
-            Err(CommandError::Message(format!("the run has no finding {id}, and no other one")))
+            Err(CommandError::Message(format!("the run has no finding {id}; it has no findings at all")))
         }
         Some(id) => {
             Err(CommandError::Message(format!("the run has no finding {id}; it has {}", all.join(", "))))
         }
         None if !run.losses.is_empty() => Ok(ExplanationRequest::LostWrites),
         None => {
-            terminal.note("the run has no finding and lost no write, so this is about its last promotion; --event names another event");
+            terminal.note(
+                "the run has no findings and lost no writes, so its last promotion is explained; use --event \
+             to choose another event",
+            );
             Ok(ExplanationRequest::Event { name: DEFAULT_EVENT, place, until_ns })
         }
     }
@@ -125,7 +129,7 @@ fn place(name: &str, run: &Summary) -> Result<Place, CommandError> {
     let places = &run.names.places;
     let found = places.iter().position(|place| place == name);
     let unknown =
-        || CommandError::Message(format!("there is no node {name}; there are {}", places.join(", ")));
+        || CommandError::Message(format!("there is no node {name}; the nodes are {}", places.join(", ")));
     found.map(|index| Place(index as u32)).ok_or_else(unknown)
 }
 

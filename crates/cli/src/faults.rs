@@ -13,11 +13,18 @@ pub(crate) struct FaultDoc {
     pub(crate) ends: &'static str,
 }
 
+/// `rollout` is a key of a timeline but no [`ActionKind`]: it is read as the entries of its steps.
+pub(crate) const ROLLOUT: FaultDoc = FaultDoc {
+    sentence: "Rolling restart: the nodes stop and restart one at a time, optionally with a new version or new settings.",
+    example: r#"{ "at": "20s", "rollout": "all", "order": "failover-first" }"#,
+    ends: "when the last node is ready; the rollout stalls if a node never becomes ready",
+};
+
 /// The documentation of this action.
 pub(crate) const fn fault_doc(kind: ActionKind) -> FaultDoc {
     let (sentence, example, ends) = match kind {
         ActionKind::Crash => (
-            "The process dies as by kill -9: its connections are reset, what it wrote survives.",
+            "Kills the process, like kill -9: its connections are reset, and the files that it wrote survive.",
             r#"{ "at": "20s", "crash": "n1" }"#,
             "`for`, or `restart`; otherwise the node stays dead",
         ),
@@ -27,82 +34,90 @@ pub(crate) const fn fault_doc(kind: ActionKind) -> FaultDoc {
             "`for`, or `restart`; otherwise the host stays off",
         ),
         ActionKind::Stop => (
-            "SIGTERM: the process waits for its replicas, writes what it has to, and ends; after `grace` it is killed.",
+            "Sends SIGTERM: the process waits for its replicas, saves as configured, and exits; after \
+             `grace` it is killed.",
             r#"{ "at": "20s", "stop": "all", "grace": "10s" }"#,
             "`for`, or `restart`; otherwise the node stays down",
         ),
         ActionKind::Restart => (
-            "The process starts again, with the disk it left or an empty one, at its old address or a new one.",
+            "Starts a node that is down, with its old disk or an empty one, at its old address or a new one.",
             r#"{ "at": "40s", "restart": "n1", "disk": "empty", "address": "new" }"#,
-            "at once",
+            "immediately",
         ),
         ActionKind::Backup => (
-            "The snapshot on the disk (dump.rdb) is copied aside; `restart` with `\"disk\": \"backup\"` puts it back.",
+            "Saves a copy of the node's dump.rdb; `restart` with `\"disk\": \"backup\"` restores it.",
             r#"{ "at": "20s", "backup": "all" }"#,
-            "at once",
+            "immediately",
         ),
         ActionKind::Pause => (
-            "SIGSTOP: the process does nothing, its sockets stay open and fill.",
+            "Sends SIGSTOP: the process does nothing, while its sockets stay open and their buffers fill.",
             r#"{ "at": "20s", "pause": "master-of:{user42}", "for": "3s" }"#,
             "`for`, or `resume`",
         ),
         ActionKind::Resume => (
-            "SIGCONT: the process goes on and finds everything that came in meanwhile.",
+            "Sends SIGCONT: the paused process continues, and reads everything that arrived in the meantime.",
             r#"{ "at": "23s", "resume": "n1" }"#,
-            "at once",
+            "immediately",
         ),
         ActionKind::Partition => (
-            "Nothing passes between the groups, in either direction; what is under way is lost or comes late.",
+            "Blocks all traffic between the groups, in both directions; packets in flight are lost or \
+             arrive late.",
             r#"{ "at": "20s", "partition": [["n1", "c1"], ["*"]], "for": "6s" }"#,
             "`for`, or `heal`",
         ),
         ActionKind::Cut => (
-            "Nothing passes from one side to the other; the way back is open.",
+            "Blocks the traffic in one direction; the opposite direction stays open.",
             r#"{ "at": "20s", "cut": { "from": "n1", "to": "masters" }, "for": "6s" }"#,
             "`for`, or `heal`",
         ),
-        ActionKind::Heal => {
-            ("Ends all partitions, cuts and network faults.", r#"{ "at": "30s", "heal": true }"#, "at once")
-        }
+        ActionKind::Heal => (
+            "Ends all partitions, cuts and network faults.",
+            r#"{ "at": "30s", "heal": true }"#,
+            "immediately",
+        ),
         ActionKind::Network => (
-            "A worse link: slower, lossy, narrow; refused or reset connections; dropped kinds of messages.",
+            "Degrades a link: adds latency or loss, limits bandwidth, refuses or resets connections, or \
+             drops message types.",
             r#"{ "at": "5s", "network": { "between": ["n1", "n2"], "loss": "1/100" }, "for": "60s" }"#,
             "`for`, or `heal`",
         ),
         ActionKind::Clock => (
             "The wall clock of a host jumps or drifts.",
             r#"{ "at": "20s", "clock": { "node": "n2", "jump": "-10s" } }"#,
-            "`for`; a jump without `for` stays",
+            "`for`; without `for`, a jump is permanent",
         ),
         ActionKind::Disk => (
-            "The disk goes wrong: fsync stalls, fails, lies or is slow; or no space is left.",
+            "Breaks the disk: fsync stalls, fails, is slow or reports success without writing; or the \
+             disk is full.",
             r#"{ "at": "20s", "disk": { "node": "n2", "fsync": "stall" }, "for": "2s" }"#,
             "`for`",
         ),
         ActionKind::Slow => (
-            "Every turn of the event loop takes longer, so timers and answers come late.",
+            "Slows every iteration of the event loop, so that timers and replies are late.",
             r#"{ "at": "20s", "slow": { "node": "n1", "loop": "80ms" }, "for": "10s" }"#,
             "`for`",
         ),
         ActionKind::Command => (
-            "A raw command of an operator; its reply is compared if one is given.",
+            "Sends a Redis command to a node; if `reply` is given, the reply must match it.",
             r#"{ "at": "20s", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER"] }, "reply": "OK" }"#,
-            "at once",
+            "immediately",
         ),
         ActionKind::Cli => (
-            "redis-cli is called at a terminal, as a program inside the simulation; its exit status and output are judged if they are given.",
+            "Runs redis-cli inside the simulation; its exit status and output are checked if `exit` or \
+             `prints` is given.",
             r#"{ "at": "20s", "cli": "--cluster check n1:6379", "as": "op1", "exit": 0 }"#,
             "when the program ends",
         ),
         ActionKind::Script => (
-            "A script is run at a terminal, as a program inside the simulation; its exit status and output are judged if they are given.",
+            "Runs a shell script inside the simulation; its exit status and output are checked if `exit` \
+             or `prints` is given.",
             r#"{ "at": "1s", "sh": "sleep 10 && redis-cli --cluster check n1:6379", "as": "creator" }"#,
             "when the script ends",
         ),
         ActionKind::Check => (
-            "Breaks nothing: expectations that are judged at that moment.",
+            "Checks expectations at that moment, and changes nothing.",
             r#"{ "at": "35s", "check": [{ "eventually": "cluster-ok", "within": "5s" }] }"#,
-            "at once",
+            "immediately",
         ),
     };
     FaultDoc { sentence, example, ends }
@@ -124,5 +139,13 @@ mod tests {
             let scenario = scenario.unwrap_or_else(|errors| panic!("{}: {errors}", kind.word()));
             assert_eq!(scenario.timeline[0].action.kind(), kind);
         }
+    }
+
+    #[test]
+    fn the_example_of_a_rollout_stops_every_node() {
+        let text = format!(r#"{{ "name": "example", "until": "600s", "timeline": [{}] }}"#, ROLLOUT.example);
+        let scenario = rcsim_scenario::parse(&text, "example", &rcsim_runner::vocabulary());
+        let timeline = scenario.unwrap_or_else(|errors| panic!("{errors}")).timeline;
+        assert_eq!(timeline.iter().filter(|entry| entry.action.kind() == ActionKind::Stop).count(), 6);
     }
 }

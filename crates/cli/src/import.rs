@@ -84,7 +84,7 @@ fn scenario_text(
     source::show(&diagnostics, terminal);
     let imported = imported.ok_or(CommandError::AlreadyPrinted)?;
     if !imported.ignored.is_empty() {
-        terminal.note("passed over, because a simulation need not know it:");
+        terminal.note("ignored, because it does not affect the simulation:");
         if terminal.level.is_some() {
             terminal.aside(&list(&imported.ignored));
         }

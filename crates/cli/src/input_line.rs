@@ -13,7 +13,7 @@ pub(crate) fn read(input: &mut impl BufRead) -> io::Result<Option<String>> {
     let mut line = Vec::new();
     input.take(LONGEST as u64).read_until(b'\n', &mut line)?;
     if line.len() == LONGEST && !line.ends_with(b"\n") {
-        let why = format!("a line of the input has more than the limit of {} MiB", LONGEST >> 20);
+        let why = format!("an input line exceeds the limit of {} MiB", LONGEST >> 20);
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, why));
     }
     Ok((!line.is_empty()).then(|| String::from_utf8_lossy(&line).into_owned()))

@@ -18,7 +18,7 @@ pub(crate) fn listen(terminal: &Terminal) {
     let caught = ctrlc::set_handler(move || {
         let is_first = !RAISED.swap(true, Ordering::Relaxed);
         if !(is_first && IS_HEEDED.load(Ordering::Relaxed)) {
-            terminal.interrupted("ended at once; what was not finished is lost");
+            terminal.interrupted("stopped immediately; unfinished work is lost");
             std::process::exit(Exit::Interrupted.code().into());
         }
     });

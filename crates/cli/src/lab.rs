@@ -37,7 +37,7 @@ pub(crate) fn lab(arguments: &LabArguments, terminal: &Terminal) -> Result<Exit,
     lab.start().map_err(CommandError::Message)?;
     let server = LabServer::open(arguments.port, lab).map_err(CommandError::Message)?;
     let url = format!("http://{}/", server.address());
-    terminal.result(&format!("the lab is at {}\nCtrl-C ends it\n", in_line(&url)))?;
+    terminal.result(&format!("the lab is at {}\npress Ctrl-C to stop it\n", in_line(&url)))?;
     let interrupted = interrupt::flag();
     server.serve();
     while !interrupted.load(Ordering::Relaxed) {

@@ -58,7 +58,7 @@ fn other_lesson(words: &[String]) -> Result<LearnArguments, String> {
     let read = Arguments::try_parse_from(words).map(|read| read.command);
     let other = match read {
         Ok(Some(CliCommand::Learn(other))) => other,
-        Ok(_) => return Err("Only `rcsim learn` leads to another lesson.".to_owned()),
+        Ok(_) => return Err("Only `rcsim learn` can open another lesson.".to_owned()),
         Err(error) => return Err(error.to_string().lines().next().unwrap_or_default().to_owned()),
     };
     if let Some(name) = &other.lesson {
@@ -81,7 +81,9 @@ fn course_name(name: &str) -> Result<Option<&'static str>, CommandError> {
     let Ok(number) = name.parse::<u32>() else { return Ok(None) };
     let found = course().find(|(of, _)| *of == number).map(|(_, lesson)| Some(lesson.name));
     let last = course().map(|(number, _)| number).max().unwrap_or(0);
-    found.ok_or_else(|| CommandError::Message(format!("there is no lesson {number}; they are 1 to {last}")))
+    found.ok_or_else(|| {
+        CommandError::Message(format!("there is no lesson {number}; the lessons are 1 to {last}"))
+    })
 }
 
 /// The lessons of the course with their numbers.
@@ -99,7 +101,8 @@ fn contents() -> String {
     };
     let lines: String = course().map(line).collect();
     format!(
-        "How Redis Cluster works, on a cluster that you can stop, ask and break:\n\n{lines}\nrcsim learn 1\n"
+        "Lessons on how Redis Cluster works, with a cluster that you can pause, query and \
+         break:\n\n{lines}\nrcsim learn 1\n"
     )
 }
 

@@ -3,36 +3,57 @@
 use rcsim_observe::{Event, EventKind};
 use rcsim_protocol::settings::{Changeable, Directive, DirectiveEffect, Release, Releases, Unit};
 use rcsim_protocol::{Settings, Version};
-use rcsim_scenario::ActionKind;
+use rcsim_scenario::{ActionKind, action_aliases};
 
 use crate::arguments::{Catalogue, ListArguments};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
 use crate::{faults, library};
 
-struct ListEntry {
-    id: String,
+/// One line of a list, with its details.
+pub(crate) struct ListEntry {
+    pub(crate) id: String,
     /// The description in one line.
     sentence: String,
     /// The details.
     more: String,
 }
 
+impl ListEntry {
+    /// The description and the details, without the id.
+    pub(crate) fn details(&self) -> String {
+        let more = if self.more.is_empty() { String::new() } else { format!("\n{}\n", self.more.trim_end()) };
+        format!("{}\n{more}", self.sentence)
+    }
+}
+
 /// Prints a list, or one of its entries.
 pub(crate) fn list(arguments: &ListArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let (entries, one) = match arguments.what {
-        Catalogue::Scenarios => (scenarios(), "scenario"),
-        Catalogue::Events => (events(), "event"),
-        Catalogue::Faults => (faults(), "fault"),
-        Catalogue::Invariants => (invariants(), "invariant"),
-        Catalogue::Settings => (settings(), "setting"),
+    let one = match arguments.what {
+        Catalogue::Scenarios => "scenario",
+        Catalogue::Events => "event",
+        Catalogue::Faults => "fault",
+        Catalogue::Invariants => "invariant",
+        Catalogue::Settings => "setting",
     };
+    let entries = entries(arguments.what);
     let text = match &arguments.explain {
         None => overview(&entries),
         Some(id) => explain(&entries, one, id)?,
     };
     terminal.result(&text)?;
     Ok(Exit::Done)
+}
+
+/// All entries of a list.
+pub(crate) fn entries(catalogue: Catalogue) -> Vec<ListEntry> {
+    match catalogue {
+        Catalogue::Scenarios => scenarios(),
+        Catalogue::Events => events(),
+        Catalogue::Faults => faults(),
+        Catalogue::Invariants => invariants(),
+        Catalogue::Settings => settings(),
+    }
 }
 
 fn overview(entries: &[ListEntry]) -> String {
@@ -42,10 +63,10 @@ fn overview(entries: &[ListEntry]) -> String {
 
 fn explain(entries: &[ListEntry], one: &str, id: &str) -> Result<String, CommandError> {
     let found = entries.iter().find(|entry| entry.id.eq_ignore_ascii_case(id));
-    let unknown = || CommandError::Message(format!("there is no {one} {id}; `rcsim list {one}s` shows all"));
+    let unknown =
+        || CommandError::Message(format!("there is no {one} {id}; `rcsim list {one}s` lists them all"));
     let entry = found.ok_or_else(unknown)?;
-    let more = if entry.more.is_empty() { String::new() } else { format!("\n{}\n", entry.more.trim_end()) };
-    Ok(format!("{}\n{}\n{more}", entry.id, entry.sentence))
+    Ok(format!("{}\n{}", entry.id, entry.details()))
 }
 
 fn scenarios() -> Vec<ListEntry> {
@@ -84,24 +105,30 @@ fn events() -> Vec<ListEntry> {
 }
 
 fn faults() -> Vec<ListEntry> {
-    let entry = |kind: ActionKind| {
-        let fault_doc = faults::fault_doc(kind);
-        let more = format!("Example: {}\nEnds:    {}", fault_doc.example, fault_doc.ends);
-        ListEntry { id: kind.word().to_owned(), sentence: fault_doc.sentence.to_owned(), more }
+    let entry = |(word, fault_doc): (&str, faults::FaultDoc)| {
+        let mut more = format!("Example: {}\nEnds:    {}", fault_doc.example, fault_doc.ends);
+        if let aliases @ [_, ..] = action_aliases(word) {
+            more += &format!("\nAliases: {} (in lessons and RCSIM orders, not in files)", aliases.join(", "));
+        }
+        ListEntry { id: word.to_owned(), sentence: fault_doc.sentence.to_owned(), more }
     };
-    ActionKind::ALL.into_iter().map(entry).collect()
+    let actions = ActionKind::ALL.into_iter().map(|kind| (kind.word(), faults::fault_doc(kind)));
+    actions.chain([("rollout", faults::ROLLOUT)]).map(entry).collect()
 }
 
 fn invariants() -> Vec<ListEntry> {
     let entry = |invariant: &rcsim_runner::InvariantInfo| {
         let sentence = format!("{}: {}", invariant.name, invariant.sentence);
         let none_or = |list: &[&str]| if list.is_empty() { "none".to_owned() } else { list.join(", ") };
+        let weaknesses: Vec<String> = invariant.weaknesses.iter().map(|id| format!("W-{id}")).collect();
+        let weaknesses: Vec<&str> = weaknesses.iter().map(String::as_str).collect();
         let more = format!(
-            "Kind:       {}\nCost:       grows with {}\nRules:      {}\nWeaknesses: {} (docs/known-weaknesses.md)\nMore:       docs/invariants.md#{}",
+            "Kind:             {}\nCost of checking: grows with {}\nBased on rules:   {}\nKnown weaknesses: {}\n\
+             More:             docs/invariants.md#{}",
             invariant.kind.name(),
             invariant.cost.sentence(),
             none_or(invariant.rules),
-            none_or(invariant.weaknesses),
+            none_or(&weaknesses),
             invariant.id
         );
         ListEntry { id: invariant.id.to_owned(), sentence, more }
@@ -169,24 +196,24 @@ const fn unit(unit: Unit) -> &'static str {
         Unit::Choice => "word",
         Unit::Text => "text",
         Unit::FileName => "file name",
-        Unit::SavePoints => "seconds and changes",
-        Unit::OutputLimits => "classes of clients, each with a hard limit, a soft limit and seconds",
+        Unit::SavePoints => "pairs of seconds and number of changes",
+        Unit::OutputLimits => "client classes, each with a hard limit, a soft limit and seconds",
     }
 }
 
 const fn change(change: Changeable) -> &'static str {
     match change {
-        Changeable::AtRunTime => "by CONFIG SET at any time",
-        Changeable::AtStart => "before the start only",
-        Changeable::Protected => "before the start only, unless protected directives are allowed",
+        Changeable::AtRunTime => "with CONFIG SET, at any time",
+        Changeable::AtStart => "only at startup",
+        Changeable::Protected => "only at startup, unless enable-protected-configs allows it",
     }
 }
 
 const fn effect(effect: DirectiveEffect) -> &'static str {
     match effect {
         DirectiveEffect::Live => "as in Redis",
-        DirectiveEffect::DataPath => "accepted and kept; what it steers is not simulated yet",
-        DirectiveEffect::Outside => "accepted and kept; what it steers is outside the simulation",
+        DirectiveEffect::DataPath => "accepted and stored, but its effect is not simulated yet",
+        DirectiveEffect::Outside => "accepted and stored, but it controls something outside the simulation",
     }
 }
 
@@ -217,6 +244,6 @@ mod tests {
         let Err(CommandError::Message(what)) = explain(&events(), "event", "promotd") else {
             panic!("it was found")
         };
-        assert_eq!(what, "there is no event promotd; `rcsim list events` shows all");
+        assert_eq!(what, "there is no event promotd; `rcsim list events` lists them all");
     }
 }

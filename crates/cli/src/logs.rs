@@ -29,7 +29,7 @@ pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<E
     if logs.iter().all(|log| log.activity.is_empty()) {
         let why = match window == Window::default() {
             true => "the logs are empty; `logfile` in redis.conf says where a server writes its log",
-            false => "the logs have no line between --from and --to; write these times as the logs do",
+            false => "the logs have no lines between --from and --to; write these times as the logs do",
         };
         return Err(CommandError::Message(why.to_owned()));
     }
@@ -50,9 +50,12 @@ pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<E
         Some(out) => {
             let path = rcsim_report::shell::quoted(&out.path().display().to_string());
             out.write(&scenario.to_json())?;
-            terminal.note(&format!("`rcsim run {path}` shows log and simulation side by side"));
+            terminal.note(&format!(
+                "`rcsim run {path}` replays these faults, and compares the simulation with the logs"
+            ));
         }
-        None => terminal.note("with -o night.json there is a scenario of it, to run and to change"),
+        None => terminal
+            .note("add -o night.json to write a scenario with these faults, which you can run and change"),
     }
     Ok(Exit::Done)
 }
@@ -62,7 +65,7 @@ fn open(file: &Path) -> Result<Box<dyn BufRead>, String> {
         return Ok(Box::new(BufReader::with_capacity(BUFFER, io::stdin())));
     }
     if file.is_dir() {
-        return Err("it is a folder; name the logs in it".to_owned());
+        return Err("it is a folder; name the log files in it".to_owned());
     }
     let file = File::open(file).map_err(|error| format!("cannot read it: {error}"))?;
     Ok(Box::new(BufReader::with_capacity(BUFFER, file)))

@@ -4,7 +4,8 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`arguments`] | the command line arguments and their help |
-//! | [`run`], [`explore`], [`call`], [`check`], [`plan`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`serve`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
+//! | [`run`], [`explore`], [`call`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`serve`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
+//! | [`first_run`] | `rcsim` without a command |
 //! | [`source`], [`library`] | finds scenarios: files, standard input, embedded scenarios |
 //! | [`header`], [`reproduction`] | the first and the last part of a report: the options, and the command that repeats the run |
 //! | [`servers`], [`log_folder`], [`debugger`] | server binaries: `--server`, `--logs` and `--debug-at` |
@@ -20,7 +21,6 @@
 
 use std::process::ExitCode;
 
-use clap::Parser;
 use rcsim_lab::library;
 
 use crate::arguments::{Arguments, CliCommand};
@@ -45,6 +45,7 @@ mod exit;
 mod explain;
 mod explore;
 mod faults;
+mod first_run;
 mod generated;
 mod header;
 mod import;
@@ -55,6 +56,7 @@ mod learn;
 mod list;
 mod log_folder;
 mod logs;
+mod lookup;
 mod observers;
 mod plan;
 mod progress;
@@ -74,7 +76,7 @@ mod terminal;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let mut arguments = Arguments::try_parse().unwrap_or_else(|error| exit::refused(&error));
+    let mut arguments = arguments::parse().unwrap_or_else(|error| exit::refused(&error));
     arguments.command.iter_mut().for_each(compose::complete);
     let terminal = Terminal::new(&arguments);
     interrupt::listen(&terminal);
@@ -83,7 +85,7 @@ fn main() -> ExitCode {
 
 fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     match &arguments.command {
-        None => run::run(&Default::default(), terminal),
+        None => first_run::first_run(terminal),
         Some(CliCommand::Run(run)) => run::run(run, terminal),
         Some(CliCommand::Explore(explore)) => explore::explore(explore, terminal),
         Some(CliCommand::Shrink(shrink)) => shrink::shrink(shrink, terminal),
@@ -102,6 +104,7 @@ fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandErro
         Some(CliCommand::Cli(cli)) => call::call(cli, terminal),
         Some(CliCommand::Ablate(arguments)) => ablate::ablate(arguments, terminal),
         Some(CliCommand::Rules(arguments)) => rules::rules(arguments, terminal),
+        Some(CliCommand::Lookup(codes)) => lookup::lookup(codes, terminal),
         Some(CliCommand::List(list)) => list::list(list, terminal),
         Some(CliCommand::Bugs(one)) => bugs::bugs(one, terminal),
         Some(CliCommand::Schema) => schema::schema(terminal),

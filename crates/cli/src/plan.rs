@@ -11,7 +11,7 @@ pub(crate) fn plan(arguments: &PlanArguments, terminal: &Terminal) -> Result<Exi
     let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
     let scenario = source::varied(scenario, seed, arguments.swarm)?;
     if scenario.nemesis.is_none() {
-        terminal.note("this scenario has no nemesis, so the plan is the same for every seed");
+        terminal.note("this scenario has no nemesis (random faults), so the plan is the same for every seed");
     }
     let text = rcsim_runner::plan(&scenario, seed).to_json();
     terminal.exact(&format!("{}\n", text.trim_end()))?;

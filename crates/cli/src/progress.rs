@@ -23,9 +23,7 @@ impl<'a> ProgressDisplay<'a> {
     /// Starts the display for a sweep with this number of seeds.
     pub(crate) fn new(seeds: u64, terminal: &'a Terminal) -> ProgressDisplay<'a> {
         if cfg!(debug_assertions) && is_watched(terminal) {
-            terminal.note(
-                "this binary is not optimised: with `cargo run --release` a sweep takes a tenth of the time",
-            );
+            terminal.note("this build is not optimised: `cargo run --release` is about ten times as fast");
         }
         let bar = is_watched(terminal).then(|| {
             let target = ProgressDrawTarget::stderr_with_hz(TIMES_A_SECOND);

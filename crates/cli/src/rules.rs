@@ -39,19 +39,20 @@ fn overview(rules: &[&RuleInfo]) -> String {
     text
 }
 
-fn in_full(rule: &RuleInfo) -> String {
+/// All details of a rule.
+pub(crate) fn in_full(rule: &RuleInfo) -> String {
     let RuleInfo { name, room, keeps, without, implements, protects, .. } = rule;
     let implements = implements.join(", ");
-    let protects = if protects.is_empty() { "none by itself".to_owned() } else { protects.join(", ") };
+    let protects = if protects.is_empty() { "none on its own".to_owned() } else { protects.join(", ") };
     format!(
-        "{name}\n{keeps}\n\n\
-         Without it: {without}\n\
-         Topic:      {room}\n\
-         Rules:      {implements} (docs/rules)\n\
-         Protects:   {protects} (docs/invariants.md)\n\
-         Missed:     {}\n\
-         More:       docs/ablation.md\n\n\
-         rcsim ablate {name}\n",
+        "{name}: a safeguard, which `--without` can switch off\n{keeps}\n\n\
+         Without it:          {without}\n\
+         Topic:               {room}\n\
+         In the rule book:    {implements}\n\
+         Protects invariants: {protects}\n\
+         Absence is detected: {}\n\
+         See what breaks:     rcsim ablate {name}\n\
+         More:                docs/ablation.md\n",
         missed(rule.rule)
     )
 }
@@ -65,9 +66,12 @@ fn missed(rule: Rule) -> String {
         PROOFS.iter().find(|proof| proof.rules.contains(&rule)).expect("it is missed, or there is a reason");
     let others: Vec<&str> =
         proof.rules.iter().filter(|other| **other != rule).map(|other| other.name()).collect();
-    let together =
-        if others.is_empty() { String::new() } else { format!(", together with {}", others.join(", ")) };
-    format!("by {} in {}{together}", proof.by, proof.place)
+    let together = if others.is_empty() {
+        String::new()
+    } else {
+        format!(", if {} is switched off too", others.join(", "))
+    };
+    format!("by {} in the scenario \"{}\"{together}", proof.by, proof.place)
 }
 
 fn json(rules: &[&RuleInfo]) -> String {

@@ -29,14 +29,16 @@ use output::Output;
 use ports_file::PortsFile;
 
 const HELP: &str = "\
-crash n1       also: stop, power-off, pause, resume, restart
-redis-cli -h n4 CLUSTER FAILOVER   an operator types this inside the simulation
-partition n1   n1 on one side, everybody else on the other; heal ends it
-{ \"slow\": { \"node\": \"n2\", \"loop\": \"80ms\" } }   whatever a timeline may have
-failover n4    also: rollout, reboot n1, reshard n1 n2 100, move-slot 5061 n2, lose-reply INCR
-story          what has happened, with the connections, errors and lost writes of real clients
-reset          a new cluster, as at the start
-q              end";
+crash n1           kill n1; also: stop, power-off, pause, resume, restart
+partition n1       block all traffic to and from n1, until you type heal
+cut from n1 to n2  block the traffic in one direction only
+failover n4        promote n4; also: rollout, reboot n1, reshard n1 n2 100, move-slot 5061 n2
+lose-reply INCR    execute the next INCR, but drop its reply
+story              print what has happened, including the errors and lost writes of your clients
+reset              replace the cluster by a new, empty one
+q                  quit
+redis-cli -h n4 CLUSTER FAILOVER                run redis-cli inside the simulation
+{ \"slow\": { \"node\": \"n2\", \"loop\": \"80ms\" } }    any timeline entry of a scenario";
 
 /// Reading of standard input pauses while this many lines wait.
 const MOST_WAITING_LINES: usize = 16;
@@ -44,8 +46,8 @@ const MOST_WAITING_LINES: usize = 16;
 /// Runs the gateway until it is interrupted.
 pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     if arguments.until_eof && arguments.scenario.as_deref() == Some("-") {
-        let why =
-            "with --until-eof the scenario cannot come from standard input, which ends with it; name a file";
+        let why = "with --until-eof the scenario cannot be read from standard input, because the end of that \
+             input stops the server; name a file";
         return Err(CommandError::Message(why.to_owned()));
     }
     let source = match &arguments.scenario {
@@ -135,7 +137,8 @@ fn welcome(options: &[(String, String)], gateway: &Gateway) -> String {
     let nodes = ports.iter().map(|(node, port)| format!("  {node:<6} {}\n", SocketAddr::new(ip, *port)));
     let first = ports.first().map_or(0, |(_, port)| *port);
     format!(
-        "{options}\n{}\nredis-cli -c{host} -p {first}\nredis-cli{host} -p {} RCSIM crash n1\n\n? shows what you can break\n\n",
+        "{options}\n{}\nredis-cli -c{host} -p {first}\nredis-cli{host} -p {} RCSIM crash n1\n\ntype ? to \
+         list the faults that you can inject\n\n",
         nodes.collect::<String>(),
         gateway.order_port()
     )
@@ -189,7 +192,7 @@ fn execute_line(line: &str, gateway: &mut Gateway, output: &mut Output) {
         line => match gateway.act(line) {
             Ok(None) => {}
             Ok(Some(remark)) => output.note(remark),
-            Err(why) => output.error(format!("{why}; ? shows what there is")),
+            Err(why) => output.error(format!("{why}; type ? for help")),
         },
     }
 }

@@ -29,9 +29,9 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
     let known_weaknesses = arguments.known_weaknesses.into();
     let interrupted = interrupt::flag();
     let go_on = || !interrupted.load(Ordering::Relaxed);
-    let pulse = Spinner::new("making it small", terminal);
+    let pulse = Spinner::new("shrinking", terminal);
     let too_soon = || {
-        terminal.interrupted("nothing was made smaller yet, and nothing was written");
+        terminal.interrupted("shrinking had not begun, and nothing was written");
         Ok(Exit::Interrupted)
     };
     let Some(first) = run_once(&scenario, known_weaknesses, &servers, &go_on)? else {
@@ -39,7 +39,7 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
         return too_soon();
     };
     let signature = signature_of(&first, arguments.finding.as_deref())?;
-    pulse.note(&format!("holding on to {signature}"));
+    pulse.note(&format!("keeping the finding {signature}"));
     let shrink = Shrink { signature, known_weaknesses, runs: arguments.runs, due_to: RuleSet::NONE, servers };
     let mut progress = |size: ScenarioSize, runs: u64| {
         pulse.note(&format!("after {runs} runs: {}", told(size)));
@@ -94,16 +94,27 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
     let pinned = pinned(&scenario, &arguments.name, found);
     let Some(again) = run(&pinned)? else { return too_soon() };
     if again.ended.name() != Verdict::Passed.name() {
+        if signature.id.starts_with("expect-") {
+            return Err(CommandError::Message(format!(
+                "{} is an unmet expectation of the scenario, and pin is for violated invariants; this scenario \
+                 is already a test, so keep it as it is",
+                signature.id
+            )));
+        }
         let others: Vec<String> = again.findings.iter().map(|found| found.signature.to_string()).collect();
         let (ended, others) = (again.ended.name(), others.join("; "));
         return Err(CommandError::Message(format!(
-            "even if {} is expected the run ends as {ended} ({others}); shrink it first",
+            "even with {} expected, the run's verdict is {ended} ({others}); shrink the scenario first",
             signature.id
         )));
     }
     let path = out.path().to_owned();
     out.write(&pinned.to_json())?;
-    terminal.note(&format!("{} expects {} and fails without it", path.display(), signature.id));
+    terminal.note(&format!(
+        "{} is written: it expects the finding {}, and fails if that finding disappears",
+        path.display(),
+        signature.id
+    ));
     terminal.result(&to_run(&path, &arguments.servers))?;
     Ok(Exit::Done)
 }
@@ -114,7 +125,9 @@ fn signature_of(outcome: &SeedResult, id: Option<&str>) -> Result<rcsim_explore:
     }
     let shown: Vec<String> = outcome.findings.iter().map(|found| found.signature.to_string()).collect();
     Err(CommandError::Message(match (id, shown.is_empty()) {
-        (_, true) => format!("the run with seed {} shows no finding; --seed names another", outcome.seed),
+        (_, true) => {
+            format!("the run with seed {} has no finding; choose another seed with --seed", outcome.seed)
+        }
         (Some(id), false) => format!("the run has no finding {id}; it has {}", shown.join("; ")),
         (None, false) => unreachable!("one of its findings would have been chosen"),
     }))
@@ -126,9 +139,13 @@ fn tell(shrunk: &Shrunk, terminal: &Terminal) {
     terminal.note(&format!("after:  {}", told(shrunk.after)));
     terminal.note(&format!("it shows: {} {}", shrunk.found.signature.id, shrunk.found.example));
     terminal.note(&match shrunk.stop {
-        ShrinkStop::Minimal => format!("nothing more can be left out ({} runs)", shrunk.runs),
-        ShrinkStop::Budget => format!("{} runs are used up; --runs allows more", shrunk.runs),
-        ShrinkStop::Interrupted => format!("more could have been left out ({} runs)", shrunk.runs),
+        ShrinkStop::Minimal => format!("nothing more can be removed ({} runs)", shrunk.runs),
+        ShrinkStop::Budget => {
+            format!("stopped at the limit of {} runs; raise --runs to shrink further", shrunk.runs)
+        }
+        ShrinkStop::Interrupted => {
+            format!("stopped early; the scenario may shrink further ({} runs)", shrunk.runs)
+        }
     });
 }
 

@@ -112,13 +112,13 @@ fn text_of(path: &Path) -> Result<String, String> {
 
 fn not_found(wanted: &str) -> String {
     if Path::new(wanted).is_dir() {
-        return format!("{wanted} is a folder; one scenario is run at a time");
+        return format!("{wanted} is a folder; name one scenario file");
     }
     let hint = match library::resembling(wanted).as_slice() {
-        [] => "`rcsim list scenarios` shows what is embedded".to_owned(),
+        [] => "`rcsim list scenarios` lists the built-in scenarios".to_owned(),
         names => format!("did you mean {}?", names.join(" or ")),
     };
-    format!("there is no file {wanted}, and no embedded scenario of that name; {hint}")
+    format!("there is no file {wanted}, and no built-in scenario of that name; {hint}")
 }
 
 /// The scenario with the options of the command line applied, and its seed. Prints diagnostics.
@@ -174,6 +174,9 @@ pub(crate) fn readable(
 pub(crate) fn show(diagnostics: &Diagnostics, terminal: &Terminal) {
     if terminal.level.is_some() || diagnostics.has_errors() {
         terminal.diagnostics(diagnostics);
+    }
+    if let Some(error) = diagnostics.iter().find(|it| it.severity == rcsim_scenario::Severity::Error) {
+        terminal.note(&format!("`rcsim lookup {}` explains this error code", error.code.id));
     }
 }
 

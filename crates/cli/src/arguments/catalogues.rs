@@ -8,15 +8,32 @@ use super::sweeps::Parallelism;
 
 pub(super) const BUGS_EXAMPLES: &str = "\
 Examples:
-  rcsim bugs                                       all of them, two lines each
-  rcsim bugs EL-05                                 the story of one, and how to see it
+  rcsim bugs                                       list all bugs, two lines each
+  rcsim bugs EL-05                                 describe one bug, and how to reproduce it
   rcsim bugs --server ./valkey-server              which known bugs does my build have?
-  rcsim bugs EL-05 --server ./valkey-server        does my patch fix this one?
+  rcsim bugs EL-05 --server ./valkey-server        does my patch fix this bug?
   rcsim bugs --format json | jq '.[].scenario'";
+
+pub(super) const LOOKUP_EXAMPLES: &str = "\
+Examples:
+  rcsim lookup                                     list the kinds of codes
+  rcsim lookup S10 L4                              two invariants
+  rcsim lookup EL-11                               both the rule and the known weakness with this code
+  rcsim lookup W-X-20                              a known weakness
+  rcsim lookup RC0207                              an error in a scenario file
+  rcsim lookup 3                                   an exit code";
+
+#[derive(Clone, Debug, Args)]
+pub(crate) struct LookupArguments {
+    /// An invariant, weakness, rule, error code, event, fault, setting, cause of lost writes or exit code; upper or
+    /// lower case [default: list the kinds of codes]
+    #[arg(value_name = "CODE")]
+    pub(crate) codes: Vec<String>,
+}
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct RulesArguments {
-    /// Show all details of this rule
+    /// Show all details of this safeguard, such as one-vote-per-epoch
     #[arg(value_parser = rule)]
     pub(crate) rule: Option<Rule>,
     /// The output format: a table or one JSON array
@@ -41,13 +58,15 @@ pub(crate) struct BugsArguments {
     /// Show which versions have each bug, and run its scenario with every version
     #[arg(long, conflicts_with_all = ["id", "set"])]
     pub(crate) versions: bool,
-    /// Run the scenarios with this value, such as cluster.version=valkey-9.1, and list the bugs that are left; repeatable
+    /// Run each bug's scenario with this override, such as cluster.version=valkey-9.1, and list the bugs that remain;
+    /// repeatable
     #[arg(long, value_name = "PATH=VALUE", value_parser = super::assignment, conflicts_with_all = ["id", "format"])]
     pub(crate) set: Vec<(String, String)>,
-    /// Run the scenario of each bug with this redis-server or valkey-server, and print whether it shows the bug. Needs Linux
+    /// Run each bug's scenario with this redis-server or valkey-server binary, and report which bugs appear. Needs
+    /// Linux
     #[arg(long, value_name = "PATH", conflicts_with_all = ["versions", "set"], value_hint = clap::ValueHint::ExecutablePath)]
     pub(crate) server: Option<String>,
-    /// With --server: the minimum number of seeds before a bug counts as not seen; rare bugs get more
+    /// With --server: try at least this many seeds before reporting a bug as not seen; rare bugs get more seeds
     #[arg(long, value_name = "N", default_value = "3", requires = "server")]
     pub(crate) seeds: u64,
     #[command(flatten)]
@@ -68,11 +87,11 @@ pub(crate) enum TableFormat {
 /// The available lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Catalogue {
-    /// The scenarios included in rcsim
+    /// The built-in scenarios
     Scenarios,
     /// The events of a run: decisions, refusals and faults
     Events,
-    /// The actions of a timeline
+    /// The faults and other actions that a scenario's timeline can contain
     Faults,
     /// The invariants that are checked in every run
     Invariants,

@@ -10,22 +10,22 @@ use super::ComposeArguments;
 /// The kinds of files that can be imported.
 #[derive(Clone, Debug, Subcommand)]
 pub(crate) enum ImportKind {
-    /// A Docker Compose file, with the redis.conf files that it mounts
+    /// Convert a Docker Compose file, with the redis.conf files that it mounts, to a scenario
     Compose(ComposeArguments),
-    /// A scenario file of valkey-fuzzer, which breaks real clusters
+    /// Convert a valkey-fuzzer scenario file to an rcsim scenario
     Fuzzer(FuzzerArguments),
-    /// What the nodes of a real cluster say of it: a scenario that begins in this state
+    /// Convert the CLUSTER NODES output of a real cluster to a scenario that starts in the same state
     Nodes(NodesArguments),
-    /// The logs of a real cluster: which faults explain them, and a scenario with these faults
+    /// Read the logs of a real cluster, infer the faults behind them, and write a scenario with these faults
     #[command(after_long_help = LOGS_EXAMPLES)]
     Logs(LogsArguments),
 }
 
 const LOGS_EXAMPLES: &str = "\
 Examples:
-  rcsim import logs n1.log n2.log n3.log           what happened
-  rcsim import logs *.log -o night.json            the same, and a scenario of it
-  rcsim run night.json                             log and simulation side by side
+  rcsim import logs n1.log n2.log n3.log           print what happened
+  rcsim import logs *.log -o night.json            also write a scenario that replays it
+  rcsim run night.json                             compare the simulation with the logs
   rcsim import logs *.log --from '22 Dec 2026 03:00:00' --to '22 Dec 2026 04:00:00'";
 
 #[derive(Clone, Debug, Args)]
@@ -49,22 +49,22 @@ pub(crate) struct NodesArguments {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct LogsArguments {
-    /// Logs of redis-server or valkey-server, rotated ones too; `-` for standard input
+    /// Log files of redis-server or valkey-server, including rotated files; `-` for standard input
     #[arg(required = true)]
     pub(crate) files: Vec<PathBuf>,
     /// Write the scenario to this file
     #[arg(short, long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
-    /// How the answer is printed
+    /// The output format
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: LogsFormat,
-    /// `cluster-node-timeout` of the cluster, such as 15s; without it, it is inferred if the logs allow that
+    /// The cluster's `cluster-node-timeout`, such as 15s [default: inferred from the logs, if possible]
     #[arg(long, value_name = "DURATION")]
     pub(crate) node_timeout: Option<Span>,
-    /// Only what was logged from this time on, written as in the logs
+    /// Ignore log lines before this time; write the time as the logs do
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) from: Option<i64>,
-    /// Only what was logged up to this time
+    /// Ignore log lines after this time
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) to: Option<i64>,
 }
@@ -74,7 +74,7 @@ pub(crate) enum LogsFormat {
     /// Text
     #[default]
     Human,
-    /// One JSON object: nodes, clocks, stated events, faults with their reasons, and open questions
+    /// One JSON object: nodes, clocks, logged events, inferred faults with their evidence, and open questions
     Json,
 }
 

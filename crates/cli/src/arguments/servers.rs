@@ -7,8 +7,8 @@ use rcsim_explore::compare::SERVER_PATH;
 /// The option of all commands that can run server binaries.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ServerArguments {
-    /// Run this redis-server or valkey-server in virtual time instead of the model: on all nodes, on one node (n1=PATH), or
-    /// on the nodes of a version (valkey-9.1=PATH); repeatable. Needs Linux
+    /// Run this real redis-server or valkey-server binary in virtual time, instead of rcsim's model of a server: on all
+    /// nodes, on one node (n1=PATH), or on the nodes of one version (valkey-9.1=PATH); repeatable. Needs Linux
     #[arg(
         long = "server",
         value_name = "[NODES=]PATH",

@@ -16,17 +16,17 @@ pub(super) const EXPLORE_EXAMPLES: &str = "\
 Examples:
   rcsim explore library/nemesis-3+3 --seeds 1000
   rcsim explore my.json --budget 10m --seeds 1000000 --out found
-  rcsim explore library/nemesis-3+3 --swarm        whole families of faults on and off
+  rcsim explore library/nemesis-3+3 --swarm        each seed uses only some fault types
   rcsim explore library/two-candidates-three-voters --exhaustive --depth 2
-  rcsim explore my.json --server ./valkey-server   with a real server binary; --resume needs it again
-  rcsim explore --resume found                     go on where it stopped
+  rcsim explore my.json --server ./valkey-server   use a real binary; repeat this option with --resume
+  rcsim explore --resume found                     resume an interrupted search
   rcsim explore my.json --seeds 1000000 --shard 3/8 --out part-3
-  rcsim merge part-* --out found                   the parts of eight machines
+  rcsim merge part-* --out found                   merge the results of eight machines
   rcsim explore my.json --format json | jq '.findings[].signature'";
 
 pub(super) const EXPLORE_EXIT_CODES: &str = "\
-Exit codes: that of the gravest run; 6 if the budget ended it and nothing else is wrong, 70 if a run ended in a panic, \
-130 after Ctrl-C.";
+Exit codes: the exit code of the worst run; 6 if the budget ran out and nothing else is wrong;
+70 if rcsim panicked in a run; 130 after Ctrl-C.";
 
 pub(super) const SHRINK_EXAMPLES: &str = "\
 Examples:
@@ -36,27 +36,27 @@ Examples:
   rcsim pin small.json --name EL-99-two-votes";
 
 pub(super) const SHRINK_EXIT_CODES: &str = "\
-Exit codes: 0 it is as small as it gets, or the runs are used up; 2 usage or scenario error, or the run has no such \
-finding; 130 after Ctrl-C, with the smallest scenario so far.";
+Exit codes: 0 the scenario cannot be shrunk further, or --runs was reached; 2 invalid arguments or
+scenario, or the run has no such finding; 130 after Ctrl-C, with the smallest scenario so far.";
 
 pub(super) const ABLATE_EXAMPLES: &str = "\
 Examples:
-  rcsim ablate one-vote-per-epoch                  what breaks without it, and the story of the first seed
-  rcsim ablate pfail-is-gossiped,gossip-grows      two that stand in for each other
-  rcsim ablate --mutations --format table          thirty changes that a checker has to notice
+  rcsim ablate one-vote-per-epoch                  show what breaks without this safeguard
+  rcsim ablate pfail-is-gossiped,gossip-grows      switch off two that back each other up
+  rcsim ablate --mutations --format table          check that thirty deliberate bugs are detected
   rcsim ablate data-age --scenario my.json --seeds 200";
 
 pub(super) const COMPARE_EXAMPLES: &str = "\
 Examples:
   rcsim compare lessons/kill-a-master --vary cluster.version=redis-7.0,valkey-9.1
   rcsim compare my.json --vary cluster.settings.cluster-node-timeout=1s,2s,5s --seeds 500 --html compared.html
-  rcsim compare my.json --vary cluster.version=redis-8,valkey-9.1 --out results.jsonl   the same command goes on later
-  rcsim compare my.json --vary server=base/valkey-server,patched/valkey-server          a patch against its base
-  rcsim compare my.json --vary server=model,redis-server                                the model against a binary";
+  rcsim compare my.json --vary cluster.version=redis-8,valkey-9.1 --out results.jsonl   can be resumed later
+  rcsim compare my.json --vary server=base/valkey-server,patched/valkey-server          test a patch
+  rcsim compare my.json --vary server=model,redis-server                                check the model";
 
 pub(super) const COMPARE_EXIT_CODES: &str = "\
-Exit codes: 0 all runs are in the table, whatever they found; 2 usage or scenario error; 130 after Ctrl-C, with a table of \
-the finished runs.";
+Exit codes: 0 all runs finished, whether they passed or not; 2 invalid arguments or scenario;
+130 after Ctrl-C, with a table of the finished runs.";
 
 /// How much of the machine a command takes.
 #[derive(Clone, Copy, Debug, Default, Args)]
@@ -80,8 +80,9 @@ pub(crate) struct CompareArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// A value of the scenario, and what to try for it, separated by commas; repeatable: all combinations are compared.
-    /// The path `server` (or server.n1, server.valkey-9.1) takes paths of binaries, and the word `model`
+    /// A path in the scenario, and the values to compare, separated by commas. Repeat the option to compare all
+    /// combinations. The path `server` (or server.n1, server.valkey-9.1) takes paths of server binaries, or `model` for
+    /// the simulated server
     #[arg(long, value_name = "PATH=VALUE,VALUE", value_parser = assignment, required = true)]
     pub(crate) vary: Vec<(String, String)>,
     /// The number of seeds for each combination, starting with --seed
@@ -92,13 +93,13 @@ pub(crate) struct CompareArguments {
     /// Run only this part of the seeds, such as 2/4; `rcsim merge` merges the files of --out
     #[arg(long, value_name = "I/N")]
     pub(crate) shard: Option<Shard>,
-    /// Keep finished runs in this file: the same command goes on there
+    /// Save finished runs in this file; repeat the same command to resume
     #[arg(long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
     /// Also write the comparison to this file as a web page with plots
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
-    /// Whether findings that are known weaknesses count
+    /// Whether known bugs of real servers fail a run
     #[arg(long, value_enum, default_value_t)]
     pub(crate) known_weaknesses: KnownWeaknessMode,
     /// The output format: a table or one JSON object
@@ -138,19 +139,20 @@ pub(crate) struct ExploreArguments {
     /// Start no more runs after this real time, such as 10m
     #[arg(long, value_name = "TIME", value_parser = span, env = "RCSIM_BUDGET")]
     pub(crate) budget: Option<Span>,
-    /// Use a random subset of the nemesis's kinds of faults for each seed
+    /// Swarm testing: each seed uses a random subset of the scenario's random fault types
     #[arg(long, conflicts_with = "resume")]
     pub(crate) swarm: bool,
-    /// Derive new fault plans from those that showed something new; needs --out
+    /// Coverage-guided search: mutate the fault plans that reached new states; needs --out
     #[arg(long, requires = "out", conflicts_with_all = ["swarm", "shard", "resume"])]
     pub(crate) guided: bool,
-    /// Go through the orders of the messages of one election instead of through seeds
+    /// Instead of trying seeds, try the possible message orders of one election systematically
     #[arg(long, conflicts_with_all = ["seeds", "swarm", "guided", "shard", "resume"])]
     pub(crate) exhaustive: bool,
-    /// The maximum number of runs of --exhaustive
+    /// With --exhaustive: the maximum number of runs
     #[arg(long, value_name = "N", default_value = "100000", requires = "exhaustive")]
     pub(crate) runs: u64,
-    /// The maximum number of changes in one run of --exhaustive: late messages, timers and disks, and a power loss
+    /// With --exhaustive: the maximum number of changes in one run. A change is a late message, timer or disk, or a
+    /// power loss
     #[arg(long, value_name = "N", requires = "exhaustive")]
     pub(crate) depth: Option<usize>,
     /// Run only this part of the seeds, such as 2/4; `rcsim merge` merges the parts
@@ -159,29 +161,30 @@ pub(crate) struct ExploreArguments {
     /// Store results and failing scenarios in this folder
     #[arg(long, value_name = "FOLDER", conflicts_with = "resume")]
     pub(crate) out: Option<PathBuf>,
-    /// Resume the sweep in this folder
+    /// Resume the interrupted search whose results are in this folder
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["set", "without"])]
     pub(crate) resume: Option<PathBuf>,
-    /// The output format: a report, one JSON object, a file of JUnit, or annotations of GitHub
+    /// The output format: text, one JSON object, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: ExploreFormat,
-    /// Whether findings that real servers show as well count
+    /// Whether known bugs of real servers fail a run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER", conflicts_with = "resume")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
 }
 
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct MergeArguments {
-    /// The parts: folders of `rcsim explore`, or files of `rcsim compare`
+    /// The results to merge: the --out folders of `rcsim explore`, or the --out files of `rcsim compare`
     #[arg(required = true, value_name = "PATH")]
     pub(crate) parts: Vec<PathBuf>,
-    /// The folder for the merged sweep, or the file for the merged comparison
+    /// Where to write the merged results: a folder for `explore`, a file for `compare`
     #[arg(long, required = true, value_name = "PATH")]
     pub(crate) out: PathBuf,
-    /// A server binary of the sweep, as `rcsim explore` got it. Nothing is run; the printed commands get its path
+    /// The --server that `rcsim explore` was given. The binary is not run; its path only appears in the printed
+    /// commands
     #[arg(long = "server", value_name = "[NODES=]PATH", value_parser = ServerChoice::parse)]
     pub(crate) servers: Vec<ServerChoice>,
-    /// The output format: a report, one JSON object, a file of JUnit, or annotations of GitHub
+    /// The output format: text, one JSON object, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: ExploreFormat,
 }
@@ -194,16 +197,17 @@ pub(crate) struct ShrinkArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// The finding that must remain, such as S11 or 'L4 as EL-05' [default: the most serious one]
+    /// The finding that the small scenario must still produce, such as S11 or 'L4 as EL-05' [default: the most serious
+    /// finding]
     #[arg(long, value_name = "ID")]
     pub(crate) finding: Option<String>,
-    /// The maximum number of runs
+    /// Stop shrinking after this many runs
     #[arg(long, value_name = "N", default_value = "5000")]
     pub(crate) runs: u64,
     /// Write the scenario to this file instead of printing it
     #[arg(short, long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
-    /// Whether findings that real servers show as well count
+    /// Whether known bugs of real servers fail a run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
 }
@@ -219,37 +223,38 @@ pub(crate) struct PinArguments {
     /// The name of the new file, without extension
     #[arg(long, value_name = "NAME", value_parser = file_name)]
     pub(crate) name: String,
-    /// The finding that the scenario shows, such as S11 [default: the most serious one]
+    /// The finding that the regression test expects, such as S11 [default: the most serious finding]
     #[arg(long, value_name = "ID")]
     pub(crate) finding: Option<String>,
-    /// The folder
+    /// The folder to save the regression test in
     #[arg(long, value_name = "FOLDER", default_value = "scenarios/regressions")]
     pub(crate) folder: PathBuf,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct AblateArguments {
-    /// The rule, or several that are switched off together [default: each rule of `rcsim rules`]
+    /// The safeguard to switch off, or several to switch off together [default: each safeguard of `rcsim rules` in
+    /// turn]
     #[arg(value_name = "RULE[,RULE..]", value_parser = rule, value_delimiter = ',')]
     pub(crate) rules: Vec<Rule>,
-    /// Try thirty mutations of the protocol instead
+    /// Instead of safeguards, test thirty deliberate protocol bugs that the invariants must detect
     #[arg(long, conflicts_with = "rules")]
     pub(crate) mutations: bool,
-    /// Use this scenario instead of the known proof
+    /// Use this scenario instead of the built-in one that is known to need the safeguard
     #[arg(long, value_name = "SCENARIO")]
     pub(crate) scenario: Option<String>,
     /// The first seed
     #[arg(long, value_parser = seed, default_value = "1")]
     pub(crate) seed: u64,
-    /// The number of seeds for each trial
+    /// The number of seeds to try for each safeguard
     #[arg(long, value_name = "N", default_value = "10")]
     pub(crate) seeds: u64,
     #[command(flatten)]
     pub(crate) parallel: Parallelism,
-    /// Also write the small scenario of the story to this file
+    /// Also write the shrunk scenario that shows the failure to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
-    /// The output format: a story, table rows, or one JSON object per rule
+    /// The output format: text, table rows, or one JSON object per safeguard
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: AblateFormat,
 }
@@ -278,8 +283,7 @@ fn file_name(text: &str) -> Result<String, String> {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.+".contains(&byte);
     match !text.is_empty() && !text.starts_with('.') && text.bytes().all(is_plain) {
         true => Ok(text.to_owned()),
-        false => {
-            Err("a name has letters, digits, -, _, + and . only, and does not begin with a dot".to_owned())
-        }
+        false => Err("a name may contain only letters, digits, -, _, + and ., and must not begin with a dot"
+            .to_owned()),
     }
 }

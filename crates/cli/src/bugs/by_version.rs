@@ -48,7 +48,7 @@ pub(super) fn left_with(set: &[(String, String)], terminal: &Terminal) -> Result
     let left: Vec<String> = left.map(super::overview).collect();
     let not_run: Vec<&str> = weaknesses().map(|bug| bug.id).filter(|id| !shown.contains_key(id)).collect();
     terminal.result(&format!(
-        "{}\n{} of {} weaknesses that a scenario shows are left\nnot run, for lack of a scenario: {}\n",
+        "{}\n{} of the {} weaknesses that have a scenario remain\nnot tested, because they have no scenario: {}\n",
         left.concat(),
         left.len(),
         shown.len(),
@@ -94,7 +94,7 @@ fn weaknesses() -> impl Iterator<Item = &'static Bug> {
 fn scenario_of(bug: &Bug) -> Result<&'static str, &'static str> {
     match bug.shown {
         Demonstration::By(_) if bug.presence == Presence::No => {
-            Err("it was cured before 7.0.15, and its scenario switches the cure off")
+            Err("it was fixed before Redis 7.0.15; its scenario switches the fix off")
         }
         Demonstration::By(scenario) => Ok(scenario),
         Demonstration::Not(why) => Err(why),
@@ -115,7 +115,7 @@ fn object(bug: &Bug, shown: &ShownBugs) -> Value {
 }
 
 fn version_table(shown: &ShownBugs) -> String {
-    let head = ["bug"].into_iter().chain(versions()).chain(["cured in", "seen on the real server", ""]);
+    let head = ["bug"].into_iter().chain(versions()).chain(["fixed in", "seen on the real server", ""]);
     let mut rows: Vec<Vec<String>> = vec![head.map(str::to_owned).collect()];
     for bug in weaknesses() {
         let marks = Version::ALL.iter().map(|(version, ..)| {
@@ -129,12 +129,10 @@ fn version_table(shown: &ShownBugs) -> String {
         );
     }
     format!(
-        "{}\n\n\
-         yes: this version has the bug\n\
-         partly: it has a part of it; `rcsim bugs ID` says which\n\
-         –: it does not have the bug, and no finding is excused by it\n\
-         *: no run shows it here: the bug has no scenario, or this version needs another timing\n\
-         model only: none of these servers has shown it: {}\n",
+        "{}\n\nyes: this version has the bug\npartly: this version has a part of the bug; `rcsim bugs \
+         ID` has the details\n–: this version does not have the bug, so it never excuses a finding \
+         there\n*: not reproduced with this version: the bug has no scenario, or needs different \
+         timing\nmodel only: seen in the simulation, but on none of these real servers: {}\n",
         table(&rows, &vec![Align::Left; rows[0].len()]).join("\n"),
         seen::tried()
     )
@@ -172,7 +170,7 @@ fn run(sets: &[Vec<(&str, &str)>]) -> Result<Option<ShownBugs>, CommandError> {
 }
 
 fn interrupted(terminal: &Terminal) -> Result<Exit, CommandError> {
-    terminal.interrupted("nothing is printed, because not every scenario has run");
+    terminal.interrupted("no results are printed, because some scenarios have not run yet");
     Ok(Exit::Interrupted)
 }
 

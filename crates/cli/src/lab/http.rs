@@ -73,7 +73,7 @@ pub(super) fn read(stream: &mut TcpStream) -> Result<HttpRequest, Option<Respons
             break parsed;
         }
         if bytes.len() > HEAD_BYTES {
-            let reason = format!("the head of a request may have {HEAD_BYTES} bytes");
+            let reason = format!("the request headers exceed the limit of {HEAD_BYTES} bytes");
             return Err(Some(Response::refusal("431 Request Header Fields Too Large", reason)));
         }
     };
@@ -85,7 +85,7 @@ pub(super) fn read(stream: &mut TcpStream) -> Result<HttpRequest, Option<Respons
 }
 
 fn too_slow() -> Response {
-    Response::refusal("408 Request Timeout", "the request did not come in time")
+    Response::refusal("408 Request Timeout", "the request timed out")
 }
 
 /// The head with the lengths of the body and of itself; `None` if it is not complete.
@@ -96,7 +96,7 @@ fn head(bytes: &[u8]) -> Result<Option<(HttpRequest, usize, usize)>, Response> {
         Ok(httparse::Status::Complete(end)) => end,
         Ok(httparse::Status::Partial) => return Ok(None),
         Err(error) => {
-            return Err(Response::refusal("400 Bad Request", format!("this is no request: {error}")));
+            return Err(Response::refusal("400 Bad Request", format!("invalid HTTP request: {error}")));
         }
     };
     let all = |name: &str| {
@@ -109,12 +109,13 @@ fn head(bytes: &[u8]) -> Result<Option<(HttpRequest, usize, usize)>, Response> {
         _ => Err(Response::refusal("400 Bad Request", format!("there is more than one {name}"))),
     };
     if !all("transfer-encoding").is_empty() {
-        return Err(Response::refusal("411 Length Required", "a body needs its length"));
+        return Err(Response::refusal("411 Length Required", "a request with a body needs Content-Length"));
     }
     let length = one("content-length")?.map_or(Ok(0), |length| length.parse::<usize>());
-    let length = length.map_err(|_| Response::refusal("400 Bad Request", "the length is no number"))?;
+    let length =
+        length.map_err(|_| Response::refusal("400 Bad Request", "Content-Length is not a number"))?;
     if length > BODY_BYTES {
-        let reason = format!("the body has {length} bytes: allowed are {BODY_BYTES}");
+        let reason = format!("the body has {length} bytes; the limit is {BODY_BYTES}");
         return Err(Response::refusal("413 Content Too Large", reason));
     }
     let path = parsed.path.unwrap_or_default();

@@ -53,7 +53,7 @@ impl LabServer {
         let opened = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
             .and_then(|listener| Ok((listener.local_addr()?, listener)));
         let (address, listener) = opened.map_err(|error| {
-            format!("cannot listen on 127.0.0.1:{port}: {error}; --port 0 takes any port that is free")
+            format!("cannot listen on 127.0.0.1:{port}: {error}; --port 0 picks a free port")
         })?;
         let shared = ServerState { port: address.port(), lab: Mutex::new(lab), open: AtomicUsize::new(0) };
         Ok(LabServer { listener, address, shared: Arc::new(shared) })
@@ -108,16 +108,13 @@ impl ServerState {
         match (request.method.as_str(), request.path.as_str()) {
             ("POST", "/ask") => match std::str::from_utf8(&request.body) {
                 Ok(text) => Response { status: "200 OK", kind: "application/json", body: self.answer(text) },
-                Err(_) => Response::refusal("400 Bad Request", "a question is a text in UTF-8"),
+                Err(_) => Response::refusal("400 Bad Request", "the request body must be UTF-8"),
             },
             ("GET", path) => match page::FILES.iter().find(|file| file.path == path) {
                 Some(file) => Response { status: "200 OK", kind: file.kind, body: file.text.to_owned() },
                 None => Response::refusal("404 Not Found", "there is no such file; the lab is at /"),
             },
-            _ => Response::refusal(
-                "405 Method Not Allowed",
-                "the page is read with GET, and asks with POST /ask",
-            ),
+            _ => Response::refusal("405 Method Not Allowed", "use GET for the page, and POST for /ask"),
         }
     }
 
@@ -126,11 +123,12 @@ impl ServerState {
         let own = ["127.0.0.1", "localhost"].map(|name| format!("{name}:{}", self.port));
         let host = request.host.as_ref().filter(|host| own.contains(host));
         let Some(host) = host else {
-            let reason = format!("the lab answers to http://{}/ only", own[0]);
+            let reason = format!("the lab only accepts requests for http://{}/", own[0]);
             return Some(Response::refusal("421 Misdirected Request", reason));
         };
         let is_own_page = request.origin.as_ref().is_none_or(|origin| *origin == format!("http://{host}"));
-        (!is_own_page).then(|| Response::refusal("403 Forbidden", "the lab answers to its own page only"))
+        (!is_own_page)
+            .then(|| Response::refusal("403 Forbidden", "the lab only accepts requests from its own page"))
     }
 
     fn answer(&self, question: &str) -> String {

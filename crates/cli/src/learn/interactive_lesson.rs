@@ -24,8 +24,8 @@ use crate::source::{self, ScenarioSource};
 use crate::terminal::{Ansi, Terminal};
 
 /// Above a lesson that is not the original one.
-const CHANGED: &str = "You have changed this lesson. What it says and asks belongs to the original run, so here you only see \
-                       what happens.";
+const CHANGED: &str = "You have changed this lesson's scenario. Its text and questions fit only the original run, so only the \
+ events are shown.";
 
 pub(super) struct InteractiveLesson<'r> {
     terminal: &'r Terminal,
@@ -60,8 +60,8 @@ impl<'r> InteractiveLesson<'r> {
     ) -> Result<InteractiveLesson<'r>, CommandError> {
         let (scenario, seed) = source::scenario(source, common, terminal)?;
         if scenario.lesson.is_empty() {
-            let help = "`rcsim learn` shows those that have some, and `rcsim run` runs this one";
-            return Err(CommandError::Message(format!("{} has no steps to stop at; {help}", source.name)));
+            let help = "`rcsim learn` lists the lessons, and `rcsim run` runs this scenario";
+            return Err(CommandError::Message(format!("{} has no lesson steps; {help}", source.name)));
         }
         let original = source::scenario(source, &ScenarioArguments::default(), &Terminal::silent());
         let is_changed = original.is_ok_and(|original| original != (scenario.clone(), seed));
@@ -248,7 +248,7 @@ impl<'r> InteractiveLesson<'r> {
     fn reply(&mut self, number: usize, screen: Screen) -> Vec<Paragraph> {
         let Some(question) = &self.now.scenario.lesson[self.now.step].question else {
             return wrapped(
-                "There is no question here. [Enter] goes on, help says what else there is.",
+                "There is no question at this step. Press [Enter] to continue, or type help.",
                 screen,
             );
         };
@@ -309,16 +309,17 @@ impl<'r> InteractiveLesson<'r> {
             .contains(&first)
         {
             let words = glossary::words().collect::<Vec<_>>().join(", ");
-            let mut answer = wrapped("I do not understand this question. These I do:", screen);
+            let mut answer = wrapped("I do not understand this question. You can ask these:", screen);
             let examples = question::EXAMPLES
                 .lines()
                 .flat_map(|line| wrap(&format!("  {line}"), screen.width, "      "));
             answer.push(examples.collect());
-            answer.extend(wrapped(&format!("What is … explains: {words}."), screen));
+            answer.extend(wrapped(&format!("Ask \"what is …\" about any of these: {words}."), screen));
             return answer;
         }
         if typed_entry(&format!("{words} n1")).is_ok_and(|entry| entry.is_some()) {
-            return wrapped(&format!("Which node? For example: {words} n1"), screen);
+            let name = rcsim_scenario::action_word(words).filter(|name| *name != "cut");
+            return wrapped(&format!("Which node? For example: {} n1", name.unwrap_or(words)), screen);
         }
         [
             wrapped(&format!("I do not understand \"{words}\". This is what you can type:"), screen),
@@ -331,7 +332,10 @@ impl<'r> InteractiveLesson<'r> {
     fn run(&self, words: &[String], screen: Screen) -> Vec<Paragraph> {
         let lasts = ["lab", "serve"].iter().any(|command| words.get(1).is_some_and(|word| word == command));
         if lasts || words.len() < 2 {
-            return wrapped("That is for your shell: q ends the lesson, then type it there.", screen);
+            return wrapped(
+                "That command is for your shell: type q to end the lesson, then run it there.",
+                screen,
+            );
         }
         let program = std::env::current_exe();
         let run =
@@ -357,7 +361,7 @@ impl<'r> InteractiveLesson<'r> {
         // After all events of this moment.
         let at = Span::from_nanos((stop.state.at_ns / 1_000 + 1) * 1_000);
         let entry = typed_entry(line).and_then(|entry| {
-            let entry = entry.ok_or_else(|| format!("there is nothing like \"{line}\""))?;
+            let entry = entry.ok_or_else(|| format!("unknown action \"{line}\""))?;
             self.now.scenario.entry_at(at, entry, &rcsim_runner::vocabulary())
         });
         let next = entry.and_then(|entry| self.now.after(entry, self.seed));
@@ -369,7 +373,7 @@ impl<'r> InteractiveLesson<'r> {
         self.before.push(std::mem::replace(&mut self.now, next));
         let mut page = self.page(self.now.step).text(false, screen);
         if self.now.is_own && !was_own {
-            let note = "From here on the run is yours. [Enter] shows what comes of it, undo takes it back.";
+            let note = "The run now includes your change. Press [Enter] to see what happens, or type undo.";
             page.extend(wrapped(note, screen));
         }
         page
@@ -377,17 +381,18 @@ impl<'r> InteractiveLesson<'r> {
 
     fn undo(&mut self, screen: Screen) -> Vec<Paragraph> {
         match self.before.pop() {
-            None => wrapped("There is nothing to take back.", screen),
+            None => wrapped("There is nothing to undo.", screen),
             Some(before) => {
                 self.now = before;
-                [wrapped("It never happened.", screen), self.page(self.now.step).text(false, screen)].concat()
+                [wrapped("Your last change is undone.", screen), self.page(self.now.step).text(false, screen)]
+                    .concat()
             }
         }
     }
 }
 
 fn not_reached(screen: Screen) -> Vec<Paragraph> {
-    wrapped("The run does not come to this step. b goes back to one that it reaches.", screen)
+    wrapped("The run never reaches this step. Type b to go back to an earlier step.", screen)
 }
 
 /// The list of commands.

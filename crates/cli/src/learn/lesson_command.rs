@@ -7,18 +7,27 @@ use rcsim_scenario::typed_entry;
 
 /// What can be typed, with what it does.
 pub(super) const HELP: &[(&str, &str)] = &[
-    ("[Enter]", "go on; b goes back, q ends the lesson"),
+    ("[Enter]", "continue; b goes back, q ends the lesson"),
     ("1, 2, …", "answer the question"),
-    ("slots", "who has which slots now; also nodes, beliefs, epochs"),
+    ("slots", "show which node owns which slots; also: nodes, beliefs, epochs"),
     (
         "why",
-        "why the last thing happened. Ask as you like: why did n4 win, why is n1 down, what is FAIL, who is master",
+        "explain the last event. You can also ask: why did n4 win, why is n1 down, what is FAIL, who is master",
     ),
-    ("kill n1", "break something, and see what comes of it; also stop, pause, resume, restart, power-off"),
-    ("cut n1", "cut n1 off from all others; heal ends it. With a time: cut n1 for 5s"),
-    ("undo", "take that back"),
-    ("GET a", "any command for Redis; n4 CLUSTER FAILOVER sends it to n4, redis-cli … has all options"),
-    ("{ … }", "whatever a timeline may have, such as { \"slow\": { \"node\": \"n2\", \"loop\": \"80ms\" } }"),
+    ("crash n1", "inject a fault, and see what happens; also: stop, pause, resume, restart, power-off"),
+    (
+        "partition n1",
+        "block all traffic to and from n1, until you type heal. With a duration: partition n1 for 5s",
+    ),
+    ("undo", "undo your last change"),
+    (
+        "GET a",
+        "run any Redis command; n4 CLUSTER FAILOVER sends it to n4, and redis-cli … accepts its usual options",
+    ),
+    (
+        "{ … }",
+        "any timeline entry of a scenario, such as { \"slow\": { \"node\": \"n2\", \"loop\": \"80ms\" } }",
+    ),
 ];
 
 /// Commands for a Redis server. The node itself checks their arguments.

@@ -9,8 +9,8 @@ use rcsim_runner::Options;
 use rcsim_scenario::{NodeOverride, Scenario, SlotRange};
 
 /// The note for the user of a served compose file.
-pub(super) const NOTE: &str = "the cluster is served as its compose file forms it, at ports of this machine and with its real \
-                               passwords; keys, users and settings that its scripts add later are not there";
+pub(super) const NOTE: &str = "serving the cluster that the compose file creates, on local ports and with its real passwords; keys, \
+ users and settings that its scripts add later are missing";
 
 /// The formed cluster that the scenario of a compose file ends with.
 ///
@@ -20,15 +20,18 @@ pub(super) fn formed(imported: &Scenario, seed: u64) -> Result<Scenario, String>
     let summary = rcsim_runner::run(imported, &Options::seeded(seed));
     let (masters, replicas): (Vec<_>, Vec<_>) = summary.nodes.iter().partition(|node| node.master.is_none());
     if summary.verdict != Verdict::Passed || summary.nodes.iter().any(|node| node.state != "ok") {
-        return Err("this file forms no working cluster of all its nodes; `rcsim run` shows why, and --create joins nodes \
-                    that the file leaves alone"
-            .to_owned());
+        return Err(
+            "this file does not join all its nodes into a working cluster; `rcsim run` shows why, and \
+         --create joins the nodes if the file does not"
+                .to_owned(),
+        );
     }
     let each = replicas.len() / masters.len().max(1);
     if each * masters.len() != replicas.len() {
         let (masters, replicas) = (masters.len(), replicas.len());
         return Err(format!(
-            "{masters} masters with {replicas} replicas cannot be served: each master needs as many as the others"
+            "{masters} masters with {replicas} replicas cannot be served: every master needs the same \
+             number of replicas"
         ));
     }
     let mut scenario = Scenario { timeline: Vec::new(), ..imported.clone() };

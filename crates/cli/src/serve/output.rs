@@ -84,9 +84,10 @@ impl Output {
         if self.skipped > 0 {
             let remark = match self.is_json {
                 true => Text::Exact(format!("{{\"skipped_lines\":{}}}\n", self.skipped)),
-                false => {
-                    Text::Result(format!("… {} lines left out, because nobody read them\n", self.skipped))
-                }
+                false => Text::Result(format!(
+                    "… {} lines left out, because nobody read the output\n",
+                    self.skipped
+                )),
             };
             if self.sender.try_send(remark).is_ok() {
                 self.skipped = 0;

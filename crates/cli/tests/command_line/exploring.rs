@@ -231,7 +231,7 @@ fn parts_that_are_missing_are_told_and_can_be_made_later() {
 fn a_budget_ends_a_sweep_and_says_how_far_it_came() {
     let ended = explore_text(r#"{ "name": "quiet" }"#, &["--seeds", "1000000", "--budget", "300ms"]);
     assert_eq!(ended.code, 6, "{}{}", ended.stdout, ended.stderr);
-    assert!(ended.stdout.contains(" of 1000000 done, then the budget was used up"), "{}", ended.stdout);
+    assert!(ended.stdout.contains(" of 1000000 done before the budget ran out"), "{}", ended.stdout);
     assert!(
         ended.last_line().starts_with("rcsim explore - --seed 1 --seeds 1000000"),
         "{}",
@@ -280,7 +280,7 @@ fn a_run_lists_each_known_weakness_in_its_verdict_and_may_fail_for_it() {
     let line = allowed
         .stdout
         .lines()
-        .find(|line| line.starts_with("known weaknesses of real servers: FD-02 (L3 at T+"));
+        .find(|line| line.starts_with("known weaknesses of real servers: W-FD-02 (violated L3 at T+"));
     assert!(allowed.code == 0 && line.is_some(), "{}", allowed.stdout);
     let counted = run_text(WEAKNESS, &["--known-weaknesses", "fail"]);
     assert_eq!(counted.code, 3, "{}", counted.stdout);
@@ -300,12 +300,15 @@ fn what_cannot_be_swept_is_told() {
     );
     told(rcsim(&["explore", "--resume", "docs"]), "there is no sweep in docs");
     told(rcsim(&["explore"]), "required");
-    told(rcsim(&["explore", "lessons/hello", "--shard", "5/4"]), "a shard is its number");
+    told(rcsim(&["explore", "lessons/hello", "--shard", "5/4"]), "write a shard as NUMBER/TOTAL");
     told(rcsim(&["explore", "lessons/hello", "--seeds", "3", "--shard", "1/4"]), "not enough for 4 shards");
     let (one, other, both) = (folder("of-one"), folder("of-other"), folder("of-both"));
     explore_text(WEAKNESS, &["--seeds", "2", "--shard", "1/2", "--out", path(&one)]);
     explore_text(SOMETIMES, &["--seeds", "2", "--shard", "2/2", "--out", path(&other)]);
-    told(rcsim(&["merge", path(&one), path(&other), "--out", path(&both)]), "is not of the same sweep");
+    told(
+        rcsim(&["merge", path(&one), path(&other), "--out", path(&both)]),
+        "does not belong to the same sweep",
+    );
     assert!(!both.exists(), "nothing is made of what does not belong together");
     let out = folder("taken");
     assert_eq!(explore_text(WEAKNESS, &["--seeds", "1", "--out", path(&out)]).code, 0);
@@ -368,7 +371,7 @@ fn versions_are_compared_with_the_same_seeds_and_the_same_command_goes_on() {
     assert_eq!((lines(), &more["variants"][0]["runs"]), (1 + 6, &Value::from(3)));
     let other = compare("2", "redis-7.0,valkey-9.0");
     assert_eq!(other.code, 2);
-    assert!(other.stderr.contains("line 1, is of another comparison"), "{}", other.stderr);
+    assert!(other.stderr.contains("line 1, belongs to another comparison"), "{}", other.stderr);
 }
 
 #[test]
@@ -392,7 +395,7 @@ fn the_shards_of_a_comparison_are_merged_into_the_table_of_the_whole() {
     assert!(compare(&["--out", path(&out)]).stderr.contains("6 runs are in"));
     let text = fs::read_to_string(&two).expect("a part");
     for (from, to, error) in [
-        ("valkey-9.1", "valkey-9.0", "is of another comparison"),
+        ("valkey-9.1", "valkey-9.0", "belongs to another comparison"),
         ("\"lost\":0", "\"lost\":1", "has another result for seed 3"),
         ("\"plan\"", "\"other\"", "does not say what was varied"),
     ] {
@@ -424,7 +427,7 @@ fn a_comparison_leaves_a_file_alone_that_is_not_its_own() {
     let ended =
         rcsim(&["compare", "lessons/hello", "--vary", "until=1s", "--seeds", "1", "--out", path(&file)]);
     assert_eq!(ended.code, 2);
-    assert!(ended.stderr.contains("is no result of a comparison"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("is not a result of rcsim compare"), "{}", ended.stderr);
     assert_eq!(fs::read_to_string(&file).expect("it is there"), SOMETIMES.replace('\n', " "));
 }
 

@@ -90,7 +90,9 @@ fn only_one_process_works_on_a_sweep_and_a_killed_one_is_not_waited_for() {
     }
     let refused = rcsim(&["explore", "--resume", text(&out)]);
     assert_eq!(refused.code, 2, "{}", refused.stdout);
-    assert!(refused.stderr.contains(&format!("another rcsim works on the sweep in {}", text(&out))));
+    assert!(
+        refused.stderr.contains(&format!("another rcsim process is working on the sweep in {}", text(&out)))
+    );
     assert!(rcsim(&["explore", "lessons/hello", "--out", text(&out)]).stderr.contains("another rcsim"));
     first.kill().expect("it runs");
     first.wait().expect("it ends");

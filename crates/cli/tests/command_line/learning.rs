@@ -10,11 +10,13 @@ const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/course.md");
 const HEAD: &str = "\
 # How Redis Cluster works
 
-Thirteen lessons. Each is a run that is stopped where there is something to see: what happened since the last stop, what the
-nodes think, and a few words about it. `rcsim learn` tells them on a terminal, where you can answer, go back, ask why, and break
-things; this page is what `rcsim learn 1 --format markdown` and its sisters print, and is written by a test
-(`RCSIM_BLESS=1 cargo test -p rcsim-cli learning`). The lessons are ordinary [scenarios](../scenarios/course) with the key
-[`lesson`](scenario-reference.md#lesson-step).
+This course has thirteen lessons. Each lesson is a simulated run that pauses at the important moments. At each pause you
+see what has happened, what the nodes believe, and an explanation. In a terminal, `rcsim learn` also lets you answer
+questions, go back, ask why something happened, and break the cluster yourself.
+
+The lessons are ordinary [scenarios](../scenarios/course) with the key [`lesson`](scenario-reference.md#lesson-step).
+
+<!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-cli learning -->
 
 ";
 
@@ -40,7 +42,7 @@ fn the_page_is_the_course() {
         let lesson = rcsim(&["learn", &number.to_string(), "--format", "markdown"]);
         assert_eq!(lesson.code, 0, "{}", lesson.stderr);
         assert!(
-            !lesson.stdout.contains("does not come any more"),
+            !lesson.stdout.contains("does not happen in the rest of this run"),
             "lesson {number} has a step that never comes"
         );
         write!(page, "\n{}", lesson.stdout).expect("text");
@@ -65,12 +67,12 @@ fn a_reader_breaks_things_and_takes_them_back() {
     let stops = [
         "marks n1 as failed",
         "asks for votes in epoch",
-        "is a master now, config epoch",
+        "becomes master with config epoch",
         "Nothing changes: n1 is down already.",
     ];
     assert_eq!(stops.map(told), [1, 1, 1, 1], "{}", talk.stdout);
     assert_eq!(
-        (told("It never happened."), told("There is nothing to take back.")),
+        (told("Your last change is undone."), told("There is nothing to undo.")),
         (2, 1),
         "{}",
         talk.stdout
@@ -88,10 +90,10 @@ fn questions_and_mistakes_get_their_own_answer() {
     let talk = rcsim_reading(typed, &["learn", "5", "--ask"]);
     for answer in [
         "n4 did not win the election: n7 did.",
-        "I do not understand this question. These I do:",
+        "I do not understand this question. You can ask these:",
         "I do not understand \"dance\". This is what you can type:",
-        "There is no lesson 99; they are 1 to 13.",
-        "Which node? For example: kill n1",
+        "There is no lesson 99; the lessons are 1 to 13.",
+        "Which node? For example: crash n1",
         "The rank of a replica is",
     ] {
         assert_eq!(talk.stdout.matches(answer).count(), 1, "{answer}: {}", talk.stdout);
@@ -109,7 +111,7 @@ fn without_a_reader_the_answers_are_printed() {
 fn with_other_settings_a_lesson_says_nothing_that_belongs_to_the_original() {
     let slow = "cluster.settings.cluster-node-timeout=5s";
     let ended = rcsim_reading("", &["learn", "12", "--set", slow]);
-    assert!(ended.stdout.contains("You have changed this lesson."), "{}", ended.stdout);
+    assert!(ended.stdout.contains("You have changed this lesson's scenario."), "{}", ended.stdout);
     assert!(ended.stdout.contains("waits for the event promoted at n4, and in this run"), "{}", ended.stdout);
     assert!(ended.stdout.contains("3 of 5, T+24.000s"), "{}", ended.stdout);
     let original = ["The node timeout is one second here", "What will it find then?", "But n1 is alive", "✓"];
@@ -121,7 +123,7 @@ fn with_other_settings_a_lesson_says_nothing_that_belongs_to_the_original() {
 #[test]
 fn what_is_no_lesson_is_refused_with_what_is_one() {
     let ended = rcsim(&["learn", "99"]);
-    assert_eq!((ended.code, ended.stderr.contains("they are 1 to 13")), (2, true), "{}", ended.stderr);
+    assert_eq!((ended.code, ended.stderr.contains("the lessons are 1 to 13")), (2, true), "{}", ended.stderr);
     let ended = rcsim(&["learn", "lessons/hello"]);
-    assert_eq!((ended.code, ended.stderr.contains("has no steps")), (2, true), "{}", ended.stderr);
+    assert_eq!((ended.code, ended.stderr.contains("has no lesson steps")), (2, true), "{}", ended.stderr);
 }

@@ -1,4 +1,4 @@
-//! Tests of `check`, `plan`, `list`, `schema`, `bench`, `completions` and `man`.
+//! Tests of `check`, `plan`, `lookup`, `list`, `schema`, `bench`, `completions` and `man`.
 
 use std::fs;
 
@@ -137,6 +137,7 @@ fn every_catalogue_lists_and_explains_its_entries() {
         ("scenarios", "lessons/hello"),
         ("events", "vote-denied"),
         ("faults", "partition"),
+        ("faults", "rollout"),
         ("invariants", "S1"),
         ("settings", "cluster-node-timeout"),
     ] {
@@ -200,12 +201,26 @@ fn completions_and_manual_pages_are_made() {
 }
 
 #[test]
-fn help_begins_with_examples_and_ends_with_the_exit_codes() {
-    for arguments in [["--help"].as_slice(), &["run", "--help"]] {
+fn lookup_prints_the_known_codes_and_fails_for_an_unknown_one() {
+    let ended = rcsim(&["lookup", "(L4)", "RC207", "el-11,"]);
+    assert!(ended.stdout.starts_with("L4: an invariant") && ended.stdout.contains("\nEL-11: a rule"));
+    assert_eq!((ended.code, ended.stderr.trim()), (2, "error: unknown code \"RC207\"; did you mean RC0207?"));
+    let kinds = rcsim(&["lookup"]);
+    let rows = kinds.stdout.lines().filter_map(|line| line.strip_prefix("  ")?.split("  ").next()).skip(1);
+    let examples: Vec<&str> = ["lookup"].into_iter().chain(rows.flat_map(|row| row.split(", "))).collect();
+    assert!(examples.len() > 10 && rcsim(&examples).code == 0, "{examples:?}");
+}
+
+#[test]
+fn help_begins_with_a_description_and_ends_with_the_exit_codes() {
+    let root = ["rcsim simulates Redis Cluster and Valkey", "Usage:", "Learn:", "Advanced:", "Examples:"];
+    let run = ["Run a scenario", "Examples:", "Usage:"];
+    for (arguments, parts) in [(["--help"].as_slice(), root.as_slice()), (&["run", "--help"], &run)] {
         let ended = rcsim(arguments);
         assert_eq!(ended.code, 0);
-        let (examples, codes) = (ended.stdout.find("Examples:"), ended.stdout.find("Exit codes: 0 all held"));
-        assert!(examples < ended.stdout.find("Usage:") && codes > examples, "{}", ended.stdout);
+        let parts = parts.iter().chain(&["Options:", "Exit codes: 0 passed"]);
+        let positions: Vec<Option<usize>> = parts.map(|part| ended.stdout.find(part)).collect();
+        assert!(positions[0] == Some(0) && positions.is_sorted(), "{}", ended.stdout);
     }
     assert!(rcsim(&["--version"]).stdout.starts_with("rcsim "));
 }
@@ -256,7 +271,9 @@ fn bugs_are_listed_told_and_printed_for_programs() {
     assert!(all.code == 0 && all.stdout.contains("regressions/EL-05-"), "{}", all.stdout);
     let one = rcsim(&["bugs", "w-el-05"]);
     assert!(
-        one.code == 0 && one.stdout.starts_with("EL-05\n") && one.stdout.contains("BUMPEPOCH"),
+        one.code == 0
+            && one.stdout.starts_with("EL-05: a known weakness")
+            && one.stdout.contains("BUMPEPOCH"),
         "{}",
         one.stdout
     );

@@ -108,7 +108,7 @@ fn binary_run_keeps_logs_that_the_importer_reads_and_prints_a_command_that_repea
         night.code == 0
             && night.stdout.contains("n1 crashed")
             && night.stdout.matches("crashed").count() == 1
-            && !night.stdout.contains("named by other nodes"),
+            && !night.stdout.contains("mentioned by other nodes"),
         "{night:?}"
     );
     let recorded = &crate::binary::data_in(&place.read("run.html"))["start"]["recorded"];
@@ -190,7 +190,7 @@ fn binary_is_compared_with_the_model_and_results_of_other_servers_are_refused() 
     let difference = place.run("rcsim diff reply.json --other-server SERVER");
     assert!(difference.stdout.contains("--seed 1 --server './a=b c/server'"), "{difference:?}");
     let misnamed = place.run("rcsim compare failover.json --server SERVER --vary server.n1=model");
-    assert!(misnamed.code == 2 && misnamed.stderr.contains("does not take these nodes"), "{misnamed:?}");
+    assert!(misnamed.code == 2 && misnamed.stderr.contains("cannot override --server"), "{misnamed:?}");
 }
 
 #[test]

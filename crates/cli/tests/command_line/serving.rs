@@ -38,12 +38,7 @@ fn a_node_answers_on_the_printed_port_until_the_process_is_ended() {
 #[test]
 fn a_scenario_with_addresses_of_its_own_cannot_be_served() {
     let ended = rcsim(&["serve", "lessons/first-cluster", "--port", "0"]);
-    assert_eq!(
-        (ended.code, ended.stderr.contains("an address or a port of its own")),
-        (2, true),
-        "{}",
-        ended.stderr
-    );
+    assert_eq!((ended.code, ended.stderr.contains("its own address or port")), (2, true), "{}", ended.stderr);
 }
 
 /// A cluster that a test started, as a fixture does: with any free ports, and a file that tells them.

@@ -22,7 +22,7 @@ const WEAKNESS: &str = r#"{
 fn a_finding_is_held_on_to_while_everything_else_goes() {
     let ended = rcsim_reading(WEAKNESS, &["shrink", "-"]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
-    assert!(ended.stderr.contains("holding on to L3 as FD-02"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("keeping the finding L3 as FD-02"), "{}", ended.stderr);
     assert!(
         ended.stderr.contains("before: 3 timeline entries, 1 client, 2 nodes, 2 settings, 40s"),
         "{}",
@@ -37,7 +37,7 @@ fn a_finding_is_held_on_to_while_everything_else_goes() {
 fn a_run_without_a_finding_has_nothing_to_hold_on_to() {
     let ended = rcsim_reading(r#"{ "name": "calm", "until": "1s" }"#, &["shrink", "-"]);
     assert_eq!(ended.code, 2);
-    assert!(ended.stderr.contains("shows no finding"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("has no finding; choose another seed"), "{}", ended.stderr);
     let ended = rcsim_reading(WEAKNESS, &["shrink", "-", "--finding", "S1"]);
     assert_eq!(ended.code, 2);
     assert!(ended.stderr.contains("has no finding S1; it has L3 as FD-02"), "{}", ended.stderr);
@@ -47,7 +47,7 @@ fn a_run_without_a_finding_has_nothing_to_hold_on_to() {
 fn the_runs_that_may_be_made_are_counted() {
     let ended = rcsim_reading(WEAKNESS, &["shrink", "-", "--runs", "1"]);
     assert_eq!(ended.code, 0);
-    assert!(ended.stderr.contains("1 runs are used up"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("stopped at the limit of 1 runs"), "{}", ended.stderr);
 }
 
 #[test]

@@ -1,0 +1,327 @@
+//! `rcsim lookup`: explains any code or name that rcsim prints. A code may have several meanings, such as `EL-11`; all
+//! are printed, each with its kind.
+
+mod rule_book;
+
+use rcsim_observe::LossCause;
+use rcsim_protocol::Rule;
+use rcsim_report::wrap;
+use rcsim_scenario::{CODES, action_word, nearest};
+
+use crate::arguments::{Catalogue, LookupArguments};
+use crate::exit::{CommandError, Exit};
+use crate::terminal::Terminal;
+use crate::{bugs, list, rules};
+
+const KINDS: &str = "\
+rcsim lookup CODE explains any of these, in upper or lower case:
+
+  Example               Kind                                             Full list
+  S10, L4               an invariant: safety (S) or liveness (L)         rcsim list invariants
+  W-EL-05, X-20         a known weakness or bug of real servers          rcsim bugs
+  EL-14, DV-8           a rule of the rule book: how a server behaves    docs/rules/README.md
+  one-vote-per-epoch    a safeguard: a rule that can be switched off     rcsim rules
+  RC0207                an error or a warning about an input file        rcsim check --explain all
+  vote-denied           an event of a run                                rcsim list events
+  partition             a fault or another action of a timeline          rcsim list faults
+  cluster-node-timeout  a setting of redis.conf                          rcsim list settings
+  isolated-master       a cause of lost writes                           docs/scenario-reference.md
+  3, vacuous            an exit code or a verdict                        docs/exit-codes.md
+
+Some codes, such as EL-11, name both a rule and an unrelated weakness. W-EL-11 is always the weakness.
+";
+
+/// A longer text before a colon is the start of a sentence, not a label. In bytes.
+const LONGEST_LABEL: usize = 19;
+
+/// Each exit code with its verdict, if it has one, and its meaning (`docs/exit-codes.md`).
+const EXIT_CODES: [(&str, Option<&str>, &str); 9] = [
+    (
+        "0",
+        Some("passed"),
+        "No finding counts, and every expectation was met. Writes may still be lost and the cluster may be down: \
+         the verdict line says so.",
+    ),
+    (
+        "1",
+        Some("violated"),
+        "An invariant was violated, a server binary crashed, or an expectation of the scenario was not met.",
+    ),
+    ("2", None, "The command line or the scenario is invalid, or a server binary cannot be simulated."),
+    ("3", Some("liveness"), "The faults ended, but the cluster did not recover in time."),
+    ("4", Some("nondeterministic"), "Two runs of the same input differed. This is a bug in rcsim."),
+    (
+        "5",
+        Some("vacuous"),
+        "The run is inconclusive: a fault had no effect, an expected event never happened or cannot be observed, \
+         or no cluster was formed. The verdict line names the cause.",
+    ),
+    (
+        "6",
+        Some("unknown"),
+        "A budget ran out before there was a verdict. Repeat the command with a larger one.",
+    ),
+    ("70", None, "rcsim has a bug. Please report it, with the last lines of the output."),
+    ("130", None, "The command was interrupted by Ctrl-C. The finished results were written."),
+];
+
+/// The lists of `rcsim list` whose entries can be looked up, and the kind of their entries.
+const LISTS: [(Catalogue, &str); 4] = [
+    (Catalogue::Invariants, "an invariant, which rcsim checks in every run"),
+    (Catalogue::Events, "an event of a run"),
+    (Catalogue::Faults, "an action of a timeline"),
+    (Catalogue::Settings, "a setting of redis.conf"),
+];
+
+/// Prints all meanings of each code; without a code, the kinds of codes. Known codes are printed even if others are
+/// unknown.
+pub(crate) fn lookup(arguments: &LookupArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    if arguments.codes.is_empty() {
+        terminal.result(KINDS)?;
+    }
+    let (mut exit, mut gap) = (Exit::Done, "");
+    for typed in &arguments.codes {
+        // A code is often copied from a report together with the punctuation around it.
+        let code = typed.trim_matches(|letter: char| !letter.is_alphanumeric());
+        match describe(code) {
+            Some(text) => {
+                terminal.result(&format!("{gap}{}", wrapped(&text, terminal.report_width())))?;
+                gap = "\n";
+            }
+            None => {
+                terminal.error(&format!("unknown code \"{typed}\"; {}", advice(code)));
+                exit = Exit::Usage;
+            }
+        }
+    }
+    Ok(exit)
+}
+
+/// Wraps long lines. A line with a label or an indent continues below its text. Commands and examples stay on one line,
+/// so that they can be copied.
+pub(crate) fn wrapped(text: &str, width: usize) -> String {
+    let is_label =
+        |text: &str| text.len() <= LONGEST_LABEL && text.contains(|it: char| it.is_ascii_lowercase());
+    let wrap_line = |line: &str| {
+        let label = line.split_once(": ").map(|(label, _)| label).filter(|label| is_label(label));
+        let value = line[label.map_or(0, |label| label.len() + 1)..].trim_start();
+        let is_copied = value.starts_with("rcsim ") || value.contains("{ \"");
+        wrap(line, if is_copied { usize::MAX } else { width }, &" ".repeat(line.len() - value.len()))
+    };
+    text.lines().flat_map(wrap_line).map(|line| line + "\n").collect()
+}
+
+/// All meanings of a code, as text; `None` if it has none.
+fn describe(code: &str) -> Option<String> {
+    let (rule, bug) = (rule_book::find(code), rcsim_runner::bug(code));
+    let mut meanings: Vec<String> = Vec::new();
+    meanings.extend(rule.as_ref().map(rule_book::BookRule::describe));
+    meanings.extend(bug.map(bugs::explain));
+    meanings.extend(Rule::named(&code.to_ascii_lowercase()).map(|rule| rules::in_full(rule.describe())));
+    meanings.extend(LISTS.into_iter().filter_map(|(catalogue, kind)| listed(catalogue, kind, code)));
+    meanings.extend([diagnostic(code), loss_cause(code), exit_code(code)].into_iter().flatten());
+    let preface = match (meanings.len(), &rule, bug) {
+        (0, ..) => return None,
+        (_, Some(rule), Some(bug)) => {
+            format!("{} names two different things: a rule, and {}.\n\n", rule.id, bugs::kind_and_id(bug))
+        }
+        (1, ..) => String::new(),
+        (count, ..) => format!("{code} has {count} meanings.\n\n"),
+    };
+    Some(preface + &meanings.join("\n") + &lookalike_note(code))
+}
+
+fn listed(catalogue: Catalogue, kind: &str, code: &str) -> Option<String> {
+    let id = action_word(code).filter(|_| catalogue == Catalogue::Faults).unwrap_or(code);
+    let entry = list::entries(catalogue).into_iter().find(|entry| entry.id.eq_ignore_ascii_case(id))?;
+    Some(format!("{}: {kind}\n{}", entry.id, entry.details()))
+}
+
+fn diagnostic(code: &str) -> Option<String> {
+    let code = rcsim_scenario::explain(&code.to_ascii_uppercase())?;
+    Some(format!("{}: a message about an input file: {}\n{}\n", code.id, code.title, code.why))
+}
+
+fn loss_cause(code: &str) -> Option<String> {
+    let cause = LossCause::from_word(&code.to_ascii_lowercase())?;
+    Some(format!("{}: a cause of lost writes\n{}\n", cause.word(), cause.sentence()))
+}
+
+fn exit_code(code: &str) -> Option<String> {
+    let code = code.to_ascii_lowercase();
+    let (number, verdict, meaning) =
+        EXIT_CODES.iter().find(|(number, verdict, _)| *number == code || *verdict == Some(&code))?;
+    let verdict = verdict.map(|verdict| format!(", for the verdict \"{verdict}\"")).unwrap_or_default();
+    Some(format!("{number}: an exit code{verdict}\n{meaning}\n"))
+}
+
+/// The rule `EL-5` and the weakness `EL-05` differ only in a zero, so each mentions the other.
+fn lookalike_note(code: &str) -> String {
+    let is_lookalike = |id: &str| !id.eq_ignore_ascii_case(code) && split_number(id) == split_number(code);
+    let rule =
+        rule_book::rules().find(|rule| is_lookalike(rule.id)).map(|rule| format!("the rule {}", rule.id));
+    let other = rule.or_else(|| rcsim_runner::bugs().find(|bug| is_lookalike(bug.id)).map(bugs::kind_and_id));
+    other.map(|other| format!("\nNot to be confused with {other}.\n")).unwrap_or_default()
+}
+
+/// The letters of a code in upper case, and its number: `el-05` and `EL5` both give `("EL", Some(5))`.
+fn split_number(code: &str) -> (String, Option<u32>) {
+    let letters = code.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    (letters.replace('-', "").to_ascii_uppercase(), code[letters.len()..].parse().ok())
+}
+
+/// The next step after an unknown code: the codes that may have been meant, or the range of its numbers.
+fn advice(code: &str) -> String {
+    let (known, (letters, number)) = (known_codes(), split_number(code));
+    let mut siblings: Vec<(u32, &str)> = known
+        .iter()
+        .filter_map(|known| match split_number(known) {
+            (other, Some(number)) if other == letters && !letters.is_empty() => {
+                Some((number, known.as_str()))
+            }
+            _ => None,
+        })
+        .collect();
+    siblings.sort_unstable();
+    siblings.dedup();
+    let same: Vec<&str> = siblings.iter().filter(|(it, _)| Some(*it) == number).map(|(_, id)| *id).collect();
+    if !same.is_empty() {
+        return format!("did you mean {}?", same.join(" or "));
+    }
+    if let [(_, first), .., (_, last)] = siblings[..] {
+        return format!("the first code of this kind is {first}, and the last is {last}");
+    }
+    match nearest(code, known.iter().map(String::as_str)).filter(|_| letters.len() > 2) {
+        Some(similar) => format!("did you mean {similar}?"),
+        None => "`rcsim lookup` lists the kinds of codes".to_owned(),
+    }
+}
+
+fn known_codes() -> Vec<String> {
+    let words = (rule_book::rules().map(|rule| rule.id))
+        .chain(rcsim_runner::bugs().map(|bug| bug.id))
+        .chain(Rule::ALL.iter().map(|rule| rule.name))
+        .chain(CODES.iter().map(|code| code.id))
+        .chain(LossCause::ALL.iter().map(|(_, word, _)| *word))
+        .chain(EXIT_CODES.iter().flat_map(|(number, verdict, _)| verdict.iter().copied().chain([*number])));
+    let listed = LISTS.into_iter().flat_map(|(catalogue, _)| list::entries(catalogue)).map(|entry| entry.id);
+    let weaknesses = rcsim_runner::bugs().map(|bug| format!("W-{}", bug.id));
+    words.map(str::to_owned).chain(listed).chain(weaknesses).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+    use std::fs;
+    use std::path::Path;
+
+    use rcsim_observe::Verdict;
+
+    use super::*;
+
+    fn first_line(code: &str) -> String {
+        let text = describe(code).unwrap_or_else(|| panic!("{code} is not found"));
+        text.lines().next().expect("a line").to_owned()
+    }
+
+    #[test]
+    fn each_kind_of_code_is_found_in_any_case_and_says_what_it_is() {
+        for (code, start) in [
+            ("s10", "S10: an invariant"),
+            ("L4", "L4: an invariant"),
+            ("x-20", "X-20: a known weakness"),
+            ("w-x-20", "X-20: a known weakness"),
+            ("W-EL-11", "EL-11: a known weakness"),
+            ("dv-8", "DV-8: a rule of the rule book"),
+            ("EL-14.5", "EL-14: a rule of the rule book"),
+            ("rc0207", "RC0207: a message about an input file"),
+            ("One-Vote-Per-Epoch", "one-vote-per-epoch: a safeguard"),
+            ("vote-denied", "vote-denied: an event"),
+            ("kill", "crash: an action"),
+            ("cluster-node-timeout", "cluster-node-timeout: a setting"),
+            ("isolated-master", "isolated-master: a cause of lost writes"),
+            ("Vacuous", "5: an exit code"),
+            ("130", "130: an exit code"),
+        ] {
+            assert!(first_line(code).starts_with(start), "{code}: {}", first_line(code));
+        }
+    }
+
+    #[test]
+    fn a_code_of_a_rule_and_a_weakness_prints_both() {
+        let text = describe("el-11").expect("both exist");
+        assert!(
+            text.starts_with("EL-11 names two different things: a rule, and the known weakness W-EL-11.\n")
+        );
+        assert!(text.contains("\nEL-11: a rule of") && text.contains("\nEL-11: a known weakness"), "{text}");
+        let note = |code| describe(code).and_then(|text| text.lines().last().map(str::to_owned));
+        assert_eq!(note("EL-5").as_deref(), Some("Not to be confused with the known weakness W-EL-05."));
+        assert_eq!(note("EL-05").as_deref(), Some("Not to be confused with the rule EL-5."));
+    }
+
+    #[test]
+    fn a_near_miss_gets_a_suggestion() {
+        for (code, expected) in [
+            ("S-10", "did you mean S10?"),
+            ("RC207", "did you mean RC0207?"),
+            ("W-EL-5", "did you mean W-EL-05?"),
+            ("el5", "did you mean EL-05 or EL-5?"),
+            ("promotd", "did you mean promoted?"),
+            ("L99", "the first code of this kind is L1, and the last is L12"),
+            ("8", "`rcsim lookup` lists the kinds of codes"),
+            ("W", "`rcsim lookup` lists the kinds of codes"),
+            ("", "`rcsim lookup` lists the kinds of codes"),
+        ] {
+            assert_eq!((describe(code), advice(code).as_str()), (None, expected), "{code}");
+        }
+    }
+
+    #[test]
+    fn a_long_value_continues_below_itself_and_a_command_is_not_wrapped() {
+        let text = "Seen on:  one two three\n\nTry:      rcsim run a-long-name\n";
+        assert_eq!(
+            wrapped(text, 20),
+            "Seen on:  one two\n          three\n\nTry:      rcsim run a-long-name\n"
+        );
+    }
+
+    #[test]
+    fn exit_codes_are_those_of_the_verdicts() {
+        use Verdict::{Liveness, Nondeterministic, Passed, Unknown, Vacuous, Violated};
+        for verdict in [Passed, Violated, Liveness, Nondeterministic, Vacuous, Unknown] {
+            let text = exit_code(verdict.name()).expect("a verdict");
+            assert!(text.starts_with(&format!("{}: ", verdict.exit_code())), "{text}");
+        }
+    }
+
+    fn read_pages(folder: &Path, text: &mut String) {
+        for entry in fs::read_dir(folder).expect("a folder") {
+            let path = entry.expect("an entry").path();
+            if path.is_dir() {
+                read_pages(&path, text);
+            } else if path.extension().is_some_and(|extension| extension == "md") {
+                *text += &fs::read_to_string(path).expect("a page");
+            }
+        }
+    }
+
+    #[test]
+    fn every_code_in_the_documentation_is_found() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let mut text = fs::read_to_string(root.join("README.md")).expect("the README");
+        read_pages(&root.join("docs"), &mut text);
+        let is_code = |word: &&str| {
+            let letters = word.trim_end_matches(|letter: char| letter.is_ascii_digit());
+            let prefix = letters.strip_prefix("W-").unwrap_or(letters).strip_suffix('-').unwrap_or_default();
+            let is_prefix =
+                (1..=3).contains(&prefix.len()) && prefix.bytes().all(|it| it.is_ascii_uppercase());
+            let is_foreign = ["CRC", "SHA", "UTF"].contains(&prefix);
+            letters != *word && !is_foreign && (is_prefix || ["S", "L", "RC"].contains(&letters))
+        };
+        let words = text.split(|letter: char| !(letter.is_ascii_alphanumeric() || "-_".contains(letter)));
+        let codes: BTreeSet<&str> = words.filter(is_code).collect();
+        assert!(codes.len() > 800, "only {} codes were read", codes.len());
+        let unknown: Vec<&str> = codes.into_iter().filter(|code| describe(code).is_none()).collect();
+        assert!(unknown.is_empty(), "{unknown:?}");
+    }
+}
