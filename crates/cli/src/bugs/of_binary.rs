@@ -77,7 +77,7 @@ fn prepare(
     path: &str,
     least_seeds: u64,
 ) -> Result<(BugTrial, RunArguments), String> {
-    let Demonstration::By(name) = bug.shown else { return Err("no scenario shows this bug".to_owned()) };
+    let Demonstration::By(name) = bug.shown else { return Err("no scenario reproduces this bug".to_owned()) };
     let read = |set: &[(String, String)]| {
         let common = ScenarioArguments { set: set.to_vec(), ..ScenarioArguments::default() };
         let read = source::scenario(&source::embedded(name), &common, &Terminal::silent());
@@ -152,7 +152,8 @@ fn report(binary: &BinaryRecord, version: Version, rows: &[Row]) -> String {
             TrialAnswer::Seen { .. } => row.command().unwrap_or_default(),
             TrialAnswer::NotSeen { seeds, shown_by_model } => {
                 format!(
-                    "in {seeds} seeds; a model with the bug shows it in {shown_by_model} of {MODEL_SEEDS}"
+                    "in {seeds} seeds; a simulated server that has the bug shows it in {shown_by_model} \
+                     of {MODEL_SEEDS}"
                 )
             }
             TrialAnswer::CannotTell(reason) => in_line(reason).into_owned(),
@@ -163,7 +164,7 @@ fn report(binary: &BinaryRecord, version: Version, rows: &[Row]) -> String {
     let surprises: Vec<(&Row, String)> =
         rows.iter().filter_map(|row| Some((row, row.surprise(version)?))).collect();
     if !surprises.is_empty() {
-        text.push_str("\nunexpected answers; read these runs before you rely on them:\n");
+        text.push_str("\nunexpected results; read these runs before you rely on them:\n");
     }
     for (row, surprise) in surprises {
         let command = row.command().unwrap_or_default();
@@ -171,7 +172,7 @@ fn report(binary: &BinaryRecord, version: Version, rows: &[Row]) -> String {
     }
     let count = |word: &str| format!("{word}: {}", rows.iter().filter(|row| row.word() == word).count());
     format!(
-        "{text}\n{}\n\"not seen\" proves no fix: another timing may still trigger the bug\n",
+        "{text}\n{}\n\"not seen\" does not prove a fix: different timing may still trigger the bug\n",
         WORDS.map(count).join(", ")
     )
 }
