@@ -41,7 +41,8 @@ fn collect(folder: &Path, ending: &str, found: &mut Vec<PathBuf>) {
             continue; // a folder, or in a second work tree a file
         }
         if path.is_dir() {
-            if name != "target" && name != "node_modules" {
+            // The Python package links to folders that are also read at their own place.
+            if name != "target" && name != "node_modules" && !path.is_symlink() {
                 collect(&path, ending, found);
             }
         } else if name.ends_with(ending) {
