@@ -22,7 +22,7 @@ pub(crate) fn options(
         ("seed", seed.to_string()),
         ("cluster", cluster(&scenario.cluster)),
         ("network", network(&scenario.network)),
-        ("until", until.unwrap_or(scenario.until).to_string()),
+        ("until", format!("{} of simulated time", until.unwrap_or(scenario.until))),
     ];
     if scenario.cluster.version != Version::default()
         || scenario.cluster.nodes.iter().any(|node| node.version.is_some())
@@ -34,8 +34,8 @@ pub(crate) fn options(
     }
     if !scenario.clients.is_empty() {
         let clients = scenario.clients.iter().map(|client| match client.pacing {
-            Pacing::Closed => format!("{} in a closed loop", client.name),
-            Pacing::Paced | Pacing::Open => format!("{} at {}", client.name, client.rate),
+            Pacing::Closed => format!("{} sends requests as fast as replies come", client.name),
+            Pacing::Paced | Pacing::Open => format!("{} sends requests at {}", client.name, client.rate),
         });
         rows.insert(rows.len() - 1, ("clients", clients.collect::<Vec<_>>().join(", ")));
     }
@@ -73,13 +73,13 @@ fn cluster(cluster: &Cluster) -> String {
     let timeout = setting(cluster, "cluster-node-timeout");
     let members = cluster.members();
     let follows = members.iter().filter_map(|member| match &member.role {
-        MemberRole::Replica(master) => Some(format!("{} of {master}", member.name)),
+        MemberRole::Replica(master) => Some(format!("{} replicates {master}", member.name)),
         MemberRole::Master(_) | MemberRole::Bare => None,
     });
     let follows: Vec<String> = follows.collect();
     let count = |number: usize, what: &str| format!("{number} {what}{}", if number == 1 { "" } else { "s" });
     let nodes = match cluster.formed {
-        false => count(members.len(), "bare node"),
+        false => count(members.len(), "unjoined node"),
         true if cluster.extra > 0 => {
             let masters = members.len() - follows.len() - usize::from(cluster.extra);
             let extra = count(cluster.extra.into(), "extra node");
@@ -138,11 +138,11 @@ mod tests {
     fn the_cluster_line_names_replicas_with_their_masters() {
         let settings = vec![("cluster-node-timeout".to_owned(), "5000".to_owned())];
         let mut three = Cluster { settings, ..Cluster::default() };
-        let line = "3 masters, 3 replicas (n4 of n1, n5 of n2, n6 of n3), cluster-node-timeout 5000 ms";
+        let line = "3 masters, 3 replicas (n4 replicates n1, n5 replicates n2, n6 replicates n3), cluster-node-timeout 5000 ms";
         assert_eq!(cluster(&three), line);
         three.settings.clear();
         three.formed = false;
-        assert_eq!(cluster(&three), "6 bare nodes, cluster-node-timeout 15000 ms");
+        assert_eq!(cluster(&three), "6 unjoined nodes, cluster-node-timeout 15000 ms");
     }
 
     #[test]

@@ -8,8 +8,8 @@ use rcsim_logs::comparison;
 use rcsim_observe::{BinaryReport, Summary, Verdict};
 use rcsim_report::escape::in_line;
 use rcsim_report::{
-    Interest, Plain, RunInfo, VerdictText, human, to_json, write_history_edn, write_history_lines,
-    write_ndjson,
+    Interest, Plain, RunInfo, VerdictText, human, human_within, to_json, write_history_edn,
+    write_history_lines, write_ndjson,
 };
 use rcsim_runner::{Keep, Options, ServerError, Servers};
 use rcsim_scenario::{Scenario, Span};
@@ -109,7 +109,13 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             let reproduction = reproduction::of_run(arguments, seed);
             let comparison = if compared.is_empty() { Vec::new() } else { comparison::lines(&compared) };
             let about = RunInfo { options, wall_ms, reproduction, comparison, binaries };
-            terminal.result(&human(&summary, &about, terminal.level, &Ansi))?;
+            terminal.result(&human_within(
+                &summary,
+                &about,
+                terminal.level,
+                terminal.report_width(),
+                &Ansi,
+            ))?;
         }
         RunFormat::Json => {
             let mut object = to_json(&summary, &binaries, wall_ms);

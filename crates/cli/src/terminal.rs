@@ -21,6 +21,10 @@ use rcsim_scenario::{Colour, Diagnostics};
 use crate::arguments::{Arguments, ColorMode};
 use crate::exit::CommandError;
 
+/// The width of reports that do not go to a terminal, and the least width of any report, in characters.
+const PIPE_WIDTH: usize = 100;
+const LEAST_WIDTH: usize = 60;
+
 /// The output, with its settings.
 #[derive(Clone, Debug)]
 pub(crate) struct Terminal {
@@ -68,6 +72,15 @@ impl Terminal {
     pub(crate) fn size(&self) -> Option<(usize, usize)> {
         let (width, height) = terminal_size::terminal_size_of(io::stdout())?;
         Some((width.0.into(), height.0.into())).filter(|(width, height)| *width > 0 && *height > 0)
+    }
+
+    /// The width at which reports are wrapped: COLUMNS, or that of the terminal, or [`PIPE_WIDTH`]. The output of
+    /// `--quiet` is read by scripts, so it is not wrapped.
+    pub(crate) fn report_width(&self) -> usize {
+        let chosen =
+            std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok()).filter(|it| *it > 0);
+        let width = chosen.or(self.size().map(|(columns, _)| columns)).unwrap_or(PIPE_WIDTH);
+        if self.level.is_some() { width.max(LEAST_WIDTH) } else { usize::MAX }
     }
 
     /// Prints a result for programs, unchanged.

@@ -9,16 +9,16 @@ fn a_promotion_goes_back_to_the_crash() {
     let ended = rcsim(&["explain", "lessons/kill-a-master", "--event", "promoted", "--node", "n4"]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
     let lines: Vec<&str> = ended.stdout.lines().collect();
-    assert!(lines[0].starts_with("why n4 is a master now"), "{}", ended.stdout);
-    assert!(lines[2].contains("1 T+") && lines[2].contains("is killed (kill -9)"), "{}", ended.stdout);
-    assert!(ended.stdout.contains("because of 1"), "{}", ended.stdout);
+    assert!(lines[0].starts_with("why n4 becomes master"), "{}", ended.stdout);
+    assert!(lines[3].contains("1 T+") && lines[3].contains("is killed (kill -9)"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("because of step 1"), "{}", ended.stdout);
     assert_eq!(ended.last_line(), "rcsim run lessons/kill-a-master --seed 1");
 }
 
 #[test]
 fn what_did_not_happen_has_an_answer_too() {
     let ended = rcsim(&["explain", "lessons/kill-a-master", "--event", "promoted", "--node", "n5"]);
-    assert!(ended.stdout.contains("promoted did not happen at n5"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("why n5 was not promoted"), "{}", ended.stdout);
     assert!(ended.stdout.contains("n5 is a replica of n2"), "{}", ended.stdout);
 }
 
@@ -26,7 +26,7 @@ fn what_did_not_happen_has_an_answer_too() {
 fn a_finding_is_explained_with_the_refusals() {
     let name = "regressions/EL-05-a-replica-that-missed-the-last-epoch";
     let ended = rcsim(&["explain", name, "--finding", "L4"]);
-    assert!(ended.stdout.starts_with("why L4 (liveness)"), "{}", ended.stdout);
+    assert!(ended.stdout.starts_with("why no replica took over in time (L4)"), "{}", ended.stdout);
     assert!(ended.stdout.contains("refuse n4 their vote"), "{}", ended.stdout);
     let other = rcsim(&["explain", name, "--finding", "S1"]);
     assert_eq!(other.code, 2);
@@ -46,8 +46,8 @@ fn an_event_that_was_expected_in_vain_is_explained_as_one_that_did_not_happen() 
     fs::write(&file, text).expect("a scratch file");
     let ended = rcsim(&["explain", file.to_str().expect("a path of text")]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
-    assert!(ended.stderr.contains("expect-1-unseen does not hold"), "{}", ended.stderr);
-    assert!(ended.stdout.starts_with("why promoted did not happen at n4"), "{}", ended.stdout);
+    assert!(ended.stderr.contains("an expectation was not met (expect-1-unseen)"), "{}", ended.stderr);
+    assert!(ended.stdout.starts_with("why n4 was not promoted"), "{}", ended.stdout);
     assert!(ended.stdout.contains("has to mark its master as failed"), "{}", ended.stdout);
     assert!(ended.stdout.contains("n4 is a replica of n1"), "{}", ended.stdout);
 }
@@ -59,7 +59,7 @@ fn wrong_names_are_answered_with_what_was_meant() {
     assert!(ended.stderr.contains("did you mean promoted?"), "{}", ended.stderr);
     let ended = rcsim(&["explain", "lessons/hello", "--event", "promoted", "--node", "n99"]);
     assert_eq!(ended.code, 2);
-    assert!(ended.stderr.contains("there is no node n99; there are n1, n2"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("there is no node n99; the nodes are n1, n2"), "{}", ended.stderr);
 }
 
 #[test]

@@ -14,6 +14,8 @@ pub(crate) fn command(arguments: &[&str]) -> Command {
     for variable in ["RCSIM_SEED", "NO_COLOR", "CLICOLOR", "CLICOLOR_FORCE", "FORCE_COLOR"] {
         command.env_remove(variable);
     }
+    // Tests look for whole sentences, which wrapping would divide.
+    command.env("COLUMNS", "10000");
     command
 }
 

@@ -75,22 +75,46 @@ fn fingerprint(ended: &CommandOutput) -> String {
 }
 
 #[test]
-fn without_arguments_the_default_scenario_is_run_and_told() {
-    for arguments in [[].as_slice(), &["run"]] {
-        let ended = rcsim(arguments);
-        assert_eq!(ended.code, 0, "{}{}", ended.stdout, ended.stderr);
-        for told in [
-            "a first cluster, and its first failover",
-            "3 of 3 ended with exit status 0",
-            "wins the election",
-            "verdict: passed (exit code 0)",
-            "fingerprint ",
-        ] {
-            assert!(ended.stdout.contains(told), "{told} is told:\n{}", ended.stdout);
-        }
-        assert_eq!(ended.last_line(), "rcsim run --seed 1");
-        assert!(ended.stdout.lines().count() <= 84, "it fits on two screens:\n{}", ended.stdout);
+fn without_arguments_a_short_introduction_begins_at_the_crash_and_ends_with_next_steps() {
+    let ended: CommandOutput = command(&[]).env_remove("COLUMNS").output().expect("the binary starts").into();
+    let (text, lines) = (&ended.stdout, ended.stdout.lines().collect::<Vec<_>>());
+    assert_eq!(ended.code, 0, "{text}{}", ended.stderr);
+    assert!(lines.len() <= 66 && lines.iter().all(|line| line.chars().count() <= 100), "{text}");
+    assert!(lines[3].contains("! fault or action, v gets worse, ^ gets better, · other"), "{text}");
+    assert!(lines[4].contains("redis-node-1 is killed"), "{text}");
+    assert!(text.contains("wins the election") && text.contains("verdict: passed (exit code 0)"), "{text}");
+    let (_, next_steps) = text.split_once("what to try next\n").expect("the last section");
+    assert!(next_steps.lines().all(|line| line.starts_with("  rcsim ")), "{text}");
+}
+
+#[test]
+fn reports_and_explanations_fit_the_width_but_quiet_output_is_not_wrapped() {
+    let widest = |arguments: &[&str], columns: &str| {
+        let ended: CommandOutput =
+            command(arguments).env("COLUMNS", columns).output().expect("the binary starts").into();
+        ended.stdout.lines().map(|line| line.chars().count()).max().expect("lines")
+    };
+    let scenario = "library/forced-failover-then-crash";
+    assert!((91..=100).contains(&widest(&["run", scenario], "")));
+    assert!((71..=80).contains(&widest(&["explain", scenario], "80")));
+    assert!(widest(&["run", scenario, "-q"], "80") > 200);
+}
+
+#[test]
+fn run_without_a_file_reports_the_default_scenario() {
+    let ended = rcsim(&["run"]);
+    assert_eq!(ended.code, 0, "{}{}", ended.stdout, ended.stderr);
+    for told in [
+        "a first cluster, and its first failover",
+        "3 of 3 programs ended with exit status 0",
+        "wins the election",
+        "verdict: passed (exit code 0)",
+        "fingerprint ",
+    ] {
+        assert!(ended.stdout.contains(told), "{told} is told:\n{}", ended.stdout);
     }
+    assert_eq!(ended.last_line(), "rcsim run --seed 1");
+    assert!(ended.stdout.lines().count() <= 86, "it fits on two screens:\n{}", ended.stdout);
     assert!(rcsim(&["run", "-v"]).stdout.contains("[OK] All 16384 slots covered."));
 }
 

@@ -34,8 +34,9 @@ fn every_format_names_the_lost_writes() {
     let json: serde_json::Value =
         serde_json::from_str(&run_text(ISOLATED, &["--format", "json"]).stdout).expect("JSON");
     let lost = json["clients"]["lost_acknowledged"].as_u64().expect("a count");
-    let sentence =
-        format!("no invariant was violated; {lost} acknowledged writes were lost (Redis allows this)");
+    let sentence = format!(
+        "no invariant was violated; {lost} acknowledged writes were lost (Redis does not guarantee durability in this case)"
+    );
     let line = format!("verdict: passed (exit code 0): {sentence}");
     assert_eq!(json["verdict_text"], sentence);
     for arguments in [&[][..], &["-q"]] {
@@ -72,7 +73,7 @@ fn a_run_without_damage_has_no_warning() {
 fn the_verdict_names_a_known_weakness_and_its_effect() {
     let report = rcsim(&["run", "regressions/EL-05-a-replica-that-missed-the-last-epoch", "-q"]).stdout;
     assert!(
-        verdict(&report).contains("no replica took over in time (L4) because of the known weakness EL-05"),
+        verdict(&report).contains("no replica took over in time (L4) because of the known weakness W-EL-05"),
         "{report}"
     );
 }
@@ -116,13 +117,15 @@ fn a_fault_without_effect_gets_its_one_cause_and_remedy() {
         (
             "",
             r#""partition": [["n5"], ["*"]], "for": "1us""#,
-            "it hit no packet while it lasted: make it last longer",
+            "no packet crossed it while it lasted: make it last longer",
         ),
     ];
     for (before, fault, expected) in cases {
         let ended =
             run_text(&scenario("", &format!(r#"{before} {{ "at": "2s", "id": "idle", {fault} }}"#)), &["-q"]);
-        let start = format!("verdict: vacuous (exit code 5): idle had no effect, because {expected}");
+        let start = format!(
+            "verdict: vacuous (exit code 5): the run is inconclusive: idle had no effect, because {expected}"
+        );
         assert!(
             ended.code == 5 && verdict(&ended.stdout).starts_with(&start),
             "{fault}\n{}{}",
@@ -138,7 +141,7 @@ fn an_error_stands_after_the_cluster_went_down() {
     let line = |text: &str| {
         report.lines().position(|line| line.contains(text)).unwrap_or_else(|| panic!("no {text}"))
     };
-    assert!(line("the cluster down (state fail)") < line("CLUSTERDOWN"), "{report}");
+    assert!(line("the cluster as down") < line("CLUSTERDOWN"), "{report}");
 }
 
 #[test]
@@ -146,14 +149,14 @@ fn without_a_finding_explain_explains_the_lost_writes() {
     let answer = explain(ISOLATED, &[]);
     assert_eq!(answer, explain(ISOLATED, &["--lost-writes"]));
     let expected = [
-        "acknowledged writes were lost\n  decisive: a master without contact",
+        "acknowledged writes were lost\n  cause: a master acknowledged the write while cut off",
         "n2 acknowledged",
         "(isolated-master)",
         "n5 replaced n2 at",
         "n2 did not notice until",
         "to lose fewer writes: set min-replicas-to-write",
         "the network is partitioned",
-        "the whole data set was copied",
+        "full sync finished",
     ];
     expected.iter().for_each(|text| assert!(answer.contains(text), "no {text:?} in\n{answer}"));
     assert!(explain(&scenario("", ""), &["--lost-writes"]).starts_with("no acknowledged write was lost\n"));
@@ -176,7 +179,7 @@ fn why_not_is_about_the_replicas_own_master_and_the_missing_majority() {
         );
         assert!(!answer.contains(&format!("mark {other} as failed")), "{answer}");
     }
-    assert!(why_not_promoted(&two, "n4").contains("decisive: n4 replicates n1, and does not suspect it"));
+    assert!(why_not_promoted(&two, "n4").contains("cause: n4 replicates n1, and does not suspect it"));
     let all = why_not_promoted(&scenario("", r#"{ "at": "2s", "power-off": "masters" }"#), "n6");
     assert!(
         all.contains("could reach 0 of the 3 masters") && all.contains("CLUSTER FAILOVER TAKEOVER"),
@@ -198,7 +201,7 @@ fn why_not_goes_on_to_the_password_that_prevented_the_sync() {
                {{ "at": "20s", "crash": "n1" }}"#
         );
         let answer = explain(&scenario("", &timeline), &["--event", "promoted"]);
-        assert!(answer.contains(&format!("decisive: n1 refuses to sync with n4: {expected}")), "{answer}");
+        assert!(answer.contains(&format!("cause: n1 refuses to sync with n4: {expected}")), "{answer}");
     }
 }
 
@@ -218,7 +221,7 @@ fn an_earlier_promotion_does_not_hide_a_master_that_was_not_replaced() {
         r#"{ "at": "2s", "crash": "n1" }, { "at": "12s", "crash": "n2" }, { "at": "12s", "crash": "n3" }"#;
     let answer = explain(&scenario("", timeline), &["--event", "promoted"]);
     assert!(
-        answer.starts_with("why n4 is a master now") && answer.contains("n5 suspected its master n2"),
+        answer.starts_with("why n4 becomes master") && answer.contains("n5 suspected its master n2"),
         "{answer}"
     );
 }

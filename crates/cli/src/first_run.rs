@@ -1,0 +1,43 @@
+//! `rcsim` without a command: one failover as an introduction, and the commands to try next.
+
+use rcsim_report::table::{Align, table};
+use rcsim_report::{Interest, Paint, Style, introduction, wrap};
+use rcsim_runner::{Keep, Options};
+
+use crate::arguments::RunArguments;
+use crate::exit::{CommandError, Exit};
+use crate::terminal::{Ansi, Terminal};
+use crate::{run, source};
+
+/// Describes the default scenario up to its crash, where the story begins.
+const OPENING: &str = "rcsim simulates Redis Cluster. In this example, redis-cli has joined six nodes into 3 masters and \
+                       3 replicas, with a node timeout of 5 s. Now a master is killed.";
+
+const NEXT_STEPS: [[&str; 2]; 6] = [
+    ["rcsim lab", "break a live cluster in your browser"],
+    ["rcsim learn", "learn how Redis Cluster works, lesson by lesson"],
+    ["rcsim run", "see the full report of this run, with its set-up"],
+    ["rcsim run --seed 2", "run the same scenario with different timing"],
+    ["rcsim list scenarios", "find other built-in scenarios to run"],
+    ["rcsim --help", "see all commands"],
+];
+
+/// Runs the default scenario. With `--quiet` or `--verbose` it prints the report of `rcsim run`.
+pub(crate) fn first_run(terminal: &Terminal) -> Result<Exit, CommandError> {
+    let arguments = RunArguments::default();
+    if terminal.level != Some(Interest::Story) {
+        return run::run(&arguments, terminal);
+    }
+    let (scenario, seed) = source::scenario(&source::find(None)?, &arguments.common, terminal)?;
+    let summary = rcsim_runner::run(&scenario, &Options { keep: Keep::Story, ..Options::seeded(seed) });
+    let width = terminal.report_width();
+    let rows = NEXT_STEPS.map(|[command, purpose]| vec![format!("  {command}"), purpose.to_owned()]);
+    terminal.result(&format!(
+        "{}\n\n{}\n{}\n{}\n",
+        wrap(OPENING, width, "").join("\n"),
+        introduction(&summary, width, &Ansi),
+        Ansi.paint(Style::Heading, "what to try next"),
+        table(&rows, &[Align::Left; 2]).join("\n")
+    ))?;
+    Ok(Exit::Judged(summary.verdict))
+}
