@@ -56,6 +56,6 @@ export function drawDiagnosis(screen) {
       screen.showFromFirstEvent().catch(report);
     });
   }
-  if (diagnosis.repairs.length) add(add(panel, "p"), "small", {}, "Each button simulates a repair on a cluster without keys, in the most harmless state that matches your text. The diagnosis below says which data a repair can lose.");
+  if (diagnosis.repairs.length) add(add(panel, "p"), "small", {}, "Each button simulates a repair on a cluster without keys. Where the pasted output leaves something open, the simulation assumes the best case. The diagnosis below says which data a repair can lose.");
   add(panel, "pre", { tabindex: 0, role: "region", "aria-label": "The diagnosis" }, diagnosis.report);
 }

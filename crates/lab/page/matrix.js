@@ -126,7 +126,7 @@ export class Matrix {
     if (viewer === subject) return ["self", `${viewerName} itself`];
     const accuse = accusers(state, viewer, subject);
     const told = state.told?.[subject] ?? [];
-    const sources = told.length ? ` ${told.map((place) => this.names[place]).join(" and ")} reported that node as down.` : "";
+    const sources = told.length ? ` ${told.map((place) => this.names[place]).join(" and ")} reported the node as unreachable.` : "";
     const since = state.waits?.[subject];
     switch (state.thinks[subject]) {
       case "F":

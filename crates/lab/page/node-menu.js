@@ -103,7 +103,7 @@ function drawOperations(menu, name, state, member, act) {
 function drawStarts(menu, row, name, act, servers) {
   const version = document.createElement("select");
   const start = (/** @type {Entry} */ entry) => act({ ...entry, ...(version.value && { version: version.value }) });
-  addButton(row, `↑ Restart ${name}`, () => start({ restart: name }), { title: "with the files that are on its disk", class: "strong mend" });
+  addButton(row, `↑ Restart ${name}`, () => start({ restart: name }), { title: "Starts the process again with the files on its disk", class: "strong mend" });
   addButton(row, "Restart with an empty disk", () => start({ restart: name, disk: "empty" }), { title: "starts as a new node without data, unknown to the other nodes" });
   add(menu, "label", { class: "lasts" }, "Server version: ").append(version);
   add(version, "option", { value: "" }, "unchanged");

@@ -13,7 +13,7 @@ export function showCommands({ again, live, binaries }) {
   byId("command").textContent = again;
   byId("live-group").hidden = false;
   if (live === null) {
-    byId("live-group").textContent = `This page is a recording of one run of ${binaries.join(" and ")}, with the messages sent around each event. The lab cannot repeat the run, because the lab runs only simulated nodes, not server binaries.`;
+    byId("live-group").textContent = `This page is a recording of one run of ${binaries.join(" and ")}, including the messages just before and after each event. The lab cannot repeat the run, because the lab runs only simulated nodes, not server binaries.`;
     return;
   }
   byId("live").textContent = live;

@@ -41,7 +41,7 @@ export function remediesFor({ run, plan }, groups, tryOut) {
   const times = groups.flatMap(({ clients }) => clients.flatMap(([, points]) => points.map(([t]) => t)));
   const [first, last] = [times.reduce((a, b) => Math.min(a, b)), times.reduce((a, b) => Math.max(a, b))];
   const [{ by, example }] = groups;
-  add(part, "p", { class: "short" }, `${by === null ? "A node" : run.nodes[by]} acknowledged them from ${clock(first)} to ${clock(last)}, for example ${example}.`);
+  add(part, "p", { class: "short" }, `${by === null ? "A node" : run.nodes[by]} acknowledged these writes from ${clock(first)} to ${clock(last)}, for example ${example}.`);
   for (const [count, cause] of groups.flatMap((group) => group.causes)) add(part, "p", {}, `${counted(count, "write")}: ${cause}.`);
   const remedies = [...new Set(groups.flatMap((group) => group.remedies))];
   const tries = isRecorded() ? {} : triesFor(plan);
