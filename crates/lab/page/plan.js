@@ -120,7 +120,8 @@ function deedInWords(word, value, act) {
   const all = (/** @type {string} */ name) => (name === "*" ? "all" : name);
   switch (word) {
     case "crash":
-      return `crash ${value}`;
+      // Shared links of release 0.2 are held to this label (tests/compatibility/0.2/lab-links.json).
+      return `kill ${value}`;
     case "restart":
       return `restart ${value}${act.disk ? ` with an ${act.disk} disk` : ""}${act.version ? ` as ${act.version}` : ""}`;
     case "partition":

@@ -35,7 +35,7 @@ test("two branches run side by side, and the sentence says where they part and w
     await page.getByRole("button", { name: "Crash n2" }).click();
   });
   assert.match((await left.getAttribute("aria-label")) ?? "", /dead|a master/);
-  await page.locator("#ring-title").getByText("crash n2").waitFor();
+  await page.locator("#ring-title").getByText("kill n2").waitFor();
   assert.doesNotMatch((await right.getAttribute("aria-label")) ?? "", /dead/);
   await page.keyboard.press("c");
   await page.locator("#other").waitFor({ state: "hidden" });

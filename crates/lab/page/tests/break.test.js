@@ -73,7 +73,7 @@ test("the servers can be of another version, all of them or one that starts agai
   const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   await kill(page, "n1");
   await changed(page, () => page.locator("#server").selectOption("valkey-8.1"));
-  assert.match((await page.locator("#tabs").textContent()) ?? "", /crash n1, valkey-8\.1/);
+  assert.match((await page.locator("#tabs").textContent()) ?? "", /kill n1, valkey-8\.1/);
   await goOnTo(page, /becomes master/);
   await page.locator("[data-node=n1]").click();
   await page.locator("#node-menu select").selectOption("valkey-9.1");

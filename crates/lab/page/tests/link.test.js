@@ -51,7 +51,7 @@ test("a link keeps the view: side by side, and the lecture", async () => {
   await page.locator("#compare").waitFor();
   await kill(page, "n4");
   await page.keyboard.press("c");
-  await page.locator("#other-title").getByText("crash n4").waitFor();
+  await page.locator("#other-title").getByText("kill n4").waitFor();
   const other = await openPage(lab.browser, await linkOf(page));
   assert.equal(await other.page.locator("#other-title").textContent(), await page.locator("#other-title").textContent());
   assert.equal(await other.page.locator("#ring-title").textContent(), await page.locator("#ring-title").textContent());
