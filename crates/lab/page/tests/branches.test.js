@@ -18,7 +18,7 @@ test("two branches run side by side, and the sentence says where they part and w
   await kill(page, winner);
   await page.keyboard.press("c");
   await page.locator("#other-ring .node").first().waitFor();
-  assert.match((await page.locator("#other-title").textContent()) ?? "", new RegExp(`^B: crash ${winner}`));
+  assert.match((await page.locator("#other-title").textContent()) ?? "", new RegExp(`^B: kill ${winner}`));
 
   assert.equal(await page.locator("#all-lanes .parting").count(), 2, "both lanes show where the runs diverge");
   await page.locator("#story button").first().click();

@@ -35,7 +35,7 @@ test("everything can be done with the keyboard", async () => {
   assert.match((await page.evaluate(() => document.activeElement?.textContent)) ?? "", /^✗ Crash/);
   await page.keyboard.press("Enter");
   await page.locator("#acts li").waitFor();
-  assert.match((await page.locator("#acts").textContent()) ?? "", new RegExp(`crash ${chosen}`));
+  assert.match((await page.locator("#acts").textContent()) ?? "", new RegExp(`kill ${chosen}`));
   assert.deepEqual(errors, []);
   await page.close();
 });
