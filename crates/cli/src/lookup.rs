@@ -264,7 +264,7 @@ mod tests {
         for (code, expected) in [
             ("S-10", "did you mean S10?"),
             ("RC207", "did you mean RC0207?"),
-            ("W-EL-5", "did you mean W-EL-05?"),
+            ("w-el-5", "did you mean W-EL-05?"),
             ("el5", "did you mean EL-05 or EL-5?"),
             ("promotd", "did you mean promoted?"),
             ("L99", "the first code of this kind is L1, and the last is L12"),
