@@ -1,6 +1,6 @@
 //! Do nodes of each version do what real servers of that version were seen to do?
 //!
-//! What was tried on real servers, with the result for each version: `docs/rules/20-later-versions.md`, marked with ✓.
+//! `docs/rules/20-later-versions.md` marks each version's results from real servers with "[seen on a real server]".
 
 use rcsim_observe::{Finding, Summary};
 use rcsim_protocol::Version;

@@ -36,12 +36,10 @@ const CHAPTERS: &[(&str, &str)] = chapters! {
 const RULE_START: &str = "\n* <a id=\"";
 
 /// The book's notation. A printed rule is followed by the explanation of each mark that it uses.
-const NOTATION: [(&str, &str); 5] = [
+const NOTATION: [(&str, &str); 3] = [
     ("I", "\"I\" is the node that follows the rule."),
-    ("[live]", "[live] marks behaviour that was confirmed on real Redis 7.0.15 processes."),
+    ("seen on a real server", "The real server was Redis 7.0.15, unless the rule is about another version."),
     ("SPEC≠IMPL", "SPEC≠IMPL means that the server differs from its public specification."),
-    ("✓", "✓ marks behaviour that was seen on running servers."),
-    ("†", "† marks facts from release notes."),
 ];
 
 /// A rule of the rule book.
@@ -136,11 +134,11 @@ mod tests {
 
     #[test]
     fn a_rule_has_its_numbered_points_and_ends_before_the_next_heading() {
-        let markdown =
-            " Checks, see [GS-4](05-gossip.md#GS-4) [live]:\n  1. **No** `*** x`.\n\n## Next\n  more";
+        let markdown = " Checks, see [GS-4](05-gossip.md#GS-4) [seen on a real server]:\n  \
+                        1. **No** `*** x`.\n\n## Next\n  more";
         let rule = BookRule { id: "EL-14", file: "f.md", topic: "Election", markdown };
-        assert_eq!(rule.text(), "Checks, see GS-4 [live]:\n  1. No `*** x`.");
+        assert_eq!(rule.text(), "Checks, see GS-4 [seen on a real server]:\n  1. No `*** x`.");
         let text = rule.describe();
-        assert!(text.contains("Note:  [live] marks") && !text.contains("\"I\" is"), "{text}");
+        assert!(text.contains("Note:  The real server") && !text.contains("\"I\" is"), "{text}");
     }
 }
