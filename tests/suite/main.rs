@@ -53,6 +53,7 @@ mod crash_walk;
 mod determinism;
 mod drawn;
 mod election_walk;
+mod empty_master;
 mod event_loop;
 mod everything;
 mod explanation_claims;

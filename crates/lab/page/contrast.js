@@ -32,9 +32,9 @@ export class Contrast {
    * @returns {string}
    */
   about(line) {
-    if (!line) return this.parting ? `They part at ${clock(timeOf(this.parting))}.` : "The same happens in both.";
+    if (!line) return this.parting ? `The runs diverge at ${clock(timeOf(this.parting))}.` : "Both runs have the same events.";
     if (typeof line.side !== "number") return "In both:";
-    return `${line === this.parting ? "Here they part. " : ""}Only in ${SIDES[line.side]}:`;
+    return `${line === this.parting ? "The runs diverge here. " : ""}Only in ${SIDES[line.side]}:`;
   }
 
   /**
@@ -71,7 +71,7 @@ function timesOf(run) {
 }
 
 /**
- * What happened to a node, whether it is told of alone (`sees the cluster up`) or with others (`see the cluster up`).
+ * What happened to a node, whether it is told of alone (`reports the cluster as up`) or with others (`report the cluster as up`).
  * @param {string} who
  * @param {Line} line
  */

@@ -41,12 +41,12 @@ export function remediesFor({ run, plan }, groups, tryOut) {
   const times = groups.flatMap(({ clients }) => clients.flatMap(([, points]) => points.map(([t]) => t)));
   const [first, last] = [times.reduce((a, b) => Math.min(a, b)), times.reduce((a, b) => Math.max(a, b))];
   const [{ by, example }] = groups;
-  add(part, "p", { class: "short" }, `${by === null ? "A node" : run.nodes[by]} acknowledged them from ${clock(first)} to ${clock(last)}, for example ${example}.`);
+  add(part, "p", { class: "short" }, `${by === null ? "A node" : run.nodes[by]} acknowledged these writes from ${clock(first)} to ${clock(last)}, for example ${example}.`);
   for (const [count, cause] of groups.flatMap((group) => group.causes)) add(part, "p", {}, `${counted(count, "write")}: ${cause}.`);
   const remedies = [...new Set(groups.flatMap((group) => group.remedies))];
   const tries = isRecorded() ? {} : triesFor(plan);
   const known = new Map(remedies.filter((remedy) => Object.hasOwn(tries, remedy)).map((remedy) => tries[remedy]));
-  if (known.size) add(part, "p", {}, "Try in a branch, and see how many are lost then:");
+  if (known.size) add(part, "p", {}, "Try a change in a new branch, and see how many writes are lost with it:");
   const buttons = add(part, "div", { class: "deeds" });
   for (const [words, change] of known) addButton(buttons, words, () => tryOut(change));
   const others = remedies.filter((remedy) => !Object.hasOwn(tries, remedy));

@@ -25,7 +25,7 @@ export function subjects(who) {
  * @param {{ why: string }} event
  */
 export function reasonOf({ why }) {
-  return why.replace(/;? ?because of [\d, and]+$/, "").replace(/^fault \S+$/, "").replaceAll(/T\+0*(\d+\.\d+)s/g, "$1 s");
+  return why.replace(/;? ?because of steps? [\d, and]+$/, "").replace(/^(fault|program) \S+$/, "").replaceAll(/T\+0*(\d+\.\d+)s/g, "$1 s");
 }
 
 /**
@@ -36,7 +36,7 @@ export function reasonOf({ why }) {
  */
 export function drawStory(list, lines, about, choose) {
   list.replaceChildren();
-  if (!lines.length) add(list, "li", { class: "calm" }, about ?? "Nothing yet. Every node hears from every other one.");
+  if (!lines.length) add(list, "li", { class: "calm" }, about ?? "No events yet. All nodes can reach each other.");
   lines.forEach((line, index) => {
     const side = typeof line.side === "number" ? "AB"[line.side] : null;
     const item = addButton(add(list, "li", { class: side && `only ${side}` }), "", () => choose(index), { class: line.mark });
@@ -82,13 +82,13 @@ export function drawWhy(panel, why, goTo, close) {
   if (why.short) add(panel, "p", { class: "short" }, why.short);
   for (const remark of why.remarks) {
     // The steps follow anyway; those that `rcsim explain` announces need no line here.
-    const text = remark.replace(/^decisive: /, "").replace(/^it came as far as .*/, "This is how far it came:").replace(/^that goes back to:$/, "");
-    if (text) add(panel, "p", { class: remark.startsWith("decisive") || !why.steps.length ? "short" : "" }, text);
+    const text = remark.replace(/^cause: /, "").replace(/^the last step reached: .*/, "This is how far it came:").replace(/^the steps below led to that$/, "");
+    if (text) add(panel, "p", { class: remark.startsWith("cause: ") || !why.steps.length ? "short" : "" }, text);
   }
   drawSteps(panel, why.steps, goTo);
   if (why.refused.length) {
     const more = add(panel, "details");
-    add(more, "summary", {}, `What was refused or put off on the way (${why.refused.length})`);
+    add(more, "summary", {}, `Steps that were refused or postponed (${why.refused.length})`);
     drawSteps(more, why.refused, goTo);
   }
   const words = explanationsFor(why.steps.map((step) => step.what).join("\n"));

@@ -50,7 +50,7 @@ pub(super) fn measure(
     times.sort_unstable();
     let median = times.get(times.len() / 2).map(|time| format!("; half of those within {time:.2?}"));
     terminal.note(&format!(
-        "{} of {} searches found the missing rule within {budget:?} of processor time{}",
+        "{} of {} searches found the missing safeguard within {budget:?} of processor time{}",
         times.len(),
         subjects.len(),
         median.unwrap_or_default()

@@ -1,4 +1,4 @@
-//! Runs the commands in the documentation in order, starting with an empty folder.
+//! Runs the commands in `text` blocks, whose output a page does not show. `pages` runs the `console` blocks.
 
 use std::fs;
 use std::path::Path;
@@ -66,5 +66,4 @@ fn the_first_steps_of_the_readme_run_as_they_stand() {
 #[test]
 fn the_pages_about_findings_run_as_they_stand() {
     follow("docs/explore.md", None);
-    follow("docs/explain.md", None);
 }

@@ -37,7 +37,7 @@ test("a link keeps the lesson and its step, and what was done in it", async () =
   assert.equal(await other.page.locator("#clock").textContent(), await page.locator("#clock").textContent());
   await kill(other.page, "n4");
   const third = await openPage(lab.browser, await linkOf(other.page), { reducedMotion: "reduce" });
-  await third.page.getByText("the lesson waits").waitFor();
+  await third.page.getByText("the lesson is paused").waitFor();
   await third.page.keyboard.press("u");
   await third.page.locator("#lesson-panel").getByText("2 of 5").waitFor();
   assert.deepEqual([...errors, ...other.errors, ...third.errors], []);
