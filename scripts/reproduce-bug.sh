@@ -2,13 +2,15 @@
 # Reproduces a bug of docs/bugs-found.md on real servers in real time, without rcsim.
 #
 #   scripts/reproduce-bug.sh X-9|X-29|X-30|stale-slots PATH/valkey-server
+#   scripts/reproduce-bug.sh data-in-address PATH/valkey-server PATH/redis-server
 #
-# The six servers run in a network namespace of their own. Needs redis-cli, ip and iptables.
+# The servers run in a network namespace of their own. Needs redis-cli, ip and iptables.
 # Exit code: 0 if the bug was seen, 1 if it was not, 2 if the trial failed.
 set -euo pipefail
 
-if [ $# -ne 2 ] || [[ ! $1 =~ ^(X-9|X-29|X-30|stale-slots)$ ]] || [ ! -x "$2" ]; then
+if [[ ! "$# ${1:-}" =~ ^(2\ (X-9|X-29|X-30|stale-slots)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
   echo "usage: $0 X-9|X-29|X-30|stale-slots PATH_OF_SERVER" >&2
+  echo "       $0 data-in-address PATH_OF_VALKEY PATH_OF_REDIS" >&2
   exit 2
 fi
 if [ -z "${IN_OWN_NETWORK:-}" ]; then
@@ -64,7 +66,29 @@ judge() {
   finish 'not seen' 1
 }
 
+# Node 1 is a Valkey master among Redis masters. The bug was seen if one of its old values appears in an address.
+try_mixed_cluster() {
+  start 1
+  server=$(realpath "$1")
+  for node in 2 3; do start "$node"; done
+  redis-cli --cluster create 127.0.0.1:700{1..3} --cluster-yes >/dev/null 2>&1
+  for _ in $(seq 20); do
+    # The overwritten values leave free memory of about the size of a buffer for bus packets.
+    for size in 2500 3000 4000 5000 6000; do
+      cli 1 -r 2 SET bar "$(printf 'old-value %.0s' $(seq $((size / 10))))" >/dev/null
+    done
+    sleep 0.5
+    reply=$(cli 1 GET foo) # The key belongs to node 3.
+    if [[ $reply == *old-value* ]]; then
+      echo "${reply:0:100}"
+      finish seen 0
+    fi
+  done
+  finish 'not seen' 1
+}
+
 ip link set lo up
+if [ "$bug" = data-in-address ]; then try_mixed_cluster "$3"; fi
 for node in 1 2 3 4 5 6; do start "$node"; done
 redis-cli --cluster create 127.0.0.1:700{1..6} --cluster-replicas 1 --cluster-yes >/dev/null
 for node in 1 2 3; do wait_until has_replica "$node"; done
