@@ -91,6 +91,9 @@ impl LegalVote {
         voter.table().into_iter().find_map(|owner| {
             let seen = voter.peer(owner).filter(|seen| seen.config_epoch > request.config_epoch)?;
             let slot = SlotBitmap::from(&seen.slots).first_common(&request.claimed)?;
+            if is_epoch_hidden(voter, owner) {
+                return None;
+            }
             let claim = scene.facts.claims.of(scene.world.place_of(owner)?)?;
             let still_claimed = claim.node == owner && claim.slots.contains(slot);
             still_claimed.then(|| {
@@ -119,6 +122,16 @@ fn is_demoted_after_vote(place: Place, voter: &dyn NodeView, scene: Scene<'_>) -
     voter.has_guessed(EventKind::VoteGranted)
         && scene.facts.claims.of(place).is_some_and(|claim| claim.owns_slots())
         && voter.peer(voter.me()).is_some_and(|myself| myself.slots.is_empty())
+}
+
+/// Whether the voter is a server binary that does not show its epoch for this owner. A node can keep slots after it is
+/// flagged as a replica (W-SL-10). CLUSTER NODES then shows its master's epoch on its line (EP-8), and its own epoch only
+/// on the line of a node that follows it.
+fn is_epoch_hidden(voter: &dyn NodeView, owner: NodeIx) -> bool {
+    let master_of = |node| voter.peer(node).and_then(|seen| seen.master);
+    voter.is_binary()
+        && master_of(owner).is_some()
+        && !voter.table().into_iter().any(|node| master_of(node) == Some(owner))
 }
 
 /// The contents of a candidate's request: the slots and the epoch of its master.
@@ -216,6 +229,22 @@ mod tests {
         bench.world.places[1].node.peers.get_mut(&node(0)).expect("a peer").config_epoch = Epoch(6);
         bench.event(1, grant(3, 0, 7));
         assert_eq!(bench.broken("S6"), 0);
+    }
+
+    #[test]
+    fn ep_8_the_epoch_of_a_replica_with_slots_counts_only_if_a_binary_shows_it() {
+        let violations = |is_binary: bool, has_follower: bool| {
+            let mut bench = election();
+            let voter = &mut bench.world.places[1].node;
+            voter.is_binary = is_binary;
+            let owner = voter.peers.get_mut(&node(0)).expect("a peer");
+            (owner.config_epoch, owner.master) = (Epoch(6), Some(node(2)));
+            voter.peers.get_mut(&node(3)).expect("a peer").master =
+                Some(node(if has_follower { 0 } else { 2 }));
+            bench.event(1, grant(3, 0, 7));
+            bench.broken("S6")
+        };
+        assert_eq!([violations(true, false), violations(true, true), violations(false, false)], [0, 1, 1]);
     }
 
     #[test]

@@ -268,12 +268,13 @@ impl ClusterInspector {
     }
 
     pub(crate) fn peer(&self, node: NodeIx) -> Option<PeerView> {
-        let entry = self.table()?.get(node)?;
+        let table = self.table()?;
+        let entry = table.get(node)?;
         let mut flags = entry.flags;
         flags.set(NodeFlags::MIGRATE_TO, self.protocol.is_migration_target(node));
         Some(PeerView {
             flags,
-            config_epoch: entry.config_epoch,
+            config_epoch: table.stored_epoch(entry),
             slots: entry.slots.clone(),
             master: entry.master,
             address: entry.address,

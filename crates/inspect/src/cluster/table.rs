@@ -105,6 +105,16 @@ impl NodeTable {
         self.entries().filter(|entry| entry.node != self.me)
     }
 
+    /// The config epoch that the server has stored for a node. If the node is a replica, its own line shows its master's
+    /// epoch (EP-8), and only the line of a node that follows it shows the stored one. Without such a line, the result is
+    /// the master's epoch.
+    pub(super) fn stored_epoch(&self, entry: &Entry) -> Epoch {
+        let follower = entry.master.and_then(|_| {
+            self.entries().find(|other| other.master == Some(entry.node) && other.flags.any(NodeFlags::SLAVE))
+        });
+        follower.unwrap_or(entry).config_epoch
+    }
+
     /// The entry of this node's master.
     pub(super) fn my_master(&self) -> Option<&Entry> {
         self.get(self.myself().master?)

@@ -53,6 +53,15 @@ fn a_silent_promotion_with_one_vote_shows_as_such_a_win() {
 }
 
 #[test]
+fn ep_8_the_epoch_of_a_master_that_is_flagged_as_a_replica_is_on_the_line_of_its_replica() {
+    let mut bench = Bench::member(D);
+    // D and A follow each other. The server has stored epoch 7 for A and 2 for D, and prints each on the other's line.
+    bench.set(&["A slave D 2 0-99", "D slave A 7"]).log("FAIL message received from <B> about <A>").run();
+    let epoch = |node| bench.view().peer(node).expect("a known node").config_epoch;
+    assert_eq!([epoch(A), epoch(D)], [Epoch(7), Epoch(2)]);
+}
+
+#[test]
 fn a_takeover_is_no_election() {
     let mut bench = Bench::member(D);
     bench.log("Taking over the master (user request).").log("New configEpoch set to 4");
