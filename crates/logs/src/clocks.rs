@@ -14,6 +14,8 @@ use crate::time::ZONE_MS;
 const CLOSE_MS: i64 = 300;
 /// As many of the same messages of one log are compared.
 const COMPARED: usize = 40;
+/// Two nodes may log the same event this far apart, for example the end of a FAIL flag.
+const LATE_MS: i64 = 3_000;
 
 /// The offset of a clock from the common one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -22,6 +24,9 @@ pub struct LogClock {
     pub ahead_ms: i64,
     /// How many shared moments say so.
     pub shared: usize,
+    /// Whether the offset is a doubtful guess: no event links this log to most others, and there is a sign that the clocks
+    /// of the cluster differ.
+    pub is_guessed: bool,
 }
 
 /// What two logs can have in common.
@@ -59,7 +64,8 @@ pub(crate) fn align(logs: &mut [(OwnIds, Log)]) -> Vec<LogClock> {
         });
     }
     let spans: Vec<(i64, i64)> = logs.iter().map(|(_, log)| (log.first_ms(), log.last_ms())).collect();
-    let mut clocks = clocks(&shared, &spans);
+    let (mut clocks, groups) = link(&shared, &spans);
+    join_groups(&mut clocks, &groups, &shared, &spans);
     follow_majority(&mut clocks);
     for ((_, log), clock) in logs.iter_mut().zip(&clocks) {
         log.shift(-clock.ahead_ms);
@@ -67,8 +73,9 @@ pub(crate) fn align(logs: &mut [(OwnIds, Log)]) -> Vec<LogClock> {
     clocks
 }
 
-/// The clocks of all logs. The next log is always the one that shares most events with a log whose clock is known.
-fn clocks(shared: &[SharedMoments], spans: &[(i64, i64)]) -> Vec<LogClock> {
+/// Links the logs by their shared events. Returns each log's clock relative to the first log of its group, and the groups.
+/// The next log is always the one that shares most events with a log whose clock is known.
+fn link(shared: &[SharedMoments], spans: &[(i64, i64)]) -> (Vec<LogClock>, Vec<Vec<usize>>) {
     // For each event, the logs that have it, and the number of those whose clock is known.
     let mut witnesses: BTreeMap<SharedEvent, (Vec<usize>, usize)> = BTreeMap::new();
     for (index, moments) in shared.iter().enumerate() {
@@ -77,18 +84,16 @@ fn clocks(shared: &[SharedMoments], spans: &[(i64, i64)]) -> Vec<LogClock> {
     // For each log, the log that fits it best so far, and the clock that follows from it.
     let mut best: Vec<Option<(usize, LogClock)>> = vec![None; shared.len()];
     let mut clocks: Vec<Option<LogClock>> = vec![None; shared.len()];
+    let mut groups: Vec<Vec<usize>> = Vec::new();
     let mut open: BTreeSet<(Reverse<usize>, usize)> =
         (0..shared.len()).map(|index| (Reverse(0), index)).collect();
-    let mut first_known = most_talkative(shared);
-    let mut next = open.take(&(Reverse(0), first_known));
+    let mut next = open.take(&(Reverse(0), most_talkative(shared)));
     while let Some((_, known)) = next {
-        // A log that shares no event gets the clock of one that covers the same time, as written.
-        let is_contemporary =
-            |other: &usize| clocks[*other].is_some() && !are_apart(spans[*other], spans[known]);
-        let like = (first_known..shared.len()).find(is_contemporary).unwrap_or(first_known);
-        let unrelated = LogClock { shared: 0, ..clocks[like].unwrap_or_default() };
-        let clock = best[known].map_or(unrelated, |(_, clock)| clock);
-        (clocks[known], first_known) = (Some(clock), first_known.min(known));
+        match groups.last_mut().filter(|_| best[known].is_some()) {
+            Some(group) => group.push(known),
+            None => groups.push(vec![known]),
+        }
+        let clock = *clocks[known].insert(best[known].map(|(_, clock)| clock).unwrap_or_default());
         let mut related = BTreeSet::new();
         for what in shared[known].keys() {
             let (logs, references) = witnesses.entry(*what).or_default();
@@ -98,11 +103,10 @@ fn clocks(shared: &[SharedMoments], spans: &[(i64, i64)]) -> Vec<LogClock> {
             }
         }
         for index in related {
-            let mut found = difference(&shared[known], &shared[index]);
-            if found.shared == 0 && are_apart(spans[known], spans[index]) {
-                let Some(zone) = zone_between(&shared[known], &shared[index]) else { continue };
-                found = zone;
-            }
+            let zone = || {
+                are_apart(spans[known], spans[index]).then(|| zone_between(&shared[known], &shared[index]))?
+            };
+            let Some(found) = difference(&shared[known], &shared[index]).or_else(zone) else { continue };
             if best[index]
                 .is_none_or(|(other, old)| (found.shared, Reverse(known)) > (old.shared, Reverse(other)))
             {
@@ -113,7 +117,53 @@ fn clocks(shared: &[SharedMoments], spans: &[(i64, i64)]) -> Vec<LogClock> {
         }
         next = open.pop_first();
     }
-    clocks.into_iter().flatten().collect()
+    (clocks.into_iter().flatten().collect(), groups)
+}
+
+/// Gives each smaller group the usual clock of the largest group. Only the logs that cover the same time, as written,
+/// count for that, because the others may be in another time zone.
+fn join_groups(
+    clocks: &mut [LogClock],
+    groups: &[Vec<usize>],
+    shared: &[SharedMoments],
+    spans: &[(i64, i64)],
+) {
+    let Some(main) = groups.iter().min_by_key(|group| Reverse(group.len())) else { return };
+    let usual_ms = clocks[usual_log(main, clocks)].ahead_ms;
+    // A time zone is no sign of a badly set clock.
+    let has_skew = groups.iter().any(|group| group.iter().any(|index| !is_zone(clocks[*index].ahead_ms)));
+    for group in groups.iter().filter(|group| group[0] != main[0]) {
+        let typical = usual_log(group, clocks);
+        let contemporaries = main.iter().copied().filter(|other| !are_apart(spans[*other], spans[typical]));
+        let contemporaries: Vec<usize> = contemporaries.take(MOST_REFERENCES).collect();
+        let ahead_ms = match contemporaries.is_empty() {
+            true => usual_ms,
+            false => clocks[usual_log(&contemporaries, clocks)].ahead_ms,
+        };
+        let shift_ms = ahead_ms - clocks[typical].ahead_ms;
+        group.iter().for_each(|index| clocks[*index].ahead_ms += shift_ms);
+        let is_confirmed = |index: &usize| {
+            contemporaries.iter().any(|other| {
+                let expected_ms = clocks[*index].ahead_ms - clocks[*other].ahead_ms;
+                leads(&shared[*other], &shared[*index])
+                    .any(|(_, lead_ms)| (lead_ms - expected_ms).abs() <= CLOSE_MS)
+            })
+        };
+        let is_guessed = has_skew && !group.iter().any(is_confirmed);
+        group.iter().for_each(|index| clocks[*index].is_guessed = is_guessed);
+    }
+}
+
+/// The first of these logs whose clock most of them share. `logs` must not be empty.
+fn usual_log(logs: &[usize], clocks: &[LogClock]) -> usize {
+    let mut leads: Vec<i64> = logs.iter().map(|index| clocks[*index].ahead_ms).collect();
+    leads.sort_unstable();
+    let up_to = |limit_ms: i64| leads.partition_point(|lead_ms| *lead_ms <= limit_ms);
+    let sharing = |ahead_ms: i64| up_to(ahead_ms + CLOSE_MS) - up_to(ahead_ms - CLOSE_MS - 1);
+    logs.iter()
+        .copied()
+        .min_by_key(|index| Reverse(sharing(clocks[*index].ahead_ms)))
+        .expect("there is a log")
 }
 
 fn most_talkative(shared: &[SharedMoments]) -> usize {
@@ -168,7 +218,8 @@ fn shared_moments(ids: &[LoggedId], log: &Log) -> SharedMoments {
 }
 
 /// The lead of the second clock over the first: the difference that most shared events have, and of several the least.
-fn difference(first: &SharedMoments, second: &SharedMoments) -> LogClock {
+/// `None` if the logs share no event, or if delays may have caused that difference.
+fn difference(first: &SharedMoments, second: &SharedMoments) -> Option<LogClock> {
     let mut pairs: Vec<(i64, SharedEvent, i64)> = Vec::new();
     let is_exact = |what: &SharedEvent| !matches!(what, SharedEvent::Hint(_));
     for (what, times) in first.iter().filter(|(what, _)| is_exact(what)) {
@@ -185,7 +236,7 @@ fn difference(first: &SharedMoments, second: &SharedMoments) -> LogClock {
         let shared = close.iter().map(|(_, what, _)| what).collect::<BTreeSet<_>>().len();
         let (ahead_ms, ..) = close[close.len() / 2];
         if shared > best.shared || (shared == best.shared && ahead_ms.abs() < best.ahead_ms.abs()) {
-            best = LogClock { ahead_ms, shared };
+            best = LogClock { ahead_ms, shared, is_guessed: false };
             is_spread = close.iter().any(|(.., at_ms)| (at_ms - close[0].2).abs() > CLOSE_MS);
         }
     }
@@ -194,9 +245,9 @@ fn difference(first: &SharedMoments, second: &SharedMoments) -> LogClock {
     // Flags that come and go in a rhythm fit at many distances, so most of the shared events must fit.
     let is_majority =
         2 * best.shared > first.keys().filter(|what| is_exact(what) && second.contains_key(what)).count();
-    match best.ahead_ms.abs() > CLOSE_MS && (is_zone || is_spread && best.shared >= 2 && is_majority) {
-        true => best,
-        false => LogClock { ahead_ms: 0, ..best },
+    match best.ahead_ms.abs() > CLOSE_MS {
+        true => (is_zone || is_spread && best.shared >= 2 && is_majority).then_some(best),
+        false => (best.shared > 0).then_some(LogClock { ahead_ms: 0, ..best }),
     }
 }
 
@@ -211,15 +262,25 @@ fn are_apart(one: (i64, i64), other: (i64, i64)) -> bool {
         && [one, other].iter().all(|(from_ms, to_ms)| to_ms - from_ms < ZONE_MS)
 }
 
-/// The time zone between two logs that share no exact event, if a hint shows one.
+/// The time in the second log minus the time in the first, for each pair of the same event or hint.
+fn leads<'a>(
+    first: &'a SharedMoments,
+    second: &'a SharedMoments,
+) -> impl Iterator<Item = (SharedEvent, i64)> + 'a {
+    first.iter().flat_map(|(what, times)| {
+        let others = second.get(what).into_iter().flatten();
+        others.flat_map(move |other| times.iter().map(move |time| (*what, other - time)))
+    })
+}
+
+/// The time zone between two logs whose events agree on no offset, if a hint or a late event shows one.
 fn zone_between(first: &SharedMoments, second: &SharedMoments) -> Option<LogClock> {
-    let leads = first.iter().flat_map(|(what, times)| {
-        second.get(what).into_iter().flatten().flat_map(|other| times.iter().map(move |time| other - time))
+    let zones = leads(first, second).filter_map(|(what, lead_ms)| {
+        let zone_ms = (lead_ms + ZONE_MS / 2).div_euclid(ZONE_MS) * ZONE_MS;
+        let tolerance_ms = if matches!(what, SharedEvent::Hint(_)) { CLOSE_MS } else { LATE_MS };
+        (zone_ms != 0 && is_zone(zone_ms) && (lead_ms - zone_ms).abs() <= tolerance_ms).then_some(zone_ms)
     });
-    let zones = leads
-        .filter(|lead_ms| is_zone(*lead_ms))
-        .map(|lead_ms| (lead_ms + CLOSE_MS).div_euclid(ZONE_MS) * ZONE_MS);
-    zones.filter(|ahead_ms| *ahead_ms != 0).min().map(|ahead_ms| LogClock { ahead_ms, shared: 1 })
+    zones.min().map(|ahead_ms| LogClock { ahead_ms, shared: 1, is_guessed: false })
 }
 
 /// Makes the clock of most logs the common one, so that the answer names the few that differ.

@@ -16,6 +16,10 @@ const MOST_NAMES: usize = 4;
 pub(crate) fn open_questions(night: &Night, events: &[StatedEvent], faults: &[Fault]) -> Vec<String> {
     let mut questions = causes(night, events, faults);
     questions.extend(identities(night));
+    let unlinked = (0..night.members.len()).filter(|node| night.members[*node].clock.is_guessed);
+    questions.extend(names(night, unlinked).map(|nodes| {
+        format!("the clock offset of {nodes}: the clocks in this cluster differ, and no shared event shows this offset")
+    }));
     for log in night.members.iter().filter_map(|member| member.log.as_ref()) {
         questions.extend(unused_lines(log));
     }

@@ -69,6 +69,7 @@ impl NightExplanation {
             (None, None) => doubt_beginnings(&mut faults, timeout_ms),
         }
         doubt_excerpts(night, &mut faults);
+        doubt_clocks(night, &mut faults);
         faults.sort_by_key(|fault| (fault.at_ms, fault.kind, fault.nodes.clone()));
         let events = stated::events(night, &faults);
         let open_questions = doubts::open_questions(night, &events, &faults);
@@ -93,6 +94,16 @@ fn doubt_excerpts(night: &Night, faults: &mut [Fault]) {
                 true => format!("the node ID of {} is a guess", member.name),
                 false => format!("the log of {} seems to be an excerpt", member.name),
             });
+        }
+    }
+}
+
+/// Inferences compare the times in a node's log with those in other logs, so they depend on that node's clock.
+fn doubt_clocks(night: &Night, faults: &mut [Fault]) {
+    for fault in faults.iter_mut().filter(|fault| fault.certainty == Certainty::Likely) {
+        let mut members = fault.nodes.iter().map(|node| &night.members[*node]);
+        if let Some(member) = members.find(|member| member.clock.is_guessed) {
+            fault.doubt(format!("the clock of {} may be off: no shared event shows its offset", member.name));
         }
     }
 }
