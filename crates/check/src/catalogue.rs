@@ -20,7 +20,9 @@ impl Cost {
     pub const fn sentence(self) -> &'static str {
         match self {
             Cost::PerEvent => "the number of events",
-            Cost::PerChange => "the number of nodes, at each election, node failure and change of a slot owner",
+            Cost::PerChange => {
+                "the number of nodes, at each election, node failure and change of a slot owner"
+            }
             Cost::PerQuietTime => "the square of the number of nodes, once in each period without faults",
         }
     }

@@ -66,8 +66,10 @@ impl Findings {
         }
         if let Some(kind) = blind_spots.guessed_event(scene.now_ns) {
             let (ms, event, text) = (scene.now_ns / 1_000_000, kind.name(), &broken.text);
-            let doubt = format!("a possible violation at {ms} ms depends on an event that rcsim could \
-                only infer ({event}): {text}");
+            let doubt = format!(
+                "a possible violation at {ms} ms depends on an event that rcsim could \
+                only infer ({event}): {text}"
+            );
             self.doubts.entry(invariant.id).or_insert_with(|| doubt.trim_end_matches('.').to_owned());
             return None;
         }

@@ -138,9 +138,9 @@ pub(crate) fn scenario(text: &str) -> Result<Scenario, String> {
     let scenario = read.map_err(|wrong| wrong.render(rcsim_scenario::Colour::Plain))?;
     let nodes = scenario.node_names().len();
     match nodes > NODES {
-        true => {
-            Err(format!("the cluster has {nodes} nodes: the lab shows up to {NODES}; use `rcsim run` for more"))
-        }
+        true => Err(format!(
+            "the cluster has {nodes} nodes: the lab shows up to {NODES}; use `rcsim run` for more"
+        )),
         false => Ok(scenario),
     }
 }

@@ -23,11 +23,7 @@ impl Aspect {
             "epochs",
             "the current epoch, the config epoch and the epoch of the last vote of each node",
         ),
-        (
-            Aspect::Nodes,
-            "nodes",
-            "the role, cluster state and replication offset of each node",
-        ),
+        (Aspect::Nodes, "nodes", "the role, cluster state and replication offset of each node"),
     ];
 
     /// Its word in scenarios and on the command line.

@@ -156,7 +156,11 @@ mod tests {
         let object = to_json(&run, &binaries, 0.0);
         assert_eq!(object["servers"]["binaries"][0]["sha256"], "ab".repeat(32));
         assert_eq!(object["servers"]["crashes"][0]["node"], "n2");
-        assert!(object["verdict_text"].as_str().is_some_and(|text| text.contains("S14 could not be checked on the server binaries")));
+        assert!(
+            object["verdict_text"]
+                .as_str()
+                .is_some_and(|text| text.contains("S14 could not be checked on the server binaries"))
+        );
         assert_eq!(to_json(&run, &BinaryReport::default(), 0.0).get("servers"), None);
     }
 

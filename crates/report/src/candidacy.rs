@@ -144,7 +144,12 @@ mod tests {
             ((0, 600, 0, 9), (0, 1700, 1, 5), true, "n1 had more of m's data than n2 (offset 9 against 5)"),
             ((0, 600, 0, 9), (0, 1700, 1, 9), true, "the smaller node id goes first"),
             ((0, 600, 0, 9), (0, 1700, 1, 9), false, "although it had no more data than n2"),
-            ((0, 600, 0, 9), (0, 700, 0, 9), false, "so the random delay decided. n1 had to wait 600 ms, n2 700 ms."),
+            (
+                (0, 600, 0, 9),
+                (0, 700, 0, 9),
+                false,
+                "so the random delay decided. n1 had to wait 600 ms, n2 700 ms.",
+            ),
             ((0, 700, 0, 9), (300, 600, 0, 9), false, "n1 scheduled its election 300 ms before n2 did"),
             ((0, 0, 0, 9), (0, 600, 0, 9), true, "without a delay"),
             ((0, 600, 0, 8), (0, 700, 0, 9), false, "the shorter delay, with rank 0 against 0"),

@@ -62,16 +62,26 @@ impl Difference<'_> {
             Style::Heading,
             &match parting {
                 Some(at_ns) => {
-                    format!("the runs diverge at {}, after {} identical events", stamp(at_ns, digits), self.common)
+                    format!(
+                        "the runs diverge at {}, after {} identical events",
+                        stamp(at_ns, digits),
+                        self.common
+                    )
                 }
-                None => format!("the runs have the same {} events, and differ only in details such as \
-                    packets or their timing", self.common),
+                None => format!(
+                    "the runs have the same {} events, and differ only in details such as \
+                    packets or their timing",
+                    self.common
+                ),
             },
         ));
         lines.extend(self.events(digits, paint));
         let facts = self.facts();
         if !facts.is_empty() {
-            lines.extend([String::new(), paint.paint(Style::Heading, "differences in state right after that")]);
+            lines.extend([
+                String::new(),
+                paint.paint(Style::Heading, "differences in state right after that"),
+            ]);
             lines.extend(rows(&facts, if details { usize::MAX } else { FACTS_SHOWN }));
         }
         lines.extend([String::new(), paint.paint(Style::Heading, "results")]);

@@ -61,7 +61,9 @@ fn hanging(creator: &ProgramRun, end_ns: u64) -> Remarks {
             "next: let every node reach the bus port of every other one (port + 10000), at the address that it \
              announces; `-v` shows the handshakes"
         }
-        false => "next: check its output to see what it waits for; if it is only slow, run longer with --until",
+        false => {
+            "next: check its output to see what it waits for; if it is only slow, run longer with --until"
+        }
     };
     Remarks {
         clause: Some(clause),
@@ -107,13 +109,10 @@ impl Teller<'_> {
                 ))
             }
             (SLOT_COUNT, _) => Some(format!("the cluster is down at the end: all slots unavailable{since}")),
-            _ => {
-                
-                Some(format!(
-                    "the cluster is partly down at the end: {} unavailable{since}",
-                    slots_in_words(&slots)
-                ))
-            }
+            _ => Some(format!(
+                "the cluster is partly down at the end: {} unavailable{since}",
+                slots_in_words(&slots)
+            )),
         }
     }
 
@@ -158,8 +157,10 @@ impl Teller<'_> {
         let step = match why {
             _ if is_young && why != NoService::OwnerPaused => {
                 let after = length(self.end_ns - since_ns.unwrap_or(self.end_ns));
-                format!("the run ended only {after} after the outage began; set a later `until` to see \
-                    whether the cluster recovers")
+                format!(
+                    "the run ended only {after} after the outage began; set a later `until` to see \
+                    whether the cluster recovers"
+                )
             }
             NoService::OwnerDown => format!(
                 "restart {nodes}, or run `rcsim explain` with `--event promoted` to see why no replica \

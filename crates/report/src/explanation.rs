@@ -172,7 +172,11 @@ impl<'a> Explanation<'a> {
             Some(reached) => {
                 let there = reached.place.filter(|there| Some(*there) != place);
                 let at = there.map(|there| format!(" at {}", run.names.place(there))).unwrap_or_default();
-                format!("the last step reached: {} (event {}{at})", clause(run, reached), reached.event.name())
+                format!(
+                    "the last step reached: {} (event {}{at})",
+                    clause(run, reached),
+                    reached.event.name()
+                )
             }
             None if obstacles.records.is_empty() => {
                 let role = place.and_then(|place| role_at(run, place, until_ns)).unwrap_or_default();

@@ -17,9 +17,10 @@ pub(crate) fn lines(failover: &Failover, digits: usize) -> Vec<String> {
         ("slot map agreed", failover.slots_agreed_ms),
         ("cluster up", failover.cluster_ok_ms),
     ];
-    let mut steps: Vec<(&str, u64)> = steps.into_iter().filter_map(|(step, after)| Some((step, whole(after?)))).collect();
-steps.sort_by_key(|(_, after)| *after);
-let steps: Vec<String> = steps.iter().map(|(step, after)| format!("{step} {after}")).collect();
+    let mut steps: Vec<(&str, u64)> =
+        steps.into_iter().filter_map(|(step, after)| Some((step, whole(after?)))).collect();
+    steps.sort_by_key(|(_, after)| *after);
+    let steps: Vec<String> = steps.iter().map(|(step, after)| format!("{step} {after}")).collect();
     let steps = (!steps.is_empty()).then(|| format!("    ms until each step: {}", steps.join(", ")));
     std::iter::once(outcome(failover, digits)).chain(steps).collect()
 }
@@ -31,7 +32,9 @@ pub(crate) fn outcome(failover: &Failover, digits: usize) -> String {
     let outcome = match (&failover.winner, failover.back_ms) {
         (Some(winner), _) => {
             let after = failover.promoted_ms.map(|after| format!(" after {} ms", whole(after)));
-            let votes = failover.votes.map_or("without an election".to_owned(), |votes| format!("with {}", counted(votes, "vote")));
+            let votes = failover
+                .votes
+                .map_or("without an election".to_owned(), |votes| format!("with {}", counted(votes, "vote")));
             let epoch = failover.epoch.map(|epoch| format!(" in epoch {epoch}"));
             format!("{winner} took over{}, {votes}{}", after.unwrap_or_default(), epoch.unwrap_or_default())
         }

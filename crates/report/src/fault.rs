@@ -105,8 +105,12 @@ fn by_program(
 pub(crate) fn ended(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
     let rest = match ledger {
         Some(ledger) if is_program(ledger) => "the program ends".to_owned(),
-        Some(ledger) if ledger.action_kind() == Some(ActionKind::Partition) => "the partition ends".to_owned(),
-        Some(ledger) if ledger.action_kind().is_some_and(ActionKind::is_fault) => format!("the {} fault ends", ledger.kind),
+        Some(ledger) if ledger.action_kind() == Some(ActionKind::Partition) => {
+            "the partition ends".to_owned()
+        }
+        Some(ledger) if ledger.action_kind().is_some_and(ActionKind::is_fault) => {
+            format!("the {} fault ends", ledger.kind)
+        }
         Some(ledger) => format!("the {} step ends", ledger.kind),
         None => format!("fault number {number} ends"),
     };

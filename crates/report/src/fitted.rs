@@ -52,7 +52,8 @@ pub fn fitted(lines: &[StoryLine], digits: usize, paint: &dyn Paint, width: usiz
 pub(crate) fn legend(title: &str, lines: &[StoryLine], paint: &dyn Paint) -> String {
     let symbols = [Symbol::Fault, Symbol::Down, Symbol::Up, Symbol::Violation, Symbol::Rest];
     let used = symbols.into_iter().filter(|symbol| lines.iter().any(|line| line.sentence.symbol == *symbol));
-    let meanings: Vec<String> = used.map(|symbol| format!("{} {}", symbol.text(), symbol.meaning())).collect();
+    let meanings: Vec<String> =
+        used.map(|symbol| format!("{} {}", symbol.text(), symbol.meaning())).collect();
     format!("{} (T+ simulated time, {})", paint.paint(Style::Heading, title), meanings.join(", "))
 }
 
@@ -60,13 +61,15 @@ fn sentence(line: &StoryLine, digits: usize, paint: &dyn Paint, width: usize) ->
     let (time, symbol) = (stamp(line.at_ns, digits), line.sentence.symbol);
     let head = format!(" {time} {}  ", symbol.text());
     let said = in_line(&line.clause()).trim_end().to_owned();
-let why = in_line(&line.why()).into_owned();
-let names_entry = why.starts_with("fault ") || why.starts_with("program ");
-let why = if names_entry { format!("[{why}]") } else { why };
+    let why = in_line(&line.why()).into_owned();
+    let names_entry = why.starts_with("fault ") || why.starts_with("program ");
+    let why = if names_entry { format!("[{why}]") } else { why };
     let sign = match () {
         () if why.is_empty() => "",
         () if names_entry || why.starts_with("from ") => " ",
-() if ["all within ", "because of ", "for ", "at "].iter().any(|start| why.starts_with(start)) => ", ",
+        () if ["all within ", "because of ", "for ", "at "].iter().any(|start| why.starts_with(start)) => {
+            ", "
+        }
         () => ": ",
     };
     let indent = " ".repeat(head.chars().count());

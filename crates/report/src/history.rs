@@ -24,8 +24,12 @@ pub(crate) fn lines(found: &Consistency, names: &Names, digits: usize, all: bool
     let mut lines = vec![overview(found, keys)];
     for (noun, meaning, measure) in measures(found) {
         let Some(first) = measure.first.as_ref().filter(|_| measure.count > 0) else { continue };
-        lines.push(format!("{} ({meaning}), for example on key {}:", counted(measure.count, noun), first.shown_by.key));
-lines.extend(example(first, names, digits));
+        lines.push(format!(
+            "{} ({meaning}), for example on key {}:",
+            counted(measure.count, noun),
+            first.shown_by.key
+        ));
+        lines.extend(example(first, names, digits));
     }
     let shown = if all { found.broken.len() } else { WITNESSES_SHOWN };
     for witness in found.broken.iter().take(shown) {
@@ -45,7 +49,8 @@ fn overview(found: &Consistency, keys: u64) -> String {
         (found.undecided.len() as u64, "too complex to decide"),
     ];
     let counts = counts.into_iter().filter(|(count, _)| *count > 0);
-    let mut parts: Vec<String> = counts.map(|(count, what)| format!("{} {what}", counted(count, "key"))).collect();
+    let mut parts: Vec<String> =
+        counts.map(|(count, what)| format!("{} {what}", counted(count, "key"))).collect();
     if !found.unchecked.is_empty() {
         parts.push(format!("{} not checked", counted(found.unchecked.len() as u64, "other key")));
     }
@@ -77,7 +82,11 @@ fn witness_lines(witness: &Witness, names: &Names, digits: usize, all: bool) -> 
     let hidden = if all { 0 } else { tail.len().saturating_sub(TAIL_SHOWN) };
     lines.extend(tail[hidden..].iter().map(|it| format!("      {}", operation(it, names, digits))));
     let contents: Vec<String> = contents.iter().map(content).collect();
-    lines.push(format!("    ✗ {}, but the key held {}", operation(stuck, names, digits), contents.join(" or ")));
+    lines.push(format!(
+        "    ✗ {}, but the key held {}",
+        operation(stuck, names, digits),
+        contents.join(" or ")
+    ));
     lines
 }
 

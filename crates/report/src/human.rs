@@ -53,7 +53,13 @@ pub fn human(summary: &Summary, about: &RunInfo, level: Option<Interest>, paint:
 }
 
 /// The same report, wrapped at `width` characters. The output of programs and the command stay as they are.
-pub fn human_within(summary: &Summary, about: &RunInfo, level: Option<Interest>, width: usize, paint: &dyn Paint) -> String {
+pub fn human_within(
+    summary: &Summary,
+    about: &RunInfo,
+    level: Option<Interest>,
+    width: usize,
+    paint: &dyn Paint,
+) -> String {
     let page = RunReport { summary, about, level, width, paint };
     let mut sections = Vec::new();
     if level.is_some() {
@@ -99,9 +105,9 @@ struct RunReport<'a> {
     summary: &'a Summary,
     about: &'a RunInfo,
     level: Option<Interest>,
-/// The width of the lines, in characters.
-width: usize,
-paint: &'a dyn Paint,
+    /// The width of the lines, in characters.
+    width: usize,
+    paint: &'a dyn Paint,
 }
 
 impl RunReport<'_> {
@@ -109,9 +115,9 @@ impl RunReport<'_> {
         let rows: Vec<Vec<String>> =
             self.about.options.iter().map(|(name, value)| vec![name.clone(), value.clone()]).collect();
         let indent = " ".repeat(rows.iter().map(|row| row[0].len() + 2).max().unwrap_or(0));
-let lines = table(&rows, &[Align::Left, Align::Left]);
-lines.iter().flat_map(|line| wrap_words(line, self.width, &indent)).collect()
-}
+        let lines = table(&rows, &[Align::Left, Align::Left]);
+        lines.iter().flat_map(|line| wrap_words(line, self.width, &indent)).collect()
+    }
 
     /// The story from a time on, under its legend.
     fn story(&self, from_ns: u64) -> Vec<String> {
@@ -146,7 +152,7 @@ lines.iter().flat_map(|line| wrap_words(line, self.width, &indent)).collect()
         let nodes: Vec<String> =
             similar_findings.places().into_iter().map(|place| names.place(place)).collect();
         let nodes = if nodes.is_empty() { String::new() } else { format!(", on {}", nodes.join(" ")) };
-let mut lines = vec![format!("{}{nodes}", self.paint.paint(Style::Bad, &head))];
+        let mut lines = vec![format!("{}{nodes}", self.paint.paint(Style::Bad, &head))];
         lines.push(format!("    {}", finding.text));
         let crash = binaries::crash_lines(&self.about.binaries, finding, self.has_details());
         lines.extend(crash.into_iter().map(|line| format!("    {line}")));
@@ -158,9 +164,13 @@ let mut lines = vec![format!("{}{nodes}", self.paint.paint(Style::Bad, &head))];
         }
         if let Some(weakness) = finding.known_as {
             lines.push(format!("    {}", weakness_note(weakness)));
-} else if finding.kind != FindingKind::Expectation {
-lines.push(format!("    `rcsim lookup {}` explains this {} invariant", finding.id, finding.kind.name()));
-}
+        } else if finding.kind != FindingKind::Expectation {
+            lines.push(format!(
+                "    `rcsim lookup {}` explains this {} invariant",
+                finding.id,
+                finding.kind.name()
+            ));
+        }
         if !finding.led_by.is_empty() {
             lines.push("    events that led to it:".to_owned());
         }
@@ -169,9 +179,11 @@ lines.push(format!("    `rcsim lookup {}` explains this {} invariant", finding.i
         let told = |record: &&Record| match record.event {
             _ if self.level == Some(Interest::Trace) => true,
             Event::ProgramAsked { .. } => false,
-            Event::FaultEnded { fault } => {
-                self.summary.faults.get(fault as usize).is_none_or(|it| !it.started_ns.contains(&record.at_ns))
-            }
+            Event::FaultEnded { fault } => self
+                .summary
+                .faults
+                .get(fault as usize)
+                .is_none_or(|it| !it.started_ns.contains(&record.at_ns)),
             _ => true,
         };
         let led_by: Vec<Record> = finding.led_by.iter().filter(told).cloned().collect();
@@ -182,7 +194,10 @@ lines.push(format!("    `rcsim lookup {}` explains this {} invariant", finding.i
         }
         let led_by = narrate(&led_by[hidden..], names, &self.summary.faults, Interest::Trace);
         let led_by = fitted(&led_by, digits, self.paint, self.width.saturating_sub(5)).concat();
-wrap_all(lines, self.width).into_iter().chain(led_by.iter().map(|line| format!("     {line}"))).collect()
+        wrap_all(lines, self.width)
+            .into_iter()
+            .chain(led_by.iter().map(|line| format!("     {line}")))
+            .collect()
     }
 
     /// Whether the report shows more than the story of the run.
@@ -229,9 +244,9 @@ wrap_all(lines, self.width).into_iter().chain(led_by.iter().map(|line| format!("
         let faults: Vec<&FaultLedger> = self.summary.faults.iter().filter(wanted).collect();
         let rows: Vec<Vec<String>> = faults.iter().map(|fault| fault_row(fault, digits)).collect();
         let mut lines = table(&rows, &[Align::Left; 6]);
-if !self.fits(&lines) {
-lines = rows.iter().map(|row| row.join("  ")).collect();
-}
+        if !self.fits(&lines) {
+            lines = rows.iter().map(|row| row.join("  ")).collect();
+        }
         let style = |fault: &FaultLedger| judgement(had_effect(fault)).1;
         let lines = lines.iter().zip(&faults).map(|(line, fault)| self.paint.paint(style(fault), line));
         self.section("faults (id, kind, targets, start, effect)", lines.collect())
@@ -259,7 +274,8 @@ lines = rows.iter().map(|row| row.join("  ")).collect();
             lines.push(format!("{writes} still stored, but unreachable for clients at the end"));
         }
         if clients.stale_reads > 0 {
-            let (reads, behind_ms) = (counted(clients.stale_reads, "read"), clients.stalest_ns.div_ceil(1_000_000));
+            let (reads, behind_ms) =
+                (counted(clients.stale_reads, "read"), clients.stalest_ns.div_ceil(1_000_000));
             lines.push(format!("{reads} returned stale data, up to {behind_ms} ms out of date"));
         }
         self.section("clients", lines)
@@ -279,14 +295,19 @@ lines = rows.iter().map(|row| row.join("  ")).collect();
     fn nodes(&self) -> Vec<String> {
         let all = &self.summary.nodes;
         let shown = if self.has_details() { all.len() } else { all.len().min(NODES_SHOWN) };
-        let mut rows =
-            vec![["node", "role", "config epoch", "state", "offset", "lag", "slots"].map(str::to_owned).to_vec()];
+        let mut rows = vec![
+            ["node", "role", "config epoch", "state", "offset", "lag", "slots"].map(str::to_owned).to_vec(),
+        ];
         rows.extend(all[..shown].iter().map(node_row));
         let mut lines = table_within(&rows, &NODE_COLUMNS, self.width.saturating_sub(2));
         if shown < all.len() {
             lines.push(format!("… {} more (-v shows them)", all.len() - shown));
         }
-        if all.is_empty() { Vec::new() } else { self.section("nodes at the end (state: cluster_state, offset: replication offset, lag: bytes behind the master)", lines) }
+        if all.is_empty() {
+            Vec::new()
+        } else {
+            self.section("nodes at the end (state: cluster_state, offset: replication offset, lag: bytes behind the master)", lines)
+        }
     }
 
     fn verdict(&self) -> Vec<String> {
@@ -329,11 +350,11 @@ lines = rows.iter().map(|row| row.join("  ")).collect();
     }
 
     /// Whether the lines fit into a section without being wrapped.
-fn fits(&self, lines: &[String]) -> bool {
-lines.iter().all(|line| line.chars().count() + 2 <= self.width)
-}
+    fn fits(&self, lines: &[String]) -> bool {
+        lines.iter().all(|line| line.chars().count() + 2 <= self.width)
+    }
 
-fn heading(&self, title: &str) -> String {
+    fn heading(&self, title: &str) -> String {
         self.paint.paint(Style::Heading, title)
     }
 
@@ -412,7 +433,7 @@ mod tests {
     #[test]
     fn the_whole_report() {
         let text = human_within(&example::summary(), &about(), Some(Interest::Story), 100, &Plain);
-example::check("report.txt", &text);
+        example::check("report.txt", &text);
     }
 
     #[test]
@@ -424,20 +445,24 @@ example::check("report.txt", &text);
     }
 
     #[test]
-fn a_wrapped_report_fits_and_keeps_every_word() {
-let report = |width| human_within(&example::summary(), &about(), Some(Interest::Detail), width, &Plain);
-let words = |text: &str| -> Vec<String> {
-text.replace([':', ',', '[', ']'], "").split_whitespace().map(str::to_owned).collect()
-};
-let narrow = report(100);
-assert!(narrow.lines().all(|line| line.chars().count() <= 100), "{narrow}");
-assert_eq!(words(&narrow), words(&report(usize::MAX)));
-}
+    fn a_wrapped_report_fits_and_keeps_every_word() {
+        let report =
+            |width| human_within(&example::summary(), &about(), Some(Interest::Detail), width, &Plain);
+        let words = |text: &str| -> Vec<String> {
+            text.replace([':', ',', '[', ']'], "").split_whitespace().map(str::to_owned).collect()
+        };
+        let narrow = report(100);
+        assert!(narrow.lines().all(|line| line.chars().count() <= 100), "{narrow}");
+        assert_eq!(words(&narrow), words(&report(usize::MAX)));
+    }
 
-#[test]
-fn without_a_level_only_what_is_wrong_is_shown() {
+    #[test]
+    fn without_a_level_only_what_is_wrong_is_shown() {
         let text = human(&example::summary(), &about(), None, &Plain);
         assert!(!text.contains("✓") && !text.contains("T+25.102s"), "{text}");
-        assert!(text.contains("✗  partition-1") && text.contains("✗ two replicas were elected in one epoch (S3)"), "{text}");
+        assert!(
+            text.contains("✗  partition-1") && text.contains("✗ two replicas were elected in one epoch (S3)"),
+            "{text}"
+        );
     }
 }

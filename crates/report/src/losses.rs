@@ -40,8 +40,11 @@ fn group_lines(
         format!("    example: {} {fate} on {}", last.what(), names.place(last.owner)),
     ];
     let waited = waited(losses);
-    lines.extend((waited > 0).then(|| format!("    WAIT had confirmed {waited} of these writes on a replica")));
-    let remedies: Vec<String> = last.remedies.iter().map(|remedy| remedy_in_words(remedy, waited > 0)).collect();
+    lines.extend(
+        (waited > 0).then(|| format!("    WAIT had confirmed {waited} of these writes on a replica")),
+    );
+    let remedies: Vec<String> =
+        last.remedies.iter().map(|remedy| remedy_in_words(remedy, waited > 0)).collect();
     lines.extend(advice(&remedies).map(|advice| format!("    {advice}")));
     lines
 }

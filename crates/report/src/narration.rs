@@ -54,7 +54,9 @@ impl StoryLine {
     pub fn subjects(&self) -> String {
         match self.who.len() {
             0..=NAMES_IN_LINE => listed(&self.who),
-            more => format!("{} and {} more", listed(&self.who[..NAMES_IN_LINE - 1]), more - NAMES_IN_LINE + 1),
+            more => {
+                format!("{} and {} more", listed(&self.who[..NAMES_IN_LINE - 1]), more - NAMES_IN_LINE + 1)
+            }
         }
     }
 
@@ -292,7 +294,9 @@ impl RecentLines {
 /// Formats the lines with aligned columns: time, symbol, subject, predicate, reason. `digits` is the width of the
 /// seconds. Control characters in names and arguments are [escaped](crate::escape).
 pub fn aligned(lines: &[StoryLine], digits: usize, paint: &dyn Paint) -> Vec<String> {
-    let who = |line: &StoryLine| if line.is_about_world() { String::new() } else { in_line(&line.subjects()).into_owned() };
+    let who = |line: &StoryLine| {
+        if line.is_about_world() { String::new() } else { in_line(&line.subjects()).into_owned() }
+    };
     let what = |line: &StoryLine| in_line(&line.what()).into_owned();
     let widest = |texts: &mut dyn Iterator<Item = String>, most: usize| {
         texts.map(|text| text.chars().count()).filter(|width| *width <= most).max().unwrap_or(0)

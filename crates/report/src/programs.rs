@@ -28,7 +28,8 @@ pub(crate) fn sections(summary: &Summary, level: Option<Interest>, paint: &dyn P
         programs.iter().map(|program| transcript(program, digits, whole, paint)).collect();
     let is_long = transcripts.iter().map(Vec::len).sum::<usize>() > OF_ALL_SUCCESSES;
     if !whole && is_long && summary.verdict == Verdict::Passed && programs.iter().all(succeeded) {
-        let count = format!("  {0} of {0} programs ended with exit status 0 (-v shows their output)", programs.len());
+        let count =
+            format!("  {0} of {0} programs ended with exit status 0 (-v shows their output)", programs.len());
         return vec![vec![paint.paint(Style::Heading, "programs"), count]];
     }
     transcripts
@@ -82,7 +83,9 @@ fn cut(line: &str) -> String {
 fn times(program: &ProgramRun, digits: usize) -> String {
     let from = stamp(program.started_ns, digits);
     match program.ended {
-        Some(end) => format!("{} to {}, exit status {}", from.trim(), stamp(end.at_ns, digits).trim(), end.status),
+        Some(end) => {
+            format!("{} to {}, exit status {}", from.trim(), stamp(end.at_ns, digits).trim(), end.status)
+        }
         None => format!("{}, still running", from.trim()),
     }
 }

@@ -47,7 +47,9 @@ pub fn link_down(why: LinkDown) -> &'static str {
         LinkDown::IdMismatch => "a different node answered at that address",
         LinkDown::Replaced => "a newer inbound link replaced it",
         LinkDown::PeerRemoved => "the peer was removed from the node table",
-        LinkDown::BadFraming => "the received bytes were not a cluster bus message, or did not name their sender",
+        LinkDown::BadFraming => {
+            "the received bytes were not a cluster bus message, or did not name their sender"
+        }
         LinkDown::MetAgain => "the peer sent MEET again, because it has no link from this node",
         LinkDown::Killed => "DEBUG CLUSTERLINK KILL closed it",
     }
@@ -92,7 +94,9 @@ pub fn state_cause(cause: StateCause) -> String {
 pub fn state_hold(why: StateHold) -> &'static str {
     match why {
         StateHold::Boot => "a master that has just started waits before it serves clients",
-        StateHold::Rejoin => "a master that was cut off from the majority waits before it serves clients again",
+        StateHold::Rejoin => {
+            "a master that was cut off from the majority waits before it serves clients again"
+        }
     }
 }
 
@@ -130,7 +134,9 @@ pub fn vote_denied(why: VoteDenied) -> String {
         VoteDenied::UnknownMaster => "the voter does not know the candidate's master".to_owned(),
         VoteDenied::MasterUp => "the voter has not marked the candidate's master FAIL".to_owned(),
         VoteDenied::TooSoon { wait_ms } => {
-            format!("the voter recently voted for a replica of the same master, and must wait another {wait_ms} ms")
+            format!(
+                "the voter recently voted for a replica of the same master, and must wait another {wait_ms} ms"
+            )
         }
         VoteDenied::SlotEpoch { slot, owner, request } => {
             format!(
@@ -158,7 +164,9 @@ pub fn reconfigured(cause: ReconfigureCause) -> &'static str {
     match cause {
         ReconfigureCause::SlotsTaken => "the new master took over the shard's last slots",
         ReconfigureCause::SubReplica => "its master turned out to be a replica itself",
-        ReconfigureCause::Migration => "replica migration, because it saw that master without a working replica",
+        ReconfigureCause::Migration => {
+            "replica migration, because it saw that master without a working replica"
+        }
         ReconfigureCause::Command => "CLUSTER REPLICATE",
     }
 }
@@ -168,8 +176,10 @@ pub fn no_migration(why: NoMigration) -> String {
     match why {
         NoMigration::ClusterDown => "it sees the cluster as down".to_owned(),
         NoMigration::Barrier { working, barrier } => {
-            format!("its own master must keep {barrier} (cluster-migration-barrier) of the {working} \
-                working replicas that it sees")
+            format!(
+                "its own master must keep {barrier} (cluster-migration-barrier) of the {working} \
+                working replicas that it sees"
+            )
         }
         NoMigration::NotTheCandidate => "in its view, it is another replica's turn to migrate".to_owned(),
         NoMigration::TooEarly => "that master has not been without replicas for long enough".to_owned(),

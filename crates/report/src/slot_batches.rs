@@ -74,7 +74,8 @@ impl SlotBatches {
 
 fn of_many(count: u64, from: Option<NodeIx>, to: Option<NodeIx>, names: &Names) -> Sentence {
     let of = from.map(|from| format!(" of {}", names.node(from))).unwrap_or_default();
-    let where_to = to.map_or("have no owner now".to_owned(), |to| format!("now belong to {}", names.node(to)));
+    let where_to =
+        to.map_or("have no owner now".to_owned(), |to| format!("now belong to {}", names.node(to)));
     let why = format!("{}, slot by slot", reason_text::bind(BindCause::Command));
     say(Symbol::Rest, Interest::Story, "sees", format!("that {count} slots{of} {where_to}"), why)
 }

@@ -46,8 +46,9 @@ impl VerdictText {
         let mut details = idle_faults::next_steps(&idle, run.verdict);
         details.extend(ending.lines);
         if !run.losses.is_empty() {
-            details
-                .push("next: run `rcsim explain` with `--lost-writes` to see how the writes were lost".to_owned());
+            details.push(
+                "next: run `rcsim explain` with `--lost-writes` to see how the writes were lost".to_owned(),
+            );
         }
         let mut reasons = reasons(run, &idle);
         if reasons.is_empty() && !concerns.is_empty() {
@@ -55,8 +56,13 @@ impl VerdictText {
             reasons.extend(concerns.pop());
         }
         // The verdict's name, `vacuous`, is a released word that few readers know.
-let meaning = if run.verdict == Verdict::Vacuous { "the run is inconclusive: " } else { "" };
-VerdictText { verdict: run.verdict, reason: format!("{meaning}{}", reasons.join("; ")), concerns, details }
+        let meaning = if run.verdict == Verdict::Vacuous { "the run is inconclusive: " } else { "" };
+        VerdictText {
+            verdict: run.verdict,
+            reason: format!("{meaning}{}", reasons.join("; ")),
+            concerns,
+            details,
+        }
     }
 
     /// Adds the invariants that could not be judged on the server binaries of the run.
@@ -107,12 +113,15 @@ fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
     let mut reasons = Vec::new();
     match run.verdict {
         Verdict::Passed => return vec![why_passed(run, &violations)],
-        Verdict::Nondeterministic => reasons.push("two runs with the same scenario and seed differed".to_owned()),
-        Verdict::Unknown if !has_undecided_expectation(run) => reasons.push(
-            "the run ended early: it reached its event limit, or was interrupted"
-                .to_owned(),
-        ),
-        Verdict::Unknown => reasons.push("the run or a check reached its limit, or was interrupted".to_owned()),
+        Verdict::Nondeterministic => {
+            reasons.push("two runs with the same scenario and seed differed".to_owned())
+        }
+        Verdict::Unknown if !has_undecided_expectation(run) => {
+            reasons.push("the run ended early: it reached its event limit, or was interrupted".to_owned())
+        }
+        Verdict::Unknown => {
+            reasons.push("the run or a check reached its limit, or was interrupted".to_owned())
+        }
         Verdict::Liveness => reasons.push("the cluster did not recover in time after the faults".to_owned()),
         Verdict::Violated if run.findings.iter().any(|finding| finding.kind == FindingKind::Safety) => {
             reasons.push("an invariant was violated".to_owned());
@@ -176,7 +185,11 @@ fn lost_writes(run: &Summary) -> Option<String> {
     // After a violated safety invariant the loss may be a result of that.
     let is_by_design = run.losses.iter().all(|loss| is_by_design(loss.cause))
         && run.findings.iter().all(|finding| finding.kind != FindingKind::Safety);
-    Some(if is_by_design { format!("{lost} (Redis does not guarantee durability in this case)") } else { lost })
+    Some(if is_by_design {
+        format!("{lost} (Redis does not guarantee durability in this case)")
+    } else {
+        lost
+    })
 }
 
 /// `1,556 acknowledged writes were lost`; `None` for 0.
@@ -240,7 +253,10 @@ mod tests {
         let mut run = example::summary();
         assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost"), "after S3");
         run.findings.clear();
-        assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost (Redis does not guarantee durability in this case)"));
+        assert_eq!(
+            lost_writes(&run).as_deref(),
+            Some("1 acknowledged write was lost (Redis does not guarantee durability in this case)")
+        );
         run.losses[0].cause = LossCause::ManualFailover;
         assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost"));
     }

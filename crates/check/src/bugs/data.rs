@@ -61,9 +61,7 @@ pub(super) const ALL: &[Bug] = &[
         upstream: "redis #7306, #7320",
         breaks: &["S14"],
         finds: &[],
-        shown: Demonstration::Not(
-            "DW-09 shows the same damage; cutting the history is not simulated",
-        ),
+        shown: Demonstration::Not("DW-09 shows the same damage; cutting the history is not simulated"),
     },
     Bug {
         id: "DW-09",

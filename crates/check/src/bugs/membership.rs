@@ -143,7 +143,9 @@ pub(super) const ALL: &[Bug] = &[
         upstream: "redis #3091, #3470",
         breaks: &["S16", "S9"],
         finds: &[],
-        shown: Demonstration::Not("rcsim has no fault that gives one disk to two hosts; invariant S16 would detect it"),
+        shown: Demonstration::Not(
+            "rcsim has no fault that gives one disk to two hosts; invariant S16 would detect it",
+        ),
     },
     Bug {
         id: "HS-06",

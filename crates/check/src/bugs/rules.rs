@@ -33,7 +33,9 @@ pub(super) const ALL: &[Bug] = &[
         upstream: "",
         breaks: &["S5"],
         finds: &[],
-        shown: Demonstration::Not("nothing breaks, because a node saves before it votes or starts an election"),
+        shown: Demonstration::Not(
+            "nothing breaks, because a node saves before it votes or starts an election",
+        ),
     },
     Bug {
         id: "X-4",

@@ -122,7 +122,10 @@ impl Adoption {
                 let known_as = jumped.then_some(known::CLOCK_JUMP);
                 return Some((
                     *place,
-                    format!("{place}, which should migrate to it, does not", place = scene.place_name(*place)),
+                    format!(
+                        "{place}, which should migrate to it, does not",
+                        place = scene.place_name(*place)
+                    ),
                     known_as,
                 ));
             }

@@ -128,7 +128,8 @@ fn ao_15_what_is_missing_comes_last_except_behind_a_log_that_was_torn() {
         desk.holds("a", "3 5 6");
         let found = desk.dies(Event::PoweredOff);
         assert!(
-            found.len() == 1 && found[0].contains("without RPUSH a = 4, but with the later write RPUSH a = 6"),
+            found.len() == 1
+                && found[0].contains("without RPUSH a = 4, but with the later write RPUSH a = 6"),
             "{found:?}"
         );
         assert_eq!(desk.recovery.findings()[0].known_as, expected);

@@ -257,7 +257,10 @@ fn report(
     let lonely = isolated.iter().find(|(place, _)| **place == a || **place == b);
     if let Some((place, since_ns)) = lonely {
         let ms = (scene.now_ns - since_ns) / 1_000_000;
-        text += &format!(", and {place} has been cut off from the majority for {ms} ms", place = scene.place_name(*place));
+        text += &format!(
+            ", and {place} has been cut off from the majority for {ms} ms",
+            place = scene.place_name(*place)
+        );
     }
     text.push('.');
     let known_as = if scene.facts.disturbances.jumped(&[a, b], scene.now_ns, scene.facts.timing.fence()) {

@@ -79,6 +79,8 @@ struct Floor {
     sent: Epoch,
     /// The config epoch of a master; `None` for a replica.
     config: Option<Epoch>,
+    /// The same before the last save.
+    config_before: Option<Epoch>,
 }
 
 /// The epochs at the last event.
@@ -159,10 +161,14 @@ impl Epochs {
             Event::ConfigSaved { fsync: true } => {
                 floor.saved_before = floor.saved;
                 floor.saved = floor.saved.max(look.vote);
+                floor.config_before = floor.config;
                 floor.config = look.is_master.then_some(look.config);
             }
-            // The state is that after the whole turn: the save before this event did not have this vote yet.
+            // The state is that after the whole turn: the save before this event did not have this vote or epoch yet.
             Event::VoteGranted { epoch, .. } if epoch == floor.saved => floor.saved = floor.saved_before,
+            Event::ConfigEpochChanged { epoch, .. } if Some(epoch) == floor.config => {
+                floor.config = floor.config_before
+            }
             Event::VoteSent { epoch } => floor.sent = floor.sent.max(epoch),
             _ => (),
         }
@@ -214,14 +220,22 @@ impl Look {
         else {
             return None;
         };
-        (*epoch <= self.vote)
-            .then(|| format!("the new configEpoch {epoch} is not higher than its last vote, in epoch {}", self.vote))
+        (*epoch <= self.vote).then(|| {
+            format!("the new configEpoch {epoch} is not higher than its last vote, in epoch {}", self.vote)
+        })
     }
 }
 
 impl Floor {
     const fn empty(node: NodeIx) -> Floor {
-        Floor { node, saved: Epoch::ZERO, saved_before: Epoch::ZERO, sent: Epoch::ZERO, config: None }
+        Floor {
+            node,
+            saved: Epoch::ZERO,
+            saved_before: Epoch::ZERO,
+            sent: Epoch::ZERO,
+            config: None,
+            config_before: None,
+        }
     }
 
     fn vote(&self) -> Epoch {
@@ -230,7 +244,11 @@ impl Floor {
 
     fn above(self, look: Look) -> Option<String> {
         if look.vote < self.vote() {
-            return Some(format!("lastVoteEpoch fell from {} to {} across a restart", self.vote(), look.vote));
+            return Some(format!(
+                "lastVoteEpoch fell from {} to {} across a restart",
+                self.vote(),
+                look.vote
+            ));
         }
         let config = self.config.filter(|config| look.is_master && look.config < *config)?;
         Some(format!("its own configEpoch fell from {config} to {} across a restart", look.config))

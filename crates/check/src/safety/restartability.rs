@@ -41,6 +41,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     ],
     events: &[
         EventKind::ConfigSaved,
+        EventKind::ConfigEpochChanged,
         EventKind::VoteSent,
         EventKind::IdentityChanged,
         EventKind::PoweredOff,
@@ -57,6 +58,8 @@ struct Promise {
     vote: Epoch,
     /// Its greatest epoch as a master.
     own: Epoch,
+    /// The same before the last save.
+    own_before: Epoch,
     /// How often its disk had been emptied.
     emptied: u32,
 }
@@ -95,6 +98,12 @@ impl Invariant for Restartability {
                 promise.vote = promise.vote.max(epoch);
             }
             Event::ConfigSaved { fsync: true } => self.note_saved(place, scene),
+            // A save reads the state after the whole turn, so the save before this event did not have the epoch yet.
+            Event::ConfigEpochChanged { epoch, .. } => {
+                if let Some(promise) = self.promises.get_mut(&place).filter(|promise| promise.own == epoch) {
+                    promise.own = promise.own_before;
+                }
+            }
             Event::IdentityChanged { node } => {
                 let emptied = scene.world.disk_emptied(place);
                 // The new id has no votes and epochs yet.
@@ -152,6 +161,7 @@ impl Restartability {
             *promise = Promise { emptied, ..Promise::default() };
         }
         promise.ids = vec![node.me()];
+        promise.own_before = promise.own;
         if is_master(node) {
             promise.own = promise.own.max(node.config_epoch());
         }
@@ -179,7 +189,8 @@ impl Restartability {
             return;
         }
         if let Some(what) = promise.forgotten_by(node) {
-            let text = format!("{place} restarted and has forgotten {what}.", place = scene.place_name(place));
+            let text =
+                format!("{place} restarted and has forgotten {what}.", place = scene.place_name(place));
             let unsaved = scene.facts.unsaved_votes.has_forgotten(place, promise.vote);
             let known_as = unsaved.then_some(known::UNSAVED_VOTE).or(torn);
             report(place, text, known_as, scene, findings);

@@ -124,7 +124,8 @@ impl CompareArguments {
 
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ExploreArguments {
-    /// A scenario or compose file, `-` for standard input, or a name from `rcsim list scenarios`
+    /// A scenario or compose file, `-` for standard input, or a name from `rcsim list scenarios` [default:
+    /// library/nemesis, which draws a new scenario for each seed]
     #[arg(conflicts_with = "resume")]
     pub(crate) scenario: Option<String>,
     #[command(flatten)]

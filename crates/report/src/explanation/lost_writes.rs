@@ -80,7 +80,9 @@ impl LossGroup<'_> {
             ),
         }];
         let waited = waited(losses);
-        remarks.extend((waited > 0).then(|| format!("WAIT had confirmed {waited} of these writes on a replica")));
+        remarks.extend(
+            (waited > 0).then(|| format!("WAIT had confirmed {waited} of these writes on a replica")),
+        );
         remarks
     }
 

@@ -36,11 +36,11 @@ struct TextLimits {
 impl Explanation<'_> {
     /// The answer as text, with a line feed after every line. `details` shows everything.
     pub fn human(&self, details: bool, paint: &dyn Paint) -> String {
-self.human_within(details, usize::MAX, paint)
-}
+        self.human_within(details, usize::MAX, paint)
+    }
 
-/// The same, in lines of at most `width` characters.
-pub fn human_within(&self, details: bool, width: usize, paint: &dyn Paint) -> String {
+    /// The same, in lines of at most `width` characters.
+    pub fn human_within(&self, details: bool, width: usize, paint: &dyn Paint) -> String {
         let most = |shown: usize| if details { usize::MAX } else { shown };
         let more = [" (-v shows it)", " (-v shows them)"];
         let (steps, refusals) = (most(STEPS_SHOWN), most(REFUSALS_SHOWN));
@@ -91,7 +91,7 @@ pub fn human_within(&self, details: bool, width: usize, paint: &dyn Paint) -> St
         let kept: Vec<StoryLine> = shown.iter().map(|step| lines[*step].clone()).collect();
         let width = count.to_string().len();
         let mut text = wrap_all([legend("steps", &kept, paint)], limits.width);
-let mut next = 0;
+        let mut next = 0;
         let told =
             fitted(&kept, second_digits(self.run.sim_ns), paint, limits.width.saturating_sub(width + 2));
         for (step, lines) in shown.iter().zip(told) {

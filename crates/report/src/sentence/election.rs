@@ -32,7 +32,11 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
                 (false, true) => format!("in a manual failover, the master {} need not be down", n(master)),
                 (false, false) => format!("although the candidate's master {} is up", n(master)),
             };
-            let why = if *answered { why } else { format!("{why}; the vote is not sent, because the link is down") };
+            let why = if *answered {
+                why
+            } else {
+                format!("{why}; the vote is not sent, because the link is down")
+            };
             say(Up, Story, "votes", format!("for {} in epoch {epoch}", n(candidate)), why)
         }
         Event::VoteDenied { candidate, why } => {
@@ -58,8 +62,12 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
         }
         Event::Promoted { cause, old_master, epoch, slots } => {
             let from = old_master.as_ref().map(|master| format!(" from {}", n(master))).unwrap_or_default();
-            let taken = if *slots == 0 { String::new() } else { format!("; it takes over {slots} slot{}{from}", if *slots == 1 { "" } else { "s" }) };
-let why = format!("{}{taken}", reason_text::promotion(*cause));
+            let taken = if *slots == 0 {
+                String::new()
+            } else {
+                format!("; it takes over {slots} slot{}{from}", if *slots == 1 { "" } else { "s" })
+            };
+            let why = format!("{}{taken}", reason_text::promotion(*cause));
             say(Up, Story, "becomes", format!("master with config epoch {epoch}"), why)
         }
         Event::Reconfigured { master, was_master, cause } => {
@@ -85,9 +93,13 @@ let why = format!("{}{taken}", reason_text::promotion(*cause));
             };
             say(Rest, Story, "receives", command, why)
         }
-        Event::ManualFailoverPaused { replica } => {
-            say(Down, Story, "pauses", "its clients", format!("writes wait until {} has taken over", n(replica)))
-        }
+        Event::ManualFailoverPaused { replica } => say(
+            Down,
+            Story,
+            "pauses",
+            "its clients",
+            format!("writes wait until {} has taken over", n(replica)),
+        ),
         Event::ManualFailoverOffset { offset } => say(
             Rest,
             Detail,
@@ -99,10 +111,10 @@ let why = format!("{}{taken}", reason_text::promotion(*cause));
             let why = format!("at replication offset {offset}");
             say(Up, Story, "has", "caught up with its paused master", why)
         }
-        Event::ManualFailoverTimedOut => {
-            say(Down, Story, "aborts", "the manual failover", "it timed out")
+        Event::ManualFailoverTimedOut => say(Down, Story, "aborts", "the manual failover", "it timed out"),
+        Event::ManualFailoverEnded => {
+            say(Rest, Story, "ends", "the manual failover", "paused clients continue")
         }
-        Event::ManualFailoverEnded => say(Rest, Story, "ends", "the manual failover", "paused clients continue"),
         Event::MigrationDeclined { orphan, why } => {
             let to = orphan.as_ref().map(|orphan| format!(" to {}", n(orphan))).unwrap_or_default();
             say(Rest, Detail, "declines", format!("to migrate{to}"), reason_text::no_migration(*why))
@@ -117,13 +129,9 @@ fn cannot_failover(why: CannotFailover) -> Sentence {
         CannotFailover::DataAge { .. } | CannotFailover::NoFailover => {
             (Symbol::Down, Interest::Story, "cannot", "start an election")
         }
-        CannotFailover::MasterWithoutSlots => {
-            (Symbol::Down, Interest::Detail, "cannot", "start an election")
-        }
+        CannotFailover::MasterWithoutSlots => (Symbol::Down, Interest::Detail, "cannot", "start an election"),
         CannotFailover::Expired => (Symbol::Down, Interest::Story, "abandons", "its election"),
-        CannotFailover::WaitingDelay => {
-            (Symbol::Rest, Interest::Detail, "waits", "to start its election")
-        }
+        CannotFailover::WaitingDelay => (Symbol::Rest, Interest::Detail, "waits", "to start its election"),
         CannotFailover::WaitingVotes => (Symbol::Rest, Interest::Detail, "waits", "for votes"),
     };
     say(symbol, interest, verb, rest, reason_text::cannot_failover(why))

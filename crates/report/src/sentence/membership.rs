@@ -24,7 +24,13 @@ pub(super) fn membership(event: &Event, names: &Names) -> Sentence {
                 Departure::HandshakeTimeout => Detail,
                 Departure::AlreadyKnown => Trace,
             };
-            say(Down, interest, "removes", format!("{} from its node table", n(node)), reason_text::departure(*why))
+            say(
+                Down,
+                interest,
+                "removes",
+                format!("{} from its node table", n(node)),
+                reason_text::departure(*why),
+            )
         }
         Event::GossipBanned { node } => {
             let why = "CLUSTER FORGET banned it for 60 s";
@@ -46,7 +52,13 @@ pub(super) fn membership(event: &Event, names: &Names) -> Sentence {
         Event::LinkDown { peer, why } => {
             let rare = matches!(why, LinkDown::SendBufferLimit | LinkDown::IdMismatch | LinkDown::BadFraming);
             let interest = if rare { Detail } else { Trace };
-            say(Rest, interest, "loses", format!("a cluster bus link with {}", n(peer)), reason_text::link_down(*why))
+            say(
+                Rest,
+                interest,
+                "loses",
+                format!("a cluster bus link with {}", n(peer)),
+                reason_text::link_down(*why),
+            )
         }
         Event::PacketIgnored { kind, sender, why } => {
             let rest = format!("a packet from {} ({kind})", n(sender));

@@ -14,8 +14,7 @@ pub(super) fn memory(event: &Event) -> Sentence {
             say(Symbol::Rest, Interest::Story, "evicts", "keys from now on", why)
         }
         Event::MaxmemoryReached { limit, evicts: false } => {
-            let why =
-                format!("memory use exceeds maxmemory ({limit} bytes), and the policy is noeviction");
+            let why = format!("memory use exceeds maxmemory ({limit} bytes), and the policy is noeviction");
             say(Symbol::Down, Interest::Story, "refuses", "commands that may need memory", why)
         }
         Event::KeyEvicted { key } => {

@@ -32,8 +32,15 @@ pub(super) fn migration(event: &Event, names: &Names) -> Sentence {
             say(Rest, interest, "stops", rest, why)
         }
         Event::KeysMigrated { slot, left, stay } => {
-            let why = if *stay > 0 { format!("{stay} of the sent keys also remain here") } else { String::new() };
-            say(Rest, Detail, "migrates", format!("{} of slot {slot} to another node", count_of_keys(*left)), why)
+            let why =
+                if *stay > 0 { format!("{stay} of the sent keys also remain here") } else { String::new() };
+            say(
+                Rest,
+                Detail,
+                "migrates",
+                format!("{} of slot {slot} to another node", count_of_keys(*left)),
+                why,
+            )
         }
         Event::MigrateFailed { slot, stage, timed_out, unsure } => {
             let rest = format!("keys of slot {slot} ({unsure} may now be on both nodes)");

@@ -35,9 +35,13 @@ pub(super) fn persistence(event: &Event) -> Sentence {
             say(Rest, Detail, "rewrites", "its append-only file", format!("{size} bytes"))
         }
         Event::AofRewriteFailed => say(Down, Story, "fails", "to rewrite its append-only file", ""),
-        Event::AofWriteDelayed { for_s } => {
-            say(Down, Detail, "writes", "to its append-only file without waiting for fsync", format!("the running fsync has taken {for_s} s so far"))
-        }
+        Event::AofWriteDelayed { for_s } => say(
+            Down,
+            Detail,
+            "writes",
+            "to its append-only file without waiting for fsync",
+            format!("the running fsync has taken {for_s} s so far"),
+        ),
         Event::AofError => say(Down, Story, "cannot write", "its append-only file", "writes are refused"),
         Event::AofErrorOver => say(Up, Story, "can write", "its append-only file again", ""),
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),

@@ -26,11 +26,21 @@ pub(super) fn process(event: &Event, faults: &[FaultLedger]) -> Sentence {
             say(Down, Story, "dies", "in a crash", reason_text::exit(*why))
         }
         Event::Exited { why } => say(Down, Story, "exits", "", reason_text::exit(*why)),
-        Event::Started { fresh, .. } => {
-            say(Up, Story, "is", "up", if *fresh { "started with a new node ID" } else { "started from its nodes.conf" })
-        }
+        Event::Started { fresh, .. } => say(
+            Up,
+            Story,
+            "is",
+            "up",
+            if *fresh { "started with a new node ID" } else { "started from its nodes.conf" },
+        ),
         Event::Crashed => say(Down, Story, "dies", "(kill -9)", "its connections are reset"),
-        Event::PoweredOff => say(Down, Story, "loses", "power", "peers get no connection reset, and data without fsync is lost"),
+        Event::PoweredOff => say(
+            Down,
+            Story,
+            "loses",
+            "power",
+            "peers get no connection reset, and data without fsync is lost",
+        ),
         Event::Paused => say(Down, Story, "freezes", "(SIGSTOP)", "its sockets stay open"),
         Event::Resumed => say(Up, Story, "resumes", "(SIGCONT)", ""),
         Event::ClockJumped { by_ms } => say(Rest, Story, "sees", format!("its clock jump by {by_ms} ms"), ""),

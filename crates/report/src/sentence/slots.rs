@@ -24,7 +24,11 @@ pub(super) fn slots(event: &Event, names: &Names) -> Sentence {
         }
         Event::SlotsMoved { .. } => slots_moved(event, names),
         Event::StaleClaim { sender, owner, answered } => {
-            let why = if *answered { "it corrects the sender with an UPDATE message" } else { "it cannot send an UPDATE, because the link is down" };
+            let why = if *answered {
+                "it corrects the sender with an UPDATE message"
+            } else {
+                "it cannot send an UPDATE, because the link is down"
+            };
             let rest = format!("{} claim slots that belong to {}", n(sender), n(owner));
             say(Rest, Detail, "sees", rest, why)
         }

@@ -113,7 +113,9 @@ pub(super) fn next_steps(idle: &[IdleFault], verdict: Verdict) -> Vec<String> {
     let mut lines: Vec<String> = idle.iter().take(LINES_SHOWN).map(IdleFault::statement).collect();
     lines.extend((idle.len() > LINES_SHOWN).then(|| format!("… and {} more", idle.len() - LINES_SHOWN)));
     if idle.iter().any(|fault| fault.outcome != UNFINISHED) {
-        lines.push("next: if it is fine for a fault to have no effect, give it `\"must-fire\": false`".to_owned());
+        lines.push(
+            "next: if it is fine for a fault to have no effect, give it `\"must-fire\": false`".to_owned(),
+        );
     }
     // The verdict of a vacuous run has named its only fault.
     lines.split_off(usize::from(idle.len() == 1 && verdict == Verdict::Vacuous))

@@ -85,7 +85,6 @@ pub(super) fn known_weaknesses(run: &Summary) -> Vec<String> {
 }
 
 fn effects<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
-    
     distinct(findings.map(|finding| finding.id.as_str())).into_iter().map(effect).collect()
 }
 

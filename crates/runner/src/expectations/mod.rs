@@ -380,7 +380,11 @@ impl TrackedExpectation {
         }
         match &self.spec {
             Expectation::Eventually { .. } => match self.bound.outcome() {
-                None => (now, Miss::Unseen, Err("the event that starts the time limit did not happen in time".to_owned())),
+                None => (
+                    now,
+                    Miss::Unseen,
+                    Err("the event that starts the time limit did not happen in time".to_owned()),
+                ),
                 Some(Ok(seen)) => (now, Miss::Broken, Ok(seen)),
                 Some(Err((at_ns, seen))) => (at_ns, Miss::Late, Err(seen)),
             },

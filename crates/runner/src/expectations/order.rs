@@ -11,14 +11,14 @@ pub(super) fn judge(wanted: bool, consistency: &Consistency) -> (Miss, Result<St
     let seen = match (broken, consistency.broken.first()) {
         (0, _) => format!("all {keys} keys are linearizable"),
         (_, None) => String::new(),
-        (_, Some(first)) => format!("{broken} of {keys} keys are not linearizable, for example {}", first.key),
+        (_, Some(first)) => {
+            format!("{broken} of {keys} keys are not linearizable, for example {}", first.key)
+        }
     };
     match consistency.is_linearizable() {
         Some(found) if found == wanted => (Miss::Broken, Ok(seen)),
         Some(_) => (Miss::Broken, Err(seen)),
-        None if consistency.undecided.is_empty() => {
-            (Miss::Unseen, Err("no key could be checked".to_owned()))
-        }
+        None if consistency.undecided.is_empty() => (Miss::Unseen, Err("no key could be checked".to_owned())),
         None => {
             let undecided = consistency.undecided.len();
             (Miss::Undecided, Err(format!("the check reached its step limit on {undecided} of {keys} keys")))
@@ -38,7 +38,10 @@ mod tests {
         assert_eq!(judge(true, &good), (Miss::Broken, Ok("all 3 keys are".to_owned())));
         assert_eq!(judge(false, &good), (Miss::Broken, Err("all 3 keys are".to_owned())));
         let open = Consistency { undecided: vec!["k".into()], ..good };
-        assert_eq!(judge(true, &open), (Miss::Undecided, Err("the check reached its step limit on 1 of 4 keys".to_owned())));
+        assert_eq!(
+            judge(true, &open),
+            (Miss::Undecided, Err("the check reached its step limit on 1 of 4 keys".to_owned()))
+        );
         assert_eq!(judge(false, &open).0, Miss::Undecided);
         let none =
             Consistency { unchecked: vec![("k".into(), Unchecked::Expires)], ..Consistency::default() };

@@ -83,7 +83,9 @@ fn since(anchor: Option<&Anchor>) -> String {
 fn finding(id: &str) -> String {
     match rcsim_check::describe(id) {
         Some(_) => format!("the run violates invariant {id}"),
-        None if rcsim_check::bug(id).is_some() => format!("the run hits the known weakness W-{}", id.trim_start_matches("W-")),
+        None if rcsim_check::bug(id).is_some() => {
+            format!("the run hits the known weakness W-{}", id.trim_start_matches("W-"))
+        }
         None => format!("the run has the finding {id}"),
     }
 }
