@@ -100,12 +100,12 @@ impl Cluster {
     }
 
     /// The time that a candidate waits for votes, in ms (EL-1).
-    fn auth_timeout(&self) -> i64 {
+    pub(super) fn auth_timeout(&self) -> i64 {
         (2 * self.node_timeout()).max(MIN_AUTH_TIMEOUT_MS)
     }
 
     /// The time from the start of an election until the next may be scheduled, in ms (EL-1).
-    fn retry_time(&self) -> i64 {
+    pub(super) fn retry_time(&self) -> i64 {
         if self.keeps(Rule::ElectionsArePaced) { 2 * self.auth_timeout() } else { self.auth_timeout() }
     }
 

@@ -18,6 +18,7 @@
 //! | `commands`, `debug` | the subcommands of CLUSTER; the DEBUG switches of the bus |
 //! | `formed` | the node table of a cluster that is already running when the simulation begins |
 //! | `standalone`, `bare_host` | the protocol without the rest of a node; its host |
+//! | `stepwise` | the protocol with a stopped clock and comparable states, for the exhaustive search |
 //! | `fake`, `tests` | a fake network; the unit tests that run on it |
 //!
 //! The protocol runs without a `Node`. A method that reads keys or offsets gets a [`DataView`], and a method that acts
@@ -55,6 +56,7 @@ mod slots;
 pub mod standalone;
 mod start;
 mod state;
+pub mod stepwise;
 #[cfg(test)]
 mod tests;
 pub mod view;

@@ -37,7 +37,7 @@ pub(crate) struct SlotTable {
     /// My importing slots, each with its source (CS-6).
     pub(crate) importing: BTreeMap<Slot, NodeIx>,
     /// `owner_not_claiming`: assigned slots that their owner no longer claims (CS-7).
-    pub(super) abandoned: SlotSet,
+    pub(crate) abandoned: SlotSet,
 }
 
 impl SlotTable {
