@@ -79,9 +79,10 @@ const HOUSE: &[Arrows] = &[
     arrows("check", &["protocol", "observe"], &["indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["petgraph", "serde_json", "textwrap"]),
     arrows("runner", &["engine", "protocol", "observe", "world", "check", "scenario"], &["litemap"]),
+    arrows("election", &["protocol", "observe", "node"], &["xxhash-rust"]),
     arrows(
         "explore",
-        &["engine", "protocol", "observe", "scenario", "report", "runner"],
+        &["election", "engine", "protocol", "observe", "scenario", "report", "runner"],
         &["serde_json", "thiserror"],
     ),
     arrows(

@@ -3,6 +3,7 @@
 
 mod catalogues;
 mod imports;
+mod model_check;
 mod questions;
 mod servers;
 mod sweeps;
@@ -16,6 +17,7 @@ use rcsim_scenario::Span;
 
 pub(crate) use catalogues::{BugsArguments, Catalogue, ListArguments, RulesArguments, TableFormat};
 pub(crate) use imports::{FuzzerArguments, ImportKind, LogsArguments, LogsFormat, NodesArguments};
+pub(crate) use model_check::ModelCheckArguments;
 pub(crate) use questions::{
     DiffArguments, ExplainArguments, LabArguments, LearnArguments, LessonFormat, ServeArguments, ServeFormat,
     StartDate,
@@ -147,6 +149,9 @@ pub(crate) enum CliCommand {
     /// Show what breaks if a rule of the protocol is switched off
     #[command(before_long_help = sweeps::ABLATE_EXAMPLES)]
     Ablate(AblateArguments),
+    /// Check the safety of a small election in every reachable state
+    #[command(before_long_help = model_check::EXAMPLES, after_help = model_check::EXIT_CODES)]
+    ModelCheck(ModelCheckArguments),
     /// Print the rules of the protocol that can be switched off
     Rules(RulesArguments),
     /// Print a list: scenarios, events, faults, invariants or settings

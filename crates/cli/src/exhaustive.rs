@@ -78,7 +78,7 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
     Ok(Exit::of(searched.gravest))
 }
 
-fn make_empty_folder(folder: &Path) -> Result<(), CommandError> {
+pub(crate) fn make_empty_folder(folder: &Path) -> Result<(), CommandError> {
     let made = fs::create_dir_all(folder).and_then(|()| fs::read_dir(folder));
     let problem = match made.map(|mut files| files.next().is_none()) {
         Ok(true) => return Ok(()),

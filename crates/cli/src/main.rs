@@ -55,6 +55,7 @@ mod learn;
 mod list;
 mod log_folder;
 mod logs;
+mod model_check;
 mod observers;
 mod plan;
 mod progress;
@@ -101,6 +102,7 @@ fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandErro
         Some(CliCommand::Plan(plan)) => plan::plan(plan, terminal),
         Some(CliCommand::Cli(cli)) => call::call(cli, terminal),
         Some(CliCommand::Ablate(arguments)) => ablate::ablate(arguments, terminal),
+        Some(CliCommand::ModelCheck(arguments)) => model_check::model_check(arguments, terminal),
         Some(CliCommand::Rules(arguments)) => rules::rules(arguments, terminal),
         Some(CliCommand::List(list)) => list::list(list, terminal),
         Some(CliCommand::Bugs(one)) => bugs::bugs(one, terminal),

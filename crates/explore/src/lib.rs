@@ -17,6 +17,7 @@
 //! | [`ablation`] | finds out what breaks without a rule of the protocol |
 //! | [`difference`] | runs two scenarios and finds the first difference |
 //! | [`exhaustive`] | all orders of one election |
+//! | [`model_check`] | all states of a small election, and the replay of its counterexamples |
 //! | [`folder`], [`sweep_definition`], `lock` | the folder of a sweep, to resume it and to keep failing scenarios |
 //! | [`BinaryRecord`], [`FailedRun`] | the server binaries in stored results, and a run that they could not finish |
 //! | [`shrink`] | shrinks a scenario while it still shows the same finding |
@@ -41,6 +42,7 @@ pub mod json;
 mod limited;
 mod lock;
 pub mod merge;
+pub mod model_check;
 pub mod outcome;
 pub mod pin;
 pub mod seeds;

@@ -37,6 +37,7 @@ mod learning_at_terminal;
 #[cfg(unix)]
 mod limits;
 mod looking_up;
+mod model_checking;
 #[cfg(unix)]
 mod real_servers;
 mod running;
