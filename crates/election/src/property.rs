@@ -31,12 +31,12 @@ pub enum Property {
     RisingEpochs,
     /// S6.
     LegalVote,
-    /// The part of S15 about promotions.
-    DurablePromotion,
     /// S21.
     NoExit,
-    /// EL-18, which is a rule and no invariant. Without it the other nodes may not accept the winner.
+    /// EL-18. Without it the other nodes may not accept the winner.
     NewEpoch,
+    /// EL-18.5. Without it the other nodes may follow a node that has forgotten its promotion.
+    DurablePromotion,
 }
 
 impl Property {
@@ -48,10 +48,15 @@ impl Property {
         (Property::Majority, "S4", "A winner has votes from a majority in its epoch"),
         (Property::RisingEpochs, "S5", "Epochs never decrease, and a restart keeps the last vote"),
         (Property::LegalVote, "S6", "A voter grants only requests that it may grant"),
-        (Property::DurablePromotion, "S15", "A restart keeps a promotion that was announced"),
         (Property::NoExit, "S21", "No server fails an assertion"),
         (Property::NewEpoch, "EL-18", "A winner takes a new config epoch"),
+        (Property::DurablePromotion, "EL-18.5", "A restart keeps a promotion that a PONG has announced"),
     ];
+
+    /// Whether ordinary runs check it too. The other properties are rules of the rule book.
+    pub const fn is_invariant(self) -> bool {
+        !matches!(self, Property::NewEpoch | Property::DurablePromotion)
+    }
 
     /// The ID of the invariant or rule.
     pub const fn id(self) -> &'static str {
@@ -95,7 +100,7 @@ pub(crate) struct History {
     has_unsaved_vote: bool,
     /// Whether the node has crashed with such a vote.
     has_lost_vote: bool,
-    /// Whether the node has sent a message as the winner.
+    /// Whether the node has sent a PONG as the winner, and has not become a replica since.
     has_announced_win: bool,
     /// Whether an election is scheduled, and the node has not asked for votes yet.
     is_waiting: bool,
@@ -168,7 +173,8 @@ impl<'a> StepCheck<'a> {
     /// A message leaves. `is_early` says that it leaves with queued output.
     pub(crate) fn send(&mut self, message: &Message, is_early: bool) {
         let Header { current_epoch: epoch, master, .. } = message.header;
-        self.history.has_announced_win |= master.is_none() && self.setup.candidates().contains(&self.me);
+        let is_winner = master.is_none() && self.setup.candidates().contains(&self.me);
+        self.history.has_announced_win |= is_winner && matches!(message.body, Body::Pong(_));
         if message.body != Body::AuthAck {
             return;
         }
@@ -198,6 +204,7 @@ impl<'a> StepCheck<'a> {
             (Event::ElectionScheduled { .. }, _) => {
                 (history.is_waiting, history.late_votes, history.supporters) = (true, 0, 0);
             }
+            (Event::Reconfigured { .. }, _) => history.has_announced_win = false,
             (Event::ElectionStarted { .. }, _) => history.is_waiting = false,
             (Event::VoteReceived { .. }, _) if history.is_waiting => history.late_votes += 1,
             (Event::VoteReceived { from, epoch, .. }, Some(vote)) => {

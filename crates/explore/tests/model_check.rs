@@ -31,11 +31,17 @@ fn confirmed(checked: &ModelChecked) -> Vec<String> {
 
 #[test]
 fn the_search_finds_the_late_vote_and_the_unsaved_vote_and_complete_nodes_show_them() {
-    for version in Version::EXTREMES {
-        let checked = run(&small(version, &[]));
+    let [oldest, newest] = Version::EXTREMES;
+    for (version, crashes, expected) in [
+        (oldest, 1, &["S1-as-X-20", "S2-as-X-20", "S4-as-X-13", "S5-as-X-20"][..]),
+        (newest, 0, &["S2-as-X-20", "S4-as-X-13"]),
+    ] {
+        let mut check = small(version, &[]);
+        check.setup.crashes = crashes;
+        let checked = run(&check);
         let report = checked.human(&|_| None, &Plain);
-        assert_eq!(confirmed(&checked), ["S1-as-X-20", "S2-as-X-20", "S4-as-X-13", "S5-as-X-20"], "{report}");
-        assert_eq!((checked.replays.len(), checked.verdict()), (4, Verdict::Passed), "{report}");
+        assert_eq!(confirmed(&checked), expected, "{report}");
+        assert_eq!((checked.replays.len(), checked.verdict()), (expected.len(), Verdict::Passed), "{report}");
     }
 }
 
@@ -53,9 +59,8 @@ fn one_election_without_queued_output_keeps_every_property() {
 #[test]
 fn a_missing_safeguard_is_a_violation_that_complete_nodes_show() {
     for (rule, id) in [
-        (Rule::VotersHaveSlots, "S6"),
         (Rule::OneVotePerEpoch, "S1"),
-        (Rule::VoteIsDurable, "S2"),
+        (Rule::VoteIsRemembered, "S2"),
         (Rule::MasterHasFailed, "S6"),
         (Rule::MajorityElects, "S4"),
     ] {

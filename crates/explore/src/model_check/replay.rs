@@ -77,24 +77,31 @@ pub enum ReplayOutcome {
     Diverged(usize),
     /// All steps happened, but the checkers of the run do not report the violation.
     NotReported,
-    /// The checkers report the same invariant with the same weakness, in these words.
+    /// The checkers report the same violation, in these words.
     Shown(String),
 }
 
 /// Tries several ways to replay a counterexample, and returns the first that shows its violation.
 pub(super) fn replay(setup: &Setup, found: &Counterexample) -> Replay {
     let is_long = |step: &Step| matches!(step.input, Some(StepInput::Expire(timer)) if is_long(timer));
-    let choices = |is_open: bool| if is_open { &[false, true][..] } else { &[false] };
+    let paces = if found.steps.iter().any(is_long) { &[false, true][..] } else { &[false] };
+    // The other kind of crash can leave the same file. A kill resets the links, and keeps an unsynced FAIL flag; a power loss
+    // also undoes a write that follows its message too closely for a kill.
+    let crashes = match found.steps.iter().find_map(|step| step.crash) {
+        None => &[None][..],
+        Some(Crash::Kill) => &[None, Some(Crash::PowerLoss)],
+        Some(Crash::PowerLoss) => &[None, Some(Crash::Kill)],
+    };
     let mut best: Option<Replay> = None;
-    for &jumps_clocks in choices(found.steps.iter().any(is_long)) {
-        // After a power loss the links are half-open and the FAIL flag may be gone; after a kill neither happens.
-        for &only_kills in choices(found.steps.iter().any(|step| step.crash == Some(Crash::PowerLoss))) {
+    for &jumps_clocks in paces {
+        for &forced_crash in crashes {
             for seed in 1..=SEEDS {
-                let replay = Attempt::new(setup, found, seed, jumps_clocks, only_kills).run();
-                if matches!(replay.outcome, ReplayOutcome::Shown(_)) {
-                    return replay;
+                let replay = Attempt::new(setup, found, seed, jumps_clocks, forced_crash).run();
+                match replay.outcome {
+                    ReplayOutcome::Shown(_) => return replay,
+                    ReplayOutcome::NotReported if !found.violation.property.is_invariant() => return replay,
+                    _ => best = best.filter(|best| best.outcome >= replay.outcome).or(Some(replay)),
                 }
-                best = best.filter(|best| best.outcome >= replay.outcome).or(Some(replay));
             }
         }
     }
@@ -112,7 +119,8 @@ struct Attempt<'a> {
     found: &'a Counterexample,
     seed: u64,
     jumps_clocks: bool,
-    only_kills: bool,
+    /// The kind of crash that replaces the crashes of the steps.
+    forced_crash: Option<Crash>,
     /// The time of the next step.
     now: u64,
     /// The time at which the witness sends FAIL, once it is known.
@@ -133,14 +141,14 @@ impl<'a> Attempt<'a> {
         found: &'a Counterexample,
         seed: u64,
         jumps_clocks: bool,
-        only_kills: bool,
+        forced_crash: Option<Crash>,
     ) -> Attempt<'a> {
         Attempt {
             setup,
             found,
             seed,
             jumps_clocks,
-            only_kills,
+            forced_crash,
             now: SILENT_FROM,
             fail_sent: None,
             step_times: Vec::new(),
@@ -161,7 +169,10 @@ impl<'a> Attempt<'a> {
         let shown =
             summary.findings.iter().filter(|finding| finding.at_ns <= self.now + GAP).find(|finding| {
                 let signature = Signature::of(finding, &summary.names);
-                signature.id == violation.property.id() && signature.weakness() == violation.weakness
+                // The checkers name no weakness if a missing safeguard could have the same effect.
+                let is_unnamed = signature.weakness().is_none() && !self.setup.behaviour.without.is_empty();
+                signature.id == violation.property.id()
+                    && (signature.weakness() == violation.weakness || is_unnamed)
             });
         let outcome = match (shown, diverged) {
             (Some(finding), _) => ReplayOutcome::Shown(finding.text.clone()),
@@ -206,7 +217,8 @@ impl<'a> Attempt<'a> {
         self.step_times.push(at);
         self.now = self.now.max(at + GAP);
         if let Some(crash) = step.crash {
-            let action = if crash == Crash::Kill || self.only_kills { "crash" } else { "power-off" };
+            let action =
+                if self.forced_crash.unwrap_or(crash) == Crash::Kill { "crash" } else { "power-off" };
             self.actions.push((at + WITHIN_TURN, json!({ action: name, "for": "20ms" })));
             self.now += RECONNECT;
         }

@@ -188,7 +188,7 @@ fn replay_text(found: &Counterexample, replay: &Replay) -> String {
     let jumps = if replay.has_clock_jumps { ", with clock jumps in place of long waits," } else { "" };
     match &replay.outcome {
         ReplayOutcome::Shown(text) => format!("A replay on complete nodes{jumps} shows it too: {text}"),
-        ReplayOutcome::NotReported if found.violation.property == Property::NewEpoch => {
+        ReplayOutcome::NotReported if !found.violation.property.is_invariant() => {
             format!(
                 "A replay on complete nodes{jumps} takes these steps, but `rcsim run` does not check this rule."
             )
