@@ -83,9 +83,10 @@ const HOUSE: &[Arrows] = &[
         &["engine", "protocol", "observe", "world", "check", "scenario"],
         &["litemap", "serde_json"],
     ),
+    arrows("election", &["protocol", "observe", "node"], &["xxhash-rust"]),
     arrows(
         "explore",
-        &["engine", "protocol", "observe", "scenario", "report", "runner"],
+        &["election", "engine", "protocol", "observe", "scenario", "report", "runner"],
         &["serde_json", "thiserror"],
     ),
     arrows(

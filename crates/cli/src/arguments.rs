@@ -4,6 +4,7 @@
 mod catalogues;
 mod help;
 mod imports;
+mod model_check;
 mod questions;
 mod servers;
 mod sweeps;
@@ -20,6 +21,7 @@ pub(crate) use catalogues::{
 };
 pub(crate) use help::parse;
 pub(crate) use imports::{FuzzerArguments, ImportKind, LogsArguments, LogsFormat, NodesArguments};
+pub(crate) use model_check::ModelCheckArguments;
 pub(crate) use questions::{
     DiffArguments, ExplainArguments, LabArguments, LearnArguments, LessonFormat, ServeArguments, ServeFormat,
     StartDate,
@@ -154,6 +156,9 @@ pub(crate) enum CliCommand {
     /// Switch off a safeguard of the protocol, and show what breaks
     #[command(before_long_help = sweeps::ABLATE_EXAMPLES)]
     Ablate(AblateArguments),
+    /// Check the safety of a small election in every reachable state
+    #[command(before_long_help = model_check::EXAMPLES, after_help = model_check::EXIT_CODES)]
+    ModelCheck(ModelCheckArguments),
     /// List the safeguards: the protocol rules that can be switched off
     Rules(RulesArguments),
     /// List the built-in scenarios, events, faults, invariants or settings

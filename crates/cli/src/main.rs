@@ -57,6 +57,7 @@ mod list;
 mod log_folder;
 mod logs;
 mod lookup;
+mod model_check;
 mod observers;
 mod plan;
 mod progress;
@@ -103,6 +104,7 @@ fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandErro
         Some(CliCommand::Plan(plan)) => plan::plan(plan, terminal),
         Some(CliCommand::Cli(cli)) => call::call(cli, terminal),
         Some(CliCommand::Ablate(arguments)) => ablate::ablate(arguments, terminal),
+        Some(CliCommand::ModelCheck(arguments)) => model_check::model_check(arguments, terminal),
         Some(CliCommand::Rules(arguments)) => rules::rules(arguments, terminal),
         Some(CliCommand::Lookup(codes)) => lookup::lookup(codes, terminal),
         Some(CliCommand::List(list)) => list::list(list, terminal),
