@@ -11,7 +11,7 @@ use super::Arguments;
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Learn", &["learn", "lab"]),
     ("Simulate", &["run", "explain", "serve", "cli", "check"]),
-    ("Search", &["explore", "shrink", "compare", "diff"]),
+    ("Search", &["explore", "shrink", "compare", "diff", "model-check"]),
     ("Real clusters", &["doctor", "import"]),
     ("Reference", &["lookup", "list", "bugs", "rules", "schema"]),
     ("Advanced", &["plan", "pin", "merge", "ablate", "bench", "completions", "man"]),
