@@ -106,7 +106,7 @@ pub fn nemesis() -> impl Strategy<Value = Case> {
 }
 
 /// The scenarios of `rcsim explore library/nemesis`, for servers of this version: random clusters, settings, clients,
-/// faults and operator commands. Of all strategies, this one finds the most.
+/// faults and operator commands.
 pub fn everything(version: Version) -> impl Strategy<Value = Case> {
     let numbers = proptest::collection::vec(any::<u16>(), CHOICES);
     (numbers, any::<u64>().no_shrink()).prop_map(move |(numbers, seed)| {
