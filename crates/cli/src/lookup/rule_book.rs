@@ -36,8 +36,7 @@ const CHAPTERS: &[(&str, &str)] = chapters! {
 const RULE_START: &str = "\n* <a id=\"";
 
 /// The book's notation. A printed rule is followed by the explanation of each mark that it uses.
-const NOTATION: [(&str, &str); 3] = [
-    ("I", "\"I\" is the node that follows the rule."),
+const NOTATION: [(&str, &str); 2] = [
     ("seen on a real server", "The real server was Redis 7.0.15, unless the rule is about another version."),
     ("SPEC≠IMPL", "SPEC≠IMPL means that the server differs from its public specification."),
 ];
@@ -77,7 +76,7 @@ impl BookRule {
     pub(super) fn describe(&self) -> String {
         let BookRule { id, file, topic, .. } = self;
         let text = self.text();
-        let marks = NOTATION.iter().filter(|(mark, _)| has_word(&text, mark)).map(|(_, meaning)| *meaning);
+        let marks = NOTATION.iter().filter(|(mark, _)| text.contains(mark)).map(|(_, meaning)| *meaning);
         let notes: String = marks.map(|note| format!("Note:  {note}\n")).collect();
         format!(
             "{id}: a rule of the rule book, which describes how real servers behave\n{text}\n\n\
@@ -90,12 +89,6 @@ impl BookRule {
         let lines: Vec<String> = self.markdown.lines().take_while(is_part).map(without_markup).collect();
         lines.join("\n").trim().to_owned()
     }
-}
-
-fn has_word(text: &str, word: &str) -> bool {
-    let is_letter = |letter: char| letter.is_ascii_alphabetic() || letter == '/';
-    text.match_indices(word)
-        .any(|(at, _)| !text[..at].ends_with(is_letter) && !text[at + word.len()..].starts_with(is_letter))
 }
 
 /// Replaces each link by its text, and removes bold marks outside of code.
@@ -139,6 +132,6 @@ mod tests {
         let rule = BookRule { id: "EL-14", file: "f.md", topic: "Election", markdown };
         assert_eq!(rule.text(), "Checks, see GS-4 [seen on a real server]:\n  1. No `*** x`.");
         let text = rule.describe();
-        assert!(text.contains("Note:  The real server") && !text.contains("\"I\" is"), "{text}");
+        assert!(text.contains("Note:  The real server") && !text.contains("SPEC≠IMPL"), "{text}");
     }
 }
