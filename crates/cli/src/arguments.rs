@@ -77,7 +77,8 @@ Exit codes: the exit code of redis-cli; 2 invalid arguments or scenario; 6 redis
 const EXIT_CODES: &str = "\
 Exit codes: 0 passed; 1 an invariant or expectation was violated; 2 invalid arguments or scenario;
 3 the cluster did not recover in time; 4 two runs of the same input differed; 5 inconclusive;
-6 a budget ran out; 70 a bug in rcsim. `rcsim lookup 5` explains an exit code.";
+6 a time or event limit ended the run early; 70 a bug in rcsim.
+`rcsim lookup 5` explains an exit code.";
 
 const ABOUT: &str = "\
 rcsim simulates Redis Cluster and Valkey in one process, with a virtual network, disks and clocks.
@@ -146,7 +147,7 @@ pub(crate) enum CliCommand {
     Merge(MergeArguments),
     /// Validate scenario files without running them
     Check(CheckArguments),
-    /// Print a scenario with its random faults replaced by those that one seed picks
+    /// Print the random faults that one seed picks, as a scenario
     Plan(PlanArguments),
     /// Run a scenario up to a given time, then run redis-cli against the cluster
     #[command(before_long_help = CLI_EXAMPLES, after_help = CLI_EXIT_CODES)]

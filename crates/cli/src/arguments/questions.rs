@@ -156,8 +156,8 @@ pub(crate) struct ExplainArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// The finding to explain, such as S11 or 'L4 as EL-05' [default: the most serious finding; if there is none, the
-    /// lost writes, or else the last promotion]
+    /// The failure to explain, by its code from the report, such as S11 or 'L4 as EL-05' [default: the most serious
+    /// failure; if there is none, the lost writes, or else the last promotion]
     #[arg(long, value_name = "ID", conflicts_with = "event")]
     pub(crate) finding: Option<String>,
     /// Explain how acknowledged writes were lost

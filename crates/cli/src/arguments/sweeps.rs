@@ -25,7 +25,7 @@ Examples:
   rcsim explore my.json --format json | jq '.findings[].signature'";
 
 pub(super) const EXPLORE_EXIT_CODES: &str = "\
-Exit codes: the exit code of the worst run; 6 if the budget ran out and nothing else is wrong;
+Exit codes: the exit code of the worst run; 6 if the --budget time ran out and no run failed;
 70 if rcsim panicked in a run; 130 after Ctrl-C.";
 
 pub(super) const SHRINK_EXAMPLES: &str = "\
@@ -80,9 +80,9 @@ pub(crate) struct CompareArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// A path in the scenario, and the values to compare, separated by commas. Repeat the option to compare all
-    /// combinations. The path `server` (or server.n1, server.valkey-9.1) takes paths of server binaries, or `model` for
-    /// the simulated server
+    /// A scenario key and the values to compare, such as cluster.version=redis-7.0,valkey-9.1. Repeat the option to
+    /// compare all combinations. To compare server binaries, write server=FILE,FILE; `model` stands for the simulated
+    /// server. `server.n1` varies only the node n1, and `server.valkey-9.1` only the nodes of that version
     #[arg(long, value_name = "PATH=VALUE,VALUE", value_parser = assignment, required = true)]
     pub(crate) vary: Vec<(String, String)>,
     /// The number of seeds for each combination, starting with --seed
@@ -151,8 +151,8 @@ pub(crate) struct ExploreArguments {
     /// With --exhaustive: the maximum number of runs
     #[arg(long, value_name = "N", default_value = "100000", requires = "exhaustive")]
     pub(crate) runs: u64,
-    /// With --exhaustive: the maximum number of changes in one run. A change is a late message, timer or disk, or a
-    /// power loss
+    /// With --exhaustive: the maximum number of disturbances in one run. A disturbance delays one message, timer or
+    /// disk operation, or cuts the power of one host
     #[arg(long, value_name = "N", requires = "exhaustive")]
     pub(crate) depth: Option<usize>,
     /// Run only this part of the seeds, such as 2/4; `rcsim merge` merges the parts
@@ -197,8 +197,8 @@ pub(crate) struct ShrinkArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// The finding that the small scenario must still produce, such as S11 or 'L4 as EL-05' [default: the most serious
-    /// finding]
+    /// The failure that the small scenario must keep, by its code from the report, such as S11 or 'L4 as EL-05'
+    /// [default: the most serious failure]
     #[arg(long, value_name = "ID")]
     pub(crate) finding: Option<String>,
     /// Stop shrinking after this many runs
@@ -223,7 +223,8 @@ pub(crate) struct PinArguments {
     /// The name of the new file, without extension
     #[arg(long, value_name = "NAME", value_parser = file_name)]
     pub(crate) name: String,
-    /// The finding that the regression test expects, such as S11 [default: the most serious finding]
+    /// The violated invariant that the regression test expects, by its code from the report, such as S11 [default: the
+    /// most serious violation]
     #[arg(long, value_name = "ID")]
     pub(crate) finding: Option<String>,
     /// The folder to save the regression test in

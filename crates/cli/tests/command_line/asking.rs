@@ -27,7 +27,7 @@ fn a_finding_is_explained_with_the_refusals() {
     let name = "regressions/EL-05-a-replica-that-missed-the-last-epoch";
     let ended = rcsim(&["explain", name, "--finding", "L4"]);
     assert!(ended.stdout.starts_with("why no replica took over in time (L4)"), "{}", ended.stdout);
-    assert!(ended.stdout.contains("refuse n4 their vote"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("refuse to vote for n4"), "{}", ended.stdout);
     let other = rcsim(&["explain", name, "--finding", "S1"]);
     assert_eq!(other.code, 2);
     assert!(other.stderr.contains("the run has no finding S1; it has L4"), "{}", other.stderr);

@@ -364,7 +364,7 @@ fn versions_are_compared_with_the_same_seeds_and_the_same_command_goes_on() {
     let vary = ["compare", "-", "--vary", "cluster.version=redis-7.0,valkey-9.1", "--seeds", "2"];
     let merged = rcsim_reading(SOMETIMES, &[&vary[..], &["--format", "json", "--out", path(&both)]].concat());
     assert_eq!(object(&merged), table, "{}", merged.stderr);
-    assert!(merged.stderr.contains("4 runs are in"), "{}", merged.stderr);
+    assert!(merged.stderr.contains("4 runs are already in"), "{}", merged.stderr);
     let lines = || fs::read_to_string(&file).expect("the results").lines().count();
     assert_eq!(lines(), 1 + 4);
     let more = object(&compare("3", "redis-7.0,valkey-9.1"));
@@ -392,7 +392,7 @@ fn the_shards_of_a_comparison_are_merged_into_the_table_of_the_whole() {
     assert!(half.code == 6 && half.stderr.contains("2 of 6 runs"), "{}", half.stderr);
     let merged = merge(&[path(&two), path(&one), path(&two)]);
     assert_eq!((merged.code, merged.stdout), (0, compare(&[]).stdout), "{}", merged.stderr);
-    assert!(compare(&["--out", path(&out)]).stderr.contains("6 runs are in"));
+    assert!(compare(&["--out", path(&out)]).stderr.contains("6 runs are already in"));
     let text = fs::read_to_string(&two).expect("a part");
     for (from, to, error) in [
         ("valkey-9.1", "valkey-9.0", "belongs to another comparison"),

@@ -112,7 +112,7 @@ fn with_other_settings_a_lesson_says_nothing_that_belongs_to_the_original() {
     let slow = "cluster.settings.cluster-node-timeout=5s";
     let ended = rcsim_reading("", &["learn", "12", "--set", slow]);
     assert!(ended.stdout.contains("You have changed this lesson's scenario."), "{}", ended.stdout);
-    assert!(ended.stdout.contains("waits for the event promoted at n4, and in this run"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("waits for the event promoted at n4, and that does"), "{}", ended.stdout);
     assert!(ended.stdout.contains("3 of 5, T+24.000s"), "{}", ended.stdout);
     let original = ["The node timeout is one second here", "What will it find then?", "But n1 is alive", "✓"];
     assert!(original.iter().all(|text| !ended.stdout.contains(text)), "{}", ended.stdout);

@@ -111,7 +111,7 @@ fn a_program_reads_nodes_events_and_verdicts_as_json() {
     }
     let refusal = fixture.order("RCSIM until promoted within 1s");
     assert!(
-        refusal.starts_with("-ERR promoted was not reached within 1s: it did not happen; nothing"),
+        refusal.starts_with("-ERR promoted was not reached within 1s: it did not happen; no step"),
         "{refusal}"
     );
     let nodes = fixture.nodes.clone();
