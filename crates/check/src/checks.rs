@@ -254,7 +254,7 @@ mod tests {
         assert_eq!(unobservable(&bench), []);
         bench.event(1, Event::VoteSent { epoch: rcsim_protocol::Epoch(9) });
         assert_eq!(bench.findings, []);
-        assert!(matches!(&unobservable(&bench)[..], [(id, why)] if id == "S2" && why.contains("guessed")));
+        assert!(matches!(&unobservable(&bench)[..], [(id, why)] if id == "S2" && why.contains("only infer")));
     }
 
     #[test]

@@ -269,7 +269,7 @@ mod tests {
     fn beliefs_are_a_square_without_the_rows_of_the_dead() {
         assert_eq!(
             told(Aspect::Beliefs),
-            ["thinks of  n1  n2  n3", "n1         ·   ok  FAIL", "n2         ok  ·   PFAIL"]
+            ["row's view of  n1  n2  n3", "n1             ·   ok  FAIL", "n2             ok  ·   PFAIL"]
         );
     }
 
@@ -295,7 +295,7 @@ mod tests {
         assert_eq!(
             told(Aspect::Slots),
             [
-                "slots        n1 says  n2 says",
+                "slots        n1 sees  n2 sees",
                 "0-8191       n1       n1",
                 "8192-12000   n2       n2",
                 "12001-16383  n2       n3",

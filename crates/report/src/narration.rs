@@ -378,7 +378,7 @@ mod tests {
         let lines = narrate(&records, &example::names(), &[], Interest::Story);
         let told: Vec<String> =
             lines.iter().map(|line| format!("{} {}", line.subjects(), line.sentence.verb)).collect();
-        assert_eq!(told, ["n2 sees", "n3 n4 hears", "n3 n4 sees"]);
+        assert_eq!(told, ["n2 reports", "n3 n4 learns", "n3 n4 reports"]);
     }
 
     #[test]
@@ -391,7 +391,7 @@ mod tests {
         let often: Vec<Record> = (0..50).map(|turn| seen(turn * 100)).collect();
         let lines = narrate(&often, &example::names(), &[], Interest::Story);
         assert_eq!(lines.iter().map(|line| line.again).collect::<Vec<_>>(), [0, 0, 47]);
-        assert!(lines[2].why().ends_with("and 47 times more; within 4.7s"), "{}", lines[2].why());
+        assert!(lines[2].why().ends_with("repeated 47 more times; all within 4.7s"), "{}", lines[2].why());
         let seldom: Vec<Record> = (0..50).map(|turn| seen(turn * 1001)).collect();
         assert_eq!(narrate(&seldom, &example::names(), &[], Interest::Story).len(), 50);
     }
@@ -401,8 +401,8 @@ mod tests {
         let who = (1..=9).map(|number| format!("n{number}")).collect();
         let sentence = sentence(&Event::StateOk, &example::names(), &[]);
         let line = StoryLine { at_ns: 0, last_ns: 37_400_000, who, sentence, again: 0 };
-        assert_eq!(line.subjects(), "n1 n2 n3 n4 n5 +4");
+        assert_eq!(line.subjects(), "n1 n2 n3 n4 n5 and 4 more");
         assert_eq!(line.what(), "report the cluster as up");
-        assert_eq!(line.why(), "within 38ms");
+        assert_eq!(line.why(), "all within 38ms");
     }
 }

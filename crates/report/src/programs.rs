@@ -129,7 +129,7 @@ mod tests {
             sections(&Summary { programs, verdict, ..crate::example::summary() }, Some(level), &Plain)
         };
         let successes = |count| vec![success.clone(); count];
-        let counted = [["programs", "  3 of 3 ended with exit status 0 (-v shows their output)"]];
+        let counted = [["programs", "  3 of 3 programs ended with exit status 0 (-v shows their output)"]];
         assert_eq!(shown(successes(3), Verdict::Passed, Interest::Story), counted);
         assert_eq!(shown(successes(2), Verdict::Passed, Interest::Story).len(), 2);
         assert_eq!(shown(successes(3), Verdict::Passed, Interest::Detail).len(), 3);

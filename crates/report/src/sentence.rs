@@ -193,6 +193,7 @@ mod tests {
         );
         assert_eq!(several(Event::Started { node: NodeIx(0), fresh: false }), "are up");
         let why = CannotFailover::Expired;
-        assert_eq!(several(Event::CannotFailover { why }), "give their election up");
+        assert_eq!(several(Event::CannotFailover { why }), "abandon their election");
+        assert_eq!(several(Event::HandedOver { replica: NodeIx(1) }), "hand over their master role to n2");
     }
 }

@@ -152,7 +152,7 @@ mod tests {
         let why = "set by an operator's command, slot by slot; all within 4ms";
         let lines = [
             format!("n2 sees that 3 slots of n1 have no owner now | {why}"),
-            format!("n2 sees that 3 slots go to n2 | {why}"),
+            format!("n2 sees that 3 slots now belong to n2 | {why}"),
         ];
         assert_eq!(told(&records, Interest::Story), lines);
     }

@@ -63,7 +63,7 @@ fn a_run_has_beliefs_their_sources_and_why_the_winner_won() {
             .any(|it| it["place"] == *winner && it["granted"].as_array().is_some_and(|it| it.len() == 2))
     );
     let why = election["why"].as_str().expect("a text");
-    assert!(why.contains("chance decided") && why.contains("2 were needed"), "{why}");
+    assert!(why.contains("the random delay decided") && why.contains("2 were needed"), "{why}");
 }
 
 #[test]
@@ -198,7 +198,7 @@ fn a_belief_is_explained_by_what_this_node_learned_of_that_one() {
     }
     let (title, answer) = belief("n3", 8_000);
     assert_eq!(title, "why n2 does not think that n3 is down");
-    assert!(answer.contains("to n3 has waited for an answer as long as the node timeout"), "{answer}");
+    assert!(answer.contains("to n3 has gone unanswered for the whole node timeout"), "{answer}");
     assert!(belief("n1", 2_500).1.contains("n1 has been silent for 0.5 s"));
 }
 
@@ -213,7 +213,7 @@ fn what_is_missing_can_be_asked_about() {
     let loser = if winner == "n4" { "n7" } else { "n4" };
     let (title, answer) = answered(json!({ "candidate": loser }), 8_000);
     assert_eq!(title, format!("why {loser} did not ask for votes"));
-    assert!(answer.contains("chance decided"), "{answer}");
+    assert!(answer.contains("the random delay decided"), "{answer}");
     let role = |node: &str| answered(json!({ "role": node }), 8_000);
     assert_eq!(role("n1").0, "why n1 is not running");
     assert!(role("n2").1.contains("from the beginning"));

@@ -35,8 +35,8 @@ mod tests {
     #[test]
     fn what_was_not_decided_is_not_told_as_if_it_were() {
         let good = Consistency { linearizable: 3, ..Consistency::default() };
-        assert_eq!(judge(true, &good), (Miss::Broken, Ok("all 3 keys are".to_owned())));
-        assert_eq!(judge(false, &good), (Miss::Broken, Err("all 3 keys are".to_owned())));
+        assert_eq!(judge(true, &good), (Miss::Broken, Ok("all 3 keys are linearizable".to_owned())));
+        assert_eq!(judge(false, &good), (Miss::Broken, Err("all 3 keys are linearizable".to_owned())));
         let open = Consistency { undecided: vec!["k".into()], ..good };
         assert_eq!(judge(true, &open), (Miss::Undecided, Err("the check reached its step limit on 1 of 4 keys".to_owned())));
         assert_eq!(judge(false, &open).0, Miss::Undecided);

@@ -73,7 +73,7 @@ mod tests {
         let (output, mut from) = ("one two three", 0);
         assert!(printed("cli-1", output, &mut from, "one").1.is_ok());
         assert!(printed("cli-1", output, &mut from, "three").1.is_ok());
-        assert!(printed("cli-1", output, &mut from, "two").1.is_err_and(|why| why.contains("before")));
+        assert!(printed("cli-1", output, &mut from, "two").1.is_err_and(|why| why.contains("wrong order")));
         assert!(printed("cli-1", output, &mut from, "four").1.is_err_and(|why| why.contains("one two")));
     }
 
