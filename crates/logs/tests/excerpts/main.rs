@@ -159,7 +159,10 @@ fn single_lines_are_told_as_they_stand_and_no_fault_is_inferred() {
         ("M # A line of a server from the future", "the meaning of 1 warning"),
     ] {
         let (role, message) = line.split_at(1);
-        of(&format!("5:{role} @00:00.000{message}")).says(sentence).has_faults(&[]).omits("what rcsim infers");
+        of(&format!("5:{role} @00:00.000{message}"))
+            .says(sentence)
+            .has_faults(&[])
+            .omits("what rcsim infers");
     }
 }
 
