@@ -157,7 +157,7 @@ fn assumptions_about_the_machine_are_noted_and_mistakes_for_docker_are_errors() 
             "services: {init: {image: redis, command: redis-cli -h a cluster addslots 1}, ",
         )
     };
-    assert_noted(&created("192.168.7.7"), &[], "192.168.7.7 is taken");
+    assert_noted(&created("192.168.7.7"), &[], "192.168.7.7 is assumed");
     assert!(accepted(&created("172.17.0.1"), &[]).conditions.is_empty());
     assert_noted(&three("redis:7.4", "", "", &scripted("init", "redis:7.4", CREATE)), &[], "does not wait");
     assert_refused(&three("redis:${TAG}", "", "", ""), "invalid reference format");
