@@ -18,8 +18,8 @@ pub(crate) struct QueueId(u32);
 struct Queue {
     /// Each message in order, with the queue that is left after its delivery.
     deliveries: Vec<(MessageId, QueueId)>,
-    /// The remembered results of [`Queues::push`].
-    longer: Vec<(MessageId, QueueId)>,
+    /// The remembered results of [`Queues::push`]. They name the receiver, because all links share the empty queue.
+    longer: Vec<((NodeIx, MessageId), QueueId)>,
 }
 
 /// All queues that the search has met.
@@ -54,13 +54,15 @@ impl Queues {
         message: MessageId,
         protocols: &Protocols,
     ) -> QueueId {
-        if let Some((_, longer)) = self.queues[id.0 as usize].longer.iter().find(|known| known.0 == message) {
+        if let Some((_, longer)) =
+            self.queues[id.0 as usize].longer.iter().find(|known| known.0 == (to, message))
+        {
             return *longer;
         }
         let messages: Vec<MessageId> =
             self.deliveries(id).iter().map(|known| known.0).chain([message]).collect();
         let longer = self.intern(to, &messages, protocols);
-        self.queues[id.0 as usize].longer.push((message, longer));
+        self.queues[id.0 as usize].longer.push(((to, message), longer));
         longer
     }
 

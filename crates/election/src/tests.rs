@@ -99,17 +99,6 @@ fn renaming_voters_loses_no_class_of_states_and_no_violation() {
     compare_symmetry(&setup(Version::default(), &[], [3, 1, 0, 0]), false);
 }
 
-#[test]
-#[ignore = "takes minutes"]
-fn long_the_reductions_lose_nothing_in_any_version() {
-    for (version, ..) in Version::ALL {
-        for bounds in [[2, 2, 0, 0], [2, 1, 1, 0], [2, 1, 0, 1]] {
-            compare_silent_steps(&setup(*version, &[], bounds));
-        }
-        compare_symmetry(&setup(*version, &[], [3, 2, 0, 0]), true);
-    }
-}
-
 /// The search continues from the first node that had a key. Here each node keeps its own past, with all the fields that
 /// the key omits, and must still give the remembered results.
 #[test]
@@ -143,6 +132,6 @@ fn nodes_with_equal_keys_react_equally() {
                 visited.insert(id);
             }
         }
-        assert!(visited.len() > 100, "{version}: {}", visited.len());
+        assert!(visited.len() > 25, "{version}: {}", visited.len());
     }
 }

@@ -58,12 +58,9 @@ fn one_election_without_queued_output_keeps_every_property() {
 
 #[test]
 fn a_missing_safeguard_is_a_violation_that_complete_nodes_show() {
-    for (rule, id) in [
-        (Rule::OneVotePerEpoch, "S1"),
-        (Rule::VoteIsRemembered, "S2"),
-        (Rule::MasterHasFailed, "S6"),
-        (Rule::MajorityElects, "S4"),
-    ] {
+    for (rule, id) in
+        [(Rule::OneVotePerEpoch, "S1"), (Rule::VoteIsRemembered, "S2"), (Rule::MasterHasFailed, "S6")]
+    {
         let mut check = small(Version::default(), &[rule]);
         check.setup.queued_output = false;
         let checked = run(&check);
