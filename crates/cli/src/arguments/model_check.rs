@@ -45,7 +45,7 @@ pub(crate) struct ModelCheckArguments {
     /// Assume that no output is queued on a link when a message arrives, so that a vote is saved before it is sent
     #[arg(long)]
     pub(crate) no_queued_output: bool,
-    /// Stop after about this many states; a state takes up to 100 bytes of memory
+    /// Stop after about this many states; a state takes about 100 bytes of memory
     #[arg(long, value_name = "N", default_value = "50000000")]
     pub(crate) max_states: u64,
     /// Stop after this real time, such as 10m
