@@ -27,6 +27,8 @@ struct LoggedConnection {
     node: Box<str>,
     /// The replies and messages that were passed on to the client.
     replies: u64,
+    /// The client has closed its side while it waited. Later replies are not counted, because it has most likely timed out.
+    has_left: bool,
 }
 
 impl ClientLog {
@@ -35,6 +37,11 @@ impl ClientLog {
         let index = connection as usize;
         self.connections.resize(self.connections.len().max(index + 1), LoggedConnection::default());
         self.connections[index].node = node.into();
+    }
+
+    /// Notes that a client has closed its side of a connection before all replies had arrived.
+    pub(crate) fn note_left(&mut self, connection: u32) {
+        self.connections.get_mut(connection as usize).into_iter().for_each(|it| it.has_left = true);
     }
 
     /// The name of the node that a connection leads to.
@@ -49,12 +56,12 @@ impl ClientLog {
 
     /// Notes what is passed on to a client.
     pub(crate) fn note(&mut self, received: &Received, at_ns: u64) {
-        let Some(LoggedConnection { node, replies }) =
+        let Some(LoggedConnection { node, replies, has_left }) =
             self.connections.get_mut(received.connection() as usize)
         else {
             return;
         };
-        *replies += u64::from(matches!(received, Received::Reply(..)));
+        *replies += u64::from(matches!(received, Received::Reply(..)) && !*has_left);
         let (symbol, what, why) = match received {
             Received::Opened(_) => (Symbol::Rest, format!("connect to {node}"), String::new()),
             Received::Refused(_) => (Symbol::Down, format!("cannot connect to {node}"), String::new()),

@@ -311,7 +311,10 @@ impl Gateway {
             match request {
                 ClientRequest::Send(commands) => self.pass_commands(token, connection, commands)?,
                 ClientRequest::EndInput => {
-                    connection.into_iter().for_each(|it| self.simulation.end_input(self.external_client, it));
+                    if let Some(connection) = connection {
+                        self.client_log.note_left(connection);
+                        self.simulation.end_input(self.external_client, connection);
+                    }
                 }
                 ClientRequest::Obey(order) => {
                     if let Some(reply) = self.obey(token, order) {

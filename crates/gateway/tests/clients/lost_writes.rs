@@ -124,3 +124,18 @@ fn a_command_triggers_a_fault_at_its_node_and_a_failed_wait_says_why() {
     let story = cluster.order("story").expect("an order");
     assert!(story.contains("get the error MOVED from n1") && story.contains("n1 n4"), "{story}");
 }
+
+#[test]
+fn a_write_is_not_acknowledged_to_a_client_that_has_timed_out() {
+    for (gives_up, expected) in [(false, vec!["INCR {b}n"]), (true, vec![])] {
+        let (cluster, mut n1) = start();
+        let mut other = connect(&cluster, 1);
+        run(&mut n1, &["PING"]);
+        run(&mut other, &["RCSIM pause n1"]);
+        n1.send(&["INCR {b}n"]);
+        let waiting = (!gives_up).then_some(n1);
+        run(&mut other, &["RCSIM advance 30s", "RCSIM resume n1", "RCSIM advance 10s"]);
+        assert_eq!(lost(&cluster), expected);
+        drop(waiting);
+    }
+}
