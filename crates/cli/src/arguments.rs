@@ -157,7 +157,7 @@ pub(crate) enum CliCommand {
     /// Switch off a safeguard of the protocol, and show what breaks
     #[command(before_long_help = sweeps::ABLATE_EXAMPLES)]
     Ablate(AblateArguments),
-    /// Check the safety of a small election in every reachable state
+    /// Try every order of the steps of a failover election in a small cluster
     #[command(before_long_help = model_check::EXAMPLES, after_help = model_check::EXIT_CODES)]
     ModelCheck(ModelCheckArguments),
     /// List the safeguards: the protocol rules that can be switched off

@@ -225,13 +225,13 @@ fn message_key(message: &Message) -> StateKey {
     let numbers = [message.kind() as i64, current_epoch.0 as i64, offset.0, i64::from(flags.0)];
     let bits = [cluster_failed, paused, force_ack, extensions, is_short].map(|bit| i64::from(*bit));
     let mut own: Vec<KeyPart> = numbers.into_iter().chain(bits).map(KeyPart::Number).collect();
-    own.extend([KeyPart::Node(Some(*sender)), KeyPart::Node(*master), KeyPart::Address(*address)]);
+    own.extend([KeyPart::Member(Some(*sender)), KeyPart::Member(*master), KeyPart::Address(*address)]);
     own.extend([KeyPart::ConfigEpoch(*config_epoch), KeyPart::Slots(slots.runs())]);
     match &message.body {
         Body::AuthRequest | Body::AuthAck => {}
         Body::Update(Update { node, config_epoch, slots }) => {
             own.extend([
-                KeyPart::Node(Some(*node)),
+                KeyPart::Member(Some(*node)),
                 KeyPart::ConfigEpoch(*config_epoch),
                 KeyPart::Slots(slots.runs()),
             ]);

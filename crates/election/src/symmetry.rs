@@ -100,7 +100,7 @@ impl Symmetry {
                 (_, Some(voter)) => put(tag | 0x80, &[self.rename(renaming, voter).0 as u8]),
                 (KeyPart::Number(number), _) => put(tag, &number.to_le_bytes()),
                 (KeyPart::Text(text), _) => put(tag, text.as_bytes()),
-                (KeyPart::Node(node), _) => put(tag, node.map(|node| node.0 as u8).as_slice()),
+                (KeyPart::Member(node), _) => put(tag, node.map(|node| node.0 as u8).as_slice()),
                 (KeyPart::Shard(id), _) => put(tag, id.as_ref().map_or(&[][..], |id| id.as_bytes())),
                 (KeyPart::Address(address), _) => put(tag, &address.0.to_le_bytes()),
                 (KeyPart::ConfigEpoch(epoch), _) => put(tag, &epoch.0.to_le_bytes()),
@@ -119,7 +119,7 @@ impl Symmetry {
         match part {
             KeyPart::Number(_) => (0, None),
             KeyPart::Text(_) => (1, None),
-            KeyPart::Node(node) => (2, find(&|voter| Some(voter.node) == *node)),
+            KeyPart::Member(node) => (2, find(&|voter| Some(voter.node) == *node)),
             KeyPart::Shard(id) => (3, find(&|voter| Some(voter.shard) == *id)),
             KeyPart::Address(address) => (4, find(&|voter| voter.address == *address)),
             KeyPart::ConfigEpoch(epoch) => (5, find(&|voter| voter.config_epoch == *epoch)),

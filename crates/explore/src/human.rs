@@ -166,7 +166,7 @@ impl SweepReport<'_> {
         if in_full {
             lines.extend(self.event_counts());
         }
-        let never = wrapped("never happened: ", &coverage.never());
+        let never = wrapped("events that never happened: ", &coverage.never());
         lines.extend(never.into_iter().map(|line| self.paint.paint(Style::Dim, &line)));
         self.section("coverage", lines)
     }

@@ -189,7 +189,7 @@ static KINDS: &[NoticeKind] = &[
         "could not continue replication for {0}: the requested offset was not in its backlog",
         "a full sync follows; the backlog's size is repl-backlog-size"),
     kind("replica-ahead", Trouble, &["Warning: replica {} tried to PSYNC with an offset", "Partial resynchronization not accepted: Requested offset for second"],
-        "refused a partial resync: the replica had writes that this master does not have", "a full sync discards these writes"),
+        "refused a partial resync: the replica was ahead of this master", "a full sync discards the difference, which may be writes or only replication PINGs"),
     kind("other-history", Routine, &["Partial resynchronization not accepted: Replication ID mismatch", "Partial resynchronization not accepted: Runid mismatch"],
         "refused a partial resync: the replica asked for another replication ID", ""),
     kind("replica-synced", Routine, &["Synchronization with replica {} succeeded"], "sent all its data to its replica {0}", ""),

@@ -248,6 +248,11 @@ impl MigrationHistory {
         self.successors.get(&node).into_iter().flatten().copied()
     }
 
+    /// Whether a command gave this slot to a node that has never imported it.
+    pub(crate) fn was_taken_without_import(&self, slot: Slot, node: NodeIx) -> bool {
+        self.given_to(slot) == Some(node) && !self.ever.contains(&(node, slot, SlotMark::Importing))
+    }
+
     /// The node to which a command last gave this slot.
     pub(crate) fn given_to(&self, slot: Slot) -> Option<NodeIx> {
         self.given.get(&slot).copied()

@@ -132,7 +132,7 @@ impl KeyPlacement {
         let known_as = self.explain(place, node, slot, scene);
         if known_as.is_none()
             && self.inherited.contains(&(place, slot))
-            && scene.facts.moves.given_to(slot) == Some(owner)
+            && scene.facts.moves.was_taken_without_import(slot, owner)
         {
             return;
         }

@@ -19,7 +19,7 @@ Examples:
   rcsim model-check --voters 2 --crashes 2 --no-queued-output";
 
 pub(super) const EXIT_CODES: &str = "\
-Exit codes: 0 the search is complete, and only known weaknesses violate a property; 1 a property is violated; 2 usage \
+Exit codes: 0 the search found nothing, or only known Redis bugs; 1 the search found a new violation; 2 usage \
 error; 5 no candidate can win; 6 the search stopped at a limit; 130 after Ctrl-C.";
 
 #[derive(Clone, Debug, Args)]

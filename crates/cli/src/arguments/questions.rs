@@ -175,7 +175,7 @@ pub(crate) struct ExplainArguments {
     /// The output format: text or one JSON object
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: TableFormat,
-    /// Whether findings that real servers show as well count
+    /// Whether known bugs of real servers fail a run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
 }
@@ -199,7 +199,7 @@ pub(crate) struct DiffArguments {
     /// Like --set, but for the second run only; repeatable
     #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
     pub(crate) other_set: Vec<(String, String)>,
-    /// Like --without, but for the second run only; repeatable
+    /// Switch off this safeguard (see `rcsim rules`) in the second run only; repeatable
     #[arg(long, value_name = "RULE", value_parser = rule, value_delimiter = ',')]
     pub(crate) other_without: Vec<Rule>,
     /// The output format: text or one JSON object

@@ -81,8 +81,9 @@ pub(crate) struct CompareArguments {
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
     /// A scenario key and the values to compare, such as cluster.version=redis-7.0,valkey-9.1. Repeat the option to
-    /// compare all combinations. To compare server binaries, write server=FILE,FILE; `model` stands for the simulated
-    /// server. `server.n1` varies only the node n1, and `server.valkey-9.1` only the nodes of that version
+    /// compare all combinations. To compare a server binary with the simulated server, write
+    /// server=./valkey-server,model. With server.n1=… only the node n1 varies, and with server.valkey-9.1=… only the
+    /// nodes of that version
     #[arg(long, value_name = "PATH=VALUE,VALUE", value_parser = assignment, required = true)]
     pub(crate) vary: Vec<(String, String)>,
     /// The number of seeds for each combination, starting with --seed
@@ -90,7 +91,7 @@ pub(crate) struct CompareArguments {
     pub(crate) seeds: u64,
     #[command(flatten)]
     pub(crate) parallel: Parallelism,
-    /// Run only this part of the seeds, such as 2/4; `rcsim merge` merges the files of --out
+    /// Run only this part of the seeds, such as 2/4; give each part its own --out file, and combine them with `rcsim merge`
     #[arg(long, value_name = "I/N")]
     pub(crate) shard: Option<Shard>,
     /// Save finished runs in this file; repeat the same command to resume
@@ -250,7 +251,7 @@ pub(crate) struct AblateArguments {
     /// Instead of safeguards, test thirty deliberate protocol bugs that the invariants must detect
     #[arg(long, conflicts_with = "rules")]
     pub(crate) mutations: bool,
-    /// Measure how soon a search of library/nemesis notices each missing safeguard, without being told which one
+    /// Switch off each safeguard in turn, and measure how soon random scenarios produce a failure
     #[arg(long, conflicts_with_all = ["mutations", "seeds", "out"])]
     pub(crate) blind: bool,
     /// The processor time that --blind spends on each safeguard [default: 5s]
@@ -262,7 +263,7 @@ pub(crate) struct AblateArguments {
     /// The first seed
     #[arg(long, value_parser = seed, default_value = "1")]
     pub(crate) seed: u64,
-    /// The number of seeds to try for each safeguard
+    /// The number of seeds to run with each safeguard (protocol rule) switched off
     #[arg(long, value_name = "N", default_value = "10")]
     pub(crate) seeds: u64,
     #[command(flatten)]

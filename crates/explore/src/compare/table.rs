@@ -13,7 +13,8 @@ const LEGEND: &str = "\
 Times are in ms since a master failed: median [5th..95th percentile].
 never: failed masters that no replica replaced, including masters that came back by themselves.
 needless: promotions without a fault.
-lost, unreachable: acknowledged writes, summed over all runs.
+lost: acknowledged writes that are gone, summed over all runs.
+unreachable: acknowledged writes that still exist, but that no client can read at the end.
 answered: the share of client operations that succeeded.
 findings: the number of runs with each finding.";
 

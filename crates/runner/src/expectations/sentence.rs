@@ -12,9 +12,9 @@ pub(super) fn of(spec: &Expectation) -> String {
         }
         Expectation::Now { state: wanted, node } => state(*wanted, node.as_ref()),
         Expectation::Event { name, node, count: number } => {
-            format!("{name} is seen {}{}", times(*number), at(node.as_ref()))
+            format!("the event `{name}` is seen {}{}", times(*number), at(node.as_ref()))
         }
-        Expectation::Never { name, node } => format!("{name} is never seen{}", at(node.as_ref())),
+        Expectation::Never { name, node } => format!("the event `{name}` is never seen{}", at(node.as_ref())),
         Expectation::Seen { event, count } => {
             let about = event.about.as_ref().map(|about| format!(" about {about}")).unwrap_or_default();
             let reason = event.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
@@ -22,13 +22,15 @@ pub(super) fn of(spec: &Expectation) -> String {
                 Count::NONE => "is never seen".to_owned(),
                 count => format!("is seen {}", times(count)),
             };
-            format!("{}{reason}{about} {seen}{}", event.name, at(event.node.as_ref()))
+            format!("the event `{}`{reason}{about} {seen}{}", event.name, at(event.node.as_ref()))
         }
         Expectation::Finding(id) => finding(id),
         Expectation::LostAcknowledgedWrites { count: number, because } => {
-            let because = because.map(|cause| format!(" because of {}", cause.word())).unwrap_or_default();
+            let because =
+                because.map(|cause| format!(" with the cause `{}`", cause.word())).unwrap_or_default();
             match (number.at_least, number.at_most) {
                 (0, Some(0)) => format!("no acknowledged write is lost{because}"),
+                (1, None | Some(1)) => format!("{} acknowledged write is lost{because}", range(*number)),
                 _ => format!("{} acknowledged writes are lost{because}", range(*number)),
             }
         }

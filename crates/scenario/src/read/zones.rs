@@ -51,8 +51,8 @@ impl Reading<'_> {
                 let message = format!("zone {zone} has {masters} of {} masters", shards.len());
                 warn(
                     message,
-                    "if this zone fails, no majority is left to elect replicas: spread the masters over \
-                     three zones",
+                    "if this zone fails, no majority is left to elect replicas: put fewer than half of the \
+                     masters into each zone",
                 );
             }
             if let Some((master, _)) = whole {

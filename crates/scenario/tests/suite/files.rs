@@ -32,7 +32,9 @@ fn every_scenario_is_read_without_a_word() {
         let may_warn = path.to_string_lossy().contains("regressions");
         assert!(diagnostics.is_empty() || may_warn && scenario.is_some(), "{diagnostics}");
         let scenario = scenario.expect("it is well formed");
-        assert!(!scenario.expect.is_empty() && scenario.description.is_some(), "{}", path.display());
+        // A drawn scenario brings its own expectations.
+        let expects = !scenario.expect.is_empty() || scenario.draws_everything();
+        assert!(expects && scenario.description.is_some(), "{}", path.display());
     }
 }
 

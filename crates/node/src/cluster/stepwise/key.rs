@@ -20,7 +20,7 @@ pub enum KeyPart {
     /// A value that is usually empty or constant, in its debug format.
     Text(String),
     /// A node, or none.
-    Node(Option<NodeIx>),
+    Member(Option<NodeIx>),
     /// A shard ID, or none.
     Shard(Option<NodeId>),
     /// A node's address.
@@ -109,7 +109,7 @@ impl Stepwise {
         ];
         let mut own: Vec<KeyPart> = numbers.into_iter().map(KeyPart::Number).collect();
         // The owners in the slot table agree with the slots in the records.
-        own.extend([KeyPart::Node(Some(view.me())), KeyPart::Slots(slots.abandoned.runs())]);
+        own.extend([KeyPart::Member(Some(view.me())), KeyPart::Slots(slots.abandoned.runs())]);
         own.extend([KeyPart::Shard(*secret), KeyPart::text(deferred)]);
         own.push(KeyPart::text((manual_failover, banned, lost_slots, key_counts)));
         own.push(KeyPart::text((&slots.migrating, &slots.importing)));

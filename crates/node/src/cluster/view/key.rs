@@ -65,10 +65,10 @@ impl View {
         ];
         let mut parts: Vec<KeyPart> = numbers.into_iter().map(KeyPart::Number).collect();
         parts.extend([KeyPart::Address(address), KeyPart::ConfigEpoch(*config_epoch)]);
-        parts.extend([KeyPart::Slots(slots.runs()), KeyPart::Node(*master), KeyPart::Shard(*client_ip)]);
-        parts.extend(replicas.iter().map(|replica| KeyPart::Node(Some(*replica))));
+        parts.extend([KeyPart::Slots(slots.runs()), KeyPart::Member(*master), KeyPart::Shard(*client_ip)]);
+        parts.extend(replicas.iter().map(|replica| KeyPart::Member(Some(*replica))));
         for report in reports {
-            parts.extend([KeyPart::Node(Some(report.reporter)), KeyPart::Number(report.time)]);
+            parts.extend([KeyPart::Member(Some(report.reporter)), KeyPart::Number(report.time)]);
         }
         if hostname.is_some() || names.is_some() {
             parts.push(KeyPart::text((hostname, names)));
