@@ -23,6 +23,11 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
                    over seeds";
         return Err(CommandError::Message(why.to_owned()));
     }
+    if arguments.scenario.is_none() && arguments.common.compose.files.is_empty() {
+        let why = "--exhaustive needs a scenario with an election, such as library/two-candidates-three-voters; \
+                   `rcsim model-check` searches without one";
+        return Err(CommandError::Message(why.to_owned()));
+    }
     let source = source::find(arguments.scenario.as_deref())?;
     let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
     let name = scenario.name.clone();

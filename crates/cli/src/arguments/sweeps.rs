@@ -187,7 +187,7 @@ pub(crate) struct MergeArguments {
     /// The results to merge: the --out folders of `rcsim explore`, or the --out files of `rcsim compare`
     #[arg(required = true, value_name = "PATH")]
     pub(crate) parts: Vec<PathBuf>,
-    /// Where to write the merged results: a folder for `explore`, a file for `compare`
+    /// The destination of the merged results: a folder for `explore`, a file for `compare`
     #[arg(long, required = true, value_name = "PATH")]
     pub(crate) out: PathBuf,
     /// The --server that `rcsim explore` was given. The binary is not run; its path only appears in the printed
@@ -251,7 +251,8 @@ pub(crate) struct AblateArguments {
     /// Instead of safeguards, test thirty deliberate protocol bugs that the invariants must detect
     #[arg(long, conflicts_with = "rules")]
     pub(crate) mutations: bool,
-    /// Switch off each safeguard in turn, and measure how soon random scenarios produce a failure
+    /// Switch off each safeguard in turn, and measure how soon random scenarios produce a failure. Named
+    /// safeguards are then switched off one at a time, not together
     #[arg(long, conflicts_with_all = ["mutations", "seeds", "out"])]
     pub(crate) blind: bool,
     /// The processor time that --blind spends on each safeguard [default: 5s]

@@ -299,6 +299,7 @@ fn what_cannot_be_swept_is_told() {
         "are too many",
     );
     told(rcsim(&["explore", "--resume", "docs"]), "there is no sweep in docs");
+    told(rcsim(&["explore", "--exhaustive", "--runs", "1"]), "--exhaustive needs a scenario");
     told(rcsim(&["explore", "--guided", "--out", path(&folder("unguided"))]), "leave out --guided");
     told(rcsim(&["explore", "lessons/hello", "--shard", "5/4"]), "write a shard as NUMBER/TOTAL");
     told(rcsim(&["explore", "lessons/hello", "--seeds", "3", "--shard", "1/4"]), "not enough for 4 shards");
