@@ -63,7 +63,7 @@ impl InvariantInfo {
     }
 }
 
-static ALL: [InvariantInfo; 33] = [
+static ALL: [InvariantInfo; 36] = [
     safety::one_vote::DESCRIPTION,
     safety::durable_vote::DESCRIPTION,
     safety::elected_epoch::DESCRIPTION,
@@ -85,6 +85,9 @@ static ALL: [InvariantInfo; 33] = [
     safety::founded_fail::DESCRIPTION,
     safety::manual_gate::DESCRIPTION,
     safety::no_crash::DESCRIPTION,
+    safety::service_gate::DESCRIPTION,
+    safety::replica_migration::DESCRIPTION,
+    safety::election_order::DESCRIPTION,
     liveness::convergence::DESCRIPTION,
     liveness::state_ok::DESCRIPTION,
     liveness::detection::DESCRIPTION,

@@ -5,7 +5,7 @@
 //! which any record may change; and [`Checks::finish`] at the end. Time must not decrease. A record that no checker
 //! needs costs one table lookup.
 
-use rcsim_observe::{BlindSpot, EventKind, Fact, Finding, Place, Record, Unjudged, WorldView};
+use rcsim_observe::{BlindSpot, EventKind, Fact, Finding, Operation, Place, Record, Unjudged, WorldView};
 
 use crate::blind_spots::BlindSpots;
 use crate::catalogue::{InvariantInfo, invariants};
@@ -88,6 +88,14 @@ impl Checks {
         self.find_deadline();
         // A deadline that is already over when it is set is handled immediately after this moment.
         self.next_deadline_ns = self.next_deadline_ns.map(|due| due.max(record.at_ns + 1));
+    }
+
+    /// Handles the client operations that have ended since the last call. They come before the next record.
+    pub fn observe_operations(&mut self, operations: &[Operation], world: &dyn WorldView) {
+        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns() };
+        for invariant in &mut self.invariants {
+            invariant.observe_operations(operations, scene, &mut self.findings);
+        }
     }
 
     /// The next deadline in virtual ns, at which the runner must call [`Checks::tick`].
@@ -189,6 +197,9 @@ fn all() -> Vec<Box<dyn Invariant>> {
         Box::<safety::founded_fail::FoundedFail>::default(),
         Box::<safety::manual_gate::ManualGate>::default(),
         Box::<safety::no_crash::NoCrash>::default(),
+        Box::<safety::service_gate::ServiceGate>::default(),
+        Box::<safety::replica_migration::ReplicaMigration>::default(),
+        Box::<safety::election_order::ElectionOrder>::default(),
         Box::<WhenSettled<liveness::convergence::Convergence>>::default(),
         Box::<WhenSettled<liveness::state_ok::StateOk>>::default(),
         Box::<liveness::detection::Detection>::default(),

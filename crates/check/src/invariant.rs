@@ -1,6 +1,6 @@
 //! The interface of an invariant checker.
 
-use rcsim_observe::{NodeView, Place, Process, Record, WorldView};
+use rcsim_observe::{NodeView, Operation, Place, Process, Record, WorldView};
 use rcsim_protocol::NodeIx;
 
 use crate::catalogue::InvariantInfo;
@@ -42,6 +42,10 @@ pub(crate) trait Invariant: ForkInvariant + Send {
 
     /// Handles one of the events that it needs. The scene is the state after the event.
     fn observe(&mut self, _record: &Record, _scene: Scene<'_>, _findings: &mut Findings) {}
+
+    /// Handles the client operations that have ended since the last record.
+    fn observe_operations(&mut self, _operations: &[Operation], _scene: Scene<'_>, _findings: &mut Findings) {
+    }
 
     /// Its next deadline, in ns.
     fn due_ns(&self, _facts: &Facts) -> Option<u64> {
@@ -87,6 +91,11 @@ impl<'a> Scene<'a> {
     /// Whether packets pass between two places in both directions.
     pub(crate) fn connected(self, a: Place, b: Place) -> bool {
         a == b || (self.world.reaches(a, b) && self.world.reaches(b, a))
+    }
+
+    /// The clock of a place, in ns since the start of the run.
+    pub(crate) fn local_ns(self, place: Place) -> i64 {
+        self.now_ns.cast_signed().saturating_add(self.world.clock_error_ns(place))
     }
 
     /// The weakness, if the present or last process at this place runs a version that has it.

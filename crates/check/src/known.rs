@@ -139,6 +139,8 @@ pub const CRASH_WHILE_PAUSED: &str = "X-29";
 pub const SETSLOT_IN_TRANSACTION: &str = "X-30";
 /// The target of an atomic slot migration fails an assertion if it has a key in one of the slots (DV-59).
 pub const IMPORT_INTO_USED_SLOT: &str = "X-31";
+/// A replaced master that has not heard of its successor counts itself, so both sides of a partition have a majority.
+pub const COUNTS_ITSELF: &str = "X-32";
 
 /// All names, in the order of [`CONDITIONS`].
 pub const NAMES: &[&str] = &names();

@@ -4,8 +4,8 @@
 //! master, or when its data last changed in another way, and ends with the process. Of these writes, only the last
 //! ones may be missing after the load, transactions must be complete, and everything that `appendfsync` guarantees
 //! must be there. A write that was acknowledged before another one was sent was executed before it. Not checked: keys
-//! with a time to live, writes of replicas, and disks that reported false fsyncs. If the disk had errors, only the
-//! order is checked, not the age (W-AO-01).
+//! with a time to live, writes of replicas, and disks that reported false fsyncs. If the disk had faults, the age
+//! is checked only with `appendfsync always` (W-AO-01).
 
 mod base_versions;
 mod write_history;
@@ -24,7 +24,7 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::servers::Servers;
 use crate::known;
 use base_versions::BaseVersions;
-use write_history::{LoadResult, WriteHistory};
+use write_history::{LoadResult, ProblemKind, WriteHistory};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S17",
@@ -77,8 +77,9 @@ pub struct Recovery {
     unlogged: BTreeSet<Place>,
     /// Nodes whose append-only file was truncated at a load and has not been rewritten since (AO-15).
     cut: BTreeSet<Place>,
-    /// Nodes whose last process ended with a power loss.
-    without_power: BTreeSet<Place>,
+    /// Nodes that lost power during an fsync, and have loaded no log since. If that was the last fsync of an incremental
+    /// file, the file has lost its end although the next one has begun (W-X-18).
+    interrupted: BTreeSet<Place>,
     /// Nodes whose clock was set back since they started. The next fsync waits until the clock has caught up (AO-6).
     set_back: BTreeSet<Place>,
     /// Slots with a key that was evicted, or that got a time to live from an operator or a program.
@@ -97,6 +98,11 @@ impl Recovery {
             self.servers.note_start(place, world);
             self.begin(place, 0, world);
         }
+    }
+
+    /// Judges as if all nodes kept all rules.
+    pub fn hide_missing_rules(&mut self) {
+        self.servers.hide_missing_rules();
     }
 
     /// Handles a record. `operations` are all completed operations so far; `world` is the state after the record.
@@ -151,7 +157,7 @@ impl Recovery {
                 self.unlogged.remove(&place);
                 self.running_without_log.remove(&place);
                 let power = record.event == Event::PoweredOff;
-                _ = if power { self.without_power.insert(place) } else { self.without_power.remove(&place) };
+                self.interrupted.extend((power && world.fsync_was_interrupted(place)).then_some(place));
                 self.histories.entry(place).and_modify(|history| history.end(record.at_ns, power));
             }
             Event::Started { .. } if loads_nothing(place, world) => {
@@ -207,10 +213,11 @@ impl Recovery {
         {
             let load = LoadResult::look(place, &history, operations, &self.ending, world);
             for complaint in load.problems(&history, history.allowed_ns(place, world)) {
-                let known_as = match self.cut.contains(&place) {
-                    true => Some(known::SWALLOWED_LOG),
-                    false => (complaint.is_about_age && self.set_back.contains(&place))
-                        .then_some(known::CLOCK_JUMP),
+                let known_as = match complaint.kind {
+                    _ if self.cut.contains(&place) => Some(known::SWALLOWED_LOG),
+                    ProblemKind::TooOld if self.set_back.contains(&place) => Some(known::CLOCK_JUMP),
+                    ProblemKind::RecentGap if self.interrupted.contains(&place) => Some(known::TORN_BEHIND),
+                    _ => None,
                 };
                 let text = format!(
                     "{place} has loaded its append-only file {}.",
@@ -221,6 +228,7 @@ impl Recovery {
             }
         }
         self.set_back.remove(&place);
+        self.interrupted.remove(&place);
         self.begin(place, at_ns, world);
     }
 
@@ -231,7 +239,7 @@ impl Recovery {
         if lied || !self.logged.contains(&place) || why == DamageCause::EndsEarly {
             return;
         }
-        let is_torn_behind = why == DamageCause::EndsEarlyBeforeOthers && self.without_power.contains(&place);
+        let is_torn_behind = why == DamageCause::EndsEarlyBeforeOthers && self.interrupted.contains(&place);
         // A real server takes a snapshot with an unknown signature for malformed commands.
         let fits_foreign_base = matches!(why, DamageCause::Snapshot | DamageCause::BadFormat);
         let (reason, known_as) = match self.bases.foreign(place).filter(|_| fits_foreign_base) {

@@ -196,6 +196,8 @@ pub(crate) struct FakePlace {
     pub(crate) clock_error_ns: i64,
     /// Whether nodes.conf has changes that a power loss may destroy.
     pub(crate) config_unsynced: bool,
+    /// Whether a power loss interrupts an fsync.
+    pub(crate) is_syncing: bool,
 }
 
 pub(crate) struct FakeWorld {
@@ -232,6 +234,7 @@ impl FakeWorld {
             disk_lied_until_ns: 0,
             clock_error_ns: 0,
             config_unsynced: true,
+            is_syncing: true,
         });
         FakeWorld {
             now_ns: 0,
@@ -365,6 +368,9 @@ impl WorldView for FakeWorld {
     }
     fn config_was_unsynced(&self, place: Place) -> bool {
         self.places[place.index()].config_unsynced
+    }
+    fn fsync_was_interrupted(&self, place: Place) -> bool {
+        self.places[place.index()].is_syncing
     }
     fn reaches(&self, from: Place, to: Place) -> bool {
         !self.unreachable.contains(&from) && !self.unreachable.contains(&to) && !self.mute.contains(&from)

@@ -375,6 +375,11 @@ impl Disk {
         }
     }
 
+    /// Whether an fsync is in progress.
+    pub fn is_syncing(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
     /// Simulates a power loss: durable data survives, the rest is partly lost at random (see the table above).
     pub fn power_loss(&mut self, now: Nanos) -> PowerLoss {
         for (file, sync) in std::mem::take(&mut self.pending).into_iter().filter_map(|(_, it)| it.file) {

@@ -88,6 +88,10 @@ pub trait WorldView {
     }
     /// Whether nodes.conf had changes that were not durable when the host there last lost its power; `false` if it never did.
     fn config_was_unsynced(&self, place: Place) -> bool;
+    /// Whether the last power loss of the host there interrupted an fsync; `false` if it never lost its power.
+    fn fsync_was_interrupted(&self, _place: Place) -> bool {
+        false
+    }
     /// Whether packets from one place reach the other now.
     fn reaches(&self, from: Place, to: Place) -> bool;
     /// Whether a partition or a cut blocks the path from one host to another, whether or not they have power. Hosts are

@@ -19,6 +19,8 @@ pub(crate) struct Judge {
     findings: Vec<Finding>,
     /// The number of findings of the recovery checker that are already in `findings`.
     recoveries_collected: usize,
+    /// The number of operations that `checks` has seen.
+    operations_checked: usize,
     crashes: Vec<Crash>,
 }
 
@@ -34,6 +36,7 @@ impl Judge {
             service: SlotService::default(),
             findings: Vec::new(),
             recoveries_collected: 0,
+            operations_checked: 0,
             crashes: Vec::new(),
         };
         judge.checks.tick(view);
@@ -46,6 +49,7 @@ impl Judge {
     /// Handles a record. `operations` are all completed operations so far; `view` is the world after the record's
     /// event.
     pub(crate) fn observe(&mut self, record: &Record, operations: &[Operation], view: &dyn WorldView) {
+        self.check_new_operations(operations, view);
         self.checks.observe(record, view);
         if let Some(until_ns) = self.late_messages.observe(record) {
             self.checks.note_late_messages(until_ns);
@@ -59,9 +63,17 @@ impl Judge {
         }
     }
 
+    fn check_new_operations(&mut self, operations: &[Operation], view: &dyn WorldView) {
+        if self.operations_checked < operations.len() {
+            self.checks.observe_operations(&operations[self.operations_checked..], view);
+            self.operations_checked = operations.len();
+        }
+    }
+
     /// Hides from the checkers which rules the nodes lack.
     pub(crate) fn hide_missing_rules(&mut self) {
         self.checks.hide_missing_rules();
+        self.recovery.hide_missing_rules();
     }
 
     /// The next deadline in virtual ns, at which [`Judge::tick`] must be called.
@@ -101,6 +113,7 @@ impl Judge {
 
     /// Ends the run: does the final checks and returns all findings, in order of time.
     pub(crate) fn finish(&mut self, operations: &[Operation], view: &dyn WorldView) -> Vec<Finding> {
+        self.check_new_operations(operations, view);
         self.checks.finish(view);
         self.count_losses(operations, view);
         self.collect_findings();

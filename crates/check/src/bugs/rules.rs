@@ -308,6 +308,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/X-31-an-import-meets-a-stranded-key"),
     },
     Bug {
+        id: "X-32",
+        title: "A replaced master counts itself, so both sides of a partition have a majority",
+        presence: Presence::Yes,
+        cured: "none is known",
+        upstream: "",
+        breaks: &["S9"],
+        finds: &["X-32", "S9"],
+        shown: Demonstration::By("regressions/X-32-a-replaced-master-counts-itself"),
+    },
+    Bug {
         id: "H-3",
         title: "A node learns a peer's new epoch without its new slots",
         presence: Presence::Suspected,

@@ -22,7 +22,7 @@ impl Bug {
             }
             "FD-01" => fixed_by(Change::ReportsComeFromVoters),
             "FD-02" => lessened_by(Change::OnlyVoterFailsAlone),
-            "SL-01" => fixed_by(Change::MovedSlotsAreClaimed),
+            "SL-01" => lessened_by(Change::MovedSlotsAreClaimed),
             "SL-03" => lessened_by(Change::SuccessorIsKnown),
             "SL-10" => only_if(version.has(Change::SuccessorIsKnown)),
             "MI-01" | "MI-10" => fixed_by(Change::SetslotReplicatesFirst),

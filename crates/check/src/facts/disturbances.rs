@@ -14,7 +14,7 @@ use rcsim_observe::reason::{
 };
 use rcsim_observe::{Event, Place, Record};
 
-use super::time_limits::TimeLimits;
+use super::time_limits::{SECOND_NS, TimeLimits};
 
 /// A jump of a host's clock.
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +33,8 @@ pub(crate) struct Disturbances {
     disturbed_ns: u64,
     /// The end of the last fault that had a duration.
     mended_ns: u64,
+    /// The start of the first fault whose effects on TCP had not ended when the next one began.
+    troubled_since_ns: u64,
     /// The last arrival of a message that a fault has delayed.
     late_until_ns: u64,
     changed_ns: u64,
@@ -50,6 +52,9 @@ impl Disturbances {
         let at_ns = record.at_ns;
         match record.event {
             Event::FaultStarted { fault } => {
+                if self.open.is_empty() && self.retransmitted_ns() < at_ns {
+                    self.troubled_since_ns = at_ns;
+                }
                 self.open.insert(fault);
                 self.latest = Some((fault, at_ns));
             }
@@ -119,6 +124,13 @@ impl Disturbances {
     /// The end of the last fault that had a duration, in ns.
     pub(crate) fn mended_ns(&self) -> u64 {
         self.mended_ns.max(self.late_until_ns)
+    }
+
+    /// When TCP has sent again all that the last faults have held up, in ns. Its retransmission intervals double, so this
+    /// takes no longer than twice the faults, plus the first interval of a new connection.
+    pub(crate) fn retransmitted_ns(&self) -> u64 {
+        let mended_ns = self.mended_ns();
+        mended_ns + 2 * mended_ns.saturating_sub(self.troubled_since_ns) + SECOND_NS
     }
 
     /// The last disturbance from outside, in ns.

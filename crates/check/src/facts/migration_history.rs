@@ -115,6 +115,14 @@ impl MigrationHistory {
                     self.outranked.extend(slots.iter());
                 }
             }
+            // A slot that a command has assigned without a new epoch falls to any packet of its former owner.
+            Event::SlotsMoved { cause: BindCause::Claim | BindCause::Update, from, ref slots, .. }
+                if from == Some(me) =>
+            {
+                let taken: Vec<Slot> =
+                    slots.iter().filter(|slot| self.was_taken_without_import(*slot, me)).collect();
+                self.outranked.extend(taken);
+            }
             // A reset gives up the slots that the node has taken over.
             Event::NodeRemoved { why: Departure::Reset, .. } => {
                 self.successors.iter_mut().for_each(|(_, successors)| _ = successors.remove(&me));

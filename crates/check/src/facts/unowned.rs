@@ -46,6 +46,11 @@ impl Unowned {
         self.why.insert((place, *from), (record.at_ns, why));
     }
 
+    /// Whether the view of a place has forgotten this node.
+    pub(crate) fn has_forgotten(&self, view: Place, node: NodeIx) -> bool {
+        self.why.get(&(view, node)).is_some_and(|(_, why)| *why == UnassignReason::Forgotten)
+    }
+
     /// Why the slots of this owner, or of a node that it replaced, have no owner in the view of a place.
     pub(crate) fn why(&self, view: Place, owner: NodeIx, moves: &MigrationHistory) -> Option<UnassignReason> {
         let lineage = moves.lineage(owner);

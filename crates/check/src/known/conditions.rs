@@ -141,7 +141,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: ONE_SIDED,
         happened: "one node sent MEET to the other, which never added it; or the MEET was read only \
-            after the handshake had timed out",
+            after the handshake had timed out; or a node that could have introduced the two has died",
         lasts: Lasts::Until("the next MEET, or gossip from a third node"),
     },
     WeaknessConditions {
@@ -289,7 +289,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: TORN_BEHIND,
-        happened: "the host lost its power, and the damaged file is not the last one",
+        happened: "the host lost its power during an fsync, and the damaged file is not the last one, or a \
+            write that was not synced yet is missing although a later one is there",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
@@ -359,6 +360,12 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: IMPORT_INTO_USED_SLOT,
         happened: "the target died at the start of an atomic slot migration, and had a key in one of the slots",
         lasts: Lasts::Until("the node is restarted"),
+    },
+    WeaknessConditions {
+        name: COUNTS_ITSELF,
+        happened: "the replaced master reaches a majority of the masters that it knows, itself included, and \
+            none of them has heard of its successor",
+        lasts: Lasts::Until("one of these masters hears of the successor"),
     },
     WeaknessConditions {
         name: SUB_REPLICA,

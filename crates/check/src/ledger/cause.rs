@@ -115,6 +115,9 @@ impl PlaceHistories {
             _ if ended(owner, had_it_ns) => self.after_death(owner, had_it_ns, world),
             LossCause::Unknown if self.moves.half_way(slot).next().is_some() => self.half_moved(slot),
             LossCause::Unknown if missed.is_overwritten => LossCause::LateWrite,
+            LossCause::Unknown | LossCause::CleanMigration if self.moves.was_seized(slot) => {
+                LossCause::Migration
+            }
             LossCause::Unknown if self.may_have_expired(missed.ends_ns, world.now_ns()) => {
                 LossCause::ExpiredEarly
             }

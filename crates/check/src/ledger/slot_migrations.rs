@@ -71,7 +71,10 @@ impl SlotMigrationHistory {
                 if world.node(place).is_some_and(|node| node.me() == to) =>
             {
                 for slot in slots.iter() {
-                    if from.is_some_and(|from| from != to) && !self.imports_from_owner(slot, place, world) {
+                    if from.is_some_and(|from| from != to)
+                        && (!self.imports_from_owner(slot, place, world)
+                            || is_served_elsewhere(slot, place, world))
+                    {
                         self.seized.insert(slot);
                     }
                     let left = |source: Place| world.node(source).map(|node| node.key_count(slot));
@@ -92,6 +95,7 @@ impl SlotMigrationHistory {
             Event::SlotMigrationFailed { why: SlotMigrationFailure::Unconfirmed, ref slots, .. } => {
                 self.taken_back.extend(slots.iter().map(|slot| ((place, slot), record.at_ns)));
             }
+            Event::ConfigEpochChanged { .. } => self.note_comebacks(place, world),
             Event::KeyArrived { slot } => {
                 self.arrivals.insert((place, slot), record.at_ns);
             }
@@ -151,7 +155,17 @@ impl SlotMigrationHistory {
         moves.any(|it| it.target == target && it.ended_ns.is_none() && it.source.is_some_and(is_owner))
     }
 
-    /// Whether an operator ever gave a slot to a node without moving its keys. Two masters then serve it for a while,
+    /// Notes the slots that a source has not given up after their migration, and now claims with a new epoch.
+    fn note_comebacks(&mut self, source: Place, world: &dyn WorldView) {
+        let Some(node) = world.node(source) else { return };
+        let comes_back = |(slot, moves): &(&Slot, &Vec<SlotMigration>)| {
+            let last = moves.last().filter(|it| it.source == Some(source) && !it.is_whole);
+            last.is_some_and(|it| it.came_to_its_end) && node.owner(**slot) == Some(node.me())
+        };
+        self.seized.extend(self.by_slot.iter().filter(comes_back).map(|(slot, _)| *slot));
+    }
+
+    /// Whether an operator ever gave a slot to a node while another still served it, or won it back. Two masters then serve it for a while,
     /// and the loser deletes its keys (SO-11).
     pub(super) fn was_seized(&self, slot: Slot) -> bool {
         self.seized.contains(&slot)
@@ -231,6 +245,20 @@ impl SlotMigrationHistory {
     pub(super) fn brought_keys(&self, slot: Slot, place: Place, since_ns: u64) -> bool {
         self.arrivals.get(&(place, slot)).is_some_and(|at| *at >= since_ns)
     }
+}
+
+/// Whether a master still serves a slot that `target` has just taken, or will win it back: it has keys left, does not
+/// send clients to the target, or has a config epoch that the target has not heard of (EP-4).
+fn is_served_elsewhere(slot: Slot, target: Place, world: &dyn WorldView) -> bool {
+    let Some(taker) = world.node(target) else { return false };
+    let others = (0..world.place_count()).map(Place).filter(|place| *place != target);
+    others.filter_map(|place| world.node(place)).filter(|node| node.owner(slot) == Some(node.me())).any(
+        |node| {
+            node.key_count(slot) > 0
+                || !node.migrating().contains(&(slot, taker.me()))
+                || taker.peer(node.me()).is_some_and(|seen| seen.config_epoch < node.config_epoch())
+        },
+    )
 }
 
 impl SlotMigration {

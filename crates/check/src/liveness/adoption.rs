@@ -15,12 +15,12 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
-use crate::facts::time_limits::SECOND_NS;
 use crate::findings::{Findings, Violation};
 use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::once::state_ok_bound;
 use crate::liveness::settled::SettledState;
+use crate::safety::replica_migration::ORPHANED_FOR_NS;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L8",
@@ -40,8 +40,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::Promoted, EventKind::Reconfigured],
 };
 
-/// How long a master must have been orphaned (RM-6), in ns.
-const ORPHANED_FOR_NS: u64 = 5 * SECOND_NS;
 /// Masters with these flags do not count as orphaned (CR-6).
 const PASSED_OVER: NodeFlags = NodeFlags(NodeFlags::FAIL.0 | NodeFlags::NOADDR.0 | NodeFlags::HANDSHAKE.0);
 const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);

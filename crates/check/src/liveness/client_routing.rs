@@ -28,7 +28,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "After the time limits of L1 and L2, a client that asks any node reaches the owner of a \
         slot within 5 redirections, if the slot has a live owner.",
     rules: &["RD-11", "SO-2", "PK-16"],
-    weaknesses: &[known::STALE_MARK, known::ASSIGNED_BY_HAND, known::TWO_MOVES, known::UNSYNCED_MARKS],
+    weaknesses: &[
+        known::STALE_MARK,
+        known::ASSIGNED_BY_HAND,
+        known::TWO_MOVES,
+        known::HANDED_TO_THE_DEAD,
+        known::UNSYNCED_MARKS,
+    ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::SlotsMoved],
@@ -82,6 +88,8 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
         } else if way.iter().any(|node| moves.given_to(slot) == Some(*node) && moves.is_unsynced(slot, *node))
         {
             Some(known::UNSYNCED_MARKS)
+        } else if moves.given_to_a_replaced(slot).is_some() && slots.is_unshared(slot) {
+            Some(known::HANDED_TO_THE_DEAD)
         } else {
             let named = scene.facts.unaccepted.named_owners(slot);
             let by_hand = way.iter().any(|node| slots.was_assigned(*node, slot) || named.contains(node));

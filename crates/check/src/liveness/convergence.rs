@@ -115,10 +115,13 @@ fn first_difference(
 /// Whether `owner` is the true owner of a slot, and no packet can tell this view: the owner is silent, and the view's
 /// shard does not claim the slot.
 fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: Scene<'_>) -> bool {
-    // Gossip does not name a node whose address is lost, so a newcomer never hears of it (GS-2).
-    let is_never_named = |owner: NodeIx| view.peer(owner).is_none() && scene.find_running(owner).is_none();
+    // A newcomer never learns the slots of an ID that is gone: gossip names no slots, and no node without address (GS-2).
+    let is_unknown = |owner: NodeIx| {
+        view.peer(owner).is_none_or(|seen| seen.slots.is_empty() && view.owner(slot).is_none())
+            && scene.find_running(owner).is_none()
+    };
     let Some((_, claim)) = scene.facts.claims.owner_of(slot) else {
-        return owner.is_some_and(is_never_named);
+        return owner.is_some_and(is_unknown);
     };
     let shard_master = view.peer(view.me()).and_then(|myself| myself.master).unwrap_or(view.me());
     // An owner that was replaced is only the true one if its successor has lost the claim.
@@ -175,7 +178,8 @@ pub(crate) fn explain(
     // The view was told to forget the owner, and ignores its packets until gossip adds it again (GS-14).
     let is_forgotten = |view: &dyn NodeView, owner: NodeIx| {
         let why = place_of(view).and_then(|place| unowned.why(place, owner, moves));
-        view.peer(owner).is_none() && why == Some(UnassignReason::Forgotten)
+        let is_itself_forgotten = place_of(view).is_some_and(|place| unowned.has_forgotten(place, owner));
+        view.peer(owner).is_none() && (is_itself_forgotten || why == Some(UnassignReason::Forgotten))
     };
     if views.iter().any(|(view, _, theirs)| theirs.is_some_and(|owner| is_forgotten(*view, owner))) {
         return Some(known::FORGOTTEN);
@@ -195,6 +199,15 @@ pub(crate) fn explain(
     // owner.
     let given = moves.given_to_a_replaced(slot).filter(|node| is_gone(*node) && slots.is_unshared(slot));
     if given.is_some() && views.iter().any(|(_, mine, _)| *mine == given) {
+        return Some(known::HANDED_TO_THE_DEAD);
+    }
+    // Later versions pass the slots of a demoted node on to its successor, which has never heard of this one (DV-8).
+    let is_heir = |owner: NodeIx| {
+        moves.given_to_a_replaced(slot).is_some_and(|given| moves.successors(given).any(|it| it == owner))
+    };
+    if slots.is_unshared(slot)
+        && views.iter().any(|(_, mine, _)| mine.is_some_and(|owner| is_heir(owner) && disowns(owner)))
+    {
         return Some(known::HANDED_TO_THE_DEAD);
     }
     if slots.was_deleted(slot) && views.iter().any(|(_, mine, _)| mine.is_none()) {

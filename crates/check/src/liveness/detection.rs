@@ -3,7 +3,8 @@
 //! Each silent process is checked separately, from its silence or from the last disturbance on. FAIL is only expected
 //! while a majority of the masters with slots runs; two masters can never agree on a third (W-X-10). The kernel of a
 //! dead process may still send buffered data, long after the death if the network was bad before: for a node that
-//! notices it by the end of its connection, the time starts then. For a master that waits for the dead replica to
+//! notices it by the end of its connection, the time starts then; so it does for a node that hears of the dead one only
+//! later. For a master that waits for the dead replica to
 //! take over, the time starts when it gives up the failover. The FAIL message is sent once, to all reachable nodes
 //! (FD-11). Nodes that miss it depend on gossip, which mentions a dead node without slots only by chance or never
 //! (GS-2, GS-5), so there is no time limit for them. If clocks differ, PONG times from gossip can hide a death
@@ -41,6 +42,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Exited,
         EventKind::Paused,
         EventKind::LinkDown,
+        EventKind::NodeAdded,
         EventKind::Fail,
         EventKind::ManualFailoverPaused,
     ],
@@ -77,7 +79,10 @@ impl Invariant for Detection {
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
-        if let (Event::LinkDown { peer, why: LinkDown::Broken }, Some(place)) = (&record.event, record.place)
+        if let (
+            Event::LinkDown { peer, why: LinkDown::Broken } | Event::NodeAdded { node: peer, .. },
+            Some(place),
+        ) = (&record.event, record.place)
             && scene.facts.silent.values().any(|silence| silence.node == *peer)
         {
             self.put_off((place, *peer), record.at_ns);

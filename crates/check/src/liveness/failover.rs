@@ -3,7 +3,8 @@
 //! A case starts when a master with slots stops responding. It includes the replicas that could take over: running,
 //! connected to the master, allowed to start an election. It ends when another node claims the slots or the master is
 //! back. If no such replica reaches a majority of the masters with slots, nothing is required. If all replicas are
-//! blocked by the age of their data, the finding is a known weakness (W-EL-11).
+//! blocked by the age of their data, the finding is a known weakness (W-EL-11). A replica that is blocked by an age
+//! which its data cannot have is reported at once.
 
 use std::collections::BTreeSet;
 
@@ -20,8 +21,10 @@ use crate::known;
 use crate::liveness::once::Once;
 use crate::liveness::quorum::reaches_majority;
 
+mod link_ages;
 mod requests;
 
+use link_ages::LinkAges;
 use requests::VoteRequests;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -59,6 +62,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::CannotFailover,
         EventKind::ElectionStarted,
         EventKind::VoteDenied,
+        EventKind::ReplicationUp,
+        EventKind::Reconfigured,
+        EventKind::ClockJumped,
     ],
 };
 
@@ -83,6 +89,7 @@ pub(crate) struct FailoverInTime {
     cases: LiteMap<NodeIx, FailedMaster>,
     /// The vote requests since there have been cases.
     requests: VoteRequests,
+    link_ages: LinkAges,
 }
 
 impl Invariant for FailoverInTime {
@@ -90,8 +97,13 @@ impl Invariant for FailoverInTime {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
+    fn begin(&mut self, scene: Scene<'_>) {
+        self.link_ages.begin(scene);
+    }
+
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
         let Some(place) = record.place else { return };
+        self.link_ages.observe(place, &record.event, scene);
         match record.event {
             Event::Crashed | Event::PoweredOff | Event::Exited { .. } | Event::Paused => {
                 self.open(place, record.at_ns, scene);
@@ -102,6 +114,7 @@ impl Invariant for FailoverInTime {
             Event::Resumed => self.cases.retain(|_, case| case.place != place),
             Event::Promoted { .. } => self.cases.retain(|master, case| !is_replaced(*master, case, scene)),
             Event::CannotFailover { why: CannotFailover::DataAge { limit_ms, .. } } => {
+                self.judge_refusal(place, limit_ms, scene, findings);
                 self.data_age(place, limit_ms, record.at_ns, scene);
             }
             Event::ElectionStarted { epoch, .. } if !self.cases.is_empty() => {
@@ -171,6 +184,19 @@ impl FailoverInTime {
             once: Once::default(),
         };
         self.cases.entry(claim.node).or_insert(case);
+    }
+
+    /// Checks that a replica which considers its data too old has not been in sync more recently than it allows.
+    fn judge_refusal(&self, place: Place, limit_ms: i64, scene: Scene<'_>, findings: &mut Findings) {
+        let age_ms = self.link_ages.greatest_age_ms(place, scene);
+        let Some(age_ms) = age_ms.filter(|age_ms| age_ms + ROUNDING_MS < limit_ms) else { return };
+        let text = format!(
+            "{} starts no election because it takes its data for older than {limit_ms} ms, but it was in sync \
+             with its master {age_ms} ms ago.",
+            scene.place_name(place)
+        );
+        findings
+            .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None });
     }
 
     /// Notes that a replica considers its data too old. This is accepted if enough time has passed since its master
@@ -374,8 +400,9 @@ mod tests {
         bench.crash(0);
         bench.advance(9 * SECOND);
         bench.event(3, data_age(60_000));
+        assert_eq!(bench.known("L4"), [None], "the refusal");
         bench.advance(300 * SECOND);
-        assert_eq!(bench.known("L4"), [None]);
+        assert_eq!(bench.known("L4"), [None, None], "and the missing failover");
     }
 
     #[test]
@@ -443,5 +470,15 @@ mod tests {
         bench.crash(0);
         bench.advance(300 * SECOND);
         assert_eq!(bench.known("L4"), [Some(known::MISSED_EPOCH)]);
+    }
+
+    #[test]
+    fn el_5_data_cannot_be_older_than_the_last_sync() {
+        for (passed_s, broken) in [(10, 1), (59, 0)] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.advance(passed_s * SECOND);
+            bench.event(3, data_age(60_000));
+            assert_eq!(bench.broken("L4"), broken, "{passed_s}");
+        }
     }
 }

@@ -2,12 +2,14 @@
 //!
 //! Both sides are checked: the replica from the request on, the master from the pause of its clients on. Time in
 //! which a process is stopped or stalled does not count, and the limit starts again afterwards. The end of the time limit
-//! is noticed by clusterCron, so one period and a round trip are added.
+//! is noticed by clusterCron, which a disk may delay by almost a period without a stall, so two periods and a round trip
+//! are added. A master that gives up must accept writes again;
+//! this is judged only if nothing else can have paused them since the request.
 
 use litemap::LiteMap;
 use rcsim_observe::reason::ManualFailoverKind;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
@@ -19,8 +21,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L7",
     name: "manual failover ends",
     kind: FindingKind::Liveness,
-    sentence: "A manual failover succeeds or is aborted within its timeout (5 s by default) + a cron \
-        period, and paused clients continue by then. The time starts again only if the process was paused \
+    sentence: "A manual failover succeeds or is aborted within its timeout (5 s by default) + 2 cron \
+        periods, and paused clients continue by then. The time starts again only if the process was paused \
         or stalled.",
     rules: &["MF-2", "MF-3", "MF-11", "MF-12", "MF-13", "CR-9"],
     weaknesses: &[known::TWO_REQUESTS, known::CLOCK_JUMP],
@@ -43,6 +45,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Exited,
         EventKind::Paused,
         EventKind::Resumed,
+        EventKind::FaultStarted,
+        EventKind::ProgramAsked,
+        EventKind::ShutdownWaits,
+        EventKind::SlotMigration,
     ],
 };
 
@@ -64,6 +70,8 @@ pub(crate) struct ManualFailoverEnds {
     pending: LiteMap<Place, PendingFailover>,
     /// For each master: the last replica that was told to take over, when, and when another one was told before.
     requests: LiteMap<NodeIx, (Place, u64, Option<u64>)>,
+    /// Masters that accepted writes when their replica was told to take over, each with one of its slots.
+    serving: LiteMap<Place, Slot>,
 }
 
 impl Invariant for ManualFailoverEnds {
@@ -71,9 +79,21 @@ impl Invariant for ManualFailoverEnds {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+        if let Event::FaultStarted { .. }
+        | Event::ProgramAsked { .. }
+        | Event::ShutdownWaits
+        | Event::SlotMigration { .. } = record.event
+        {
+            return self.serving.clear();
+        }
         let Some(place) = record.place else { return };
         match record.event {
+            Event::ManualFailoverTimedOut => {
+                if self.pending.remove(&place).is_some_and(|pending| pending.is_master) {
+                    self.judge_release(place, scene, findings);
+                }
+            }
             Event::ManualFailoverRequested { kind: ManualFailoverKind::Takeover } => (),
             Event::ManualFailoverRequested { .. } => {
                 self.note_request(place, record.at_ns, scene);
@@ -134,6 +154,20 @@ impl ManualFailoverEnds {
         let before = self.requests.get(&master);
         let rival_ns = before.and_then(|(other, at, rival)| if *other == place { *rival } else { Some(*at) });
         self.requests.insert(master, (place, at_ns, rival_ns));
+        let Some((home, view)) = scene.find_running(master) else { return };
+        let slot = view.peer(master).and_then(|itself| itself.slots.iter().next());
+        self.serving.extend(slot.filter(|slot| view.accepts_write(*slot)).map(|slot| (home, slot)));
+    }
+
+    /// Checks that a master which has given up a manual failover accepts writes again (MF-3).
+    fn judge_release(&mut self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
+        let Some((slot, node)) = self.serving.remove(&place).zip(scene.world.node(place)) else { return };
+        if node.state_ok() && node.owner(slot) == Some(node.me()) && !node.accepts_write(slot) {
+            let name = scene.place_name(place);
+            let text = format!("{name} gave up a manual failover, but its clients' writes are still paused.");
+            let places = vec![place];
+            findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+        }
     }
 
     fn report(&self, place: Place, pending: PendingFailover, scene: Scene<'_>, findings: &mut Findings) {
@@ -170,7 +204,10 @@ impl ManualFailoverEnds {
 
 impl PendingFailover {
     fn due_ns(self, facts: &Facts) -> u64 {
-        self.since_ns + facts.timing.manual_failover_ns + facts.timing.cron_ns + facts.timing.round_trip_ns
+        self.since_ns
+            + facts.timing.manual_failover_ns
+            + 2 * facts.timing.cron_ns
+            + facts.timing.round_trip_ns
     }
 }
 

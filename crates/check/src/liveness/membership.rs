@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::reason::{Arrival, Departure};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
@@ -22,8 +22,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Liveness,
     sentence: "If a node knows a connected node, that node knows it too, within one heartbeat round. A \
         handshake ends within the node timeout (at least 1 s) + a cron period. A node that was reset may \
-        forget others.",
-    rules: &["HS-1", "HS-6", "HS-8", "GS-11"],
+        forget others. No node takes an ID for healthy if another ID answers at its address.",
+    rules: &["HS-1", "HS-6", "HS-7", "HS-8", "GS-11"],
     weaknesses: &[known::ONE_SIDED, known::FORGOTTEN, known::CLOCK_JUMP],
     cost: Cost::PerQuietTime,
     needs: &[
@@ -169,7 +169,10 @@ impl Membership {
     fn compare_tables(&self, scene: Scene<'_>, findings: &mut Findings) {
         for (place, node) in scene.all_running() {
             for listed in node.table() {
-                let Some((other, found)) = scene.find_running(listed) else { continue };
+                let Some((other, found)) = scene.find_running(listed) else {
+                    report_mistaken_identity((place, node), listed, scene, findings);
+                    continue;
+                };
                 if other != place && scene.connected(place, other) && found.peer(node.me()).is_none() {
                     self.one_sided((place, node), (other, listed), scene, findings);
                 }
@@ -224,7 +227,9 @@ impl Membership {
                     Some((_, (true, _))) => return,
                     Some((_, (false, _))) => Some(known::FORGOTTEN),
                     None if is_told_of(other, node.me(), scene) => None,
-                    None => self.why_outside(place, node.me(), listed, scene),
+                    None => self.why_outside(place, node.me(), listed, scene).or_else(|| {
+                        scene.weakness_at(place, known::ONE_SIDED).filter(|_| knows_a_dead_node(other, scene))
+                    }),
                 }
             }
         };
@@ -236,6 +241,39 @@ impl Membership {
         findings
             .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place, other], text, known_as });
     }
+}
+
+/// Reports a node that takes an ID for healthy although a process with another ID answers at its address (HS-7).
+fn report_mistaken_identity(
+    (place, node): (Place, &dyn NodeView),
+    listed: NodeIx,
+    scene: Scene<'_>,
+    findings: &mut Findings,
+) {
+    let doubts = NodeFlags::PFAIL | NodeFlags::FAIL | NodeFlags::NOADDR | NodeFlags::HANDSHAKE;
+    let Some(seen) = node.peer(listed).filter(|seen| !seen.flags.any(doubts)) else { return };
+    let Some(home) = scene.world.place_of(listed).filter(|home| *home != place) else { return };
+    if scene.running(home).is_none()
+        || !scene.connected(place, home)
+        || !scene.world.has_address(home, seen.address)
+    {
+        return;
+    }
+    let text = format!(
+        "{} takes the node ID {} for healthy, although {} runs under another ID now.",
+        scene.place_name(place),
+        scene.world.id(listed).short(),
+        scene.place_name(home)
+    );
+    let jumped = scene.facts.disturbances.jumped(&[place], scene.now_ns, scene.facts.timing.heartbeats());
+    let (places, known_as) = (vec![place, home], jumped.then_some(known::CLOCK_JUMP));
+    findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+}
+
+/// Whether a node in the table has died, so that it no longer introduces the members that only it has gossiped about.
+fn knows_a_dead_node(place: Place, scene: Scene<'_>) -> bool {
+    let view = scene.running(place);
+    view.is_some_and(|view| view.table().into_iter().any(|known| scene.find_running(known).is_none()))
 }
 
 /// Whether any node in the table would gossip about another one (GS-14).

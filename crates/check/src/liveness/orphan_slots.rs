@@ -165,6 +165,16 @@ impl OrphanSlots {
                 scene.facts.moves.given_to(slot) == Some(dead.node) && scene.facts.slots.is_unshared(slot);
             let known_as =
                 given.then_some(known::HANDED_TO_THE_DEAD).or(scene.facts.tears.forgot(home, slot));
+            // A promotion that was neither saved nor announced has not happened; the missing failover is L4's.
+            let successor = scene.facts.identity(home);
+            let follows_again =
+                scene.running(home).and_then(|it| it.peer(it.me())?.master) == Some(dead.node);
+            if known_as.is_none()
+                && follows_again
+                && scene.all_running().all(|(_, it)| it.owner(slot) != successor)
+            {
+                return None;
+            }
             let text = format!(
                 "Slot {slot} belongs to {}, which is dead, and {}, its successor, does not claim it.",
                 scene.place_name(*place),

@@ -1,8 +1,8 @@
 //! L6: every replica replicates a running master with slots directly, and a replaced master becomes a replica of its
 //! successor.
 //!
-//! Left out: replicas of a dead master without a successor (see L4), and masters that never had slots or lost them by
-//! a command.
+//! Left out: replicas of a dead master without a successor (see L4), and masters that never had slots, or whose last
+//! slots a command has deleted.
 
 use std::collections::BTreeSet;
 
@@ -25,9 +25,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L6",
     name: "roles settle",
     kind: FindingKind::Liveness,
-    sentence: "Every replica directly replicates a live master with slots, and a replaced master has \
-        become a replica, within the limit of L1 + a cron period.",
-    rules: &["SO-9", "SO-10", "PK-14"],
+    sentence: "Every replica directly replicates a live master with slots, and a master that has lost or given \
+        away its last slot has become a replica, within the limit of L1 + a cron period.",
+    rules: &["SO-9", "SO-10", "PK-14", "MIG-6"],
     weaknesses: &[
         known::SUB_REPLICA,
         known::CIRCLE,
@@ -53,7 +53,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 /// Roles that have to settle.
 #[derive(Clone, Default)]
 pub(crate) struct Roles {
-    /// Nodes that lost their own slots to the claim of another node.
+    /// Nodes that lost their own slots to another node.
     dispossessed: LiteMap<NodeIx, NewOwner>,
     /// Replicas of a replica that were not redirected by a change of the slot map, although they should have been
     /// (SO-10).
@@ -124,7 +124,9 @@ impl SettledState for Roles {
             self.left_behind.insert(place);
         }
         let Some(me) = scene.facts.identity(place).filter(|me| Some(*me) == from) else { return };
-        match to.filter(|_| is_claim) {
+        let is_given =
+            cause == BindCause::Command && scene.world.node(place).is_some_and(must_follow_receiver);
+        match to.filter(|_| is_claim || is_given) {
             Some(to) => _ = self.dispossessed.insert(me, NewOwner::of(place, to, count, scene)),
             None => _ = self.dispossessed.remove(&me),
         }
@@ -218,6 +220,13 @@ impl Roles {
             }
         }
     }
+}
+
+/// Whether a master that has just given slots away by command must become a replica of their receiver (MIG-6).
+fn must_follow_receiver(node: &dyn NodeView) -> bool {
+    node.settings().cluster_allow_replica_migration
+        && !node.has_guessed(EventKind::SlotsMoved)
+        && node.peer(node.me()).is_some_and(|myself| myself.slots.is_empty())
 }
 
 /// Whether a replica that moves up on a mere heartbeat has moved to a master that owns no slot any more.

@@ -120,8 +120,11 @@ fn ao_1_nothing_is_promised_of_a_disk_in_trouble_and_nothing_at_all_of_one_that_
 
 #[test]
 fn ao_15_what_is_missing_comes_last_except_behind_a_log_that_was_torn() {
-    for (cut, expected) in [(0, None), (5, Some(known::SWALLOWED_LOG))] {
+    for (cut, is_syncing, expected) in
+        [(0, false, None), (5, false, Some(known::SWALLOWED_LOG)), (0, true, Some(known::TORN_BEHIND))]
+    {
         let mut desk = RecoveryBench::new(AppendFsync::No);
+        desk.world.places[0].is_syncing = is_syncing;
         desk.event(SECOND, 0, Event::PoweredOff);
         desk.event(2 * SECOND, 0, Event::DataLoaded { from: DataSource::Log, keys: 0, cut });
         (3..10).for_each(|second| desk.append(second * SECOND, second));
@@ -221,9 +224,14 @@ fn ao_6_a_clock_that_is_set_back_puts_the_next_fsync_off() {
 }
 
 #[test]
-fn ao_15_a_file_that_is_torn_behind_the_next_one_is_a_weakness_only_if_power_was_lost() {
-    for (ended, expected) in [(Event::PoweredOff, Some(known::TORN_BEHIND)), (Event::Crashed, None)] {
+fn ao_15_a_file_that_is_torn_behind_the_next_one_is_a_weakness_only_if_power_was_lost_during_an_fsync() {
+    for (ended, is_syncing, expected) in [
+        (Event::PoweredOff, true, Some(known::TORN_BEHIND)),
+        (Event::PoweredOff, false, None),
+        (Event::Crashed, true, None),
+    ] {
         let mut desk = RecoveryBench::new(AppendFsync::EverySec);
+        desk.world.places[0].is_syncing = is_syncing;
         desk.event(10 * SECOND, 0, ended);
         desk.event(11 * SECOND, 0, Event::DataDamaged { why: DamageCause::EndsEarlyBeforeOthers });
         assert_eq!(desk.recovery.findings()[0].known_as, expected);
@@ -247,4 +255,13 @@ fn dv_68_an_unreadable_base_is_a_weakness_only_if_another_version_may_have_writt
         desk.event(SECOND, 0, Event::DataDamaged { why: DamageCause::Snapshot });
         assert_eq!(desk.recovery.findings()[0].known_as, expected, "{versions:?}");
     }
+}
+
+#[test]
+fn ao_5_with_always_no_write_may_be_missing_even_if_the_disk_was_slow() {
+    let mut desk = RecoveryBench::new(AppendFsync::Always);
+    (1..4).for_each(|second| desk.append(second * SECOND, second));
+    desk.world.places[0].disk_troubled_until_ns = 10 * SECOND;
+    desk.holds("a", "1 2");
+    assert_eq!(desk.dies(Event::PoweredOff).len(), 1);
 }

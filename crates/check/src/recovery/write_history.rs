@@ -99,8 +99,9 @@ impl WriteHistory {
     pub(super) fn allowed_ns(&self, place: Place, world: &dyn WorldView) -> Option<u64> {
         let in_trouble = world.disk_troubled_until_ns(place) > self.since_ns;
         match self.policy {
-            _ if in_trouble => None,
+            // The reply waits for a slow disk, and a failed write or fsync ends the process (AO-5).
             AppendFsync::Always => Some(0),
+            _ if in_trouble => None,
             AppendFsync::EverySec => Some(EVERYSEC_NS),
             // The page cache outlives the process.
             AppendFsync::No => (!self.lost_power()).then_some(0),
@@ -187,24 +188,26 @@ impl LoadResult {
     /// The problems with this load.
     pub(super) fn problems(&self, history: &WriteHistory, allowed_ns: Option<u64>) -> Vec<LoadProblem> {
         let mut problems = Vec::new();
-        let wrong = |text| LoadProblem { text, is_about_age: false };
         if let Some(torn) = &self.torn {
-            problems.push(wrong(format!("with only part of a transaction: {} is missing", torn.text)));
+            let text = format!("with only part of a transaction: {} is missing", torn.text);
+            problems.push(LoadProblem { text, kind: ProblemKind::NoPrefix });
         }
         let Some(missing) = &self.missing else { return problems };
+        let age_ns = history.awake_after(missing.told_ns);
+        let is_too_old = allowed_ns.is_some_and(|allowed_ns| age_ns > allowed_ns || allowed_ns == 0);
         if let Some(present) = self.present.as_ref().filter(|present| missing.told_ns < present.invoked_ns) {
             let text = format!("without {}, but with the later write {}", missing.text, present.text);
-            problems.push(wrong(text));
+            let kind = if is_too_old { ProblemKind::NoPrefix } else { ProblemKind::RecentGap };
+            problems.push(LoadProblem { text, kind });
         }
-        let age_ns = history.awake_after(missing.told_ns);
-        if allowed_ns.is_some_and(|allowed_ns| age_ns > allowed_ns || allowed_ns == 0) {
+        if is_too_old {
             let (ms, policy) = (age_ns / 1_000_000, history.policy.word());
             let text = format!(
                 "without {}, which it had acknowledged {ms} ms before it went down, with appendfsync \
                  {policy}",
                 missing.text
             );
-            problems.push(LoadProblem { text, is_about_age: true });
+            problems.push(LoadProblem { text, kind: ProblemKind::TooOld });
         }
         problems
     }
@@ -213,8 +216,17 @@ impl LoadResult {
 pub(super) struct LoadProblem {
     /// The text, such as `without SET a = 1, …`.
     pub(super) text: String,
-    /// Whether the only problem is that more writes are missing than the policy allows; the rest is a valid prefix.
-    pub(super) is_about_age: bool,
+    pub(super) kind: ProblemKind,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum ProblemKind {
+    /// More writes are missing than the policy allows.
+    TooOld,
+    /// A write is missing that the policy allows to lose, but a later one is there.
+    RecentGap,
+    /// The data is no prefix of the writes, in any other way.
+    NoPrefix,
 }
 
 /// Writes that prove nothing.

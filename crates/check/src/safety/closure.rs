@@ -186,7 +186,7 @@ impl Closure {
 
 /// The clock of a place, in ms since the start of the run.
 fn local_ms(place: Place, scene: Scene<'_>) -> i64 {
-    (i128::from(scene.now_ns) + i128::from(scene.world.clock_error_ns(place))).div_euclid(1_000_000) as i64
+    scene.local_ns(place).div_euclid(1_000_000)
 }
 
 fn judge_identity(place: Place, scene: Scene<'_>, findings: &mut Findings) {

@@ -10,13 +10,14 @@
 use litemap::LiteMap;
 use rcsim_observe::reason::{BindCause, EpochCause, LinkDown, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Process, Record};
-use rcsim_protocol::{Epoch, NodeIx, Slot};
+use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
+use crate::liveness::convergence::owners;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S9",
@@ -27,7 +28,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         trip, unless the higher epoch came without an election (TAKEOVER, BUMPEPOCH, manual assignment). \
         With equal config epochs, both serve for at most one heartbeat round.",
     rules: &["ST-5", "ST-7", "ST-12", "EP-6", "TL-6"],
-    weaknesses: &[known::EPOCH_WITHOUT_CONSENT, known::TAKEOVER, known::CLOCK_JUMP],
+    weaknesses: &[known::EPOCH_WITHOUT_CONSENT, known::TAKEOVER, known::COUNTS_ITSELF, known::CLOCK_JUMP],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),
@@ -273,8 +274,25 @@ fn report(
         (equal && apart && (made_alone(a) || made_alone(b)))
             .then_some(known::EPOCH_WITHOUT_CONSENT)
             .or(count_other_voters(a, b, alone, scene).then_some(known::TAKEOVER))
+            .or_else(|| {
+                let (lower, higher) = if epoch(a) < epoch(b) { (a, b) } else { (b, a) };
+                (!equal && has_outdated_majority(lower, higher, slot, scene)).then_some(known::COUNTS_ITSELF)
+            })
     };
     findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![a, b], text, known_as });
+}
+
+/// Whether a replaced master reaches a majority of the masters in its own table, none of which knows that `successor` has
+/// the slot (W-X-32).
+fn has_outdated_majority(replaced: Place, successor: Place, slot: Slot, scene: Scene<'_>) -> bool {
+    let Some(view) = scene.running(replaced) else { return false };
+    let masters = owners(view);
+    let is_unaware_ally = |(master, _): &&(NodeIx, SlotSet)| {
+        scene.find_running(*master).is_some_and(|(place, node)| {
+            scene.connected(replaced, place) && node.owner(slot) != scene.facts.identity(successor)
+        })
+    };
+    2 * masters.iter().filter(is_unaware_ally).count() > masters.len()
 }
 
 /// Whether a node took over slots without a vote and only one of the two nodes knows it: then they count different

@@ -7,7 +7,7 @@
 //! (W-X-6, W-X-20).
 
 use litemap::LiteMap;
-use rcsim_observe::reason::PromotionCause;
+use rcsim_observe::reason::{EpochCause, PromotionCause};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx};
 
@@ -37,7 +37,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     ],
     cost: Cost::PerEvent,
     needs: &[Observable::Reason(EventKind::Promoted)],
-    events: &[EventKind::Promoted, EventKind::VoteGranted],
+    events: &[EventKind::Promoted, EventKind::VoteGranted, EventKind::ConfigEpochChanged],
 };
 
 #[derive(Clone, Default)]
@@ -69,6 +69,8 @@ struct Winner {
 pub(crate) struct ElectedEpoch {
     elected: LiteMap<Epoch, Winner>,
     votes: LiteMap<Epoch, EpochVotes>,
+    /// The last epoch that each node took by BUMPEPOCH. A candidate keeps it if it wins a lower one (EL-18).
+    bumped: LiteMap<Place, Epoch>,
 }
 
 impl Invariant for ElectedEpoch {
@@ -80,11 +82,14 @@ impl Invariant for ElectedEpoch {
         let Some(place) = record.place else { return };
         match record.event {
             Event::VoteGranted { epoch, candidate, .. } => self.note_vote(place, candidate, epoch, scene),
+            Event::ConfigEpochChanged { epoch, cause: EpochCause::Bump } => {
+                _ = self.bumped.insert(place, epoch)
+            }
             Event::Promoted {
                 cause: PromotionCause::Election | PromotionCause::ManualFailover,
                 epoch,
                 ..
-            } => self.note_winner(place, epoch, scene, findings),
+            } if self.bumped.get(&place) != Some(&epoch) => self.note_winner(place, epoch, scene, findings),
             _ => (),
         }
     }

@@ -23,7 +23,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "While a process runs, its currentEpoch, lastVoteEpoch and configEpoch never decrease, and \
         currentEpoch is never below its configEpoch. Across restarts, lastVoteEpoch and a master's \
         configEpoch do not decrease. A node that takes an epoch without an election has not voted in that \
-        epoch. CLUSTER RESET HARD starts afresh.",
+        epoch. A restart does not raise a replica's configEpoch. CLUSTER RESET HARD starts afresh.",
     rules: &["EP-1", "EP-6", "IV-5", "BS-6"],
     weaknesses: &[known::LOWERED_EPOCH, known::TORN_FILE, known::UNSAVED_VOTE, known::LYING_DISK],
     cost: Cost::PerEvent,
@@ -88,11 +88,19 @@ struct Floor {
 pub(crate) struct Epochs {
     last: LiteMap<Place, Look>,
     floors: LiteMap<Place, Floor>,
+    /// When a config epoch was first seen lowered, in ns, while the event with its cause may still come (W-EP-09).
+    lowered_ns: LiteMap<Place, u64>,
+    /// The highest config epoch that each node has had.
+    highest: LiteMap<NodeIx, Epoch>,
 }
 
 impl Invariant for Epochs {
     fn description(&self) -> &'static InvariantInfo {
         &DESCRIPTION
+    }
+
+    fn begin(&mut self, scene: Scene<'_>) {
+        self.highest.extend(scene.all_running().map(|(_, node)| (node.me(), node.config_epoch())));
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
@@ -105,12 +113,18 @@ impl Invariant for Epochs {
         let Some(node) = scene.world.node(place) else { return };
         let Some(actual) = Look::at(node) else { return };
         let mut look = actual;
-        // A binary's view is that after its whole iteration, so a lower config epoch is judged at the event with its cause.
-        if node.is_binary()
-            && !matches!(record.event, Event::ConfigEpochChanged { .. })
+        // The view is that after the whole iteration, so a lower config epoch is judged at the event with its cause.
+        if !matches!(record.event, Event::ConfigEpochChanged { .. })
             && let Some(before) = self.last.get(&place).filter(|it| it.node == look.node && it.is_master)
+            && look.config < before.config
+            && (node.is_binary()
+                || scene.facts.servers.has(place, known::LOWERED_EPOCH)
+                    && !look.is_named_by(&record.event)
+                    && *self.lowered_ns.entry(place).or_insert(record.at_ns) == record.at_ns)
         {
-            look.config = look.config.max(before.config);
+            look.config = before.config;
+        } else {
+            self.lowered_ns.remove(&place);
         }
         let before = self.last.insert(place, look).filter(|before| before.node == look.node);
         let complaint = match (&record.event, before) {
@@ -118,7 +132,8 @@ impl Invariant for Epochs {
                 .floors
                 .get(&place)
                 .filter(|floor| floor.node == look.node)
-                .and_then(|floor| floor.above(look)),
+                .and_then(|floor| floor.above(look))
+                .or_else(|| self.raised_by_restart(look)),
             (_, Some(before)) => look.below(before),
             (_, None) => None,
         };
@@ -147,10 +162,19 @@ impl Invariant for Epochs {
             }
         }
         self.raise_floor(place, record, actual);
+        let highest = self.highest.entry(actual.node).or_insert(actual.config);
+        *highest = actual.config.max(*highest);
     }
 }
 
 impl Epochs {
+    /// A replica's line in nodes.conf has the epoch of its master, which the replica must not take for its own (EP-8).
+    fn raised_by_restart(&self, look: Look) -> Option<String> {
+        let highest = self.highest.get(&look.node).filter(|highest| **highest < look.config)?;
+        (!look.is_master && look.shows_own_config)
+            .then(|| format!("its own configEpoch rose from {highest} to {} across a restart", look.config))
+    }
+
     /// Updates the minimum with what is durable or was announced to others.
     fn raise_floor(&mut self, place: Place, record: &Record, look: Look) {
         let floor = self.floors.entry(place).or_insert_with(|| Floor::empty(look.node));
@@ -292,6 +316,8 @@ mod tests {
             bench.world.places[0].node.set_config_epoch(Epoch(7));
             let master = Some(node(successor));
             bench.event(0, Event::RoleSeen { node: node(1), master, is_master: false, was_master: true });
+            bench.advance(1);
+            bench.event(0, SAVED);
             assert_eq!(bench.known("S5"), [known_as]);
         }
     }

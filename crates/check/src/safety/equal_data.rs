@@ -22,7 +22,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "replication prefix",
     kind: FindingKind::Safety,
     sentence: "Nodes with the same replication ID and offset have the same data. This is checked at \
-        offsets that all nodes record, and at the end of the run.",
+        offsets that all nodes record, and at the end of the run. No replica ends at a higher offset than its master.",
     rules: &["RP-4", "RP-17", "RP-28"],
     weaknesses: &[known::EMPTY_CANDIDATE, known::DROPPED_KEYS],
     cost: Cost::PerEvent,
@@ -119,9 +119,38 @@ impl Invariant for EqualData {
     fn finish(&mut self, scene: Scene<'_>, findings: &mut Findings) {
         let points: Vec<(Place, DataPoint)> =
             scene.all_running().filter_map(|(place, node)| Some((place, node.data()?))).collect();
-        for (place, point) in points {
-            self.compare(place, point, scene, findings);
+        for (place, point) in &points {
+            self.compare(*place, *point, scene, findings);
+            report_if_ahead_of_master(*place, *point, &points, scene, findings);
         }
+    }
+}
+
+/// Reports a replica that has more of a stream than the master that writes the stream.
+fn report_if_ahead_of_master(
+    place: Place,
+    point: DataPoint,
+    points: &[(Place, DataPoint)],
+    scene: Scene<'_>,
+    findings: &mut Findings,
+) {
+    let replica = scene.running(place).filter(|node| node.replication_up());
+    let home = replica.and_then(|node| scene.world.place_of(node.peer(node.me())?.master?));
+    let is_behind = |(other, theirs): &&(Place, DataPoint)| {
+        Some(*other) == home && theirs.stream == point.stream && theirs.offset < point.offset
+    };
+    let Some((master, theirs)) = points.iter().find(is_behind) else { return };
+    if scene.facts.claims.of(*master).is_some_and(|claim| claim.is_master) {
+        let text = format!(
+            "{} is at offset {} of replication ID {}, but its master {} has written only up to {}.",
+            scene.place_name(place),
+            point.offset,
+            point.stream,
+            scene.place_name(*master),
+            theirs.offset
+        );
+        let places = vec![place, *master];
+        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
     }
 }
 
@@ -273,5 +302,18 @@ mod tests {
         bench.event(3, mark(300, 2));
         bench.event(0, mark(300, 1));
         assert_eq!(bench.known("S14"), [None, Some(known::EMPTY_CANDIDATE)]);
+    }
+
+    #[test]
+    fn rp_17_a_replica_is_not_ahead_of_its_master() {
+        for (offset, broken) in [(99, 0), (101, 1)] {
+            let mut bench = CheckBench::new(3, 3);
+            for (place, offset) in [(0, 100), (3, offset)] {
+                let point = DataPoint { stream: STREAM, offset: Offset(offset), data: DataDigest(1) };
+                bench.world.places[place].node.data = Some(point);
+            }
+            bench.finish();
+            assert_eq!(bench.broken("S14"), broken, "{offset}");
+        }
     }
 }

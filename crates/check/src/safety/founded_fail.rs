@@ -163,7 +163,7 @@ impl Invariant for FoundedFail {
                     view.hearsay.insert(node);
                 }
             }
-            Event::StateHeld { why: StateHold::Boot } => view.boot_local_ns = Some(local_ns(place, scene)),
+            Event::StateHeld { why: StateHold::Boot } => view.boot_local_ns = Some(scene.local_ns(place)),
             Event::NodeAdded { .. } | Event::StateHeld { .. } => (),
             Event::SlotsMoved { from, .. } => {
                 view.bound_ns = Some(record.at_ns);
@@ -234,7 +234,7 @@ impl FoundedFail {
             let booting = scene.now_ns.saturating_sub(scene.facts.awake_since(place)) <= boot_ns
                 || view
                     .boot_local_ns
-                    .is_some_and(|began| local_ns(place, scene) - began <= boot_ns.cast_signed());
+                    .is_some_and(|began| scene.local_ns(place) - began <= boot_ns.cast_signed());
             // The size of 1 from the start lasts until the first clusterCron after the boot delay.
             let was_stalled =
                 account.needed == 1 && scene.world.stalled_until_ns(place) + CRON_NS >= scene.now_ns;
@@ -318,10 +318,6 @@ impl Quorum {
             scene.weakness_at(place, known::DEMOTED_REPORTER).filter(|_| strict + demoted + emptied >= needed)
         }
     }
-}
-
-fn local_ns(place: Place, scene: Scene<'_>) -> i64 {
-    scene.now_ns.cast_signed() + scene.world.clock_error_ns(place)
 }
 
 fn report(

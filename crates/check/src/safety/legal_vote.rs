@@ -4,6 +4,8 @@
 //! As in the rule (EL-14.6), slots are ignored if their owner in the voter's table no longer claims them; the checker
 //! asks the owner itself.
 
+use std::collections::BTreeSet;
+
 use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
@@ -50,6 +52,8 @@ struct CheckedVote {
 #[derive(Clone, Default)]
 pub(crate) struct LegalVote {
     requests: LiteMap<NodeIx, (Epoch, RequestContents)>,
+    /// The epochs of all elections so far, with their candidates.
+    elections: BTreeSet<(NodeIx, Epoch)>,
 }
 
 impl Invariant for LegalVote {
@@ -61,6 +65,7 @@ impl Invariant for LegalVote {
         let Some((place, node)) = scene.node_of(record) else { return };
         match record.event {
             Event::ElectionStarted { epoch, .. } => {
+                self.elections.insert((node.me(), epoch));
                 if let Some(request) = request_of(node) {
                     self.requests.insert(node.me(), (epoch, request));
                 }
@@ -70,8 +75,9 @@ impl Invariant for LegalVote {
                     return;
                 }
                 let vote = CheckedVote { candidate, master, epoch, forced };
-                let complaint =
-                    illegal_voter(node, vote, scene).or_else(|| self.stale_claim(node, vote, scene));
+                let complaint = illegal_voter(node, vote, scene)
+                    .or_else(|| self.old_request(vote, scene))
+                    .or_else(|| self.stale_claim(node, vote, scene));
                 if let Some(why) = complaint {
                     self.report(place, vote, &why, scene, findings);
                 }
@@ -82,6 +88,14 @@ impl Invariant for LegalVote {
 }
 
 impl LegalVote {
+    /// A vote in an epoch in which the candidate did not ask: the request was older than the voter's epoch. The
+    /// candidate's own state counts too, because its request can arrive while its event still waits for a disk write.
+    fn old_request(&self, vote: CheckedVote, scene: Scene<'_>) -> Option<String> {
+        let latest = scene.find_running(vote.candidate)?.1.candidacy()?.epoch;
+        (latest != vote.epoch && !self.elections.contains(&(vote.candidate, vote.epoch)))
+            .then(|| "the candidate did not ask for votes in that epoch".to_owned())
+    }
+
     /// A slot in the request that another node owns and claims with a greater epoch.
     fn stale_claim(&self, voter: &dyn NodeView, vote: CheckedVote, scene: Scene<'_>) -> Option<String> {
         let (epoch, request) = self.requests.get(&vote.candidate)?;

@@ -136,7 +136,9 @@ impl Protocol {
         if let Some(cause) = promotion {
             roles::emit_promotion(cause, evidence, sink);
         }
+        // A replica may change its master and change back within one iteration.
         if roles::emit_reconfiguration(evidence, sink)
+            || evidence.statements().any(|statement| matches!(statement, Statement::Reconfigured(_)))
             || promotion.is_some()
             || membership::was_reset(evidence)
         {

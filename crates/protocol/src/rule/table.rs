@@ -68,9 +68,9 @@ rules! {
         "A new election keeps the votes of the previous one."; ["EL-6"] ["S4"]
     RankDelays = "rank-delays",
         "A replica delays its election by a second for each sibling replica with a higher replication offset.";
-        "All replicas have rank 0."; ["EL-6", "EL-10"] []
+        "All replicas have rank 0."; ["EL-6", "EL-10"] ["S24"]
     GreaterOffsetFirst = "greater-offset-first", "The replica with the higher replication offset has the better rank.";
-        "The replica with the lower offset has the better rank."; ["EL-10"] []
+        "The replica with the lower offset has the better rank."; ["EL-10"] ["S24"]
     RankIsKeptUpToDate = "rank-is-kept-up-to-date",
         "If a replica's rank gets worse while it waits, its election delay grows.";
         "The replica keeps its first rank."; ["EL-7"] []
@@ -112,7 +112,7 @@ rules! {
         "The saved current epoch is used unchanged."; ["NC-15"] ["S5"]
     ReplicasLoadNoEpoch = "replicas-load-no-epoch",
         "The epoch on a replica's line in nodes.conf belongs to its master, and is not loaded.";
-        "The epoch is loaded as the replica's own."; ["NC-13", "EP-8"] ["L1"]
+        "The epoch is loaded as the replica's own."; ["NC-13", "EP-8"] ["L1", "S5"]
     CollisionsEnd = "collisions-end", "If two masters have the same config epoch, one of them takes a new one.";
         "Both masters keep the same config epoch."; ["EP-6"] ["L9"]
     OneMovesOnCollision = "one-moves-on-collision",
@@ -173,9 +173,9 @@ rules! {
         "A node reports the cluster as up only if it reaches more than half of the masters.";
         "Half of the masters, rounded down, are enough."; ["ST-5"] ["S9"]
     RejoinDelay = "rejoin-delay", "A master that rejoins after being in a minority waits before it serves clients.";
-        "The master serves clients immediately."; ["ST-7"] ["S9"]
+        "The master serves clients immediately."; ["ST-7"] ["S9", "S22"]
     BootDelay = "boot-delay", "After startup, a master waits two seconds before it serves clients.";
-        "The master serves clients as soon as it sees a majority."; ["ST-2"] ["S9"]
+        "The master serves clients as soon as it sees a majority."; ["ST-2"] ["S9", "S22"]
 }
 "slots" {
     NewerEpochWins = "newer-epoch-wins", "A node takes a slot from its owner only with a newer config epoch.";
@@ -205,7 +205,7 @@ rules! {
         "The node stays a master, and keeps its replicas."; ["SO-9"] ["L6"]
     EmptiedByCommandFollows = "emptied-by-command-follows",
         "A master that gives away its last slot with CLUSTER SETSLOT becomes a replica of the new owner.";
-        "The node stays a master, and keeps its replicas."; ["MIG-6"] []
+        "The node stays a master, and keeps its replicas."; ["MIG-6"] ["L6"]
     NoReplicaOfAReplica = "no-replica-of-a-replica",
         "A replica whose master has become a replica switches to the new master.";
         "The node stays a replica of a replica."; ["SO-10"] ["L6"]
@@ -222,7 +222,7 @@ rules! {
 }
 "redirect" {
     DownMeansDown = "down-means-down", "A node that sees the cluster as down refuses commands on keys.";
-        "The node keeps serving its slots."; ["RD-6"] ["S9"]
+        "The node keeps serving its slots."; ["RD-6"] ["S9", "S22"]
     OwnersServe = "owners-serve", "Only the owner of a key's slot serves that key.";
         "Every master serves every key."; ["RD-11"] ["S12"]
     OneSlotPerCommand = "one-slot-per-command", "All keys of a command must be in the same slot.";
@@ -256,16 +256,16 @@ rules! {
 }
 "replica migration" {
     PromotedMayBeOrphan = "promoted-may-be-orphan", "A newly promoted master can receive a replica by replica migration.";
-        "Only a master that had replicas before can receive one."; ["RM-3"] []
+        "Only a master that had replicas before can receive one."; ["RM-3"] ["L8"]
     OrphansWait = "orphans-wait",
         "A replica migrates to a master only after that master has had no replica for five seconds.";
-        "The replica migrates immediately."; ["RM-6"] []
+        "The replica migrates immediately."; ["RM-6"] ["S23"]
     BarrierIsKept = "barrier-is-kept",
         "A replica migrates away only if its master keeps enough other replicas (cluster-migration-barrier).";
-        "A replica migrates away from any master."; ["RM-2"] []
+        "A replica migrates away from any master."; ["RM-2"] ["S23"]
     SmallestIdMoves = "smallest-id-moves",
         "Of the replicas that could migrate, only the one with the smallest node ID does.";
-        "All of these replicas migrate."; ["RM-5"] []
+        "All of these replicas migrate."; ["RM-5"] ["S23"]
 }
 "membership" {
     StrangersAreNotMet = "strangers-are-not-met",
@@ -277,7 +277,7 @@ rules! {
         "The handshake is retried for ever."; ["HS-8"] ["L10"]
     IdsMustMatch = "ids-must-match",
         "If another node ID answers at a known node's address, it is not mistaken for the known node.";
-        "Whichever node answers at the address is treated as the known node."; ["HS-7", "PK-11"] []
+        "Whichever node answers at the address is treated as the known node."; ["HS-7", "PK-11"] ["L10"]
     AddressesAreFollowed = "addresses-are-followed",
         "When a known node connects from a new address, its address is updated.";
         "The node's first address is kept."; ["HS-9"] []

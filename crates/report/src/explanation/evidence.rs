@@ -88,6 +88,9 @@ fn evidence(id: &str) -> Option<Evidence> {
             Last(&[&[K::ElectionStarted, K::Promoted], &[K::ManualFailoverTimedOut, K::ManualFailoverPaused]])
         }
         "S21" => Moment(&[K::Exited]),
+        "S22" => Last(&[&[K::StateOk], &[K::StateFail, K::Started]]),
+        "S23" => Last(&[&[K::Reconfigured], &[K::Fail, K::FailReceived]]),
+        "S24" => Last(&[&[K::ElectionStarted], &[K::ElectionScheduled]]),
         "L1" | "L11" | "L12" => OF_SLOTS,
         "L2" => Last(&[&[K::StateFail, K::StateHeld], &[K::SlotsMoved]]),
         "L3" => {

@@ -41,6 +41,8 @@ pub(crate) struct Machine {
     backup: Option<Vec<u8>>,
     /// Whether nodes.conf had unsynced changes at the last power loss.
     config_was_unsynced: bool,
+    /// Whether the last power loss interrupted an fsync.
+    fsync_was_interrupted: bool,
     pub(super) has_power: bool,
     /// The active clock drift faults, as timeline entry and ppm; only the last one applies.
     drift_faults: Vec<(usize, i32)>,
@@ -136,6 +138,7 @@ impl Machine {
             disk_wipes: 0,
             backup: None,
             config_was_unsynced: false,
+            fsync_was_interrupted: false,
             has_power: true,
             drift_faults: Vec::new(),
             is_ephemeral,
@@ -279,6 +282,11 @@ impl Machine {
         self.config_was_unsynced
     }
 
+    /// Whether the last power loss interrupted an fsync.
+    pub(crate) fn fsync_was_interrupted(&self) -> bool {
+        self.fsync_was_interrupted
+    }
+
     pub(crate) fn disk_wipe_count(&self) -> u32 {
         self.disk_wipes
     }
@@ -332,6 +340,7 @@ impl Machine {
         let cached = self.disk.read(file).map(<[u8]>::to_vec);
         let differed = cached.as_deref() != self.disk.durable(file);
         self.has_power = false;
+        self.fsync_was_interrupted = self.disk.is_syncing();
         let loss = self.disk.power_loss(now);
         // A file that was cut and written again equals its durable copy, and is at risk all the same.
         self.config_was_unsynced = differed || cached.as_deref() != self.disk.read(file);

@@ -139,6 +139,10 @@ impl WorldView for At<'_> {
         self.machine(place).config_was_unsynced()
     }
 
+    fn fsync_was_interrupted(&self, place: Place) -> bool {
+        self.machine(place).fsync_was_interrupted()
+    }
+
     fn has_dropped_messages(&self, from: Place, to: Place) -> bool {
         self.io.network.has_dropped(host_of(from), host_of(to))
     }

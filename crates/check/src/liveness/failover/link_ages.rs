@@ -1,0 +1,35 @@
+//! Bounds the age of each replica's data by the time since its replication link came up.
+
+use litemap::LiteMap;
+use rcsim_observe::{Event, Place};
+
+use crate::invariant::Scene;
+
+/// When each replica's link to its present master last came up, in ns of the replica's clock.
+#[derive(Clone, Default)]
+pub(super) struct LinkAges {
+    up_ns: LiteMap<Place, i64>,
+}
+
+impl LinkAges {
+    pub(super) fn begin(&mut self, scene: Scene<'_>) {
+        let linked = scene.all_running().filter(|(_, node)| node.replication_up());
+        self.up_ns = linked.map(|(place, _)| (place, scene.local_ns(place))).collect();
+    }
+
+    pub(super) fn observe(&mut self, place: Place, event: &Event, scene: Scene<'_>) {
+        match event {
+            Event::ReplicationUp { .. } => _ = self.up_ns.insert(place, scene.local_ns(place)),
+            Event::Started { .. }
+            | Event::Promoted { .. }
+            | Event::Reconfigured { .. }
+            | Event::ClockJumped { .. } => _ = self.up_ns.remove(&place),
+            _ => (),
+        }
+    }
+
+    /// The greatest possible age of the replica's data, in ms; `None` if there is no bound.
+    pub(super) fn greatest_age_ms(&self, place: Place, scene: Scene<'_>) -> Option<i64> {
+        self.up_ns.get(&place).map(|up_ns| (scene.local_ns(place) - up_ns) / 1_000_000)
+    }
+}
