@@ -8,6 +8,7 @@ use rcsim_runner::{Keep, Options, plan, run};
 use rcsim_scenario::{ActionKind, Colour, Scenario};
 
 use crate::committed::{on_threads, parse};
+use crate::repository;
 
 fn template(cluster: &str) -> Scenario {
     parse(
@@ -98,4 +99,38 @@ fn with_all_rules_the_first_seeds_pass() {
         (run(&scenario, &options(*seed)).verdict != Verdict::Passed).then_some(*seed)
     });
     assert_eq!(Vec::from_iter(failed.into_iter().flatten()), [0; 0]);
+}
+
+/// Each file is a shrunk scenario in which the checkers once blamed faithful nodes.
+#[test]
+fn what_real_servers_do_is_no_failure() {
+    let files = repository::files("tests/data/false-alarms", ".json");
+    assert!(files.len() >= 12, "{files:?}");
+    for path in &files {
+        let scenario = parse(&repository::read(path), "a false alarm");
+        let summary = run(&scenario, &options(scenario.seed.expect("the file has its seed")));
+        assert_eq!(summary.verdict, Verdict::Passed, "{path:?}: {:?}", summary.findings);
+    }
+}
+
+#[test]
+fn the_commands_during_a_slot_move_notice_every_missing_rule_of_redirection() {
+    let faithful = template("{}");
+    let is_probed = |seed: &u64| plan(&faithful, *seed).name.ends_with("redirections");
+    let seeds: Vec<u64> = (1..).filter(is_probed).take(8).collect();
+    let fails = |scenario: &Scenario| {
+        seeds.iter().any(|seed| run(scenario, &options(*seed)).verdict != Verdict::Passed)
+    };
+    assert!(!fails(&faithful));
+    for rule in [
+        "asking-comes-first",
+        "asking-is-for-one-command",
+        "one-slot-per-command",
+        "all-keys-or-none",
+        "moved-keys-are-asked-for",
+        "kept-until-accepted",
+        "full-slots-stay",
+    ] {
+        assert!(fails(&template(&format!(r#"{{ "without": ["{rule}"] }}"#))), "{rule}");
+    }
 }

@@ -15,12 +15,14 @@
 //! | [`setup`] | nodes, settings, devices and clients |
 //! | [`script`] | the timeline under construction, and the choice of victims |
 //! | [`episodes`] | the table of all episodes, and their sequence |
-//! | [`faults`], [`operations`], [`slot_moves`] | the episodes |
+//! | [`faults`], [`operations`], [`slot_moves`], [`races`], [`redirects`] | the episodes |
 
 mod dice;
 mod episodes;
 mod faults;
 mod operations;
+mod races;
+mod redirects;
 mod script;
 mod setup;
 mod slot_moves;

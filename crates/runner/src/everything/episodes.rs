@@ -2,7 +2,7 @@
 
 use super::script::Script;
 use super::themes::Sequence;
-use super::{faults, operations, slot_moves};
+use super::{faults, operations, races, redirects, slot_moves};
 
 /// A kind of episode.
 #[derive(Clone, Copy)]
@@ -64,6 +64,8 @@ pub(super) const POWER_CUT: Episode = Episode { add: faults::power_cut, causes: 
 pub(super) const MANUAL_FAILOVER: Episode = Episode { add: operations::manual_failover, causes: HANDOVER };
 pub(super) const FORCED_FAILOVER: Episode = Episode { add: operations::forced_failover, causes: HANDOVER };
 pub(super) const PLANNED_FAILOVER: Episode = Episode { add: operations::planned_failover, causes: HANDOVER };
+pub(super) const EARLY_FAILOVER: Episode =
+    Episode { add: operations::failover_after_restart, causes: HANDOVER };
 pub(super) const BUMP_EPOCHS: Episode = Episode { add: operations::bump_epochs, causes: EPOCH_CHANGE };
 pub(super) const CHANGE_MASTER: Episode = Episode { add: operations::change_master, causes: ROLE_CHANGE };
 pub(super) const ADD_NODE: Episode = Episode { add: operations::add_node, causes: MEMBERSHIP };
@@ -77,6 +79,18 @@ pub(super) const MOVE_BY_HAND: Episode = Episode { add: slot_moves::by_hand, cau
 pub(super) const PLANNED_MOVE: Episode = Episode { add: slot_moves::planned, causes: SLOT_MOVE };
 pub(super) const RESHARD: Episode = Episode { add: slot_moves::with_redis_cli, causes: SLOT_MOVE };
 pub(super) const REASSIGN: Episode = Episode { add: slot_moves::reassign, causes: SLOT_MOVE };
+pub(super) const DRAIN: Episode = Episode { add: slot_moves::drain, causes: SLOT_MOVE };
+pub(super) const PROBED_MOVE: Episode = Episode { add: redirects::probed_move, causes: SLOT_MOVE };
+pub(super) const ORPHANING: Episode = Episode { add: faults::orphaning, causes: FAILOVER };
+pub(super) const LAGGING_REPLICA: Episode = Episode { add: races::lagging_replica, causes: FAILOVER };
+pub(super) const LATE_VOTES: Episode = Episode { add: races::late_votes, causes: HANDOVER };
+pub(super) const CONTESTED_EPOCH: Episode = Episode { add: races::contested_epoch, causes: EPOCH_CHANGE };
+pub(super) const DOOMED_SUCCESSOR: Episode = Episode { add: races::doomed_successor, causes: RESTART };
+pub(super) const UNHEARD_FAILOVER: Episode = Episode { add: races::unheard_failover, causes: HANDOVER };
+pub(super) const SPLIT_BRAIN: Episode = Episode { add: races::split_brain, causes: ROLE_CHANGE };
+pub(super) const UNHEARD_MOVE: Episode = Episode { add: races::unheard_slot_move, causes: SLOT_MOVE };
+pub(super) const INTERRUPTED_SAVE: Episode = Episode { add: races::interrupted_save, causes: RESTART };
+pub(super) const FULL_DISK: Episode = Episode { add: races::restart_after_full_disk, causes: FILES };
 
 /// Adds the episodes of one scenario.
 pub(super) fn draw(script: &mut Script<'_, '_>) {
@@ -88,7 +102,7 @@ pub(super) fn draw(script: &mut Script<'_, '_>) {
     }
     let calm_ms = script.dice.between(500, 3000);
     script.start_after(calm_ms);
-    for _ in 0..script.dice.between(2, theme.most_episodes) {
+    for _ in 0..script.dice.between(theme.most_episodes.min(2), theme.most_episodes) {
         let episode = script.dice.pick(&swarm);
         (episode.add)(script);
         match theme.sequence {

@@ -40,6 +40,14 @@ pub(super) fn death(script: &mut Script<'_, '_>) {
     script.add(json!({ action: victim }));
 }
 
+/// A node of a shard without spare replicas never comes back, so that its partner is left alone.
+pub(super) fn orphaning(script: &mut Script<'_, '_>) {
+    let (shard, position) = (script.shard_other_than(0), script.dice.between(0, script.setup.replicas));
+    script.add(json!({ "crash": script.setup.name(shard, position) }));
+    // A spare replica waits five seconds after the FAIL (RM-6).
+    script.wait(2 * script.setup.timeout_ms + 5000);
+}
+
 /// A node comes back at another address, with an empty disk, or as another version.
 pub(super) fn replacement(script: &mut Script<'_, '_>) {
     let (node, length_ms) = (script.member(), script.length_ms());
@@ -161,15 +169,25 @@ pub(super) fn slow_loop(script: &mut Script<'_, '_>) {
 /// The busy master loses power for a moment: under load, or when its clients have fallen silent, so that no later write
 /// makes up for a missing fsync. It may be rewriting its append-only file, or have just done so.
 pub(super) fn power_cut(script: &mut Script<'_, '_>) {
-    if script.dice.one_in(2) {
-        script.command("master-of:0", "BGREWRITEAOF");
-        let delay_ms = script.dice.on_log_scale(2, 4000);
-        script.wait(delay_ms);
+    if script.dice.one_in(3) {
+        let slow = json!({ "slow": ms(script.dice.on_log_scale(50, 400)) });
+        script.add_for(json!({ "disk": { "node": "master-of:0", "fsync": slow } }), 1500);
+        script.wait(200);
     }
-    if !script.setup.clients.is_empty() && script.dice.one_in(2) {
-        let silence_ms = script.dice.between(2500, 6000);
+    let rewrites = !script.dice.one_in(3);
+    if rewrites {
+        script.command("master-of:0", "BGREWRITEAOF");
+    }
+    if !script.setup.clients.is_empty() && script.dice.one_in(3) {
+        if rewrites {
+            script.start_at_event("aof-rewritten");
+        }
+        let silence_ms = script.dice.between(2500, 4000);
         script.add_for(json!({ "pause": script.setup.clients }), silence_ms + 100);
         script.wait(silence_ms);
+    } else {
+        let delay_ms = script.dice.on_log_scale(20, 1300);
+        script.wait(delay_ms);
     }
     script.add_for(json!({ "power-off": "master-of:0" }), 10);
     // A master serves again two seconds after its start (ST-2).

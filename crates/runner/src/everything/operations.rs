@@ -28,13 +28,26 @@ pub(super) fn manual_failover(script: &mut Script<'_, '_>) {
 pub(super) fn planned_failover(script: &mut Script<'_, '_>) {
     if script.setup.replicas > 0 && script.setup.is_standard {
         let shard = script.shard();
-        let position = &mut script.roles.master_positions[shard as usize];
-        *position = (*position + 1) % (script.setup.replicas + 1);
-        let node = script.master_of(shard);
+        let position = (script.roles.master_positions[shard as usize] + 1) % (script.setup.replicas + 1);
+        let node = script.setup.name(shard, position);
+        // A node that has won recently takes its old votes for new ones, and its failover fails (W-X-1).
+        if script.roles.promoted.contains(&node) {
+            return;
+        }
+        script.roles.master_positions[shard as usize] = position;
+        script.roles.promoted.push(node.clone());
         script.command(&node, "CLUSTER FAILOVER");
         script.wait(2000);
         script.add(json!({ "check": [{ "role": { "node": node, "is": "master" } }] }));
     }
+}
+
+/// A planned failover as soon as the replicas have synchronised with their restarted masters, at offset 0.
+pub(super) fn failover_after_restart(script: &mut Script<'_, '_>) {
+    script.add_for(json!({ "crash": "masters" }), 10);
+    // A full sync waits up to five seconds for further replicas.
+    script.wait(7500);
+    planned_failover(script);
 }
 
 pub(super) fn forced_failover(script: &mut Script<'_, '_>) {

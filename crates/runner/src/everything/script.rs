@@ -26,6 +26,8 @@ pub(super) struct Roles {
     pub(super) busy_shards: [u64; 2],
     /// The position of the master in each shard.
     pub(super) master_positions: Vec<u64>,
+    /// The nodes that a planned failover has promoted.
+    pub(super) promoted: Vec<String>,
 }
 
 /// The timeline under construction.
@@ -43,7 +45,11 @@ pub(super) struct Script<'a, 'd> {
 
 impl<'a, 'd> Script<'a, 'd> {
     pub(super) fn new(setup: &'a Setup, dice: &'a mut Dice<'d>) -> Script<'a, 'd> {
-        let roles = Roles { busy_shards: [0, 0], master_positions: vec![0; setup.masters as usize] };
+        let roles = Roles {
+            busy_shards: [0, 0],
+            master_positions: vec![0; setup.masters as usize],
+            promoted: Vec::new(),
+        };
         Script {
             setup,
             dice,
@@ -90,6 +96,13 @@ impl<'a, 'd> Script<'a, 'd> {
     /// Sends a command, given as words with spaces between them.
     pub(super) fn command(&mut self, node: &str, line: &str) {
         self.add(json!({ "command": { "node": node, "argv": line.split(' ').collect::<Vec<_>>() } }));
+    }
+
+    /// Adds an expectation to the last entry, unless settings or versions of the user might rightly change the result.
+    pub(super) fn expect(&mut self, key: &str, value: Value) {
+        if let Some(entry) = self.entries.last_mut().filter(|_| self.setup.is_standard) {
+            entry[key] = value;
+        }
     }
 
     /// Runs redis-cli at a terminal of its own, so that it does not wait for earlier programs.
@@ -180,6 +193,15 @@ impl<'a, 'd> Script<'a, 'd> {
     pub(super) fn replica(&mut self) -> String {
         let shard = self.shard();
         self.setup.name(shard, self.dice.between(1, self.setup.replicas).min(self.setup.replicas))
+    }
+
+    /// A node that is a replica of the busy shard at first; any node if that shard has no replica.
+    pub(super) fn busy_replica(&mut self) -> String {
+        if self.setup.busy_replicas.is_empty() {
+            self.member()
+        } else {
+            self.dice.pick(&self.setup.busy_replicas)
+        }
     }
 
     /// Any node of the cluster.

@@ -13,8 +13,8 @@ pub(super) const BUSY_PREFIXES: [&str; 2] = ["k7259", "k12060"];
 
 /// Settings, how rarely each is changed (once in so many scenarios), and its values.
 const SETTINGS: &[(&str, u32, &[&str])] = &[
-    ("cluster-replica-validity-factor", 2, &["0", "1", "1", "2"]),
-    ("cluster-migration-barrier", 6, &["0", "2"]),
+    ("cluster-replica-validity-factor", 3, &["0", "1", "1", "2"]),
+    ("cluster-migration-barrier", 3, &["0", "2", "2"]),
     ("cluster-allow-replica-migration", 10, &["no"]),
     ("cluster-require-full-coverage", 5, &["no"]),
     ("cluster-allow-reads-when-down", 10, &["yes"]),
@@ -26,7 +26,7 @@ const SETTINGS: &[(&str, u32, &[&str])] = &[
 
 /// The same for a node with an append-only file.
 const AOF_SETTINGS: &[(&str, u32, &[&str])] = &[
-    ("appendfsync", 3, &["always", "always", "always", "always", "no"]),
+    ("appendfsync", 2, &["always", "always", "no"]),
     ("auto-aof-rewrite-min-size", 4, &["512", "4096"]),
     ("aof-use-rdb-preamble", 4, &["no"]),
 ];
@@ -45,6 +45,10 @@ pub(super) struct Setup {
     pub(super) is_formed: bool,
     /// Whether the user has chosen neither settings nor a mix of versions, which might rightly make a command fail.
     pub(super) is_standard: bool,
+    /// A replica that follows the master of another shard than its name suggests, and that master.
+    moved_replica: Option<(String, String)>,
+    /// The first replicas of the shard that owns the busy slots.
+    pub(super) busy_replicas: Vec<String>,
     pub(super) clients: Vec<String>,
     /// Keys of each client.
     pub(super) keys: u64,
@@ -60,7 +64,7 @@ impl Setup {
         let drawn_timeout_ms = dice.pick(theme.timeouts_ms);
         let (masters, replicas) = dice.pick(theme.shapes);
         let versions = template.nemesis.as_ref().map_or(Vec::new(), |nemesis| nemesis.versions.clone());
-        let setup = Setup {
+        let mut setup = Setup {
             theme,
             masters,
             replicas,
@@ -68,10 +72,13 @@ impl Setup {
             timeout_ms: given_timeout.and_then(|(_, value)| value.parse().ok()).unwrap_or(drawn_timeout_ms),
             is_formed: theme.sequence != Sequence::Overlapping || !dice.one_in(12),
             is_standard: template.cluster.settings.is_empty() && versions.is_empty(),
+            moved_replica: None,
+            busy_replicas: Vec::new(),
             clients: (1..=dice.pick(theme.clients)).map(|number| format!("c{number}")).collect(),
             keys: dice.pick(&[2, 4, 8]),
             versions,
         };
+        setup.draw_replicas(dice);
         let mut scenario = json!({
             "name": theme.name,
             "cluster": {
@@ -85,10 +92,10 @@ impl Setup {
             },
             "clients": (0..setup.clients.len()).map(|index| setup.draw_client(index, dice)).collect::<Value>(),
         });
-        if theme.sequence == Sequence::Orderly {
-            scenario["expect"] = json!([{ "lost-acknowledged-writes": 0 }, { "linearizable": true }]);
-        } else {
+        if theme.sequence != Sequence::Orderly {
             setup.draw_devices(&mut scenario, dice);
+        } else if !setup.clients.is_empty() {
+            scenario["expect"] = json!([{ "lost-acknowledged-writes": 0 }, { "linearizable": true }]);
         }
         (setup, scenario)
     }
@@ -101,6 +108,25 @@ impl Setup {
     /// The name of a node by its first role: position 0 of a shard is its master.
     pub(super) fn name(&self, shard: u64, position: u64) -> String {
         format!("n{}", 1 + shard + position * self.masters)
+    }
+
+    /// Whether the nodes may differ from each other.
+    fn is_irregular(&self) -> bool {
+        self.is_formed && self.theme.sequence != Sequence::Orderly
+    }
+
+    /// Sometimes gives one master a replica of another, mostly the busy master.
+    fn draw_replicas(&mut self, dice: &mut Dice<'_>) {
+        self.busy_replicas = (1..=self.replicas).map(|position| self.name(0, position)).collect();
+        if self.is_irregular() && self.replicas > 0 && dice.one_in(self.theme.uneven_rarity) {
+            let from = dice.between(0, 2 * (self.masters - 1)).div_ceil(2);
+            let (replica, to) = (self.name(from, self.replicas), u64::from(from == 0));
+            match to {
+                0 => self.busy_replicas.push(replica.clone()),
+                _ => _ = self.busy_replicas.pop(),
+            }
+            self.moved_replica = Some((replica, self.name(to, 0)));
+        }
     }
 
     fn draw_settings(&self, dice: &mut Dice<'_>) -> Map<String, Value> {
@@ -128,8 +154,7 @@ impl Setup {
     fn draw_nodes(&self, dice: &mut Dice<'_>) -> Vec<Value> {
         let mut nodes: Vec<Value> =
             (1..=self.members()).map(|it| json!({ "name": format!("n{it}") })).collect();
-        let is_irregular = self.is_formed && self.theme.sequence != Sequence::Orderly;
-        if is_irregular && dice.one_in(4) {
+        if self.is_irregular() && self.masters > 1 && dice.one_in(3) {
             // With only the two busy slots, n1 can be emptied in a moment.
             nodes[0]["slots"] = json!("0-1");
             let share = 16382 / (self.masters - 1);
@@ -138,9 +163,16 @@ impl Setup {
                 nodes[shard as usize]["slots"] = json!(format!("{}-{last}", 2 + (shard - 1) * share));
             }
         }
-        if is_irregular && self.replicas > 0 && dice.one_in(4) {
-            let moved = dice.between(self.masters, self.members() - 1);
-            nodes[moved as usize]["replica-of"] = json!(self.name(dice.between(0, self.masters - 1), 0));
+        if let Some((replica, master)) = &self.moved_replica {
+            nodes
+                .iter_mut()
+                .filter(|node| node["name"] == *replica)
+                .for_each(|node| node["replica-of"] = json!(master));
+        }
+        if self.is_irregular() && dice.one_in(5) {
+            let (node, sign) = (dice.between(0, self.members() - 1), dice.pick(&["+", "+", "-"]));
+            nodes[node as usize]["clock"] =
+                json!({ "offset": format!("{sign}{}", ms(dice.on_log_scale(4000, 600_000))) });
         }
         for node in nodes.iter_mut().filter(|_| !self.versions.is_empty()) {
             node["version"] = json!(dice.pick(&self.versions).name());

@@ -88,6 +88,21 @@ pub(super) fn with_redis_cli(script: &mut Script<'_, '_>) {
     script.roles.busy_shards = [planned.target_shard; 2];
 }
 
+/// An operator gives both busy slots to another master, and tells their owner first.
+pub(super) fn drain(script: &mut Script<'_, '_>) {
+    let planned = Move::draw(script);
+    for slot in [0, 1] {
+        let planned =
+            Move { slot, source: planned.source.clone(), target: planned.target.clone(), ..planned };
+        let [import, _, _, migrate, to_target, to_source] = planned.steps(script.setup.keys);
+        for (node, line) in [import, migrate, to_source, to_target] {
+            script.command(node, &line);
+            script.wait(20);
+        }
+        planned.note_done(script);
+    }
+}
+
 /// An operator takes a slot or gives it away, without moving its keys.
 pub(super) fn reassign(script: &mut Script<'_, '_>) {
     let planned = Move::draw(script);

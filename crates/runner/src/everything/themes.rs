@@ -15,6 +15,8 @@ pub(super) struct Theme {
     pub(super) timeouts_ms: &'static [u64],
     /// Numbers of clients.
     pub(super) clients: &'static [usize],
+    /// One master has a replica of another once in so many scenarios.
+    pub(super) uneven_rarity: u32,
     /// The nodes have an append-only file once in so many scenarios.
     pub(super) aof_rarity: u32,
     /// The run lasts until all liveness invariants are judged once in so many scenarios.
@@ -49,6 +51,7 @@ const FAILOVERS: Theme = Theme {
     extra: &[0],
     timeouts_ms: &[2000, 1000, 2000, 3000],
     clients: &[0],
+    uneven_rarity: 4,
     aof_rarity: 16,
     recovery_rarity: 2,
     episodes: &[
@@ -147,14 +150,24 @@ const REPLICATION: Theme = Theme {
 
 const PERSISTENCE: Theme = Theme {
     name: "persistence",
-    shapes: &[(3, 0), (3, 0), (3, 0), (3, 1)],
+    shapes: &[(1, 0), (1, 0), (1, 0), (1, 0), (3, 0), (3, 1)],
     timeouts_ms: &[5000],
     clients: &[1],
     aof_rarity: 1,
     recovery_rarity: 16,
-    episodes: &[POWER_CUT, POWER_CUT, POWER_CUT, POWER_CUT, WRITE_FILES, QUICK_RESTART, DISK],
+    episodes: &[
+        POWER_CUT,
+        POWER_CUT,
+        POWER_CUT,
+        POWER_CUT,
+        WRITE_FILES,
+        QUICK_RESTART,
+        DISK,
+        FULL_DISK,
+        INTERRUPTED_SAVE,
+    ],
     most_episodes: 6,
-    workloads: &["counters", "lists", "transactions", "transactions"],
+    workloads: &["counters", "lists", "lists", "transactions"],
     rates: &[20, 10, 40],
     slow_disk_rarity: 1,
     sequence: Sequence::Quick,
@@ -175,6 +188,10 @@ const SLOTS: Theme = Theme {
         RESHARD,
         REASSIGN,
         REASSIGN,
+        DRAIN,
+        DRAIN,
+        UNHEARD_MOVE,
+        UNHEARD_MOVE,
         CARELESS_WRITE,
         CARELESS_WRITE,
         BUMP_EPOCHS,
@@ -225,6 +242,62 @@ const MAINTENANCE: Theme = Theme {
     ..FAILOVERS
 };
 
+const REDIRECTS: Theme = Theme {
+    name: "redirections",
+    most_episodes: 1,
+    shapes: &[(3, 0)],
+    timeouts_ms: &[5000],
+    recovery_rarity: 16,
+    episodes: &[PROBED_MOVE],
+    sequence: Sequence::Orderly,
+    ..FAILOVERS
+};
+
+const IDLE_HANDOVER: Theme = Theme {
+    name: "failover of an idle master",
+    shapes: &[(3, 1)],
+    episodes: &[PLANNED_FAILOVER, EARLY_FAILOVER, EARLY_FAILOVER],
+    ..REDIRECTS
+};
+
+const SPARE_REPLICAS: Theme = Theme {
+    name: "spare replicas",
+    most_episodes: 2,
+    shapes: &[(3, 1)],
+    timeouts_ms: &[1000, 2000],
+    uneven_rarity: 1,
+    recovery_rarity: 1,
+    episodes: &[
+        ORPHANING,
+        ORPHANING,
+        ORPHANING,
+        LAGGING_REPLICA,
+        LAGGING_REPLICA,
+        UNHEARD_FAILOVER,
+        CHANGE_MASTER,
+    ],
+    ..FAILOVERS
+};
+
+const RACES: Theme = Theme {
+    name: "races",
+    most_episodes: 1,
+    shapes: &[(3, 1)],
+    timeouts_ms: &[1000, 1000, 2000],
+    recovery_rarity: 2,
+    episodes: &[
+        LATE_VOTES,
+        CONTESTED_EPOCH,
+        CONTESTED_EPOCH,
+        DOOMED_SUCCESSOR,
+        DOOMED_SUCCESSOR,
+        SPLIT_BRAIN,
+        UNHEARD_FAILOVER,
+        INTERRUPTED_SAVE,
+    ],
+    ..FAILOVERS
+};
+
 const MIXED: Theme = Theme {
     name: "all kinds of trouble",
     shapes: &[(3, 1), (3, 1), (3, 1), (3, 1), (3, 2), (4, 1), (5, 1)],
@@ -268,12 +341,16 @@ const MIXED: Theme = Theme {
 
 /// All themes with their weights. Those with cheap runs have the most.
 pub(super) const THEMES: &[(usize, &Theme)] = &[
-    (4, &FAILOVERS),
-    (4, &EPOCHS),
-    (3, &REPLICATION),
-    (6, &PERSISTENCE),
+    (3, &FAILOVERS),
+    (3, &EPOCHS),
+    (2, &REPLICATION),
+    (8, &PERSISTENCE),
     (4, &SLOTS),
     (2, &MEMBERSHIP),
     (1, &MAINTENANCE),
     (1, &MIXED),
+    (1, &REDIRECTS),
+    (1, &IDLE_HANDOVER),
+    (4, &SPARE_REPLICAS),
+    (7, &RACES),
 ];

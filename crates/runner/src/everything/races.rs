@@ -1,0 +1,143 @@
+//! Episodes in which a fault is already active when the busy shard changes its master, its slots or its files.
+//! Independent episodes rarely overlap in this way.
+
+use serde_json::json;
+
+use super::dice::ms;
+use super::script::Script;
+use super::setup::BUSY_PREFIXES;
+
+const MASTER: &str = "master-of:0";
+
+/// A replica misses the last writes of its master, which then dies.
+pub(super) fn lagging_replica(script: &mut Script<'_, '_>) {
+    let replica = script.busy_replica();
+    script.add_for(json!({ "cut": { "from": MASTER, "to": replica } }), 50);
+    write(script, MASTER, "late");
+    script.wait(40);
+    let length_ms = 3 * script.setup.timeout_ms + script.length_ms();
+    script.add_for(json!({ "power-off": MASTER }), length_ms);
+}
+
+/// The votes of a forced failover are so late that they arrive during the replica's next attempt.
+pub(super) fn late_votes(script: &mut Script<'_, '_>) {
+    let (replica, retry_ms) = (script.busy_replica(), (4 * script.setup.timeout_ms).max(4000));
+    let latency_ms = retry_ms + script.dice.between(0, retry_ms / 2);
+    delay_election(script, &replica, latency_ms);
+    script.command(&replica, "CLUSTER FAILOVER FORCE");
+    script.wait(retry_ms + 200);
+    script.command(&replica, "CLUSTER FAILOVER FORCE");
+    script.wait(retry_ms / 2);
+}
+
+/// Masters take new config epochs shortly before or during a slow election.
+pub(super) fn contested_epoch(script: &mut Script<'_, '_>) {
+    let (replica, latency_ms) = (script.busy_replica(), script.dice.between(300, 2000));
+    delay_election(script, &replica, latency_ms);
+    let mut commands = [(replica.as_str(), "CLUSTER FAILOVER FORCE"), ("masters", "CLUSTER BUMPEPOCH")];
+    commands.rotate_left(script.dice.between(0, 1) as usize);
+    for (node, line) in commands.into_iter().cycle().take(3) {
+        script.command(node, line);
+        let gap_ms = script.dice.between(100, 600);
+        script.wait(gap_ms);
+    }
+}
+
+/// Delays either the vote requests of a replica, or the votes for it.
+fn delay_election(script: &mut Script<'_, '_>, replica: &str, latency_ms: u64) {
+    let (between, messages) = script.dice.pick(&[([replica, "*"], "auth-req"), (["*", replica], "auth-ack")]);
+    let fault =
+        json!({ "between": between, "latency": ms(latency_ms), "one-way": true, "messages": messages });
+    script.add_for(json!({ "network": fault }), 1000);
+}
+
+/// A replica replaces its dead master, and dies right after its promotion. Then one of the two comes back.
+pub(super) fn doomed_successor(script: &mut Script<'_, '_>) {
+    let (master, replica) = (script.master_of(0), script.busy_replica());
+    script.add(json!({ "crash": master }));
+    script.command(&replica, "CLUSTER FAILOVER FORCE");
+    script.start_at_event("promoted");
+    script.wait(5);
+    script.add(json!({ "power-off": "it" }));
+    script.wait(300);
+    let survivor = script.dice.pick(&[master, replica]);
+    script.add(json!({ "restart": survivor }));
+}
+
+/// A manual failover while the replica is cut off from the voters, or from another replica.
+pub(super) fn unheard_failover(script: &mut Script<'_, '_>) {
+    let replica = script.busy_replica();
+    let others = match script.setup.busy_replicas.iter().find(|other| **other != replica) {
+        Some(sibling) if !script.dice.one_in(3) => vec![sibling.clone()],
+        _ => (1..script.setup.masters)
+            .map(|shard| script.master_of(shard))
+            .filter(|it| *it != replica)
+            .collect(),
+    };
+    let length_ms = script.dice.between(1000, 8000);
+    script.add_for(json!({ "partition": [[replica], others] }), length_ms);
+    script.command(&replica, "CLUSTER FAILOVER");
+    script.wait(length_ms);
+}
+
+/// A master that is cut off takes writes, and so does its successor.
+pub(super) fn split_brain(script: &mut Script<'_, '_>) {
+    let (master, replica) = (script.master_of(0), script.busy_replica());
+    let length_ms = script.dice.between(1000, 3000);
+    let nodes = (1..=script.setup.members()).map(|number| format!("n{number}"));
+    let others: Vec<String> = nodes.filter(|node| *node != master).collect();
+    script.add_for(json!({ "partition": [[master], others] }), length_ms);
+    script.command(&replica, "CLUSTER FAILOVER FORCE");
+    script.wait(300);
+    for (node, most) in [(&master, 2), (&replica, 4)] {
+        for number in 0..script.dice.between(1, most) {
+            write(script, node, &format!("{node}-{number}"));
+        }
+    }
+}
+
+/// The nodes hear late of a slot's new owner, while config epochs change.
+pub(super) fn unheard_slot_move(script: &mut Script<'_, '_>) {
+    let source_shard = script.roles.busy_shards[0];
+    let target_shard = script.shard_other_than(source_shard);
+    let (source, target) = (script.master_of(source_shard), script.master_of(target_shard));
+    let (witness, latency_ms) = (script.peer_of(&target), script.dice.on_log_scale(500, 4000));
+    let fault = json!({ "between": [target, witness], "latency": ms(latency_ms), "one-way": true });
+    script.add_for(json!({ "network": fault }), latency_ms);
+    script.command(&target, &format!("CLUSTER SETSLOT 0 IMPORTING id-of:{source}"));
+    for node in [&target, &source] {
+        script.wait(20);
+        script.command(node, &format!("CLUSTER SETSLOT 0 NODE id-of:{target}"));
+    }
+    let delay_ms = script.dice.between(20, latency_ms);
+    script.wait(delay_ms);
+    script.command(&source, "CLUSTER BUMPEPOCH");
+    script.roles.busy_shards[0] = target_shard;
+}
+
+/// A node dies while it saves nodes.conf to a slow disk.
+pub(super) fn interrupted_save(script: &mut Script<'_, '_>) {
+    let (node, call) = (script.member(), script.dice.pick(&["write", "fsync"]));
+    let stall_ms = script.dice.between(20, 200);
+    script.add_for(json!({ "disk": { "node": node, call: "stall" } }), stall_ms);
+    script.command(&node, "CLUSTER SAVECONFIG");
+    script.wait(stall_ms / 2);
+    let action = script.dice.pick(&["crash", "crash", "power-off"]);
+    script.add_for(json!({ action: node }), stall_ms);
+}
+
+/// The disk of the busy master is full for a while; then the master restarts, and loads what it has written.
+pub(super) fn restart_after_full_disk(script: &mut Script<'_, '_>) {
+    let length_ms = script.dice.on_log_scale(100, 1000);
+    script.add_for(json!({ "disk": { "node": MASTER, "full": true } }), length_ms);
+    let delay_ms = length_ms + script.dice.between(1000, 2500);
+    script.wait(delay_ms);
+    script.add_for(json!({ "crash": MASTER }), 10);
+    script.wait(2000);
+}
+
+/// Sends a write to a node, whether or not the scenario has clients.
+fn write(script: &mut Script<'_, '_>, node: &str, name: &str) {
+    script.command(node, &format!("SET {{{}:0}}:{name} 1", BUSY_PREFIXES[0]));
+    script.wait(5);
+}
