@@ -1,22 +1,22 @@
 #!/usr/bin/env bash
 # Reproduces a bug of docs/bugs-found.md on real servers in real time, without rcsim.
 #
-#   scripts/reproduce-bug.sh X-9|X-29|X-30|stale-slots PATH/valkey-server
+#   scripts/reproduce-bug.sh X-9|X-29|X-30|X-32|stale-slots PATH/valkey-server
 #   scripts/reproduce-bug.sh data-in-address PATH/valkey-server PATH/redis-server
 #
 # The servers run in a network namespace of their own. Needs redis-cli, ip and iptables.
 # Exit code: 0 if the bug was seen, 1 if it was not, 2 if the trial failed.
 set -euo pipefail
 
-if [[ ! "$# ${1:-}" =~ ^(2\ (X-9|X-29|X-30|stale-slots)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
-  echo "usage: $0 X-9|X-29|X-30|stale-slots PATH_OF_SERVER" >&2
+if [[ ! "$# ${1:-}" =~ ^(2\ (X-9|X-29|X-30|X-32|stale-slots)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
+  echo "usage: $0 X-9|X-29|X-30|X-32|stale-slots PATH_OF_SERVER" >&2
   echo "       $0 data-in-address PATH_OF_VALKEY PATH_OF_REDIS" >&2
   exit 2
 fi
 if [ -z "${IN_OWN_NETWORK:-}" ]; then
   IN_OWN_NETWORK=1 exec unshare --map-root-user --net "$0" "$@"
 fi
-bug=$1 server=$(realpath "$2") folder=$(mktemp -d) pids=()
+bug=$1 server=$(realpath --no-symlinks "$2") folder=$(mktemp -d) pids=()
 trap 'kill -9 "${pids[@]}" 2>/dev/null; wait 2>/dev/null; rm -rf "$folder"' EXIT
 trap 'echo "the trial failed at line $LINENO" >&2; exit 2' ERR
 set -E
@@ -43,9 +43,10 @@ wait_until() {
   return 1
 }
 
+# Blocks the cluster bus between two nodes. With --delete as the third argument, it unblocks it.
 cut_link() {
-  iptables --append INPUT --source "127.0.0.1$1" --protocol tcp --dport "1700$2" --jump DROP
-  iptables --append INPUT --source "127.0.0.1$2" --protocol tcp --dport "1700$1" --jump DROP
+  iptables "${3:---append}" INPUT --source "127.0.0.1$1" --protocol tcp --dport "1700$2" --jump DROP
+  iptables "${3:---append}" INPUT --source "127.0.0.1$2" --protocol tcp --dport "1700$1" --jump DROP
 }
 
 is_master() { [ "$(cli "$1" ROLE | sed -n 1p)" = master ]; }
@@ -69,7 +70,7 @@ judge() {
 # Node 1 is a Valkey master among Redis masters. The bug was seen if one of its old values appears in an address.
 try_mixed_cluster() {
   start 1
-  server=$(realpath "$1")
+  server=$(realpath --no-symlinks "$1")
   for node in 2 3; do start "$node"; done
   redis-cli --cluster create 127.0.0.1:700{1..3} --cluster-yes >/dev/null 2>&1
   for _ in $(seq 20); do
@@ -120,6 +121,22 @@ case $bug in
     printf 'MULTI\nCLUSTER SETSLOT 5061 MIGRATING %s\nEXEC\n' "$second" | cli 1 >/dev/null 2>&1 || true
     sleep 1
     judge 1 'ASSERTION FAILED' 1
+    ;;
+  X-32)
+    replica_port=$(cli 1 ROLE | sed -n 4p)
+    replica=${replica_port#700}
+    for node in 1 2 3 4 5 6; do cli "$node" CONFIG SET cluster-require-full-coverage no >/dev/null; done
+    cut_link "$replica" 1
+    cut_link "$replica" 2
+    cli "$replica" CLUSTER FAILOVER FORCE >/dev/null
+    sleep 0.5 # Node 3 votes.
+    for node in 2 4 5 6; do for other in 1 3; do cut_link "$node" "$other"; done; done
+    cut_link "$replica" 2 --delete
+    sleep 30 # Six node timeouts.
+    replies="$(cli 1 SET bar old) $(cli "$replica" SET bar new)"
+    echo "replies of the old and the new master: $replies"
+    if [ "$replies" = 'OK OK' ]; then finish seen 0; fi
+    finish 'not seen' 1
     ;;
   stale-slots)
     cut_link 1 3
