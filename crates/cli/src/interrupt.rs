@@ -25,6 +25,17 @@ pub(crate) fn listen(terminal: &Terminal) {
     drop(caught);
 }
 
+/// Makes the kernel kill this process when its parent dies, if the launcher of the npm package asks for that. The
+/// launcher forwards other signals, but cannot forward its own SIGKILL.
+#[cfg(target_os = "linux")]
+pub(crate) fn die_with_launcher() {
+    use rustix::process::{Signal, set_parent_process_death_signal};
+    if std::env::var_os("RCSIM_DIE_WITH_PARENT").is_some() {
+        // If the kernel refuses, the command still works.
+        let _ = set_parent_process_death_signal(Some(Signal::KILL));
+    }
+}
+
 /// The flag that the first Ctrl-C sets. A command that requests it must check it, stop, and call
 /// [`Terminal::interrupted`].
 pub(crate) fn flag() -> &'static AtomicBool {

@@ -77,6 +77,8 @@ mod terminal;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    #[cfg(target_os = "linux")]
+    interrupt::die_with_launcher();
     let mut arguments = arguments::parse().unwrap_or_else(|error| exit::refused(&error));
     arguments.command.iter_mut().for_each(compose::complete);
     let terminal = Terminal::new(&arguments);

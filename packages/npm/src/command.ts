@@ -13,7 +13,9 @@ function fail(why: unknown): never {
 
 function run(): void {
   const binary = findBinary();
-  const child = spawn(binary, process.argv.slice(2), { stdio: "inherit" });
+  // SIGKILL cannot be forwarded, so on Linux the binary asks the kernel to kill it when this process dies.
+  const env = { ...process.env, RCSIM_DIE_WITH_PARENT: "1" };
+  const child = spawn(binary, process.argv.slice(2), { stdio: "inherit", env });
   // A terminal sends SIGINT to both; this process waits for the other one.
   process.on("SIGINT", () => undefined);
   for (const signal of ["SIGTERM", "SIGHUP"] as const) {

@@ -226,3 +226,14 @@ test("the command runs the binary", () => {
   const elsewhere = spawnSync("npx", ["rcsim"], { ...options, env: { ...process.env, RCSIM_BINARY: "/nowhere" } });
   assert.deepEqual([elsewhere.status, elsewhere.stderr.includes("/nowhere cannot be started")], [2, true]);
 });
+
+test("the binary ends with a launcher that is killed", { skip: process.platform !== "linux" }, async () => {
+  const launcher = join(createRequire(import.meta.url).resolve("rcsim/package.json"), "../dist/command.js");
+  const child = spawn(process.execPath, [launcher, "lab", "--port", "0"], { stdio: ["ignore", "pipe", "inherit"] });
+  const [printed] = await once(child.stdout.setEncoding("utf8"), "data");
+  const port = Number(/127\.0\.0\.1:(\d+)/.exec(printed)[1]);
+  assert.equal(await listens(port), true);
+  child.kill("SIGKILL");
+  child.stdout.destroy();
+  assert.equal(await isGone(port), true);
+});
