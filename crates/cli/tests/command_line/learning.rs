@@ -79,7 +79,7 @@ fn a_reader_breaks_things_and_takes_them_back() {
     );
     // After `undo` the slots are as before, and the texts of the lesson are shown again.
     let slots = (told("0-5460       n4"), told("0-5460       n1"));
-    assert_eq!((slots, told("The process of n5 is stopped.")), ((1, 2), 1), "{}", talk.stdout);
+    assert_eq!((slots, told("The process of n5 is paused.")), ((1, 2), 1), "{}", talk.stdout);
     assert!(talk.stdout.contains("There is no node or client \"nobody\""), "{}", talk.stdout);
 }
 
@@ -114,7 +114,7 @@ fn with_other_settings_a_lesson_says_nothing_that_belongs_to_the_original() {
     assert!(ended.stdout.contains("You have changed this lesson's scenario."), "{}", ended.stdout);
     assert!(ended.stdout.contains("waits for the event promoted at n4, and that does"), "{}", ended.stdout);
     assert!(ended.stdout.contains("3 of 5, T+24.000s"), "{}", ended.stdout);
-    let original = ["The node timeout is one second here", "What will it find then?", "But n1 is alive", "✓"];
+    let original = ["The node timeout is one second here", "What will n1 find", "But n1 is alive", "✓"];
     assert!(original.iter().all(|text| !ended.stdout.contains(text)), "{}", ended.stdout);
     let same = rcsim_reading("", &["learn", "12", "--set", "cluster.settings.cluster-node-timeout=1s"]);
     assert!(same.stdout.contains("The node timeout is one second here"), "{}", same.stdout);
