@@ -163,6 +163,17 @@ impl Diagnostics {
         }
     }
 
+    /// Replaces the help of each diagnostic for which `help` returns one; it also gets the marked text.
+    pub(crate) fn replace_help(&mut self, help: impl Fn(&Diagnostic, &str) -> Option<String>) {
+        for diagnostic in &mut self.list {
+            let source = &self.sources[diagnostic.place.source];
+            let marked = source.text.get(diagnostic.place.range());
+            if let Some(help) = marked.and_then(|marked| help(diagnostic, marked)) {
+                diagnostic.help = Some(help);
+            }
+        }
+    }
+
     /// The place of the first diagnostic whose marked text contains this word.
     pub(crate) fn place_with(&self, word: &str) -> Option<TextRange> {
         let has_word = |place: &TextRange| {
@@ -179,6 +190,11 @@ impl Diagnostics {
     /// All of them.
     pub fn iter(&self) -> impl Iterator<Item = &Diagnostic> {
         self.list.iter()
+    }
+
+    /// Keeps only the diagnostics for which `keep` returns true.
+    pub fn retain(&mut self, keep: impl FnMut(&Diagnostic) -> bool) {
+        self.list.retain(keep);
     }
 
     /// Whether there are no diagnostics.

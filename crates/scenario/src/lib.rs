@@ -104,6 +104,7 @@ pub fn check(
             overrides::apply(&mut root, index, option, &mut diagnostics);
         }
         shape::check(&root, &ValueKind::Object(&SCENARIO), &mut diagnostics);
+        shape::suggest_event_key(vocabulary.events, &mut diagnostics);
         // The reader skips values that have a diagnostic, so it needs all of them.
         (!diagnostics.is_full()).then(|| read::scenario(&root, vocabulary, &mut diagnostics))?
     });

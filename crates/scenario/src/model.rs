@@ -69,7 +69,7 @@ object! {
     pub struct Scenario = "scenario" {
         /// A short title, shown at the top of every report.
         pub name: String = required("name", r#""a master dies""#),
-        /// What happens in the scenario, and why it is interesting. In a list, each element is a paragraph.
+        /// A description of the scenario for its readers. In a list, each element is a paragraph.
         pub description: Option<String> =
             optional("description", r#"["A master dies.", "Its replica takes over."]"#).of(ValueKind::Lines),
         /// The nodes and how they start.
@@ -80,7 +80,7 @@ object! {
         pub network: NetworkSpec = with_default("network", "{}", r#"{ "latency": "1ms" }"#),
         /// The disks' behaviour when no fault is active.
         pub disk: DiskSpec = with_default("disk", "{}", r#"{ "fsync": "2ms" }"#),
-        /// How long processes take to fork, save and load.
+        /// The time that a server needs to fork, and to save and load its data.
         pub process: ProcessSpec = with_default("process", "{}", r#"{ "load-per-key": "1ms" }"#),
         /// The faults and other actions. The order of the entries does not matter.
         pub timeline: Vec<Entry> = with_default("timeline", "[]", r#"[ { "at": "20s", "crash": "n1" } ]"#),
@@ -88,10 +88,10 @@ object! {
         pub nemesis: Option<Nemesis> = optional("nemesis", r#"{ "faults": { "crash": 1 } }"#),
         /// Expectations for the whole run. The built-in invariants are always checked as well.
         pub expect: Vec<Expectation> = with_default("expect", "[]", r#"[ { "event": "promoted" } ]"#),
-        /// The steps of a lesson, for `rcsim learn`. They do not affect the run.
+        /// The steps of a lesson, for `rcsim learn`. This key does not affect the run.
         pub lesson: Vec<LessonStep> =
             with_default("lesson", "[]", r#"[ { "event": "promoted", "says": "The replica is a master now." } ]"#),
-        /// Events from real logs, which `rcsim run` compares with the run. They do not affect the run.
+        /// Events from real logs, which `rcsim run` compares with the run. This key does not affect the run.
         pub log: Vec<LogMoment> =
             with_default("log", "[]", r#"[ { "at": "25s", "event": "promoted", "node": "n4" } ]"#),
         /// Virtual time at which the run ends.

@@ -35,7 +35,7 @@ pub fn reference() -> String {
 fn write_object(page: &mut String, object: &'static ObjectSpec) {
     let first = bracket(&object.keys[0]);
     if object.keys.len() > 2 && object.keys.iter().all(|key| bracket(key) == first) {
-        let _ = writeln!(page, "{} Each key{first}:\n", object.doc);
+        let _ = writeln!(page, "{} All keys have the same type{first}:\n", object.doc);
         for key in object.keys {
             let _ = writeln!(page, "* `{}`: {}", key.name, key.doc);
         }
@@ -43,85 +43,61 @@ fn write_object(page: &mut String, object: &'static ObjectSpec) {
         if object.doc.split(' ').count() > SHORT_DOC {
             let _ = writeln!(page, "{}\n", object.doc);
         }
-        ExplainedKeys::default().write(page, object.keys, "");
+        write_keys(page, object.keys);
     }
     write_rules(page, object.rules);
 }
 
 fn write_union(page: &mut String, union: &'static Union) {
     let _ = writeln!(page, "{}", union.doc);
-    let mut written = ExplainedKeys::default();
     if !union.common.is_empty() {
         page.push('\n');
-        written.write(page, union.common, "");
+        write_keys(page, union.common);
         write_rules(page, union.rules);
     }
     for variant in union.variants {
         let (tag, rest) = variant.keys.split_first().expect("the first key tells it apart");
         let doc = meaning(variant.doc, tag.doc);
-        let words = written.words(tag, variant.tag());
-        let _ = writeln!(page, "\n**`{}`**{}: {doc}{words}", tag.name, bracketed([kind(tag), String::new()]));
-        if !rest.is_empty() {
+        let _ = writeln!(page, "\n**`{}`**{}: {doc}", tag.name, bracketed([kind(tag), String::new()]));
+        if !(rest.is_empty() && words(tag).is_empty()) {
             page.push('\n');
-            written.write(page, rest, variant.tag());
         }
+        write_words(page, tag, "");
+        write_keys(page, rest);
         write_rules(page, variant.rules);
     }
 }
 
 /// What a variant does and what its first key means, without the one of them that only repeats the other.
 fn meaning(variant: &str, key: &str) -> String {
-    let words = |text: &str| text.split(' ').count();
-    match (words(variant), words(key)) {
+    let length = |text: &str| text.split(' ').count();
+    match (length(variant), length(key)) {
         (_, ..=4) => variant.to_owned(),
         (..=5, _) => key.to_owned(),
         _ => format!("{variant} {key}"),
     }
 }
 
-/// What a union has explained already, with the variant where it stands.
-#[derive(Default)]
-struct ExplainedKeys {
-    keys: Vec<(String, &'static str)>,
-    words: Vec<(String, &'static str)>,
+/// A line for each key. Keys that several variants have are repeated, because readers look up one variant at a time.
+fn write_keys(page: &mut String, keys: &[Key]) {
+    for key in keys {
+        let _ = writeln!(page, "* `{}`{}: {}", key.name, bracket(key), key.doc);
+        write_words(page, key, "  ");
+    }
 }
 
-impl ExplainedKeys {
-    /// A line for each key; those that another variant has as well are named in one line.
-    fn write(&mut self, page: &mut String, keys: &'static [Key], variant: &'static str) {
-        let mut again: Vec<(String, &str)> = Vec::new();
-        for key in keys {
-            let text = format!("`{}`{}: {}", key.name, bracket(key), key.doc);
-            if let Some((_, first)) = self.keys.iter().find(|(written, _)| *written == text) {
-                again.push((format!("`{}`", key.name), first));
-                continue;
-            }
-            let _ = writeln!(page, "* {text}{}", self.words(key, variant));
-            self.keys.push((text, variant));
-        }
-        for same in again.chunk_by(|one, next| one.1 == next.1) {
-            let names: Vec<&str> = same.iter().map(|(name, _)| name.as_str()).collect();
-            let _ = writeln!(page, "* {}: the same as for `{}`", names.join(", "), same[0].1);
-        }
+/// A list of the words that a value may be, each with its meaning.
+fn write_words(page: &mut String, key: &Key, indent: &str) {
+    for (word, doc) in words(key) {
+        let _ = writeln!(page, "{indent}* `\"{}\": \"{word}\"`: {doc}.", key.name);
     }
+}
 
-    /// The words that a value may be, each with its meaning.
-    fn words(&mut self, key: &Key, variant: &'static str) -> String {
-        let words = match &key.kind {
-            ValueKind::Word(words) => words,
-            ValueKind::Or(ValueKind::Word(words), _) => words,
-            _ => return String::new(),
-        };
-        if elsewhere(key.name).is_some() {
-            return String::new();
-        }
-        let text: String = words.iter().map(|(word, doc)| format!(" `{word}`: {doc};")).collect();
-        if let Some((_, first)) = self.words.iter().find(|(written, _)| *written == text) {
-            return format!(" The states are the same as for `{first}`.");
-        }
-        let shown = format!("{}.", text.trim_end_matches(';'));
-        self.words.push((text, variant));
-        shown
+fn words(key: &Key) -> &'static [(&'static str, &'static str)] {
+    match &key.kind {
+        _ if elsewhere(key.name).is_some() => &[],
+        ValueKind::Word(words) | ValueKind::Or(ValueKind::Word(words), _) => words,
+        _ => &[],
     }
 }
 
@@ -160,8 +136,12 @@ fn write_rules(page: &mut String, rules: &[KeyRule]) {
     let quoted = |keys: &[&str]| keys.iter().map(|key| format!("`{key}`")).collect::<Vec<_>>().join(", ");
     for rule in rules {
         let _ = match rule {
-            KeyRule::ExactlyOne(keys) => writeln!(page, "\nExactly one of {} is required.", quoted(keys)),
-            KeyRule::AtLeastOne(keys) => writeln!(page, "\nAt least one of {} is required.", quoted(keys)),
+            KeyRule::ExactlyOne(keys) => {
+                writeln!(page, "\nExactly one of the keys {} is required.", quoted(keys))
+            }
+            KeyRule::AtLeastOne(keys) => {
+                writeln!(page, "\nAt least one of the keys {} is required.", quoted(keys))
+            }
             KeyRule::Needs(..) => Ok(()),
         };
     }
@@ -172,9 +152,9 @@ fn kind_text(kind: &ValueKind) -> String {
         ValueKind::Text => "text".to_owned(),
         ValueKind::Lines => "text or list of lines".to_owned(),
         ValueKind::Name(_) => "name".to_owned(),
-        ValueKind::Flag => "flag".to_owned(),
+        ValueKind::Flag => "true or false".to_owned(),
         ValueKind::Yes => "`true`".to_owned(),
-        ValueKind::Whole(least, u64::MAX) => format!("number from {least}"),
+        ValueKind::Whole(least, u64::MAX) => format!("number, at least {least}"),
         ValueKind::Whole(least, most) if least == most => format!("`{least}`"),
         ValueKind::Whole(least, most) => format!("{least} to {most}"),
         ValueKind::Integer => "integer".to_owned(),
@@ -190,7 +170,7 @@ fn kind_text(kind: &ValueKind) -> String {
         ValueKind::Reason => "reason".to_owned(),
         ValueKind::Finding => "finding name".to_owned(),
         ValueKind::Weakness => "weakness or finding name".to_owned(),
-        ValueKind::Safeguard => "rule names".to_owned(),
+        ValueKind::Safeguard => "safeguard names".to_owned(),
         ValueKind::Target(_) => "[target](scenario-format.md#targets)".to_owned(),
         ValueKind::Messages => "bus message type, or a list of them".to_owned(),
         ValueKind::Traffic => {
@@ -204,7 +184,7 @@ fn kind_text(kind: &ValueKind) -> String {
         ValueKind::Ip => "IP address".to_owned(),
         ValueKind::HostName => "host names".to_owned(),
         ValueKind::Quantiles => "list of points".to_owned(),
-        ValueKind::Pair(of) => format!("pair of: {}", kind_text(of)),
+        ValueKind::Pair(of) => format!("pair of {} values", kind_text(of)),
         ValueKind::List(_, ValueKind::Word(_)) => "list of words".to_owned(),
         ValueKind::List(_, of) => format!("list of {}", kind_text(of)),
         ValueKind::Object(object) => link(object.name),

@@ -33,6 +33,19 @@ pub(crate) fn check(node: &TreeNode, kind: &ValueKind, diagnostics: &mut Diagnos
     }
 }
 
+/// Points to the key `event` where the name of an event is given as a state.
+pub(crate) fn suggest_event_key(events: &[&str], diagnostics: &mut Diagnostics) {
+    diagnostics.replace_help(|diagnostic, marked| {
+        let key = diagnostic.pointer.rsplit('/').find(|part| part.parse::<usize>().is_err())?;
+        let wants_state = ["eventually", "state", "states"].contains(&key);
+        let word = marked.trim_matches('"');
+        (diagnostic.code == code::UNKNOWN_WORD && wants_state && events.contains(&word)).then(|| {
+            let for_state = diagnostic.help.as_deref().unwrap_or_default();
+            format!("\"{word}\" is an event, so write {{ \"event\": \"{word}\" }}; \"{key}\" takes a state: {for_state}")
+        })
+    });
+}
+
 fn is_object(node: &TreeNode) -> bool {
     matches!(node.data, TreeData::Object(_))
 }

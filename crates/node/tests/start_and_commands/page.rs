@@ -16,76 +16,88 @@ const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md"
 
 /// The commands that differ from those of real servers.
 const DIFFERENCES: &[(&str, &str)] = &[
-    ("acl", "a missing `aclfile` is treated as an empty file; see [rule CM-36](rules/17-commands.md#CM-36)"),
+    (
+        "acl",
+        "A simulated node treats a missing `aclfile` as an empty file; see [rule CM-36](rules/17-commands.md#CM-36).",
+    ),
     (
         "auth",
-        "a failed AUTH always gets an error reply; Redis 7.4 and 8 omit the error if earlier replies are still unsent",
+        "In rcsim, a failed AUTH always gets an error reply. Redis 7.4 and 8 omit the error reply to AUTH if earlier replies are still unsent.",
     ),
     (
         "blpop",
-        "in this and all other blocking commands, blocked clients retry in the order in which they blocked, as in Redis 7.2 and later; Redis 7.0 serves the keys in the order in which they were filled",
+        "For BLPOP and all other blocking commands, rcsim serves blocked clients in the order in which they blocked, as Redis 7.2 and later do. Redis 7.0 instead serves blocked clients key by key, in the order in which the keys got data.",
     ),
     (
         "clusterscan",
-        "cursors contain different hash tags and fingerprints; keys are returned in the same order as by SCAN",
+        "The hash tag and the fingerprint inside a CLUSTERSCAN cursor differ from a real server's. CLUSTERSCAN returns keys in the same order as rcsim's SCAN.",
     ),
-    ("command", "COMMAND DOCS has rcsim's own summaries, and does not describe arguments"),
+    (
+        "command",
+        "COMMAND DOCS returns summaries in rcsim's own wording, and does not describe the commands' arguments.",
+    ),
     (
         "commandlog",
-        "the reply size of a command that blocked is not measured; inside EXEC, each reply is measured separately; HELP has rcsim's own wording",
+        "COMMANDLOG does not measure the reply size of a command that blocked. In a transaction, COMMANDLOG measures each command's reply separately. COMMANDLOG HELP has rcsim's own wording.",
     ),
     (
         "debug",
-        "the only subcommands are CLUSTERLINK, DIGEST, DIGEST-VALUE, DROP-CLUSTER-PACKET-FILTER, LOG, POPULATE, SET-ACTIVE-EXPIRE, SLEEP, HELP and [the switches of Valkey](rules/20-later-versions.md#DV-127); all others get the error for an unknown subcommand",
+        "The only simulated DEBUG subcommands are CLUSTERLINK, DIGEST, DIGEST-VALUE, DROP-CLUSTER-PACKET-FILTER, LOG, POPULATE, SET-ACTIVE-EXPIRE, SLEEP, HELP and [Valkey's debug switches](rules/20-later-versions.md#DV-127). All other DEBUG subcommands get the error for an unknown subcommand.",
     ),
     (
         "dump",
-        "the encoding of a list or HyperLogLog depends only on its content, not on the commands that built it ([formats](host-data.md#formats))",
+        "In the output of DUMP, the [encoding](host-data.md#formats) of a list or HyperLogLog depends only on its content, not on the commands that built it.",
     ),
     (
         "flushall",
-        "a tracking client gets the invalidation for its own flush after the reply; Redis 7.4 and 8 send it first",
+        "If a client with CLIENT TRACKING sends FLUSHALL, rcsim sends the reply first and then the invalidation message. Redis 7.4 and 8 send the invalidation message before the reply to FLUSHALL.",
     ),
     (
         "function",
-        "libraries and functions are listed in the order of their names; see [rule CM-33](rules/17-commands.md#CM-33)",
+        "FUNCTION LIST sorts libraries and functions by name; see [rule CM-33](rules/17-commands.md#CM-33).",
     ),
     (
         "hello",
-        "the node only stores the RESP version; the simulated host encodes the replies in that version",
+        "After HELLO, the simulated node only records the client's RESP version. The simulator, not the node, then encodes the replies in that RESP version.",
     ),
     (
         "hgetall",
-        "this and all other commands that list a large hash or set return its elements in insertion order, not in hash table order",
+        "HGETALL and all other commands that list a large hash or set return the elements in insertion order, not in hash table order.",
     ),
-    ("info", "some fields are missing: see [below](#info)"),
-    ("keys", "keys are sorted by name, not in hash table order"),
+    ("info", "INFO omits [some fields](#info)."),
+    ("keys", "KEYS returns the keys sorted by name, not in hash table order."),
     (
         "latency",
-        "only DEBUG SLEEP and scripts take time, and only they are monitored; DOCTOR and GRAPH have rcsim's own wording",
+        "The latency monitor records only DEBUG SLEEP and scripts, because all other commands take no simulated time. LATENCY DOCTOR and LATENCY GRAPH have rcsim's own wording.",
     ),
-    ("lcs", "two strings are refused if the product of their lengths exceeds 268 million"),
-    ("lolwut", "prints only the version, without a picture"),
-    ("memory", "the figures are rough estimates, computed like `used_memory`"),
-    ("module", "MODULE LIST is empty; a real Redis 8 lists `vectorset`, and a real Valkey 9.1 lists `lua`"),
-    ("restore", "cannot restore module values, or the arrays and released stream entries of Redis 8.8"),
-    ("scan", "keys are not returned in hash table order"),
+    ("lcs", "LCS refuses to compare two strings if the product of their lengths exceeds 268 million."),
+    ("lolwut", "LOLWUT prints only the server version, without a picture."),
+    ("memory", "The MEMORY commands return rough estimates, which are computed like [`used_memory`](#info)."),
+    (
+        "module",
+        "MODULE LIST returns an empty list, whereas a real Redis 8 lists `vectorset`, and a real Valkey 9.1 lists `lua`.",
+    ),
+    (
+        "restore",
+        "RESTORE cannot load values of module types, or two kinds of data that Redis 8.8 adds: arrays and released stream entries.",
+    ),
+    ("scan", "SCAN returns the keys in a different order than a real server's hash table gives."),
     (
         "script",
-        "there is no debugger; scripts have resource limits, and their duration is computed instead of measured: see [rule CM-32](rules/17-commands.md#CM-32)",
+        "The Lua debugger is not simulated. Scripts have resource limits, and rcsim computes a script's duration instead of measuring it; see [rule CM-32](rules/17-commands.md#CM-32).",
     ),
     (
         "set",
-        "with the option GET and a malformed digest, the only reply is the error; Redis 8.6 sends two replies",
+        "If SET has the option GET and a malformed digest argument, rcsim replies only with an error, whereas Redis 8.6 sends two replies.",
     ),
     (
         "slowlog",
-        "only DEBUG SLEEP and scripts take time; with `slowlog-log-slower-than 0`, all commands are logged",
+        "The slow log records only DEBUG SLEEP and scripts, because all other commands take no simulated time. With `slowlog-log-slower-than 0`, the slow log records all commands.",
     ),
-    ("sort", "ALPHA compares bytes, as a server in the C locale does"),
+    ("sort", "SORT with ALPHA compares strings byte by byte, as a server in the C locale does."),
     (
         "srandmember",
-        "this and similar commands refuse a negative count that asks for more than 10 million elements",
+        "SRANDMEMBER and similar commands refuse a negative count that asks for more than 10 million elements.",
     ),
 ];
 
@@ -141,12 +153,12 @@ fn info(node: &mut Bench) -> String {
     }
     text + "\nThese fields have simplified values:\n\n\
             | Field | Value |\n|---|---|\n\
-            | `used_memory` | the total size of keys and values; `maxmemory` is compared with this figure |\n\
-            | `used_memory_rss`, `allocator_…` | the same as `used_memory`, because memory is never fragmented |\n\
-            | `process_id` | always 1, like the first process in a container |\n\
-            | `…_cow_…` | 0: memory is not copied after a fork |\n\
-            | `used_cpu_…`, `usec` in `Commandstats` | 0, because only DEBUG SLEEP and scripts take time |\n\
-            | `loading_loaded_bytes` | 0 while a node loads its data; `loading_total_bytes` is correct |\n"
+            | `used_memory` | `used_memory` is the total size of all keys and values, and `maxmemory` is compared with this size. |\n\
+            | `used_memory_rss`, `allocator_…` | The RSS and allocator fields equal `used_memory`, because simulated memory is never fragmented. |\n\
+            | `process_id` | The process ID is always 1, as for the first process in a container. |\n\
+            | `…_cow_…` | The copy-on-write sizes are 0, because a simulated fork copies no memory. |\n\
+            | `used_cpu_…`, `usec` in `Commandstats` | The CPU times are 0, because only DEBUG SLEEP and scripts take simulated time. |\n\
+            | `loading_loaded_bytes` | `loading_loaded_bytes` stays 0 while a node loads its data, but `loading_total_bytes` is correct. |\n"
 }
 
 /// The commands of the real servers that a node cannot run, each with the versions that have it.
@@ -164,8 +176,8 @@ fn missing_commands() -> BTreeMap<&'static str, Vec<Version>> {
 
 fn page() -> String {
     let mut text = "# Commands\n\n<!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-node page -->\n\n\
-        A simulated node has the commands and options of the server version that it simulates. This page lists the exceptions.\n\
-        Flags, key specifications and ACL categories are those of the real server. The references are Redis 7.0.15, 7.4.7 and 8.6,\n\
+        A simulated node has the commands and options of the server version that it simulates. This page lists the commands that differ or are missing.\n\
+        Each command has the same flags, key specifications and ACL categories as on a real server. rcsim is compared with Redis 7.0.15, 7.4.7 and 8.6,\n\
         and Valkey 8.1, 9.0 and 9.1. The rule book lists [what each version adds](rules/20-later-versions.md#commands). Replies are\n\
         compared with real servers word for word ([transcripts](../tests/data/golden/README.md),\n\
         [random commands](fidelity-figures.md)). To list all commands, run `rcsim cli lessons/hello -- -h n1 COMMAND LIST`.\n\n\
@@ -183,12 +195,12 @@ fn page() -> String {
         let versions = if names.len() == Version::ALL.len() { "all".to_owned() } else { names.join(", ") };
         let _ = writeln!(text, "| `{}` | {versions} |", name.to_uppercase());
     }
-    text += "\nThese commands and options get the same reply:\n\n";
+    text += "\nThe following commands and options are not simulated either, and get the same error:\n\n";
     for (name, ..) in OTHER_GAPS {
         let _ = writeln!(text, "* {name}");
     }
     text + "\nA Redis 8 node accepts the classes `o` and `c` in `notify-keyspace-events`, but sends no `overwritten` and\n\
-            `type_changed` events. The HELP texts of most commands are those of Redis 7.0.\n"
+            `type_changed` events. Most HELP subcommands return the help text of Redis 7.0, whatever the node's version.\n"
 }
 
 #[test]

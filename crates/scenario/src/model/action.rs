@@ -64,7 +64,7 @@ variants! {
         Pause {
             /// Pauses the process with SIGSTOP.
             who: Target = required("pause", r#""n1""#).of(PROCESSES),
-            /// The duration of the pause. By default it lasts until a `resume` or the end of the run.
+            /// The duration of the pause. By default the pause lasts until a `resume` or the end of the run.
             length: Option<Span> = lasts(),
         },
         /// A paused process continues.
@@ -77,7 +77,7 @@ variants! {
             /// Blocks all traffic between these groups, in both directions; `*` means all other hosts. A host that is
             /// in no group keeps all its links.
             groups: Vec<Vec<Target>> = required("partition", r#"[["n1", "c1"], ["*"]]"#).of(ValueKind::List(2, &ENDS)),
-            /// The duration of the fault. By default it lasts until a `heal` or the end of the run.
+            /// The duration of the fault. By default the fault lasts until a `heal` or the end of the run.
             length: Option<Span> = lasts(),
         },
         /// Blocks the traffic in one direction.
@@ -91,7 +91,7 @@ variants! {
                 /// The receivers.
                 to: Target = required("to", r#""n2""#).of(ENDS),
             } = required("cut", r#"{ "from": "n1", "to": "n2" }"#),
-            /// The duration of the fault. By default it lasts until a `heal` or the end of the run.
+            /// The duration of the fault. By default the fault lasts until a `heal` or the end of the run.
             length: Option<Span> = lasts(),
         },
         /// All network faults end.
@@ -119,7 +119,7 @@ variants! {
         },
         /// Makes a wall clock jump or drift.
         Clock {
-            /// The node and the fault.
+            /// The fault.
             "clock fault" where [KeyRule::AtLeastOne(&["jump", "drift"])] {
                 //! A faulty wall clock.
 
@@ -136,20 +136,20 @@ variants! {
         },
         /// Makes a disk stall, fail or fill up.
         Disk {
-            /// The node and the fault.
+            /// The fault.
             "disk fault" where [KeyRule::AtLeastOne(&["fsync", "write", "full"])] {
                 //! A faulty disk.
 
                 /// The node whose disk is affected.
                 node: Target = required("node", r#""n2""#),
-                /// How fsync behaves during the fault.
+                /// The behaviour of fsync during the fault.
                 fsync: Option<FsyncFault> = optional("fsync", r#""stall""#),
-                /// How writes and changes of file names behave during the fault.
+                /// The behaviour of file writes and renames during the fault.
                 writes_stall: bool = optional("write", r#""stall""#).of(STALL),
                 /// The disk has no space left.
                 full: bool = with_default("full", "false", "true"),
             } = required("disk", r#"{ "node": "n2", "fsync": "stall" }"#),
-            /// The duration of the fault. By default it lasts until the end of the run.
+            /// The duration of the fault. By default the fault lasts until the end of the run.
             length: Option<Span> = lasts(),
         },
         /// Slows down a node's event loop.
@@ -163,7 +163,7 @@ variants! {
                 /// The extra time that each iteration of the event loop takes.
                 each_loop: Span = required("loop", r#""80ms""#),
             } = required("slow", r#"{ "node": "n1", "loop": "80ms" }"#),
-            /// The duration of the fault. By default it lasts until the end of the run.
+            /// The duration of the fault. By default the fault lasts until the end of the run.
             length: Option<Span> = lasts(),
         },
         /// Sends a Redis command to a node.
@@ -190,10 +190,9 @@ variants! {
             /// ID, IP address and port.
             line: CommandLine = required("cli", r#""--cluster check n1:6379""#),
             /// The name of the terminal that runs the program. A terminal is a separate host, which other entries can
-            /// crash, pause or cut off. It runs one program at a time.
+            /// crash, pause or cut off. A terminal runs one program at a time.
             terminal: String = with_default("as", r#""cli""#, r#""op1""#).of(NAME),
-            /// The lines to type when the program asks for input; each takes one second. By default its standard input
-            /// is empty.
+            /// The lines to type when the program asks for input; each takes one second. By default the program's standard input is empty.
             typed: Vec<String> = optional("types", r#"["yes"]"#).of(TEXTS),
             /// The expected exit status.
             exit: Option<u8> = optional("exit", "0"),
@@ -202,8 +201,7 @@ variants! {
         },
         /// A script runs.
         Script {
-            /// Runs an `sh` script inside the simulation (`bash` if its first line says so). It can use variables,
-            /// conditions, loops, pipes, redis-cli and small programs such as `grep`.
+            /// Runs an `sh` script inside the simulation (`bash` if its first line says so). The script can use variables, conditions, loops, pipes, redis-cli and small programs such as `grep`.
             script: Script = required("sh", r#""sleep 10 && (redis-cli --cluster check n1:6379 || true) && echo done""#),
             /// The name of the terminal that runs the script, as for `cli`.
             terminal: String = with_default("as", r#""sh""#, r#""creator""#).of(NAME),
@@ -214,8 +212,7 @@ variants! {
         },
         /// Expectations at that moment.
         Check(
-            /// Checks these expectations at this moment; the time limit of an `eventually` starts here. An empty list
-            /// is a marker that other entries can refer to with `since`.
+            /// Checks these expectations at this moment; the time limit of an `eventually` starts here. A `check` with an empty list only marks a moment, which other entries can wait for with `since`.
             Vec<Expectation> = required("check", r#"[ { "state": "cluster-ok" } ]"#)
         ),
     } also {
@@ -277,7 +274,7 @@ words! {
     }
 }
 
-/// How fsync behaves during the fault.
+/// The behaviour of fsync during the fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FsyncFault {
     /// It does not return before the fault ends.

@@ -13,8 +13,7 @@ use crate::table::{ENDS, KeyRule, NODE_NAME, NODES_AND_TERMINALS, ValueKind};
 
 const fn away() -> DeclaredKey {
     optional("for", r#""6s""#).means(
-        "The downtime; afterwards the process restarts with the same disk and address. By default it \
-         stays down until a `restart`.",
+        "The downtime; afterwards the process restarts with the same disk and address. By default the process stays down until a `restart`.",
     )
 }
 
@@ -85,8 +84,7 @@ object! {
         version: Option<Version> = optional("version", r#""valkey-9.1""#),
         /// Settings that change for the new process and all later ones.
         settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "appendonly": "yes" }"#),
-        /// Instead of `address`: the new process takes the address that the named node last gave up. If that address is
-        /// not free, it gets a new one.
+        /// Instead of `address`: the new process takes the address that the named node last gave up. If that address is not free, the process gets a new address.
         old_address_of: Option<String> = optional("old-address-of", r#""n2""#).of(NODE_NAME),
     }
 }
@@ -130,13 +128,13 @@ object! {
     pub(super) struct WorseLink = "network" {
         /// Degrades the links between two sets of hosts.
         network: LinkFault = required("network", r#"{ "between": ["n1", "*"], "loss": "1/20" }"#),
-        /// The duration of the fault. By default it lasts until a `heal` or the end of the run.
+        /// The duration of the fault. By default the fault lasts until a `heal` or the end of the run.
         length: Option<Span> = optional("for", r#""6s""#),
     }
 }
 
 object! {
-    /// The faults of the links between two ends. Properties that are not given stay unchanged.
+    /// A fault on the network links between two sets of hosts. Link properties that the fault does not set stay unchanged.
     #[derive(Debug)]
     struct LinkFault = "network fault" where [KeyRule::AtLeastOne(&["latency", "loss", "drop", "refuse", "reset", "bandwidth"])] {
         /// The two ends of the affected links.

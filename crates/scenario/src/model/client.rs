@@ -14,23 +14,25 @@ object! {
         pub workload: Workload = with_default("workload", r#""registers""#, r#""counters""#),
         /// The client library whose behaviour is imitated (`docs/clients.md`).
         pub profile: Profile = with_default("profile", r#""plain""#, r#""redis-py""#),
-        /// How often the client starts an operation. An operation that is due while another is running waits for it.
+        /// The rate at which the client starts operations. If the client is still busy when an operation is due, the
+        /// operation waits.
         pub rate: Rate = with_default("rate", r#""200/s""#, r#""10/s""#),
-        /// How the client schedules its operations.
+        /// The schedule by which the client starts its operations.
         pub pacing: Pacing = with_default("pacing", r#""paced""#, r#""open""#),
         /// The maximum number of operations in flight; operations for the same node are pipelined.
         pub concurrency: u32 = with_default("concurrency", "1", "16").of(ValueKind::Whole(1, 100_000)),
-        /// How many operations start at once.
+        /// The number of operations that the client starts together.
         pub burst: u32 = with_default("burst", "1", "10").of(ValueKind::Whole(1, 10_000)),
         /// The prefix of the client's keys; by default the client's name. Clients with the same prefix share keys.
         pub prefix: Option<String> = optional("prefix", r#""shared""#).of(NAME),
         /// The number of keys that the client uses.
         pub keys: u32 = with_default("keys", "100", "1000").of(ValueKind::Whole(1, 10_000_000)),
-        /// How the operations are distributed over the keys.
+        /// The distribution of the client's operations over its keys.
         pub spread: Spread = with_default("spread", r#""uniform""#, r#""hot""#),
         /// The number of keys that share a hash tag, and so a slot. A multi-key operation uses all keys of one tag.
         pub group: u32 = with_default("group", "1", "3").of(ValueKind::Whole(1, 10_000_000)),
-        /// The share of operations that are reads; for a queue or a stream, the share that consume.
+        /// The share of operations that are reads. In a queue or stream workload, the reads are the operations that
+        /// consume an entry.
         pub reads: Ratio = with_default("reads", r#""1/2""#, r#""90%""#),
         /// The nodes that reads are sent to. The default depends on the profile.
         pub reads_from: Option<ReadsFrom> = optional("reads-from", r#""replica""#),
@@ -39,7 +41,7 @@ object! {
         pub life: Span = with_default("life", r#""30s""#, r#""500ms""#),
         /// The time that the client needs to load a value after a cache miss, or to do its work while it holds a lock.
         pub load: Span = with_default("load", r#""10ms""#, r#""50ms""#),
-        /// Writes are followed by WAIT.
+        /// The client sends WAIT after each write.
         pub wait: Option<Wait> = optional("wait", r#"{ "replicas": 1, "timeout": "100ms" }"#),
         /// The nodes' password (requirepass), which the client sends with AUTH or HELLO on every new connection.
         pub password: Option<String> = optional("password", r#""secret""#),
@@ -61,7 +63,7 @@ object! {
     /// WAIT after each write.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct Wait = "wait" {
-        /// How many replicas must have the write.
+        /// The number of replicas that must confirm each write.
         pub replicas: u32 = required("replicas", "1").of(ValueKind::Whole(1, 1_000)),
         /// The timeout of WAIT.
         pub timeout: Span = with_default("timeout", r#""1s""#, r#""100ms""#),
@@ -147,7 +149,7 @@ words! {
 }
 
 words! {
-    /// How the operations are distributed over the keys.
+    /// The distribution of the client's operations over its keys.
     Spread {
         /// all keys are used equally often
         Uniform = "uniform",

@@ -83,8 +83,7 @@ object! {
         pub zone: Option<String> = optional("zone", r#""eu-west-1a""#).of(NAME),
         /// The offset and drift of the node's wall clock.
         pub clock: ClockSpec = with_default("clock", "{}", r#"{ "drift": "200ppm" }"#),
-        /// The slots that this master owns at time 0, instead of an even share; only in a formed cluster. With `none`
-        /// it owns no slots, and the other masters share all slots.
+        /// The slots that this master owns at time 0, instead of an even share; only in a formed cluster. With `none` this master owns no slots, and the other masters share all slots.
         pub slots: Option<Vec<SlotRange>> = optional("slots", r#""0-8191""#).of(ValueKind::OwnSlots),
         /// The master of this replica at time 0, instead of the round-robin choice; only in a formed cluster.
         pub replica_of: Option<String> = optional("replica-of", r#""n2""#).of(NAME),
@@ -113,7 +112,7 @@ object! {
             r#"["07c37dfeb235213a872192d90877d0cd55635b91 10.0.0.1:6379@16379 myself,master - 0 0 1 connected 0-16383"]"#,
         )
         .of(ValueKind::List(0, &ValueKind::Text)),
-        /// How long the node has already been down at time 0.
+        /// The time for which the node has already been down when the run starts.
         pub down_for: Option<Span> = optional("down-for", r#""10min""#),
     }
 }

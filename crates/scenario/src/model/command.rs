@@ -122,7 +122,7 @@ variants! {
         ),
         /// A number with both bounds.
         Between(
-            /// It is a number from the first to the second.
+            /// The reply is a number between these two bounds, inclusive.
             (i64, i64) = required("between", "[90, 100]")
         ),
         /// An error.

@@ -50,10 +50,11 @@ impl Default for DiskSpec {
 }
 
 object! {
-    /// How long processes take for their own work. The defaults were measured with short strings.
+    /// The time that a server needs to fork, and to save and load its data. The default times were measured with keys that
+    /// hold short strings.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct ProcessSpec = "process" {
-        /// How long a fork blocks the process, per GiB of its memory.
+        /// The time for which a fork blocks the process, per GiB of the process's memory.
         pub fork_per_gib: Span = with_default("fork-per-gib", r#""29ms""#, r#""200ms""#),
         /// The time that a forked child needs to write one key of an RDB or AOF file.
         pub save_per_key: Span = with_default("save-per-key", r#""1us""#, r#""1ms""#),
@@ -75,7 +76,7 @@ variants! {
     pub enum Distribution {
         /// Uniformly distributed between two values.
         Uniform by UniformBounds(Span, Span),
-        /// Short times are common, long ones rare.
+        /// Short durations are common, and long durations are rare.
         Exponential {
             /// The mean and minimum.
             "exponential" {
@@ -87,7 +88,7 @@ variants! {
                 min: Span = with_default("min", r#""0s""#, r#""500us""#),
             } = required("exponential", r#"{ "mean": "2ms", "min": "500us" }"#),
         },
-        /// Usually one distribution, and occasionally another.
+        /// Most durations come from one distribution, and a few from a second distribution.
         Bimodal {
             /// The two cases.
             "bimodal" {
@@ -103,8 +104,8 @@ variants! {
         },
         /// A measured distribution; values between two points are interpolated.
         Quantiles(
-            /// Pairs of a percentile (a whole number, or a string with tenths) and a duration. Both ascend, and the
-            /// percentiles run from 0 to 100.
+            /// Each point is a pair of a percentile (a whole number, or a string such as `"99.9%"`) and a duration. The points
+            /// must be in ascending order, from percentile 0 to percentile 100.
             Vec<(u16, Span)> = required("quantiles", r#"[[0, "200us"], [50, "400us"], ["99.9%", "9ms"], [100, "20ms"]]"#)
         ),
     } also {

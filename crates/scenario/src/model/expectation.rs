@@ -56,8 +56,7 @@ variants! {
             /// Only events on these nodes count.
             node: Option<Target>,
         },
-        /// The run must produce this finding, or a finding caused by this known weakness. The scenario fails if it does
-        /// not.
+        /// The run must produce this finding, or a finding caused by this known weakness. The scenario fails if the finding does not appear.
         Finding(
             /// Its name.
             String = required("finding", r#""S11""#).of(ValueKind::Finding)
@@ -84,7 +83,7 @@ variants! {
             /// Only this client's operations count; by default those of all clients.
             client: Option<String> = optional("client", r#""c1""#).of(CLIENT_NAME),
         },
-        /// Whether the clients' history is linearizable, key by key. Redis Cluster does not promise that.
+        /// Whether the clients' history is linearizable, key by key. Redis Cluster does not guarantee linearizability.
         Linearizable(
             /// `true`: every key must be linearizable; `false`: at least one key must not be.
             bool = required("linearizable", "false")
@@ -105,7 +104,7 @@ variants! {
 
                 /// The slots.
                 slots: Vec<SlotRange> = required("slots", r#""0-5460""#),
-                /// The node that must own them.
+                /// The node that must own the slots.
                 is: Target = required("is", r#""n4""#),
             } = required("owner", r#"{ "slots": "0-5460", "is": "n4" }"#),
         },
@@ -115,7 +114,7 @@ variants! {
             "role" {
                 //! The role of a node.
 
-                /// The node that must own them.
+                /// The node that must have the role.
                 node: Target = required("node", r#""n1""#),
                 /// The role.
                 is: NodeRole = required("is", r#""replica""#),
@@ -153,7 +152,7 @@ object! {
         node: Option<Target> = optional("node", r#""n4""#),
         about: Option<Target> = about(),
         reason: Option<String> = reason(),
-        /// How often the event must happen: an exact number, or an object with bounds.
+        /// The number of times that the event must happen: an exact number, or an object with bounds.
         count: Count = with_default("count", r#"{ "at-least": 1 }"#, "1"),
     }
 }

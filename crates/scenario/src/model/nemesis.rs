@@ -24,12 +24,12 @@ object! {
         pub gap: (Span, Span) = with_default("gap", r#"["1s", "8s"]"#, r#"["500ms", "4s"]"#),
         /// The shortest and longest duration of a fault.
         pub length: (Span, Span) = with_default("length", r#"["500ms", "12s"]"#, r#"["1s", "20s"]"#),
-        /// How many faults may overlap.
+        /// The maximum number of faults that are active at the same time.
         pub at_most_at_once: u32 = with_default("at-most-at-once", "1", "2").of(ValueKind::Whole(1, 100)),
         /// Whether more than half of the masters always run and reach each other.
         pub keep_majority: bool = with_default("keep-majority", "true", "false"),
-        /// The server versions to pick from. Each node gets a random one at the start, and again when a fault ends its
-        /// process. By default the cluster's versions stay.
+        /// The server versions to pick from. Each node gets a random version at the start, and again when a fault ends its
+        /// process. By default the nodes keep the versions from `cluster`.
         pub versions: Vec<Version> = with_default("versions", "[]", r#"["valkey-8.1", "valkey-9.1"]"#),
         /// The nodes that faults may hit: names or zones. By default all nodes.
         pub nodes: Option<Target> = optional("nodes", r#"["n1", "n4"]"#),

@@ -5,7 +5,7 @@ use crate::keys::{object, with_default, words};
 use crate::table::ValueKind;
 
 object! {
-    /// A command that is sent to each node periodically. A node that keeps failing it is restarted, as in Kubernetes.
+    /// A command that is sent to each node periodically. A node that keeps failing the probe is restarted, as in Kubernetes.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct LivenessProbe = "liveness probe" {
         /// The command to send, and the reply that counts as healthy.

@@ -12,11 +12,11 @@ use crate::table::{ObjectSpec, ValueKind};
 object! {
     /// A rolling restart: the nodes restart one at a time, as in a StatefulSet or a maintenance window.
     pub(crate) struct Rollout = "rollout" {
-        /// The nodes to restart: `all`, names, or a zone.
+        /// The value selects the nodes to restart: `all`, node names, or a zone.
         pub(crate) nodes: Target = required("rollout", r#""all""#),
         /// The order in which the nodes restart.
         pub(crate) order: RolloutOrder = with_default("order", r#""ordinal""#, r#""failover-first""#),
-        /// A script that runs before each node gets its SIGTERM. In it `redis-cli` talks to that node, and `$NODE` is its name.
+        /// A script that runs before each node gets its SIGTERM. In the script, `redis-cli` talks to the node that is about to stop, and `$NODE` is that node's name.
         pub(crate) pre_stop: Option<Script> = optional("pre-stop", r#""redis-cli save""#),
         /// The time limit for the `pre-stop` script, and then again for the shutdown; after it the script or the
         /// process is killed.
@@ -31,8 +31,7 @@ object! {
         pub(crate) version: Option<Version> = optional("version", r#""valkey-9.1""#),
         /// Settings that change for the new processes.
         pub(crate) settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "appendonly": "yes" }"#),
-        /// The condition that must hold after a restart before the next node is stopped. If it never holds, the rollout
-        /// stalls.
+        /// The condition that must hold after a restart before the next node is stopped. If the condition never holds, the rollout stalls.
         pub(crate) ready: Readiness = with_default("ready", r#""cluster-ok""#, r#""synced""#),
         /// An extra wait after a node is ready, like `minReadySeconds`.
         pub(crate) min_ready: Span = with_default("min-ready", r#""0s""#, r#""10s""#),

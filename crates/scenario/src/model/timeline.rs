@@ -117,7 +117,8 @@ object! {
         when: Option<Trigger> = optional("when", r#"{ "event": "promoted" }"#),
         /// With `when`: the delay between the trigger and the action; by default none.
         after: Option<Span> = optional("after", r#""10s""#),
-        /// Whether the run is inconclusive (the verdict `vacuous`, exit code 5) if this entry has no effect.
+        /// Whether this entry must have an effect. If such an entry has no effect, the run is inconclusive (verdict
+        /// `vacuous`, exit code 5).
         pub(crate) must_fire: bool = with_default("must-fire", "true", "false"),
     }
 }
@@ -138,14 +139,13 @@ object! {
         reason: Option<String> = reason(),
         /// The entry waits for the nth matching event; 1 is the first.
         nth: u32 = with_default("nth", "1", "2").of(ValueKind::Whole(1, 1_000_000_000)),
-        /// Instead of an event: cluster states that must hold at the same time, as in `eventually`. They are checked
-        /// every 100 ms.
+        /// Instead of an event: cluster states that must hold at the same time, as in `eventually`. The states are checked every 100 ms.
         states: Vec<State> = optional("states", r#"["slots-covered", "replicas-attached"]"#)
             .of(ValueKind::List(1, &<State as KeyValue>::KIND)),
         /// The ids of other entries; waiting begins only after all of them have acted. `end-of:ID` waits for the end of
         /// an entry: until its fault, program or rollout has ended, or the processes that it stops have exited.
         since: Vec<String> = optional("since", r#"["crash-1"]"#).of(TEXTS),
-        /// The maximum wait, counted from time 0 or from the last entry of `since`. After it, the entry acts anyway.
+        /// The maximum wait, counted from time 0 or from the last entry of `since`. When this time has passed, the entry acts even without its trigger.
         within: Option<Span> = optional("within", r#""30s""#),
     }
 }
