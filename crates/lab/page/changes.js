@@ -144,10 +144,10 @@ export class Changes {
       const isShown = this.branches.shown.includes(this.branches.all[index]);
       addButton(tabs, this.branches.titleOf(plan), choose, { "aria-pressed": isShown ? "true" : "false", title: [name, description].flat().join("\n") });
     });
-    addButton(tabs, "+ Branch", () => this.fork(), { class: "engine", title: "Keep this run, and try something else from this moment (b)" });
+    addButton(tabs, "+ Branch", () => this.fork(), { class: "engine", title: "Keep this run, and try other changes in a copy of it (key: b)" });
     if (this.branches.all.length < 2) return;
     const isBeside = Boolean(this.branches.beside);
-    addButton(tabs, "Side by side", () => this.compare(), { id: "compare", "aria-pressed": isBeside ? "true" : "false", title: "Compare two branches at the same moment (c)" });
+    addButton(tabs, "Side by side", () => this.compare(), { id: "compare", "aria-pressed": isBeside ? "true" : "false", title: "Compare two branches at the same moment (key: c)" });
   }
 }
 

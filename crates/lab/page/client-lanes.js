@@ -55,7 +55,7 @@ export function drawClientLane(svg, lanes, client, y, height) {
  */
 export function drawClientLegend(svg, x, y) {
   const text = add(svg, "text", { class: "client-legend", x, y });
-  for (const [mark, words] of [["answered", "answered"], ["lost", "acknowledged, lost later"], ["refused", "errors"], ["waits", "blocked"]]) {
+  for (const [mark, words] of [["answered", "answered"], ["lost", "acknowledged writes that are lost later"], ["refused", "errors"], ["waits", "blocked"]]) {
     add(text, "tspan", { class: `client ${mark}` }, " ■ ");
     add(text, "tspan", {}, `${words} `);
   }

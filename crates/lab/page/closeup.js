@@ -63,7 +63,7 @@ export function drawCloseUp(parent, run, election, box) {
   run.nodes.forEach((_, place) => add(group, "line", { class: "grid", x1: box.left, x2: box.right, y1: y(place), y2: y(place) }));
   const { winner, claims, to: won } = election;
   if (winner !== null) {
-    claims.forEach(([at, place]) => line("claim", [won, winner, at, place], `${run.nodes[place]} hears that ${run.nodes[winner]} has the slots`));
+    claims.forEach(([at, place]) => line("claim", [won, winner, at, place], `${run.nodes[place]} hears that ${run.nodes[winner]} has taken over the slots`));
   }
   for (const { place, asked, granted, denied, counted } of election.candidates) {
     if (asked === null) continue;

@@ -42,13 +42,13 @@ export function drawElection(parent, run, election, ms) {
     const votes = candidate.granted.filter(([at]) => has(at)).map(([, voter]) => `✓ ${run.nodes[voter]}`);
     const refusals = candidate.denied.filter(([at]) => has(at)).map(([, voter]) => `✗ ${run.nodes[voter]}`);
     const wait = lasting(Math.max(0, candidate.due - candidate.scheduled));
-    let says = `waits ${wait}, then asks for votes`;
-    if (has(candidate.asked)) says = `asked after ${wait}: ${[...votes, ...refusals].join("  ") || "no answer yet"}`;
-    else if (over) says = `would have asked after ${wait}: too late`;
+    let says = `will ask for votes after a delay of ${wait}`;
+    if (has(candidate.asked)) says = `asked for votes after ${wait}: ${[...votes, ...refusals].join("  ") || "no answer yet"}`;
+    else if (over) says = `too late: would have asked for votes after ${wait}`;
     add(row, "span", {}, says);
     add(row, "em", {}, won ? "★ won" : candidate.rank ? `rank ${candidate.rank}` : "");
   }
-  const rules = ["The first replica to get the votes of a majority of the masters wins. A master votes once in each round (an epoch)."];
-  if (election.candidates.some((it) => it.rank)) rules.push("A replica's rank is the number of replicas with newer data. It waits one extra second for each of them.");
+  const rules = ["The first replica to get the votes of a majority of the masters wins. A master votes only once in each election round (epoch)."];
+  if (election.candidates.some((it) => it.rank)) rules.push("A replica's rank is the number of replicas with newer data. Each rank adds one second to the replica's wait.");
   add(parent, "p", { class: "because" }, over ? election.why : rules.join(" "));
 }

@@ -4,6 +4,7 @@ import { drawClientLane, drawClientLegend } from "lab/client-lanes.js";
 import { drawCloseUp, electionFor } from "lab/closeup.js";
 import { add, addButton } from "lab/dom.js";
 import { shardColour } from "lab/shards.js";
+import { subjectOf } from "lab/story.js";
 
 /** @typedef {import("./types.js").Election} Election */
 /** @typedef {import("./types.js").Run} Run */
@@ -147,7 +148,7 @@ export class Lanes {
     }
     for (const fault of run.faults.filter(({ from, to }) => this.shows(from, to))) {
       const box = add(svg, "rect", { class: "fault", x: this.x(fault.from), y: AXIS, width: Math.max(2, this.x(fault.to) - this.x(fault.from)), height: height - AXIS });
-      add(box, "title", {}, `${fault.kind} ${fault.targets.join(" ")}`);
+      add(box, "title", {}, `${fault.kind} fault, active in this period: ${fault.targets.join(" ").replaceAll(" | ", " cut off from ")}`);
     }
     for (const election of run.elections.filter(({ from, to }) => this.shows(from, to))) {
       add(svg, "rect", { class: "election", x: this.x(election.from), y: AXIS, width: Math.max(3, this.x(election.to) - this.x(election.from)), height: height - AXIS });
@@ -254,7 +255,7 @@ export class Lanes {
         const place = this.run.nodes.indexOf(who);
         if (place < 0) continue;
         const at = `translate(${this.x(line.t).toFixed(1)} ${AXIS + place * lane + lane / 2})`;
-        add(add(svg, "path", { class: `event ${line.mark}`, d: MARKS[line.mark], transform: at }), "title", {}, `${who} ${line.what}`);
+        add(add(svg, "path", { class: `event ${line.mark}`, d: MARKS[line.mark], transform: at }), "title", {}, `${subjectOf(line)}${line.what}`);
       }
     }
   }

@@ -126,18 +126,18 @@ export class Matrix {
     if (viewer === subject) return ["self", `${viewerName} itself`];
     const accuse = accusers(state, viewer, subject);
     const told = state.told?.[subject] ?? [];
-    const sources = told.length ? ` ${told.map((place) => this.names[place]).join(" and ")} reported the node as unreachable.` : "";
+    const sources = told.length ? ` ${told.map((place) => this.names[place]).join(" and ")} reported ${subjectName} as unreachable.` : "";
     const since = state.waits?.[subject];
     switch (state.thinks[subject]) {
       case "F":
-        return ["fail", `${viewerName} has marked ${subjectName} as failed: FAIL.${sources}`];
+        return ["fail", `${viewerName} has marked ${subjectName} as failed (FAIL).${sources}`];
       case "P":
-        return ["pfail", `${viewerName} thinks ${subjectName} is down (PFAIL).${sources} Masters that report it down: ${accuse.length}; FAIL needs ${state.majority}.`];
+        return ["pfail", `${viewerName} thinks ${subjectName} is down (PFAIL).${sources} To mark ${subjectName} as FAIL, ${state.majority} masters must report it down; so far ${accuse.length} did.`];
       case "m":
         return ["meeting", `${viewerName} is in a handshake with ${subjectName}`];
       case "o":
         if (since !== undefined && ms - since > 250) return ["waiting", `${viewerName} has been waiting for an answer from ${subjectName} for ${lasting(ms - since)}.${sources}`];
-        return ["ok", `${viewerName} hears from ${subjectName}: ok.${sources}`];
+        return ["ok", `${viewerName} gets answers from ${subjectName}, and considers it healthy.${sources}`];
       default:
         return ["unknown", `${viewerName} does not know ${subjectName}`];
     }

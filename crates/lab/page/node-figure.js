@@ -130,7 +130,7 @@ function drawSuspicions(group, { at, radius }, suspicions) {
     if (part === 0) return;
     const kind = opinion === "F" ? "fail" : opinion === "P" ? "pfail" : "waiting";
     const piece = add(group, "path", { class: kind, d: arc(at, radius + (kind === "fail" ? 8 : 7), from, from + (to - from) * part) });
-    const says = { fail: "has marked it FAIL", pfail: "thinks it is down (PFAIL)", waiting: "waits for an answer" }[kind];
+    const says = { fail: "has marked this node as FAIL", pfail: "thinks that this node is down (PFAIL)", waiting: "waits for an answer" }[kind];
     add(piece, "title", {}, `${viewer} ${says}`);
     counts[kind] += 1;
   });

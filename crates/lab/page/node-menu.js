@@ -89,7 +89,7 @@ function drawOperations(menu, name, state, member, act) {
     addButton(row, "FORCE", () => act(failover(name, "FORCE")), { title: "CLUSTER FAILOVER FORCE: the replica asks for votes without catching up with its master" });
     addButton(row, "TAKEOVER", () => act(failover(name, "TAKEOVER")), { title: "CLUSTER FAILOVER TAKEOVER: the replica promotes itself, without catching up and without votes" });
   }
-  addButton(row, "Remove", () => member && act(removeNode(name, member)), { disabled: !member, title: "redis-cli --cluster del-node: a master has to give its slots away first" });
+  addButton(row, "Remove", () => member && act(removeNode(name, member)), { disabled: !member, title: "redis-cli --cluster del-node: removes the node; a master's slots must be moved away first" });
 }
 
 /**
@@ -104,7 +104,7 @@ function drawStarts(menu, row, name, act, servers) {
   const version = document.createElement("select");
   const start = (/** @type {Entry} */ entry) => act({ ...entry, ...(version.value && { version: version.value }) });
   addButton(row, `↑ Restart ${name}`, () => start({ restart: name }), { title: "Starts the process again with the files on its disk", class: "strong mend" });
-  addButton(row, "Restart with an empty disk", () => start({ restart: name, disk: "empty" }), { title: "starts as a new node without data, unknown to the other nodes" });
+  addButton(row, "Restart with an empty disk", () => start({ restart: name, disk: "empty" }), { title: "the process starts as a new node without data, unknown to the other nodes" });
   add(menu, "label", { class: "lasts" }, "Server version: ").append(version);
   add(version, "option", { value: "" }, "unchanged");
   for (const [value, title] of servers) add(version, "option", { value }, title);
@@ -122,7 +122,7 @@ function drawQuestions(menu, name, states, place, ask) {
   const addQuestion = (/** @type {string} */ text, /** @type {Question} */ question) => addButton(menu, text, () => ask(question), { class: "question" });
   if (state.process !== "runs") {
     addQuestion(`Why is ${name} not running?`, { role: name });
-    if (state.master) addQuestion(`Who replaces ${name}, and why not sooner?`, { successor: name });
+    if (state.master) addQuestion(`Who replaces ${name}, and why does the failover take so long?`, { successor: name });
     return;
   }
   addQuestion(`Why is ${name} ${state.master ? "" : "not "}a master?`, { role: name });

@@ -90,7 +90,7 @@ function drawSplit(row, { run }, act) {
 function drawMembers(row, stage, act) {
   const [member] = running(stage, (state) => state.slots);
   const spare = `e${(scenarioOf(stage.plan).cluster?.extra ?? 0) + 1}`;
-  addButton(row, "Add a master", () => act(addNode(spare, member, false)), { disabled: !member, title: "The new master has no slots until you move some to it" });
+  addButton(row, "Add a master", () => act(addNode(spare, member, false)), { disabled: !member, title: "The new master has no slots until you move slots to it" });
   addButton(row, "Add a replica", () => act(addNode(spare, member, true)), { disabled: !member, title: "The new node replicates the master that has the fewest replicas" });
   // A node outside the cluster never sees it up, and the rollout would wait for that.
   const members = stage.run.nodes.filter((_, place) => isMember(stage.states[place]));

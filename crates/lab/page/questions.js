@@ -85,6 +85,6 @@ export class Questions {
  * @returns {Why}
  */
 function whyDone(line) {
-  const remark = "This was done to the cluster, by you or by the scenario. It has no cause inside the cluster, so explanations of later events start here.";
+  const remark = "This event was done to the cluster, by you or by the scenario. So the event has no cause inside the cluster.";
   return { title: `why ${subjects(line.who)} ${line.what}`, happened: true, remarks: [remark], steps: [], refused: [] };
 }

@@ -17,5 +17,5 @@ export function showCommands({ again, live, binaries }) {
     return;
   }
   byId("live").textContent = live;
-  byId("live").title = live.startsWith("rcsim lab lab.json") ? "Save the scenario as lab.json first: Share, Save the scenario" : "";
+  byId("live").title = live.startsWith("rcsim lab lab.json") ? "This command needs the file lab.json. To create the file, open the Share menu and choose Save the scenario." : "";
 }

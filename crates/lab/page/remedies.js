@@ -46,7 +46,7 @@ export function remediesFor({ run, plan }, groups, tryOut) {
   const remedies = [...new Set(groups.flatMap((group) => group.remedies))];
   const tries = isRecorded() ? {} : triesFor(plan);
   const known = new Map(remedies.filter((remedy) => Object.hasOwn(tries, remedy)).map((remedy) => tries[remedy]));
-  if (known.size) add(part, "p", {}, "Try a change in a new branch, and see how many writes are lost with it:");
+  if (known.size) add(part, "p", {}, "Choose a change to repeat the run with it in a new branch, and see how many writes are still lost:");
   const buttons = add(part, "div", { class: "deeds" });
   for (const [words, change] of known) addButton(buttons, words, () => tryOut(change));
   const others = remedies.filter((remedy) => !Object.hasOwn(tries, remedy));

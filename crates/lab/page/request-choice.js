@@ -70,7 +70,7 @@ export function drawRequestLines(parent, run, requests, ms) {
   const words = (/** @type {string} */ who) => requests.filter((it) => it.who === who).map((it) => requestInWords(it, run.nodes, ms)).join("");
   const lines = run.clients.slice(0, MOST_CLIENTS).map(({ name, interval, ok, errors }) => {
     const sum = (/** @type {number[]} */ counts) => counts.slice(0, Math.floor(ms / interval)).reduce((a, b) => a + b, 0);
-    return [name, `${sum(ok).toLocaleString("en")} answered, ${counted(sum(errors), "error")}`, words(name)];
+    return [name, `${counted(sum(ok), "request")} answered, ${counted(sum(errors), "error")}`, words(name)];
   });
   const typed = requests.find((it) => it.sender === "terminal");
   // The terminal keeps its line while it is silent, so that the ring keeps its size.

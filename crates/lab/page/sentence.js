@@ -2,7 +2,7 @@
 
 import { add, byId } from "lab/dom.js";
 import { shortExplanationFor } from "lab/glossary.js";
-import { SIGNS, reasonOf, subjects } from "lab/story.js";
+import { SIGNS, reasonOf, subjectOf } from "lab/story.js";
 
 /** @typedef {import("./contrast.js").Contrast} Contrast */
 /** @typedef {import("./stage.js").Stage} Stage */
@@ -31,7 +31,7 @@ export function drawSentence({ plan, run, states }, line, contrast) {
   }
   add(says, "i", { "aria-hidden": "true" }, SIGNS[line.mark]);
   const isClient = plan.scenario.clients?.some((/** @type {{ name?: string }} */ client) => client.name === line.who[0]);
-  if (line.who[0] !== "world") add(says, "b", {}, `${isClient ? "client " : ""}${subjects(line.who)} `);
+  if (subjectOf(line)) add(says, "b", {}, `${isClient ? "client " : ""}${subjectOf(line)}`);
   says.append(`${line.what} `);
   if (reason) add(says, "small", {}, reason);
 }

@@ -46,7 +46,7 @@ export function drawCommand(plan) {
   if (isRecorded()) return;
   const isNamed = plan.from && !plan.from.startsWith("lab/") && !isChanged(plan);
   byId("command").textContent = isNamed ? `rcsim run ${plan.from} --seed ${plan.seed}` : `rcsim run lab.json --seed ${plan.seed}`;
-  byId("command").title = isNamed ? "" : "Save the scenario as lab.json first: Share, Save the scenario";
+  byId("command").title = isNamed ? "" : "This command needs the file lab.json. To create the file, open the Share menu and choose Save the scenario.";
 }
 
 /**

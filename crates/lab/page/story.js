@@ -20,12 +20,28 @@ export function subjects(who) {
 }
 
 /**
+ * What comes before the text of an event. An event of the whole network has no subject, and a violation is a sentence of its own.
+ * @param {{ who: string[], mark: string }} event
+ */
+export function subjectOf({ who, mark }) {
+  return who[0] === "world" ? "" : `${subjects(who)}${mark === "broken" ? ":" : ""} `;
+}
+
+/**
+ * A text of `rcsim` with its times as the lab writes them.
+ * @param {string} text
+ */
+function withLabTimes(text) {
+  return text.replaceAll(/T\+0*(\d+\.\d+)s/g, "$1 s");
+}
+
+/**
  * Why something happened, in the words of `rcsim`, without what only its reports refer to: the names of faults and the numbers of
  * steps.
  * @param {{ why: string }} event
  */
 export function reasonOf({ why }) {
-  return why.replace(/;? ?because of steps? [\d, and]+$/, "").replace(/^(fault|program) \S+$/, "").replaceAll(/T\+0*(\d+\.\d+)s/g, "$1 s");
+  return withLabTimes(why.replace(/;? ?because of steps? [\d, and]+$/, "").replace(/^(fault|timeline entry) [^\s,]+(, |$)/, ""));
 }
 
 /**
@@ -44,7 +60,7 @@ export function drawStory(list, lines, about, choose) {
     add(item, "i", { "aria-hidden": "true" }, SIGNS[line.mark]);
     const text = add(item, "span");
     if (side) add(text, "em", {}, `${side} `);
-    if (line.who[0] !== "world") add(text, "b", {}, `${subjects(line.who)} `);
+    if (subjectOf(line)) add(text, "b", {}, subjectOf(line));
     text.append(line.what);
   });
 }
@@ -82,13 +98,13 @@ export function drawWhy(panel, why, goTo, close) {
   if (why.short) add(panel, "p", { class: "short" }, why.short);
   for (const remark of why.remarks) {
     // The steps follow anyway; those that `rcsim explain` announces need no line here.
-    const text = remark.replace(/^cause: /, "").replace(/^the last step reached: .*/, "This is how far it came:").replace(/^the steps below led to that$/, "");
+    const text = withLabTimes(remark).replace(/^cause: /, "Cause: ").replace(/^the last step reached: .*/, "Only these steps towards it happened:").replace(/^the steps below led to that$/, "");
     if (text) add(panel, "p", { class: remark.startsWith("cause: ") || !why.steps.length ? "short" : "" }, text);
   }
   drawSteps(panel, why.steps, goTo);
   if (why.refused.length) {
     const more = add(panel, "details");
-    add(more, "summary", {}, `Steps that were refused or postponed (${why.refused.length})`);
+    add(more, "summary", {}, `Requests that were refused, and steps that were postponed (${why.refused.length})`);
     drawSteps(more, why.refused, goTo);
   }
   const words = explanationsFor(why.steps.map((step) => step.what).join("\n"));
@@ -110,7 +126,7 @@ function drawSteps(parent, steps, goTo) {
     add(item, "time", {}, clock(step.t));
     add(item, "i", { "aria-hidden": "true" }, SIGNS[step.mark]);
     const text = add(item, "span");
-    add(text, "b", {}, `${subjects(step.who)} `);
+    if (subjectOf(step)) add(text, "b", {}, subjectOf(step));
     text.append(`${step.what} `);
     const reason = reasonOf(step);
     if (reason) add(text, "small", {}, reason);

@@ -226,12 +226,14 @@ impl Election {
         let (name, won) = (names.place(winner), &self.candidates[&winner]);
         let majority = format!("{votes} masters voted for {name}, and {needed} were needed.");
         if won.is_manual {
-            return format!("{name} was told to take over from {master}, in a manual failover. {majority}");
+            return format!(
+                "An operator told {name} to take over from {master} in a manual failover. {majority}"
+            );
         }
         let rivals = self.candidates.values().map(|it| &it.candidacy).filter(|it| it.place != winner);
         match rivals.min_by_key(|rival| rival.due_ns) {
             Some(rival) => format!(
-                "{} The first candidate to ask usually wins, because a master votes once in each round (an epoch). {majority}",
+                "{} The first candidate to ask for votes usually wins, because a master votes only once in each election round (epoch). {majority}",
                 won.candidacy.why_ahead_of(rival, &master, names)
             ),
             None => format!(

@@ -27,21 +27,25 @@ pub const FIRST: (&str, &str) = ("lab/first", include_str!("first.json"));
 /// What can go wrong in an interesting way: the name of the scenario, a title, and what there is to see.
 const PIECES: &[(&str, &str, &str)] = &[
     ("lab/split-vote", "A split vote", "Two replicas ask for votes at once, and neither gets a majority."),
-    ("library/stale-replica-must-not-win", "A stale replica", "One replica has old data. It must not win."),
+    (
+        "library/stale-replica-must-not-win",
+        "A stale replica",
+        "One of two replicas has outdated data, and should lose the election.",
+    ),
     (
         "library/isolated-master-with-clients-5s",
         "Writes on the minority side",
-        "A master that is cut off keeps accepting writes, and they are lost.",
+        "A master that is cut off keeps accepting writes, which are lost later.",
     ),
     (
         "library/kill-two-masters-of-three",
         "Two masters dead",
-        "One master is left, and its vote alone is no majority.",
+        "Only one of three masters is left, so no replica can get a majority of the votes.",
     ),
     (
         "library/move-and-failover-of-the-target",
         "A slot moves while its new owner dies",
-        "Half of the slot's keys have already moved.",
+        "The target of a slot migration crashes when half of the slot's keys have moved.",
     ),
 ];
 

@@ -172,9 +172,10 @@ impl RunSoFar<'_> {
                 answer["remarks"] = json!([self.missing(viewer, subject)]);
                 answer
             }
-            Some((last, Event::PfailCleared { .. } | Event::FailCleared { .. })) => {
-                titled(self.record(last), format!("why {viewer_name} thinks again that {subject_name} is up"))
-            }
+            Some((last, Event::PfailCleared { .. } | Event::FailCleared { .. })) => titled(
+                self.record(last),
+                format!("why {viewer_name} no longer thinks that {subject_name} is down"),
+            ),
             _ => self.trust(viewer, subject),
         }
     }
@@ -185,7 +186,7 @@ impl RunSoFar<'_> {
         let told = self.last(viewer, is_about).map(|last| &self.run.records[last].event);
         match told {
             Some(Event::FailQuorumMissing { have, needed, .. }) => {
-                format!("A single node may be wrong, so {needed} masters must report a node as down before it is marked as failed. So far {have} did.")
+                format!("A single node may be wrong, so {needed} masters must report a node as down before it is marked as failed. So far only {have} of them reported it.")
             }
             _ => "A single node may be wrong, so a majority of the masters must report a node as down before it is marked as failed.".to_owned(),
         }
@@ -205,7 +206,8 @@ impl RunSoFar<'_> {
         if let Some(gone) = gone {
             let since_ns = self.until_ns.saturating_sub(self.run.records[gone].at_ns);
             remarks.push(format!(
-                "{subject_name} has been silent for {}.{} s. {viewer_name} suspects it only when a PING has had no answer for the node timeout.",
+                "{subject_name} has been silent for {}.{} s. {viewer_name} suspects {subject_name} only when a PING has had no answer for the whole \
+                 node timeout.",
                 since_ns / 1_000_000_000,
                 since_ns / 100_000_000 % 10
             ));
@@ -216,8 +218,8 @@ impl RunSoFar<'_> {
         }
         if !others.is_empty() {
             remarks.push(format!(
-                "{} think{} that it is down. That alone does not convince {viewer_name}: it has to find {subject_name} silent itself, or hear that a \
-                 majority of the masters agrees.",
+                "{} think{} that {subject_name} is down. But {viewer_name} flags {subject_name} only if its own PING \
+                 times out, or if it receives a FAIL message.",
                 others.join(", "),
                 if others.len() == 1 { "s" } else { "" }
             ));
@@ -260,7 +262,9 @@ impl RunSoFar<'_> {
             (Some((last, _)), None) => titled(self.record(last), format!("why {name} is not a master")),
             (None, None) => plain(
                 format!("why {name} is a master"),
-                vec![format!("{name} has been a master from the beginning. It needed no election.")],
+                vec![format!(
+                    "{name} has been a master from the beginning. {name} never needed an election."
+                )],
             ),
             (Some((last, Event::Reconfigured { was_master: true, .. })), _) => {
                 titled(self.record(last), format!("why {name} is not a master any more"))
@@ -296,9 +300,9 @@ impl RunSoFar<'_> {
             return answer;
         }
         let why = match self.gone(master) {
-            None => format!("{name} follows {of}, and does not suspect it: there is nothing to take over."),
+            None => format!("{name} replicates {of}, and considers {of} healthy, so no failover is needed."),
             Some(_) => format!(
-                "{name} follows {of}, and has not noticed yet that {of} is gone: that takes the node timeout."
+                "{name} replicates {of}, and has not noticed yet that {of} is gone: detecting a failure takes the node timeout."
             ),
         };
         plain(String::new(), vec![why])

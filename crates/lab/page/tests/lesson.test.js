@@ -12,29 +12,29 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   await page.locator("#lessons").click();
   await page.getByRole("button", { name: "A replica takes over" }).click();
   await panel.getByText("1 of 5").waitFor();
-  assert.match((await panel.textContent()) ?? "", /n1 is dead and counts as failed.*a replica of n1/s);
+  assert.match((await panel.textContent()) ?? "", /n1 has crashed, and is marked as FAIL.*a replica of n1/s);
   // The page shows the last event of a moment: the node that marks n1 sees the cluster down at once.
   assert.match((await page.locator("#says").textContent()) ?? "", /reports the cluster as down.*marked FAIL/);
   await page.keyboard.press(".");
   await panel.getByText("2 of 5").waitFor();
-  await panel.getByRole("button", { name: "it has to copy the rest first" }).click();
-  await panel.getByText("From which node? The master is dead.").waitFor();
-  await panel.getByRole("button", { name: "so that the better copy" }).click();
-  await panel.getByText("The others are a reserve.").waitFor();
+  await panel.getByRole("button", { name: "it has to copy the missing data first" }).click();
+  await panel.getByText("because its master is dead.").waitFor();
+  await panel.getByRole("button", { name: "so that the replica with the newest data" }).click();
+  await panel.getByText("The other replicas get their turn").waitFor();
   assert.deepEqual(await accessibility(page), []);
 
   await page.locator("[data-node=n4]").click();
   await page.getByRole("button", { name: "Crash n4" }).click();
   await panel.getByText("You changed the run").waitFor();
   await page.keyboard.press("u");
-  await panel.getByText("The others are a reserve.").waitFor();
+  await panel.getByText("The other replicas get their turn").waitFor();
 
   for (const step of [3, 4, 5]) {
     await panel.getByRole("button", { name: "Continue" }).click();
     await panel.getByText(`${step} of 5`).waitFor();
   }
   await page.keyboard.press(".");
-  await panel.getByText("The price: a node that is only slow").waitFor();
+  await panel.getByText("a master that is only slow may be replaced").waitFor();
   await panel.getByRole("button", { name: "End", exact: true }).click();
   await panel.waitFor({ state: "hidden" });
   assert.ok(await page.locator("#story-panel").isVisible());

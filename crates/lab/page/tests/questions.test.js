@@ -46,6 +46,15 @@ test("each event can be asked about, those too that the cluster did not bring ab
   await page.close();
 });
 
+test("an event that several nodes share has the same grammar in the lanes as in the story", async () => {
+  const { page } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
+  await kill(page, "n1");
+  const tips = await page.locator("#lanes .event title").allTextContents();
+  assert.ok(tips.some((tip) => /^n\d, n\d.* report the cluster/.test(tip)), tips.join("\n"));
+  assert.deepEqual(tips.filter((tip) => /^n\d (report|learn|vote) /.test(tip)), []);
+  await page.close();
+});
+
 test("an empty place can be asked about: a lane, a shard without a master, a replica that did not stand", async () => {
   const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   await kill(page, "n1");
@@ -66,7 +75,7 @@ test("an empty place can be asked about: a lane, a shard without a master, a rep
   const name = (await page.locator("#lanes .who").getByText("n5").boundingBox()) ?? assert.fail("n5 has a lane");
   await page.mouse.click(lanes.x + 200, name.y + name.height / 2);
   await page.getByRole("button", { name: "Why is n5 not a master here?" }).click();
-  assert.match(await answer(page, /Why n5 is not a master/), /n5 follows n2/);
+  assert.match(await answer(page, /Why n5 is not a master/), /n5 replicates n2/);
   assert.deepEqual(errors, []);
   await page.close();
 });

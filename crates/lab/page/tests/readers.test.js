@@ -86,7 +86,7 @@ test("the words of the cluster are explained where they appear", async () => {
     const { page, errors } = await openPage(lab.browser, lab.url, { viewport, reducedMotion: "reduce" });
     await kill(page, "n1");
     /** @type {[RegExp, RegExp][]} */
-    const words = [[/\(PFAIL\)/, /opinion of one node/], [/\(rank \d/, /number of other replicas/], [/votes in epoch/, /grows with every election/], [/config epoch/, /claim to its slots/]];
+    const words = [[/\(PFAIL\)/, /possible failure/], [/\(rank \d/, /number of other replicas/], [/votes in epoch/, /increases with every election/], [/config epoch/, /claim to its slots/]];
     for (const [word, meaning] of words) {
       await goOnTo(page, word);
       assert.match(await page.locator("#word").innerText(), meaning);

@@ -217,7 +217,7 @@ fn what_is_missing_can_be_asked_about() {
     let role = |node: &str| answered(json!({ "role": node }), 8_000);
     assert_eq!(role("n1").0, "why n1 is not running");
     assert!(role("n2").1.contains("from the beginning"));
-    assert!(role("n5").1.contains("n5 follows n2, and does not suspect it"));
+    assert!(role("n5").1.contains("n5 replicates n2, and considers n2 healthy"));
     assert_eq!(role(winner).0, format!("why {winner} is a master"));
     assert_eq!(role(loser).0, format!("why {loser} is not a master"));
     let (title, answer) = answered(json!({ "service": "n1" }), 3_000);

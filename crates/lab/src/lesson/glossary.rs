@@ -4,60 +4,62 @@
 const WORDS: &[(&[&str], &str)] = &[
     (
         &["PFAIL", "suspected"],
-        "PFAIL is the opinion of one node: another node has not answered it for longer than the node timeout. That alone \
-         changes nothing for the rest of the cluster.",
+        "A node flags another node as PFAIL (possible failure) when a ping has had no answer for the node timeout. \
+         PFAIL is only one node's opinion, and does not start a failover.",
     ),
     (
         &["FAIL", "failed"],
-        "FAIL is what the cluster knows: the majority of the masters says PFAIL. Every node is told, and a replica of a \
-         failed master may ask for votes.",
+        "A node is marked FAIL when a majority of the masters report it as unreachable. All nodes are told about \
+         the FAIL, and the replicas of a failed master may then ask for votes.",
     ),
     (
         &["election", "elections", "vote", "votes", "candidate"],
-        "A replica of a failed master raises the epoch and asks all masters for their votes. A master has one vote in each \
-         epoch, so at most one replica gets the majority.",
+        "In an election, a replica of a failed master starts a new epoch, and asks all masters for their votes. A \
+         master has one vote in each epoch, so at most one replica gets a majority.",
     ),
     (
         &["promotion", "promoted", "failover", "takeover"],
-        "The winner of an election becomes a master. It claims the old master's slots with its new epoch, and the other nodes \
-         accept the claim because that epoch is greater.",
+        "The winner of an election becomes a master. The new master claims the old master's slots with a higher \
+         config epoch, so the other nodes accept the claim.",
     ),
     (
         &["epoch", "epochs", "current epoch"],
-        "The epoch is a number that grows with every election. The current epoch is the greatest one that a node has heard of.",
+        "The epoch is a counter that increases with every election. A node's current epoch is the highest epoch \
+         that the node has seen.",
     ),
     (
         &["config epoch"],
         "The config epoch is the version number of a master's claim to its slots. If two masters claim the same slot, the \
-         greater config epoch wins.",
+         higher config epoch wins.",
     ),
     (
         &["rank"],
-        "The rank of a replica is the number of other replicas of its master that have more data. For each of them it waits another \
-         second before it asks for votes.",
+        "The rank of a replica is the number of other replicas in its shard that have newer data. Each rank adds \
+         one second to the time that the replica waits before it asks for votes.",
     ),
     (
         &["offset", "replication offset"],
-        "The replication offset says how many bytes of the replication stream a replica has received. A greater offset \
+        "The replication offset says how many bytes of the replication stream a replica has received. A higher offset \
          means newer data.",
     ),
     (
         &["node timeout", "timeout", "cluster-node-timeout"],
-        "The node timeout is how long a node waits for an answer before it thinks that the other one is down. It is the setting \
-         cluster-node-timeout.",
+        "The node timeout is how long a node waits for an answer from another node before it suspects a failure. \
+         You set the node timeout with cluster-node-timeout.",
     ),
     (
         &["gossip"],
-        "Each ping carries what the sender knows about a few other nodes. That is how news spreads without a central list.",
+        "Gossip is the part of each ping that says what the sender knows about a few other nodes. Gossip spreads \
+         news through the cluster without a central list of members.",
     ),
     (
         &["slot", "slots", "hash slot"],
-        "A key belongs to one of 16384 slots, by its CRC16. Each slot belongs to one master.",
+        "The CRC16 of a key decides which of the 16384 slots the key belongs to. Each slot belongs to one master.",
     ),
     (
         &["hash tag", "tag"],
-        "If a key has something between braces, as {user:42}:mail, only that part decides the slot. So keys with the same \
-         tag are in the same slot.",
+        "If a key contains a hash tag in braces, as in {user:42}:mail, only the tag decides the slot. So keys with \
+         the same hash tag are in the same slot.",
     ),
     (
         &["master", "masters", "primary"],
@@ -65,7 +67,7 @@ const WORDS: &[(&[&str], &str)] = &[
     ),
     (
         &["replica", "replicas", "slave", "slaves"],
-        "A replica copies the data of its master, and can take its place. It has no vote.",
+        "A replica copies the data of its master, and can take its place. Replicas do not vote in elections.",
     ),
     (
         &["majority", "quorum"],
@@ -74,8 +76,9 @@ const WORDS: &[(&[&str], &str)] = &[
     ),
     (
         &["CLUSTERDOWN", "cluster down", "state fail"],
-        "A node refuses commands on keys (CLUSTERDOWN) while it does not reach the majority of the masters, or while the owner \
-         of a slot is marked as failed. cluster-require-full-coverage no turns the second condition off.",
+        "A node refuses commands on keys (CLUSTERDOWN) while it cannot reach a majority of the masters, or while the \
+         owner of any slot is marked as failed. With cluster-require-full-coverage no, a failed master affects only its \
+         own slots.",
     ),
     (&["MOVED"], "MOVED says that the slot belongs to another node. The client should update its slot map."),
     (
@@ -84,11 +87,12 @@ const WORDS: &[(&[&str], &str)] = &[
     ),
     (
         &["CROSSSLOT"],
-        "CROSSSLOT says that the keys of a command are in different slots. A hash tag brings them together.",
+        "CROSSSLOT says that the keys of a command are in different slots. A common hash tag puts keys in the same slot.",
     ),
     (
         &["TRYAGAIN"],
-        "TRYAGAIN says that a slot is being moved and the keys of the command are on both nodes. Retry after the move.",
+        "TRYAGAIN says that a slot is being moved and the keys of the command are split between two nodes. \
+         The client should retry when the keys have moved.",
     ),
 ];
 

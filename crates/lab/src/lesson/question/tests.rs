@@ -51,7 +51,7 @@ fn questions_are_understood_by_their_words() {
 fn words_and_states_are_no_causes() {
     for (line, beginning) in [
         ("what is an epoch?", "The epoch is a number"),
-        ("What does PFAIL mean", "PFAIL is the opinion"),
+        ("What does PFAIL mean", "A node flags another node as PFAIL"),
         ("what's a config epoch", "The config epoch"),
     ] {
         let Some(ReaderQuestion::Word(text)) = ReaderQuestion::of(line, &names()) else { panic!("{line}") };
