@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 
 use rcsim_explore::ablation::mutations::MUTATIONS;
 use rcsim_explore::ablation::{self, Ablated, Trial, proofs, story};
-use rcsim_explore::{Control, ScenarioSize, Seeds, ShrinkStop};
+use rcsim_explore::{Control, Seeds, ShrinkStop};
 use rcsim_protocol::{Rule, RuleSet};
 use serde_json::json;
 
@@ -14,7 +14,7 @@ use crate::arguments::{AblateArguments, AblateFormat};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
 use crate::progress::Spinner;
-use crate::shrink::told;
+use crate::shrink::{progress_notes, told};
 use crate::stopwatch::Stopwatch;
 use crate::terminal::Terminal;
 use crate::{interrupt, library, source};
@@ -44,7 +44,7 @@ pub(crate) fn ablate(arguments: &AblateArguments, terminal: &Terminal) -> Result
     }
     let (watch, mut firsts) = (Stopwatch::start(), Vec::new());
     for subject in subjects(arguments, given.as_ref(), terminal)? {
-        let pulse = Spinner::new(&format!("trying it without {}", names(subject.rules)), terminal);
+        let pulse = Spinner::new(&format!("running without {}", names(subject.rules)), terminal);
         let ablated = ablation::ablate(subject.rules, &subject.trials, seeds, &control);
         drop(pulse);
         if interrupted.load(Ordering::Relaxed) {
@@ -143,7 +143,8 @@ fn total(firsts: &mut [u64], watch: Stopwatch) -> String {
     let median = median.map_or("–".to_owned(), u64::to_string);
     let seconds = watch.millis() / 1000.0;
     format!(
-        "{noticed} of {} are noticed; seeds until then, in the median: {median}; {seconds:.1} s",
+        "the missing safeguard was detected in {noticed} of {} cases; median number of seeds until detection: \
+         {median}; {seconds:.1} s",
         firsts.len()
     )
 }
@@ -173,7 +174,7 @@ fn explain(
     }
     drop(pulse);
     let broken_off = || {
-        terminal.interrupted("there is no story yet, and nothing was written");
+        terminal.interrupted("no failing scenario was ready yet, and nothing was written");
         Ok(Exit::Interrupted)
     };
     if !go_on() {
@@ -186,22 +187,26 @@ fn explain(
         return Ok(Exit::Done);
     };
     let trial = &trials[broken.trial];
-    terminal.note(&format!("{} breaks with seed {}; making it small", trial.name, broken.seed));
-    let pulse = Spinner::new("making it small", terminal);
-    let mut progress =
-        |size: ScenarioSize, runs: u64| pulse.note(&format!("after {runs} runs: {}", told(size)));
-    let Some(shrunk) = story::shrink(rules, trial, broken, &go_on, &mut progress) else {
+    terminal
+        .note(&format!("the scenario \"{}\" fails with seed {}; shrinking it now", trial.name, broken.seed));
+    let pulse = Spinner::new("shrinking", terminal);
+    let Some(shrunk) = story::shrink(rules, trial, broken, &go_on, &mut progress_notes(&pulse)) else {
         drop(pulse);
         return broken_off();
     };
     let scenario = shrunk.scenario.to_json();
-    let place = format!("{} with seed {}, made small: {}", trial.name, broken.seed, told(shrunk.after));
+    let place = format!(
+        "The scenario \"{}\" with seed {} was shrunk to {}.",
+        trial.name,
+        broken.seed,
+        told(shrunk.after)
+    );
     let story = story::tell(rules, &shrunk);
     drop(pulse);
     terminal.result(&format!("{place}\n\n{story}\n{scenario}"))?;
     out.map_or(Ok(()), |out| out.write(&scenario))?;
     if shrunk.stop == ShrinkStop::Interrupted {
-        terminal.interrupted("the scenario could have become smaller still");
+        terminal.interrupted("the scenario may shrink further");
         return Ok(Exit::Interrupted);
     }
     Ok(Exit::Done)

@@ -147,13 +147,13 @@ fn comparison(
             .flat_map(|known| values.iter().map(move |value| with(known, value)))
             .collect();
     }
-    let mut first = 1;
+    let (mut first, mut warnings) = (1, source::ShownWarnings::new());
     let (mut variants, mut servers, mut binaries) = (Vec::new(), Vec::new(), OpenBinaries::default());
     for values in combinations {
         let (common, chosen) = arguments.of_variant(&values);
         check_model_is_used(&values, &chosen)?;
         binaries = binaries.reopen(&chosen)?;
-        let (scenario, seed) = source::for_many_seeds(&text, &common, terminal)?;
+        let (scenario, seed) = source::for_variant(&text, &common, &mut warnings, terminal)?;
         first = seed;
         servers.push(binaries.servers_for(&scenario)?);
         variants.push(Variant { values, scenario, binaries: binaries.records() });

@@ -19,8 +19,8 @@ use crate::{checks, interrupt, source};
 /// Searches, and prints what was found.
 pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     if !arguments.servers.choices.is_empty() {
-        let why = "--exhaustive needs the model, because it moves single timers of a node; leave out --server, or sweep \
-                   over seeds";
+        let why = "--exhaustive cannot run server binaries, because it delays single timers inside a node; leave out \
+                   --server, or search with --seeds instead";
         return Err(CommandError::Message(why.to_owned()));
     }
     if arguments.scenario.is_none() && arguments.common.compose.files.is_empty() {
@@ -46,7 +46,7 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
         budget: arguments.budget.map(|budget| Duration::from_nanos(budget.as_nanos())),
         interrupted: interrupt::flag(),
     };
-    let pulse = Spinner::new("going through the orders", terminal);
+    let pulse = Spinner::new("trying the message orders", terminal);
     let searched = search.run(&control, &mut |done, left| {
         pulse.update(format!("{done} runs done, {left} left so far"));
     });
@@ -64,7 +64,7 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
         ExploreFormat::Human => {
             terminal.result(&searched.human(&name, &command, &Ansi))?;
             if files.is_empty() && !searched.findings.is_empty() {
-                terminal.note("with --out FOLDER the shortest runs are kept as scenarios");
+                terminal.note("add --out FOLDER to save the simplest run of each finding as a scenario");
             }
         }
         ExploreFormat::Junit | ExploreFormat::Github => {
@@ -77,7 +77,7 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
         }
     }
     if searched.stop == SweepStop::Interrupted {
-        terminal.interrupted("the report has every finished run");
+        terminal.interrupted("the report covers the runs that had finished");
         return Ok(Exit::Interrupted);
     }
     Ok(Exit::of(searched.gravest))

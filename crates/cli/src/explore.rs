@@ -81,9 +81,9 @@ fn finish(
         terminal.interrupted(&match &folder {
             Some(folder) => {
                 let again = reproduction::of_resuming(folder.path(), servers);
-                format!("every finished run is kept; to go on: {again}")
+                format!("the finished runs are saved; to resume: {again}")
             }
-            None => "the report has every finished run; with --out FOLDER the sweep could go on".to_owned(),
+            None => "the report covers the runs that had finished; use --out FOLDER next time, so that the sweep can resume".to_owned(),
         });
     }
     Ok(if swept.stop == SweepStop::Interrupted { Exit::Interrupted } else { Exit::of(swept.ended()) })

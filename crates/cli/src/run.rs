@@ -163,8 +163,8 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
         let until = arguments.until.unwrap_or(scenario.until);
         let so_far = Span::from_millis(summary.sim_ns / 1_000_000);
         terminal.interrupted(&format!(
-            "the run was broken off at {so_far} of {until} virtual time; the report, and each file that was asked for, \
-             has what it showed until then"
+            "the run stopped at {so_far} of {until} of virtual time; the report and all output files cover only that \
+             part of the run"
         ));
         return Ok(Exit::Interrupted);
     }

@@ -14,6 +14,7 @@ use rcsim_gateway::{Gateway, Pace};
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{Event, Record, Verdict};
 use rcsim_report::escape::in_line;
+use rcsim_report::fitted::live_legend;
 use rcsim_report::json::finding;
 use rcsim_report::ndjson::event_to_json;
 use rcsim_report::{Interest, VerdictText, narrate, narration, sentence};
@@ -204,6 +205,8 @@ struct Printed {
     /// The number of programs that were seen, and the indexes of those among them that still run.
     programs: usize,
     running: Vec<usize>,
+    /// Whether the legend of the story was printed.
+    has_legend: bool,
 }
 
 /// Prints new events, and the output of programs that have ended since the last call.
@@ -227,7 +230,8 @@ fn print_new(
         } else {
             let lines = narration::aligned(&narrate(&news, &names, faults, level), 3, &Ansi);
             if !lines.is_empty() {
-                output.result(lines.into_iter().map(|line| format!("{line}\n")).collect());
+                let legend = (!std::mem::replace(&mut printed.has_legend, true)).then(|| live_legend(&Ansi));
+                output.result(legend.into_iter().chain(lines).map(|line| format!("{line}\n")).collect());
             }
         }
     }

@@ -39,12 +39,9 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
         return too_soon();
     };
     let signature = signature_of(&first, arguments.finding.as_deref())?;
-    pulse.note(&format!("keeping the finding {signature}"));
+    pulse.note(&format!("shrinking the scenario while keeping the finding {signature}"));
     let shrink = Shrink { signature, known_weaknesses, runs: arguments.runs, due_to: RuleSet::NONE, servers };
-    let mut progress = |size: ScenarioSize, runs: u64| {
-        pulse.note(&format!("after {runs} runs: {}", told(size)));
-    };
-    let Some(shrunk) = shrink.run(&scenario, &go_on, &mut progress) else {
+    let Some(shrunk) = shrink.run(&scenario, &go_on, &mut progress_notes(&pulse)) else {
         drop(pulse);
         return too_soon();
     };
@@ -64,6 +61,19 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
         return Ok(Exit::Interrupted);
     }
     Ok(Exit::Done)
+}
+
+/// Shows each smaller scenario. Only one with fewer parts gets its own line, because most steps just change a time.
+pub(crate) fn progress_notes(pulse: &Spinner<'_>) -> impl FnMut(ScenarioSize, u64) {
+    let mut last_counts = None;
+    move |size, runs| {
+        let text = format!("after {}, the scenario has {}", several(runs, "run", "runs"), told(size));
+        let counts = (size.entries, size.clients, size.nodes, size.settings);
+        if last_counts.replace(counts) != Some(counts) {
+            pulse.note(&text);
+        }
+        pulse.update(text);
+    }
 }
 
 /// The command that runs a file.
@@ -135,11 +145,16 @@ fn signature_of(outcome: &SeedResult, id: Option<&str>) -> Result<rcsim_explore:
 
 /// Prints how much was removed.
 fn tell(shrunk: &Shrunk, terminal: &Terminal) {
-    terminal.note(&format!("before: {}", told(shrunk.before)));
-    terminal.note(&format!("after:  {}", told(shrunk.after)));
-    terminal.note(&format!("it shows: {} {}", shrunk.found.signature.id, shrunk.found.example));
+    terminal.note(&format!("size before: {}", told(shrunk.before)));
+    terminal.note(&format!("size after:  {}", told(shrunk.after)));
+    terminal.note(&format!(
+        "the small scenario still has the finding: {} ({})",
+        shrunk.found.example, shrunk.found.signature.id
+    ));
     terminal.note(&match shrunk.stop {
-        ShrinkStop::Minimal => format!("nothing more can be removed ({} runs)", shrunk.runs),
+        ShrinkStop::Minimal => {
+            format!("after {} runs, nothing more can be removed from the scenario", shrunk.runs)
+        }
         ShrinkStop::Budget => {
             format!("stopped at the limit of {} runs; raise --runs to shrink further", shrunk.runs)
         }
@@ -151,14 +166,16 @@ fn tell(shrunk: &Shrunk, terminal: &Terminal) {
 
 /// Describes a size in words.
 pub(crate) fn told(size: ScenarioSize) -> String {
-    let several =
-        |count: usize, one: &str, many: &str| format!("{count} {}", if count == 1 { one } else { many });
     format!(
         "{}, {}, {}, {}, {} of virtual time",
-        several(size.entries, "timeline entry", "timeline entries"),
-        several(size.clients, "client", "clients"),
-        several(size.nodes, "node", "nodes"),
-        several(size.settings, "setting", "settings"),
+        several(size.entries as u64, "timeline entry", "timeline entries"),
+        several(size.clients as u64, "client", "clients"),
+        several(size.nodes as u64, "node", "nodes"),
+        several(size.settings as u64, "setting", "settings"),
         size.until
     )
+}
+
+fn several(count: u64, one: &str, many: &str) -> String {
+    format!("{count} {}", if count == 1 { one } else { many })
 }

@@ -1,9 +1,10 @@
 //! Finds scenarios: files, standard input, or embedded scenarios.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 
-use rcsim_scenario::{Diagnostics, Scenario, Vocabulary, read_limited};
+use rcsim_scenario::{Diagnostics, Scenario, Severity, Vocabulary, read_limited};
 
 use crate::arguments::{ComposeFileArguments, ScenarioArguments};
 use crate::exit::CommandError;
@@ -137,7 +138,7 @@ pub(crate) fn scenario_with(
     vocabulary: &Vocabulary<'_>,
     terminal: &Terminal,
 ) -> Result<(Scenario, u64), CommandError> {
-    let (scenario, seed) = checked(source, arguments, vocabulary, terminal)?;
+    let (scenario, seed) = checked(source, arguments, vocabulary, &mut ShownWarnings::new(), terminal)?;
     Ok((drawn(scenario, seed), seed))
 }
 
@@ -155,19 +156,37 @@ pub(crate) fn for_many_seeds(
     arguments: &ScenarioArguments,
     terminal: &Terminal,
 ) -> Result<(Scenario, u64), CommandError> {
-    checked(source, arguments, &rcsim_runner::vocabulary(), terminal)
+    for_variant(source, arguments, &mut ShownWarnings::new(), terminal)
+}
+
+/// The JSON pointer and the message of each warning that was printed.
+pub(crate) type ShownWarnings = BTreeSet<(String, String)>;
+
+/// Like [`for_many_seeds`], for one of several variants of a file: a warning that they share is printed only once.
+pub(crate) fn for_variant(
+    source: &ScenarioSource,
+    arguments: &ScenarioArguments,
+    shown: &mut ShownWarnings,
+    terminal: &Terminal,
+) -> Result<(Scenario, u64), CommandError> {
+    checked(source, arguments, &rcsim_runner::vocabulary(), shown, terminal)
 }
 
 fn checked(
     source: &ScenarioSource,
     arguments: &ScenarioArguments,
     vocabulary: &Vocabulary<'_>,
+    shown: &mut ShownWarnings,
     terminal: &Terminal,
 ) -> Result<(Scenario, u64), CommandError> {
     let overrides: Vec<(&str, &str)> =
         arguments.set.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     let source = &readable(source.clone(), &arguments.compose, terminal)?;
-    let (scenario, diagnostics) = rcsim_scenario::check(&source.text, &source.name, vocabulary, &overrides);
+    let (scenario, mut diagnostics) =
+        rcsim_scenario::check(&source.text, &source.name, vocabulary, &overrides);
+    diagnostics.retain(|it| {
+        it.severity == Severity::Error || shown.insert((it.pointer.clone(), it.message.clone()))
+    });
     show(&diagnostics, terminal);
     let mut scenario = scenario.ok_or(CommandError::AlreadyPrinted)?;
     scenario.cluster.without = scenario.cluster.without.union(arguments.without.iter().copied().collect());
@@ -202,7 +221,7 @@ pub(crate) fn show(diagnostics: &Diagnostics, terminal: &Terminal) {
     if terminal.level.is_some() || diagnostics.has_errors() {
         terminal.diagnostics(diagnostics);
     }
-    if let Some(error) = diagnostics.iter().find(|it| it.severity == rcsim_scenario::Severity::Error) {
+    if let Some(error) = diagnostics.iter().find(|it| it.severity == Severity::Error) {
         terminal.note(&format!("`rcsim lookup {}` explains this error code", error.code.id));
     }
 }

@@ -150,7 +150,7 @@ impl Adviser<'_> {
         if !missing.is_empty() {
             checks.push(sentence(format!(
                 "Check first whether {} {} data files (dump.rdb, appendonlydir or appendonly.aof), and copy them to a \
-                 safe place. Without them a node starts empty.",
+                 safe place. Without data files, a node starts empty.",
                 state.names(&missing),
                 agreeing(missing.len(), "has", "have")
             )));
@@ -178,8 +178,8 @@ impl Adviser<'_> {
                 format!("Have the masters elect {}{}. {confirm}", state.name(*node), self.siblings(*node))
             }
             Step::Takeover(node) => format!(
-                "Promote {}{} without an election. Never do this while its master still serves clients: both would \
-                 accept writes. {confirm}",
+                "Promote {}{} without an election. Never promote a replica while its master still serves clients: both \
+                 nodes would accept writes. {confirm}",
                 state.name(*node),
                 self.siblings(*node)
             ),

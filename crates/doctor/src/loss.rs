@@ -158,14 +158,15 @@ impl Loss {
         let verb = if self.is_certain { "are" } else { "may be" };
         let amount = match self.laggards(state, master)[..] {
             [laggard, ..] => format!(
-                "; these may be many, because {} lost its link early or has restarted",
+                "; many writes may be affected, because {} lost its link early or has restarted",
                 state.name(laggard)
             ),
             [] if !others.is_empty() && self.fate.heirs.iter().any(|it| state.keys(*it).is_none()) => {
-                "; these are many if replication had stopped earlier".to_owned()
+                "; many writes are affected if replication had stopped earlier".to_owned()
             }
             [] if self.fate.heirs.contains(&master) && !state.running_replicas(master).is_empty() => {
-                ", even if a replica has them; without an append-only file these may be many".to_owned()
+                ", even if a replica has them; without an append-only file, many writes may be affected"
+                    .to_owned()
             }
             [] => String::new(),
         };

@@ -22,7 +22,8 @@ const WIDTH: usize = 110;
 const MOST_SIMULATED: usize = 200;
 /// The same for more marks of open slots: each step of `--cluster fix` rewrites a nodes.conf that lists all of them.
 const MOST_OPEN_SLOTS: usize = 2_000;
-const COLLECT: &str = "`rcsim doctor --collect` prints a read-only script that gathers this from all nodes";
+const COLLECT: &str =
+    "`rcsim doctor --collect` prints a read-only script that gathers the missing facts from all nodes";
 
 /// The answer for all clusters of the input, with a line feed after every line.
 pub fn report(clusters: &[ClusterState]) -> String {

@@ -87,7 +87,7 @@ pub struct ShortestRun {
 /// The scenario has no election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error(
-    "no replica stands for election in this run: --exhaustive needs a scenario in which a master fails, such as \
+    "no replica starts an election in this run: --exhaustive needs a scenario in which a master fails, such as \
      library/two-candidates-three-voters"
 )]
 pub struct NoElection;

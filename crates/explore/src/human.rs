@@ -103,15 +103,17 @@ impl SweepReport<'_> {
         groups.sort_by_key(|(signature, group)| (std::cmp::Reverse(group.runs.count), *signature));
         let lines = groups.into_iter().flat_map(|(signature, group)| {
             let mark = if weight == Weight::Counts { "✗" } else { "·" };
-            let weakness = signature.weakness().map(|name| format!(" (the known weakness W-{name})"));
-            let head = format!("{mark} {signature}{}", weakness.unwrap_or_default());
             let style = if weight == Weight::Counts { Style::Bad } else { Style::Dim };
-            vec![
-                self.paint.paint(style, &head),
-                format!("    {}", often(group.runs)),
-                self.example(group),
-                self.command(group),
-            ]
+            let (head, example) = match signature.weakness() {
+                Some(name) => {
+                    (format!("{signature} (the known weakness W-{name})"), Some(self.example(group)))
+                }
+                // Such a signature is the example with placeholders for its names and numbers.
+                None => (format!("{}: {}", signature.id, example_text(group)), None),
+            };
+            let found = format!("    found in {}", often(group.runs));
+            let head = self.paint.paint(style, &format!("{mark} {head}"));
+            [head, found].into_iter().chain(example).chain([self.command(group)])
         });
         self.section(title, lines.collect())
     }
@@ -140,8 +142,7 @@ impl SweepReport<'_> {
     }
 
     fn example(&self, group: &FindingGroup) -> String {
-        let text: String = group.example.lines().next().unwrap_or_default().chars().take(EXAMPLE).collect();
-        self.paint.paint(Style::Dim, &format!("    {text}"))
+        self.paint.paint(Style::Dim, &format!("    {}", example_text(group)))
     }
 
     fn command(&self, group: &FindingGroup) -> String {
@@ -153,20 +154,22 @@ impl SweepReport<'_> {
         let (events, situations) = (coverage.events().len(), coverage.situations().count());
         let all = rcsim_observe::event_names().len();
         let mut lines = vec![format!(
-            "{events} of {all} event types happened, in {situations} situations (a situation is an event in \
-         one node state)"
+            "{events} of {all} event types happened, in {situations} distinct situations (combinations of an event and \
+             a node state)"
         )];
         if let Some(last) = coverage.last_new() {
             let quiet = self.swept.tally.nothing_new_for();
             lines.push(match quiet {
                 0 => format!("the last seed, {last}, still reached a new situation, so more seeds are likely to find more"),
-                _ => format!("no new situation in the last {quiet} seeds, since seed {last}"),
+                _ => format!("no seed after seed {last} reached a new situation ({quiet} tried)"),
             });
         }
-        if in_full {
+        let never = if in_full {
             lines.extend(self.event_counts());
-        }
-        let never = wrapped("events that never happened: ", &coverage.never());
+            wrapped("events that never happened: ", &coverage.never())
+        } else {
+            vec!["-v lists the event types that happened, and those that never happened".to_owned()]
+        };
         lines.extend(never.into_iter().map(|line| self.paint.paint(Style::Dim, &line)));
         self.section("coverage", lines)
     }
@@ -224,10 +227,14 @@ impl SweepReport<'_> {
     }
 }
 
+fn example_text(group: &FindingGroup) -> String {
+    group.example.lines().next().unwrap_or_default().chars().take(EXAMPLE).collect()
+}
+
 fn often(runs: Runs) -> String {
     match runs.count {
-        1 => format!("1 seed, {}", runs.first_seed),
-        count => format!("{count} seeds, the first {}", runs.first_seed),
+        1 => format!("1 run (seed {})", runs.first_seed),
+        count => format!("{count} runs (first seed: {})", runs.first_seed),
     }
 }
 
@@ -267,9 +274,9 @@ mod tests {
         for told in [
             "seeds         3 to 5, all 3 done\n",
             "  violated  3  first seed 3\n",
-            "findings\n  ✗ S1: N voted twice in epoch #.\n      3 seeds, the first 3\n      n3 voted twice in epoch 3.\n",
-            "  – W-EL-05\n      L4 in 3 seeds, the first 3\n",
-            "  no new situation in the last 1 seeds, since seed 4\n",
+            "findings\n  ✗ S1: n3 voted twice in epoch 3.\n      found in 3 runs (first seed: 3)\n",
+            "  – W-EL-05\n      L4 in 3 runs (first seed: 3)\n",
+            "  no seed after seed 4 reached a new situation (1 tried)\n",
             "verdict: violated (exit code 1)",
         ] {
             assert!(text.contains(told), "{told:?} is in\n{text}");

@@ -76,13 +76,15 @@ impl Candidacy {
             let [wait, other_wait] = [self, rival].map(|it| (it.due_ns - since_ns) / MS);
             let failed = if rival.asked_ns.is_some() { "it did not win" } else { "it never asked for votes" };
             return format!(
-                "{other} could have been first, after {other_wait} ms, but {failed}. {name} had to wait {wait} ms."
+                "{other} was due to ask for votes first, after {other_wait} ms, but {failed}. {name} had to wait {wait} ms."
             );
         }
         // Each wait counts from the replica's own start, as in the story's line about it.
         let [wait, other_wait] = [self, rival].map(|it| (it.due_ns - it.scheduled_ns) / MS);
         let reason = self.head_start(rival, master, names);
-        format!("{reason}. {name} had to wait {wait} ms, {other} {other_wait} ms.")
+        format!(
+            "{reason}. So {name} had to wait {wait} ms before asking for votes, and {other} had to wait {other_wait} ms."
+        )
     }
 
     /// The reason why this candidate was due before its rival.
@@ -148,7 +150,7 @@ mod tests {
                 (0, 600, 0, 9),
                 (0, 700, 0, 9),
                 false,
-                "so the random delay decided. n1 had to wait 600 ms, n2 700 ms.",
+                "so the random delay decided. So n1 had to wait 600 ms before asking for votes, and n2 had to wait 700 ms.",
             ),
             ((0, 700, 0, 9), (300, 600, 0, 9), false, "n1 scheduled its election 300 ms before n2 did"),
             ((0, 0, 0, 9), (0, 600, 0, 9), true, "without a delay"),
@@ -157,7 +159,7 @@ mod tests {
                 (0, 1700, 1, 5),
                 (0, 600, 0, 9),
                 false,
-                "n2 could have been first, after 600 ms, but it never asked",
+                "n2 was due to ask for votes first, after 600 ms, but it never asked",
             ),
         ];
         for (winner, rival, ties, expected) in cases {

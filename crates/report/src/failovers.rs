@@ -21,7 +21,8 @@ pub(crate) fn lines(failover: &Failover, digits: usize) -> Vec<String> {
         steps.into_iter().filter_map(|(step, after)| Some((step, whole(after?)))).collect();
     steps.sort_by_key(|(_, after)| *after);
     let steps: Vec<String> = steps.iter().map(|(step, after)| format!("{step} {after}")).collect();
-    let steps = (!steps.is_empty()).then(|| format!("    ms until each step: {}", steps.join(", ")));
+    let steps =
+        (!steps.is_empty()).then(|| format!("    milliseconds until each step: {}", steps.join(", ")));
     std::iter::once(outcome(failover, digits)).chain(steps).collect()
 }
 

@@ -3,10 +3,14 @@
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{ActionKind, ActionSubject};
 
+use crate::narration::enumerated;
 use crate::sentence::{Interest, Sentence, Symbol, say};
 
 /// Maximum length of a command line in a story, in characters.
 const LONGEST_COMMAND: usize = 60;
+
+/// The beginning of the reason in a line about a program; the id of its entry follows.
+pub(crate) const PROGRAM_ENTRY: &str = "timeline entry ";
 
 /// The start of a fault: its targets, and its id in the ledger.
 pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
@@ -31,7 +35,9 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
         }
         ActionKind::Heal => ("", "the network is healed".to_owned()),
         ActionKind::Check => ("", "expectations are checked".to_owned()),
-        ActionKind::Partition => ("", format!("the network is partitioned: {list}")),
+        ActionKind::Partition => {
+            ("", format!("the network is partitioned between {}", sides(&ledger.targets)))
+        }
         ActionKind::Cut => ("", format!("packets are blocked in one direction: {list}")),
         ActionKind::Network => match &ledger.says {
             None => ("", format!("the network is degraded: {list}")),
@@ -41,6 +47,12 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
     let interest = if kind == ActionKind::Check { Interest::Detail } else { Interest::Story };
     let said = say(Symbol::Fault, interest, verb, rest.trim_end_matches(": "), reason(ledger, kind));
     if verb.is_empty() { said } else { said.of(ledger.targets.clone()) }
+}
+
+/// The sides of a partition, which the ledger separates with `|`: `[n1, c1] and [n2, n3]`.
+fn sides(targets: &[String]) -> String {
+    let sides = targets.split(|target| target == "|").map(|side| format!("[{}]", side.join(", ")));
+    enumerated(&sides.collect::<Vec<_>>())
 }
 
 /// The id of the timeline entry, and whether it changed nothing, for example because the process was already dead.
@@ -61,7 +73,7 @@ fn beginning(says: &str) -> String {
 
 /// How a line refers to the timeline entry. A program is not called a fault.
 fn named(ledger: &FaultLedger) -> String {
-    if is_program(ledger) { format!("program {}", ledger.id) } else { format!("fault {}", ledger.id) }
+    if is_program(ledger) { format!("{PROGRAM_ENTRY}{}", ledger.id) } else { format!("fault {}", ledger.id) }
 }
 
 fn is_program(ledger: &FaultLedger) -> bool {
@@ -83,7 +95,7 @@ pub(crate) fn asked(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
 
 /// A program ended.
 pub(crate) fn exited(ledger: Option<&FaultLedger>, number: u32, status: i32) -> Sentence {
-    by_program(ledger, number, Interest::Story, "finished", format!("with exit status {status}"))
+    by_program(ledger, number, Interest::Story, "finished", format!("the command with exit status {status}"))
 }
 
 fn by_program(
@@ -126,6 +138,11 @@ pub(crate) fn ended(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
 mod tests {
     use super::*;
     use crate::example;
+
+    #[test]
+    fn each_side_of_a_partition_is_a_list() {
+        assert_eq!(sides(&["n1", "c1", "|", "n2", "|", "n3"].map(str::to_owned)), "[n1, c1], [n2] and [n3]");
+    }
 
     #[test]
     fn killing_a_dead_process_has_no_effect() {

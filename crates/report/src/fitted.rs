@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use textwrap::{Options, WordSplitter};
 
 use crate::escape::in_line;
+use crate::fault::PROGRAM_ENTRY;
 use crate::narration::{StoryLine, aligned};
 use crate::paint::{Paint, Plain, Style};
 use crate::sentence::Symbol;
@@ -50,8 +51,17 @@ pub fn fitted(lines: &[StoryLine], digits: usize, paint: &dyn Paint, width: usiz
 
 /// A heading with the meaning of the symbols that these lines have.
 pub(crate) fn legend(title: &str, lines: &[StoryLine], paint: &dyn Paint) -> String {
+    legend_of(title, |symbol| lines.iter().any(|line| line.sentence.symbol == *symbol), paint)
+}
+
+/// The heading of a story whose lines are printed as they happen. Violations are not among such lines.
+pub fn live_legend(paint: &dyn Paint) -> String {
+    legend_of("story", |symbol| *symbol != Symbol::Violation, paint)
+}
+
+fn legend_of(title: &str, is_used: impl Fn(&Symbol) -> bool, paint: &dyn Paint) -> String {
     let symbols = [Symbol::Fault, Symbol::Down, Symbol::Up, Symbol::Violation, Symbol::Rest];
-    let used = symbols.into_iter().filter(|symbol| lines.iter().any(|line| line.sentence.symbol == *symbol));
+    let used = symbols.into_iter().filter(is_used);
     let meanings: Vec<String> =
         used.map(|symbol| format!("{} {}", symbol.text(), symbol.meaning())).collect();
     format!("{} (T+ simulated time, {})", paint.paint(Style::Heading, title), meanings.join(", "))
@@ -62,14 +72,13 @@ fn sentence(line: &StoryLine, digits: usize, paint: &dyn Paint, width: usize) ->
     let head = format!(" {time} {}  ", symbol.text());
     let said = in_line(&line.clause()).trim_end().to_owned();
     let why = in_line(&line.why()).into_owned();
-    let names_entry = why.starts_with("fault ") || why.starts_with("program ");
+    let names_entry = why.starts_with("fault ") || why.starts_with(PROGRAM_ENTRY);
     let why = if names_entry { format!("[{why}]") } else { why };
     let sign = match () {
         () if why.is_empty() => "",
         () if names_entry || why.starts_with("from ") => " ",
-        () if ["all within ", "because of ", "for ", "at "].iter().any(|start| why.starts_with(start)) => {
-            ", "
-        }
+        () if why.starts_with("these events span ") => "; ",
+        () if ["because of ", "for ", "at "].iter().any(|start| why.starts_with(start)) => ", ",
         () => ": ",
     };
     let indent = " ".repeat(head.chars().count());

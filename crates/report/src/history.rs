@@ -76,8 +76,7 @@ fn example(example: &Example, names: &Names, digits: usize) -> Vec<String> {
 fn witness_lines(witness: &Witness, names: &Names, digits: usize, all: bool) -> Vec<String> {
     let Witness { key, legal, tail, contents, stuck, .. } = witness;
     let mut lines = vec![format!(
-        "key {key} is not linearizable: {legal} operations fit a valid order, but the one marked ✗ \
-         cannot come next"
+        "key {key} is not linearizable: a single server could have answered {legal} operations like this, but not the one marked ✗"
     )];
     let hidden = if all { 0 } else { tail.len().saturating_sub(TAIL_SHOWN) };
     lines.extend(tail[hidden..].iter().map(|it| format!("      {}", operation(it, names, digits))));

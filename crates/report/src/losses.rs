@@ -37,7 +37,7 @@ fn group_lines(
     let mut lines = vec![
         format!("{} lost: {by} acknowledged {when}", counted(losses.len() as u64, "write")),
         format!("    cause: {} ({})", cause.sentence(), cause.word()),
-        format!("    example: {} {fate} on {}", last.what(), names.place(last.owner)),
+        format!("    example: {} {fate} on {}", described(last), names.place(last.owner)),
     ];
     let waited = waited(losses);
     lines.extend(
@@ -47,6 +47,12 @@ fn group_lines(
         last.remedies.iter().map(|remedy| remedy_in_words(remedy, waited > 0)).collect();
     lines.extend(advice(&remedies).map(|advice| format!("    {advice}")));
     lines
+}
+
+/// A lost write in words: `the write to the key app:14 (SET, value 68)`.
+pub(crate) fn described(loss: &Loss) -> String {
+    let field = loss.field.as_ref().map(|field| format!(", field {field}")).unwrap_or_default();
+    format!("the write to the key {} ({}{field}, value {})", loss.key, loss.command, loss.value)
 }
 
 /// The number of these writes that WAIT had confirmed on a replica.

@@ -11,6 +11,7 @@ use rcsim_observe::{ActionKind, Event, Finding, Names, Place, Record, Summary};
 use crate::client_failures;
 use crate::ending::{Remarks, remarks};
 use crate::escape::in_line;
+use crate::fault::PROGRAM_ENTRY;
 use crate::paint::{Paint, Style};
 use crate::sentence::{Interest, Sentence, Symbol, sentence};
 use crate::slot_batches::SlotBatches;
@@ -53,6 +54,7 @@ impl StoryLine {
     /// The names: all of them, or the first ones and the number of the others.
     pub fn subjects(&self) -> String {
         match self.who.len() {
+            1 if self.sentence.why.starts_with(PROGRAM_ENTRY) => format!("terminal {}", self.who[0]),
             0..=NAMES_IN_LINE => listed(&self.who),
             more => {
                 format!("{} and {} more", listed(&self.who[..NAMES_IN_LINE - 1]), more - NAMES_IN_LINE + 1)
@@ -81,8 +83,11 @@ impl StoryLine {
     /// The reason, the number of repetitions, and the period covered by the line if it is a millisecond or more.
     pub fn why(&self) -> String {
         let apart = self.last_ns - self.at_ns;
-        let within =
-            if apart < 1_000_000 { String::new() } else { format!("all within {}", whole_millis(apart)) };
+        let within = if apart < 1_000_000 {
+            String::new()
+        } else {
+            format!("these events span {}", whole_millis(apart))
+        };
         let again = match self.again {
             0 => String::new(),
             1 => "repeated once".to_owned(),
@@ -395,7 +400,11 @@ mod tests {
         let often: Vec<Record> = (0..50).map(|turn| seen(turn * 100)).collect();
         let lines = narrate(&often, &example::names(), &[], Interest::Story);
         assert_eq!(lines.iter().map(|line| line.again).collect::<Vec<_>>(), [0, 0, 47]);
-        assert!(lines[2].why().ends_with("repeated 47 more times; all within 4.7s"), "{}", lines[2].why());
+        assert!(
+            lines[2].why().ends_with("repeated 47 more times; these events span 4.7s"),
+            "{}",
+            lines[2].why()
+        );
         let seldom: Vec<Record> = (0..50).map(|turn| seen(turn * 1001)).collect();
         assert_eq!(narrate(&seldom, &example::names(), &[], Interest::Story).len(), 50);
     }
@@ -407,6 +416,6 @@ mod tests {
         let line = StoryLine { at_ns: 0, last_ns: 37_400_000, who, sentence, again: 0 };
         assert_eq!(line.subjects(), "n1 n2 n3 n4 n5 and 4 more");
         assert_eq!(line.what(), "report the cluster as up");
-        assert_eq!(line.why(), "all within 38ms");
+        assert_eq!(line.why(), "these events span 38ms");
     }
 }

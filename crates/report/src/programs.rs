@@ -40,7 +40,8 @@ fn succeeded(program: &ProgramRun) -> bool {
 }
 
 fn transcript(program: &ProgramRun, digits: usize, whole: bool, paint: &dyn Paint) -> Vec<String> {
-    let heading = format!("program {} on {}, {}", program.id, program.terminal, times(program, digits));
+    let heading =
+        format!("program {} on the terminal {}, {}", program.id, program.terminal, times(program, digits));
     let mut lines = vec![paint.paint(Style::Heading, &heading), format!("  $ {}", program.line)];
     lines.extend(printed(program, whole, if succeeded(program) { OF_A_SUCCESS } else { LINES_AT_EACH_END }));
     lines

@@ -127,7 +127,7 @@ mod tests {
             moved(901, 2, WAY, 1, Claim),
             moved(1500, 1, WAY, 2, Command),
         ];
-        let line = "n2 n3 see that 3 slots of n1 now belong to n2 | set by an operator's command, slot by slot; all within 1.5s";
+        let line = "n2 n3 see that 3 slots of n1 now belong to n2 | set by an operator's command, slot by slot; these events span 1.5s";
         assert_eq!(told(&records, Interest::Story), [line]);
         assert_eq!(told(&records, Interest::Detail).len(), 6, "with details every slot has its line");
     }
@@ -139,7 +139,7 @@ mod tests {
         assert_eq!(
             told,
             [
-                "n2 n3 see that slot 7 of n1 now belongs to n2 | set by an operator's command, with a higher config epoch (2 > 1); all within 1ms"
+                "n2 n3 see that slot 7 of n1 now belongs to n2 | set by an operator's command, with a higher config epoch (2 > 1); these events span 1ms"
             ]
         );
     }
@@ -150,7 +150,7 @@ mod tests {
         let covered = (0..3).map(|slot| moved(2 * u64::from(slot) + 1, 1, (None, Some(1)), slot, Command));
         let mut records: Vec<Record> = gone.chain(covered).collect();
         records.sort_by_key(|record| record.at_ns);
-        let why = "set by an operator's command, slot by slot; all within 4ms";
+        let why = "set by an operator's command, slot by slot; these events span 4ms";
         let lines = [
             format!("n2 sees that 3 slots of n1 have no owner now | {why}"),
             format!("n2 sees that 3 slots now belong to n2 | {why}"),

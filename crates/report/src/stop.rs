@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{ActionKind, Event, Finding, Record, Summary};
 
+use crate::fault::PROGRAM_ENTRY;
 use crate::fitted::{fitted, wrap};
 use crate::narration::{StoryLine, finding_line, narrate};
 use crate::paint::{Paint, Style};
@@ -98,7 +99,8 @@ impl LessonSection<'_> {
 
 /// Leaves out the name of the timeline entry behind a fault: a reader of a lesson does not see the timeline.
 fn without_fault_id(line: &mut StoryLine) {
-    if line.sentence.symbol == Symbol::Fault && line.sentence.why.starts_with("fault ") {
+    let names_entry = ["fault ", PROGRAM_ENTRY].iter().any(|start| line.sentence.why.starts_with(start));
+    if line.sentence.symbol == Symbol::Fault && names_entry {
         let rest = line.sentence.why.split_once(", ").map(|(_, rest)| rest.to_owned());
         line.sentence.why = rest.unwrap_or_default();
     }

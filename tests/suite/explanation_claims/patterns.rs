@@ -161,7 +161,7 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
         },
     ),
     (
-        "{} and {} had the same data (offset {}) and the same rank, so the random delay decided. {} had to wait {} ms, {} {} ms.",
+        "{} and {} had the same data (offset {}) and the same rank, so the random delay decided. So {} had to wait {} ms before asking for votes, and {} had to wait {} ms.",
         |q, w| {
             Some(
                 q.stood_with(w[0], w[2])?
@@ -181,7 +181,7 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
         },
     ),
     (
-        "{} had the shorter delay, with rank {} and offset {} against {}. {} had to wait {} ms, {} {} ms.",
+        "{} had the shorter delay, with rank {} and offset {} against {}. So {} had to wait {} ms before asking for votes, and {} had to wait {} ms.",
         |q, w| Some(q.stood_with(w[0], w[2])? && q.stood_with(w[6], w[3])?),
     ),
     ("{} and {} had the same data (offset {}) and the same rank. {}", |q, w| {
@@ -199,7 +199,7 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
     ("{} asked for votes without a delay. {}", |q, w| {
         Some(q.truth.at(0).node(q.place_named(w[0])?)?.is_valkey)
     }),
-    ("{} could have been first, after {} ms, but {}. {} had to wait {} ms.", |q, w| {
+    ("{} was due to ask for votes first, after {} ms, but {}. {} had to wait {} ms.", |q, w| {
         Some(w[1].parse::<i64>().ok()? <= w[4].parse().ok()? && q.schedulings(w[0]).next().is_some())
     }),
     ("{} became a replica of {} at {}, and has not finished a sync with {} since", |q, w| {

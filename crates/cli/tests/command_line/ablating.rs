@@ -10,9 +10,13 @@ fn a_rule_is_told_by_a_small_scenario_without_it_and_with_it() {
     let path = out.to_str().expect("a readable path");
     let ended = rcsim(&["ablate", "handshakes-end", "--out", path]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
-    for part in
-        ["L10 ", "part, without it:", "part, with it:", "With it the run ends passed.", "1 timeline entry"]
-    {
+    for part in [
+        "L10 ",
+        "run without the safeguard,",
+        "run with the safeguard,",
+        "same run is: passed.",
+        "1 timeline entry",
+    ] {
         assert!(ended.stdout.contains(part), "{part}: {}", ended.stdout);
     }
     let small = fs::read_to_string(&out).expect("it was written");
@@ -27,7 +31,7 @@ fn several_rules_are_taken_away_together() {
     assert_eq!(ended.code, 0, "{}", ended.stderr);
     let row = "| `offset-is-reached`, `writers-are-paused` | S10 (2), S20 (2) |";
     assert!(ended.stdout.starts_with(row), "{}", ended.stdout);
-    assert!(ended.stderr.contains("1 of 1 are noticed"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("detected in 1 of 1 cases"), "{}", ended.stderr);
     assert_eq!(rcsim(&["ablate", "--mutations", "data-age"]).code, 2, "either these or those");
 }
 

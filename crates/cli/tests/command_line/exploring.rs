@@ -448,7 +448,9 @@ fn an_exhaustive_search_keeps_the_shortest_run_for_each_finding() {
     let arguments = ["--exhaustive", "--runs", "20", "--without", "majority-elects", "--out", path(&out)];
     let ended = explore_text(ELECTION, &arguments);
     assert_eq!(ended.code, 1, "{}\n{}", ended.stdout, ended.stderr);
-    for told in ["runs       20; the budget is used up", "✗ S4  majority behind every election: broken\n"] {
+    for told in
+        ["runs       20; the search stopped at its limit", "✗ S4  majority behind every election: violated\n"]
+    {
         assert!(ended.stdout.contains(told), "{told:?} is in\n{}", ended.stdout);
     }
     let scenario = out.join("S4.json");
@@ -463,5 +465,5 @@ fn an_exhaustive_search_keeps_the_shortest_run_for_each_finding() {
 fn an_exhaustive_search_needs_an_election() {
     let ended = explore_text(WEAKNESS, &["--exhaustive"]);
     assert_eq!(ended.code, 2);
-    assert!(ended.stderr.contains("no replica stands for election in this run"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("no replica starts an election in this run"), "{}", ended.stderr);
 }

@@ -39,7 +39,7 @@ fn commands_that_need_the_model_take_no_binary() {
         assert_refused(&[name, "--server", "redis-server"], "unexpected argument '--server'");
     }
     let exhaustive = ["explore", "lessons/hello", "--exhaustive", "--server", "redis-server"];
-    assert_refused(&exhaustive, "--exhaustive needs the model");
+    assert_refused(&exhaustive, "--exhaustive cannot run server binaries");
 }
 
 #[test]

@@ -29,7 +29,11 @@ fn a_node_answers_on_the_printed_port_until_the_process_is_ended() {
     assert_eq!(&reply, b"+PONG\r\n");
     let typed = serving.stdin.as_mut().expect("a pipe");
     typed.write_all(b"crash n1\n").expect("it reads");
-    assert!(lines.by_ref().map_while(Result::ok).any(|line| line.contains("n1  is killed (kill -9)")));
+    let is_crash = |line: &String| line.contains("n1  is killed (kill -9)");
+    let before: Vec<String> =
+        lines.by_ref().map_while(Result::ok).take_while(|line| !is_crash(line)).collect();
+    let legends = before.iter().filter(|line| line.starts_with("story (T+ simulated time, ! fault"));
+    assert_eq!(legends.count(), 1, "{before:#?}");
     typed.write_all(b"q\n").expect("it reads");
     lines.for_each(drop);
     assert_eq!(serving.wait().expect("it ends").code(), Some(0));

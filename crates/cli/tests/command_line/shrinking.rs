@@ -29,6 +29,9 @@ fn a_finding_is_held_on_to_while_everything_else_goes() {
         ended.stderr
     );
     assert!(ended.stderr.contains("after:  1 timeline entry, 0 clients, 2 nodes,"), "{}", ended.stderr);
+    let sizes: Vec<&str> =
+        ended.stderr.lines().filter_map(|line| line.split(" scenario has ").nth(1)).collect();
+    assert!(sizes.len() > 1 && sizes.windows(2).all(|pair| pair[0] != pair[1]), "{}", ended.stderr);
     let small = rcsim_reading(&ended.stdout, &["shrink", "-"]);
     assert_eq!(small.stdout, ended.stdout, "it is as small as it gets");
 }

@@ -123,3 +123,22 @@ fn the_command_that_repeats_a_run_survives_a_shell() {
     assert_eq!((again.code, again.last_line()), (0, first.last_line()), "{}", again.stderr);
     assert_eq!(fs::read_dir(&folder).expect("the folder").count(), 1, "the shell ran nothing else");
 }
+
+#[test]
+fn a_comparison_prints_a_warning_about_its_scenario_once() {
+    let scenario = r#"{ "name": "x", "cluster": { "settings": { "tcp-keepalive": "60" } }, "until": "1s" }"#;
+    let arguments = ["compare", "-", "--seeds", "1", "--vary", "cluster.masters=3,4,5"];
+    let ended = rcsim_reading(scenario, &arguments);
+    assert_eq!((ended.code, ended.stderr.matches("warning[").count()), (0, 1), "{}", ended.stderr);
+}
+
+#[test]
+fn an_event_in_place_of_a_state_points_to_the_key_for_events() {
+    let error = |word: &str| {
+        let scenario =
+            format!(r#"{{ "name": "x", "expect": [{{ "eventually": "{word}", "within": "5s" }}] }}"#);
+        run_text(&scenario, &[]).stderr
+    };
+    assert!(error("promoted").contains(r#"write { "event": "promoted" }"#), "{}", error("promoted"));
+    assert!(!error("healthy").contains("is an event"), "{}", error("healthy"));
+}

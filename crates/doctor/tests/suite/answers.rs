@@ -78,7 +78,11 @@ fn collected_keys_decide_between_the_master_and_its_replica() {
     ];
     assert_says(&empty, &steps, &["promote n4, bring back"]);
     let restarted = answer(&replica_section(900, -1));
-    assert_says(&restarted, &["repair 1: bring back n1", "repair 2: promote n4", "these may be many"], &[]);
+    assert_says(
+        &restarted,
+        &["repair 1: bring back n1", "repair 2: promote n4", "many writes may be affected"],
+        &[],
+    );
 }
 
 #[test]

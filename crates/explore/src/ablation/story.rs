@@ -45,21 +45,25 @@ pub fn tell(rules: RuleSet, shrunk: &Shrunk) -> String {
     let parted = part([(&without(&faithful, rules), seed, &model), (&faithful, seed, &model)])
         .expect("the model runs every scenario");
     let [unsafe_run, faithful_run] = &parted.runs;
-    let them = if rules.iter().count() == 1 { "it" } else { "them" };
+    let them = if rules.iter().count() == 1 { "the safeguard" } else { "the safeguards" };
     let found = &shrunk.found;
-    let mut text = format!("{} {}\n", found.signature.id, in_line(&found.example));
+    let mut text =
+        format!("Without {them}, {} is violated: {}\n", found.signature.id, in_line(&found.example));
     let finding = unsafe_run.findings.iter().find(|finding| finding.id == found.signature.id);
     if let Some(finding) = finding.filter(|finding| !finding.led_by.is_empty()) {
         let led = narrate(&finding.led_by, &unsafe_run.names, &unsafe_run.faults, Interest::Trace);
-        text.push_str(&format!("\nWhat led there, without {them}:\n{}", indented(&led)));
+        text.push_str(&format!("\nThe events that led to the violation:\n{}", indented(&led)));
     }
     for (word, run) in [("without", unsafe_run), ("with", faithful_run)] {
         text.push_str(&format!(
-            "\nFrom where the two runs part, {word} {them}:\n{}",
+            "\nThe run {word} {them}, from the point where the two runs diverge:\n{}",
             from_there(run, parted.common)
         ));
     }
-    text.push_str(&format!("\nWith {them} the run ends {}.\n", faithful_run.verdict.name()));
+    text.push_str(&format!(
+        "\nWith {them}, the verdict of the same run is: {}.\n",
+        faithful_run.verdict.name()
+    ));
     text
 }
 

@@ -10,13 +10,13 @@ use super::{Compared, Comparison};
 use crate::binary_record::BinaryRecord;
 
 const LEGEND: &str = "\
-Times are in ms since a master failed: median [5th..95th percentile].
-never: failed masters that no replica replaced, including masters that came back by themselves.
-needless: promotions without a fault.
-lost: acknowledged writes that are gone, summed over all runs.
-unreachable: acknowledged writes that still exist, but that no client can read at the end.
-answered: the share of client operations that succeeded.
-findings: the number of runs with each finding.";
+The time columns show the ms since a master failed, as median [5th..95th percentile].
+Column `never`: the number of failed masters that no replica replaced, including masters that came back by themselves.
+Column `needless`: the number of replicas that were promoted although no fault had happened.
+Column `lost`: the number of acknowledged writes that were lost, summed over all runs.
+Column `unreachable`: acknowledged writes that still exist, but that no client can read at the end.
+Column `answered`: the share of client operations that succeeded.
+Column `findings`: each violated invariant or expectation, with the number of runs that violated it.";
 
 impl Comparison {
     /// The comparison as a table: a row for each combination. If there are several clients, a second table has the

@@ -43,7 +43,7 @@ pub(super) enum RunChange {
         /// The host.
         place: Place,
     },
-    /// A host loses its power, and starts again at once.
+    /// A host loses its power, and restarts at once.
     PowerLoss {
         /// When, in virtual ns.
         at_ns: u64,
@@ -120,7 +120,7 @@ impl RunChange {
         let length = |ns: u64| format!("{}.{} ms", ns / 1_000_000, ns / 100_000 % 10);
         match *self {
             RunChange::Delay { sent_ns, from, to, kind, arrives_ns } => format!(
-                "{} that {} sends at {} reaches {} after {}",
+                "the {} message that {} sends at {} is delayed, and reaches {} after {}",
                 kind.name(),
                 name(from),
                 time(sent_ns),
@@ -139,7 +139,7 @@ impl RunChange {
                 )
             }
             RunChange::PowerLoss { at_ns, place } => {
-                format!("{} loses power at {} and starts again", name(place), time(at_ns))
+                format!("{} loses power at {} and restarts", name(place), time(at_ns))
             }
         }
     }

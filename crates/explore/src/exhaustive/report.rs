@@ -10,8 +10,8 @@ use crate::outcome::{RunConclusion, Weight};
 use crate::signature::Signature;
 use crate::sweep::SweepStop;
 
-/// The invariants that an election must keep, whatever arrives when.
-const PROMISES: [&str; 6] = ["S1", "S2", "S3", "S4", "S5", "S6"];
+/// The invariants that an election must keep in every order of its messages.
+const ELECTION_INVARIANTS: [&str; 6] = ["S1", "S2", "S3", "S4", "S5", "S6"];
 
 impl Searched {
     /// The report as text. `command` returns the command that repeats the shortest run with a
@@ -22,10 +22,10 @@ impl Searched {
         command: &dyn Fn(&Signature) -> Option<String>,
         paint: &dyn Paint,
     ) -> String {
-        let mut sections = vec![self.head(scenario), self.promises(paint)];
+        let mut sections = vec![self.head(scenario), self.invariants(paint)];
         for (title, weight) in [
             ("findings", Weight::Counts),
-            ("known weaknesses of real servers (docs/known-weaknesses.md)", Weight::KnownWeakness),
+            ("known weaknesses of real servers (`rcsim lookup CODE` explains each)", Weight::KnownWeakness),
             ("findings that the scenario expects", Weight::Expected),
         ] {
             let findings = self.findings.iter().filter(|shortest| shortest.found.weight == weight);
@@ -43,50 +43,60 @@ impl Searched {
     fn head(&self, scenario: &str) -> Vec<String> {
         let how_far = match self.stop {
             SweepStop::Complete => match self.depth {
-                Some(depth) => format!("all orders up to --depth {depth} are done"),
-                None => "all orders are done".to_owned(),
+                Some(depth) => {
+                    format!("the search is complete up to --depth {depth} (delays or power losses per run)")
+                }
+                None => "the search is complete: it tried every order of the election's messages".to_owned(),
             },
-            SweepStop::Interrupted => format!("interrupted, {} runs are left at least", self.left),
-            _ => format!("the budget is used up, {} runs are left at least", self.left),
+            SweepStop::Interrupted => {
+                format!("the search was interrupted, with at least {} runs still to do", self.left)
+            }
+            _ => format!(
+                "the search stopped at its limit (--runs or --budget), with at least {} runs still to do",
+                self.left
+            ),
         };
         vec![
             format!("scenario   {scenario}"),
             format!("runs       {}; {how_far}", self.runs),
-            format!(
-                "elections  {} in which the nodes decide differently, or in another order",
-                self.elections
-            ),
+            format!("elections  the runs produced {} distinct sequences of election events", self.elections),
         ]
     }
 
-    fn promises(&self, paint: &dyn Paint) -> Vec<String> {
+    fn invariants(&self, paint: &dyn Paint) -> Vec<String> {
         let row = |id: &&str| {
             let invariant = rcsim_runner::invariants().iter().find(|invariant| invariant.id == *id)?;
             let broken = self.findings.iter().filter(|shortest| shortest.found.signature.id == **id);
             let is_known = |shortest: &ShortestRun| shortest.found.weight != Weight::Counts;
             let (style, mark, text) = match broken.clone().count() {
-                0 if self.stop == SweepStop::Complete => (Style::Good, "✓", "holds in all of them"),
-                0 => (Style::Doubt, "–", "holds so far"),
-                _ if broken.clone().all(is_known) => (Style::Doubt, "–", "broken by a known weakness"),
-                _ => (Style::Bad, "✗", "broken"),
+                0 if self.stop == SweepStop::Complete => (Style::Good, "✓", "holds in every run"),
+                0 => (Style::Doubt, "–", "holds in the runs so far"),
+                _ if broken.clone().all(is_known) => {
+                    (Style::Doubt, "–", "violated because of a known weakness")
+                }
+                _ => (Style::Bad, "✗", "violated"),
             };
             Some(format!("  {} {id}  {}: {text}", paint.paint(style, mark), invariant.name))
         };
-        let rows = PROMISES.iter().filter_map(row);
-        std::iter::once(paint.paint(Style::Heading, "what an election promises")).chain(rows).collect()
+        let rows = ELECTION_INVARIANTS.iter().filter_map(row);
+        std::iter::once(paint.paint(Style::Heading, "election invariants")).chain(rows).collect()
     }
 
     fn verdict(&self, paint: &dyn Paint) -> String {
         let (style, meaning) = match self.gravest {
             RunConclusion::Judged(Verdict::Passed) if self.depth.is_some() => {
-                (Style::Good, "every order up to this depth passed")
+                (Style::Good, "the run passed with every message order up to this --depth")
             }
-            RunConclusion::Judged(Verdict::Passed) => (Style::Good, "every order passed"),
-            RunConclusion::Judged(Verdict::Unknown) => (Style::Doubt, "every order that was run passed"),
+            RunConclusion::Judged(Verdict::Passed) => {
+                (Style::Good, "the run passed with every message order")
+            }
+            RunConclusion::Judged(Verdict::Unknown) => {
+                (Style::Doubt, "every run passed, but the search did not try all message orders")
+            }
             RunConclusion::Bug => {
-                (Style::Bad, "a run ended in a panic, which is a bug in rcsim; please report it")
+                (Style::Bad, "rcsim panicked in a run, which is a bug in rcsim; please report it")
             }
-            RunConclusion::Judged(_) => (Style::Bad, "this is the gravest of all runs"),
+            RunConclusion::Judged(_) => (Style::Bad, "this is the worst verdict of all runs"),
         };
         let code = if self.stop == SweepStop::Interrupted { 130 } else { self.gravest.exit_code() };
         let word = paint.paint(style, &format!("verdict: {}", self.gravest.name()));
@@ -131,10 +141,10 @@ fn finding(
     let mut lines = vec![
         format!("  {}", paint.paint(style, &format!("{mark} {}", found.signature))),
         format!("      {}", paint.paint(Style::Dim, &found.example)),
-        format!("      in {} runs; the shortest one:", shortest.runs),
+        format!("      found in {} of the runs; the simplest of them has these disturbances:", shortest.runs),
     ];
     if shortest.changes.is_empty() {
-        lines.push("        the scenario as it is".to_owned());
+        lines.push("        none: the unchanged scenario shows the finding".to_owned());
     }
     lines.extend(shortest.changes.iter().map(|change| format!("        {change}")));
     lines.extend(command(&found.signature).map(|command| format!("      {command}")));

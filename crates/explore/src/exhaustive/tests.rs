@@ -46,7 +46,7 @@ fn all_orders_of_an_election_keep_its_promises_with_any_number_of_threads() {
     assert!(found.elections > 5 && found.left > 0, "{found:?}");
     assert_eq!(searched(&small, 1), found);
     let report = found.human("two", &|_| None, &Plain);
-    assert!(report.contains("– S3  unique elected epoch: holds so far\n"), "{report}");
+    assert!(report.contains("– S3  unique elected epoch: holds in the runs so far\n"), "{report}");
     assert_eq!(found.to_json("two")["complete"], false);
 }
 
@@ -56,7 +56,7 @@ fn a_search_with_a_depth_ends_and_names_its_bound() {
     let first = bounded.run_once(&[], &|| true).expect("it ends");
     let found = searched(&bounded, 2);
     assert_eq!((found.runs, found.stop), (1 + first.next.len() as u64, SweepStop::Complete));
-    assert!(found.human("two", &|_| None, &Plain).contains("all orders up to --depth 1 are done"));
+    assert!(found.human("two", &|_| None, &Plain).contains("the search is complete up to --depth 1"));
     assert_eq!(found.to_json("two")["depth"], 1);
 }
 
@@ -78,7 +78,7 @@ fn a_voter_without_memory_is_found_with_its_shortest_run() {
     let summary = rcsim_runner::run(&shortest.scenario, &Options::seeded(1));
     assert!(summary.findings.iter().any(|finding| finding.id == "S1"), "the scenario repeats it");
     assert!(!shortest.changes.is_empty() && shortest.changes.len() < 4, "{:?}", shortest.changes);
-    assert!(found.human("two", &|_| None, &Plain).contains("✗ S1  one vote: broken\n"));
+    assert!(found.human("two", &|_| None, &Plain).contains("✗ S1  one vote: violated\n"));
 }
 
 /// Draws the latency of each kind of message on each link many times. Each resulting election has to be among

@@ -12,12 +12,12 @@ use super::{ModelChecked, Replay, ReplayOutcome, name_of};
 
 /// The assumptions beside the bounds. `docs/exhaustive.md` explains them.
 const ASSUMPTIONS: [&str; 6] = [
-    "The nodes run rcsim's cluster protocol, not a server binary. They have no keys, clients or operator commands.",
-    "The failed master never returns. Each node may flag it as FAIL at any time; no other node is suspected.",
+    "The nodes run rcsim's cluster protocol, not a server binary. The checked cluster has no keys, clients or operator commands.",
+    "The failed master never returns. Each node may flag the failed master as FAIL at any time; no other node is suspected.",
     "Any timer may run out at any time, and both candidates have the same, fresh data.",
-    "Messages may be delayed or lost, but are not duplicated or reordered between two nodes. They carry no gossip.",
+    "Messages may be delayed or lost, but are not duplicated or reordered between two nodes. Messages carry no gossip.",
     "A node handles one message or one cron run in each turn of its event loop.",
-    "After a crash, nodes.conf has its last written or its last synced content; it is never torn.",
+    "After a crash, nodes.conf has either its last written or its last synced content, never a partial write.",
 ];
 
 impl ModelChecked {
@@ -187,19 +187,19 @@ impl ModelChecked {
 fn replay_text(found: &Counterexample, replay: &Replay) -> String {
     let jumps = if replay.has_clock_jumps { ", with clock jumps in place of long waits," } else { "" };
     match &replay.outcome {
-        ReplayOutcome::Shown(text) => format!("A replay on complete nodes{jumps} shows it too: {text}"),
+        ReplayOutcome::Shown(text) => {
+            format!("A full simulation of these steps{jumps} confirms the violation: {text}")
+        }
         ReplayOutcome::NotReported if !found.violation.property.is_invariant() => {
-            format!(
-                "A replay on complete nodes{jumps} takes these steps, but `rcsim run` does not check this rule."
-            )
+            format!("A full simulation{jumps} takes these steps, but `rcsim run` does not check this rule.")
         }
         ReplayOutcome::NotReported => {
             format!(
-                "Not confirmed: a replay on complete nodes{jumps} takes these steps, but does not report this finding."
+                "Not confirmed: a full simulation{jumps} takes these steps, but does not report this finding."
             )
         }
         ReplayOutcome::Diverged(index) => format!(
-            "Not confirmed: no replay on complete nodes got past step {}. Real timers may not allow this order.",
+            "Not confirmed: no full simulation got past step {}. Real timers may not allow this order.",
             index + 1
         ),
     }

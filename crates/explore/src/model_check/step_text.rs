@@ -32,7 +32,10 @@ fn sentence(step: &Step) -> String {
         sentences.push(format!("{node} {others}{}{last}.", if others.is_empty() { "" } else { "and " }));
     }
     if matches!(step.input, Some(StepInput::Receive { has_queued_output: true, .. })) {
-        sentences.push("Output is already queued on the link, so the answer leaves at once.".to_owned());
+        sentences.push(
+            "The bus link already has output queued, so the reply is sent before nodes.conf is saved."
+                .to_owned(),
+        );
     }
     if let Some(crash) = step.crash {
         let how = if crash == Crash::Kill { "is killed" } else { "loses power" };
@@ -46,10 +49,10 @@ fn expiry(node: &str, timer: Timer) -> String {
     match timer {
         Timer::ElectionDelay => format!("{node}'s election delay ends."),
         Timer::ElectionTimeout => format!("{node}'s election times out."),
-        Timer::ElectionRetry => format!("{node}'s wait before another election ends."),
-        Timer::VotePause(_) => format!("{node}'s wait between two votes for one shard ends."),
-        Timer::BootDelay => format!("{node}'s delay after its start ends."),
-        Timer::RejoinDelay => format!("{node}'s delay after being in a minority ends."),
+        Timer::ElectionRetry => format!("{node} has waited long enough to retry its election."),
+        Timer::VotePause(_) => format!("{node} has waited long enough to vote again for the same shard."),
+        Timer::BootDelay => format!("The startup delay of {node} ends."),
+        Timer::RejoinDelay => format!("{node} has waited long enough after leaving a minority."),
     }
 }
 

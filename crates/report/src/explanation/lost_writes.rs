@@ -10,7 +10,7 @@ use rcsim_observe::{ActionKind, Event, Harm, Loss, LossCause, Place};
 use rcsim_protocol::{Slot, key_slot};
 
 use crate::causality::fault_between;
-use crate::losses::{advice, remedy_in_words, waited};
+use crate::losses::{advice, described, remedy_in_words, waited};
 use crate::node_states::RecordedRun;
 use crate::verdict::with_commas;
 
@@ -72,11 +72,11 @@ impl LossGroup<'_> {
         let by = first.acknowledged_by.map_or("an unknown node".to_owned(), |place| run.names.place(place));
         let (from, to) = (run.time(first.acknowledged_ns), run.time(last.acknowledged_ns));
         let mut remarks = vec![match losses.len() as u64 {
-            1 => format!("{by} acknowledged 1 lost write at {from}: {}", last.what()),
+            1 => format!("{by} acknowledged 1 lost write at {from}: {}", described(last)),
             count => format!(
                 "{by} acknowledged {} lost writes from {from} to {to}; the last was {}",
                 with_commas(count),
-                last.what()
+                described(last)
             ),
         }];
         let waited = waited(losses);

@@ -54,7 +54,7 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
             Detail,
             "gets",
             format!("a vote from {} in epoch {epoch}", n(from)),
-            format!("that makes {votes} so far"),
+            format!("votes so far: {votes}"),
         ),
         Event::ElectionWon { epoch, votes, needed } => {
             let why = format!("it got {} ({needed} needed)", counted(*votes, "vote"));

@@ -25,9 +25,9 @@ pub(super) fn slots(event: &Event, names: &Names) -> Sentence {
         Event::SlotsMoved { .. } => slots_moved(event, names),
         Event::StaleClaim { sender, owner, answered } => {
             let why = if *answered {
-                "it corrects the sender with an UPDATE message"
+                "an UPDATE message is sent to correct the claim"
             } else {
-                "it cannot send an UPDATE, because the link is down"
+                "no UPDATE message can be sent to correct the claim, because the link is down"
             };
             let rest = format!("{} claim slots that belong to {}", n(sender), n(owner));
             say(Rest, Detail, "sees", rest, why)
