@@ -38,7 +38,7 @@ test("writes pile up behind a wall, vanish, and a setting saves some in a branch
   assert.match((await ring.textContent()) ?? "", /minority 1 of 3 masters.*majority 2 of 3 masters/);
   assert.match((await ring.locator(".ring-button").getAttribute("aria-label")) ?? "", /^(99|10\d) acknowledged writes on n1 that n4 lacks/);
   assert.match(await labelOf(page, "n4"), /behind/);
-  assert.match((await page.locator("#requests").textContent()) ?? "", /c1 (19\d|200) answered, 0 errors SET/);
+  assert.match((await page.locator("#requests").textContent()) ?? "", /c1 (19\d|200) requests answered, 0 errors SET/);
   assert.equal(await page.locator("#lanes path.client.lost").count(), 1);
   await seek(page, 11_000);
   await ring.getByRole("button", { name: /are lost/ }).click();
