@@ -132,7 +132,7 @@ fn causes(past: &Past<'_>) -> Vec<usize> {
         Topic::Replication => replication::causes(event, past),
         Topic::Persistence | Topic::Memory => storage::causes(event, past),
         Topic::Migration => migration::causes(event, past),
-        Topic::Process | Topic::Operations => process::causes(event, past),
+        Topic::Process | Topic::Operations | Topic::Replies => process::causes(event, past),
     }
 }
 

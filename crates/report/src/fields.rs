@@ -252,6 +252,7 @@ pub fn fields(event: &Event, names: &Names) -> Map<String, Value> {
         ProbeFailed { failures, answered, restarts }
         ZoneAtRisk { zone, masters, all_masters, whole_shard }
         ZoneRiskEnded { zone }
+        InvalidReply { client, excerpt }
     }
     fields.map
 }

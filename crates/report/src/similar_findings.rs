@@ -12,7 +12,7 @@ use rcsim_observe::{Finding, Names, Place, Summary};
 const NAME: &str = "N";
 const NUMBER: &str = "#";
 /// The words between the node and the signature in a finding of S21.
-const CRASHED: &str = " crashed: ";
+pub(crate) const CRASHED: &str = " crashed: ";
 
 /// Similar findings, in order of time.
 pub(crate) struct SimilarFindings<'a> {

@@ -1,4 +1,4 @@
-//! S21: no server crashes.
+//! S21: no server crashes, or sends a client invalid RESP.
 //!
 //! The world has a crash report for each binary that died of an assertion or a signal, or that the watchdog ended. It has
 //! none for a crash that a DEBUG command ordered, or for a server that gives up on its disk on purpose. The model has no
@@ -17,15 +17,15 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "no crash",
     kind: FindingKind::Safety,
     sentence: "A server never dies from a failed assertion or a signal, and never loops forever, unless \
-        a DEBUG command asks for that.",
+        a DEBUG command asks for that. A server never sends a client invalid RESP.",
     rules: &["IV-6"],
     weaknesses: &[known::CRASH_WHILE_PAUSED, known::SETSLOT_IN_TRANSACTION, known::IMPORT_INTO_USED_SLOT],
     cost: Cost::PerEvent,
     needs: &[],
-    events: &[EventKind::Exited],
+    events: &[EventKind::Exited, EventKind::InvalidReply],
 };
 
-/// Reports each crash.
+/// Reports each crash, and the first invalid reply of each node.
 #[derive(Clone, Default)]
 pub(crate) struct NoCrash;
 
@@ -36,6 +36,12 @@ impl Invariant for NoCrash {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
         let Some(place) = record.place else { return };
+        if let Event::InvalidReply { client, excerpt } = &record.event {
+            // Sweeps ignore quoted text, so they group these findings although the bytes differ.
+            let text = format!("{} sent invalid RESP to {client}: `{excerpt}`.", scene.place_name(place));
+            let violation = Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None };
+            return findings.report(scene, violation);
+        }
         let known = find_known_crash(&record.event);
         let signature = scene.world.crash_report(place).map(|report| report.signature.as_str());
         let Some(cause) = signature.or(known.map(|(_, cause)| cause)) else { return };
@@ -82,5 +88,15 @@ mod tests {
         }
         let texts: Vec<&str> = bench.findings.iter().map(|finding| finding.text.as_str()).collect();
         assert_eq!(texts, ["host-0 crashed: SIGSEGV in f.", "host-0 crashed: SIGSEGV in g."]);
+    }
+
+    #[test]
+    fn the_first_invalid_reply_of_a_node_is_a_finding() {
+        let mut bench = CheckBench::new(3, 3);
+        for excerpt in ["old", "older"] {
+            bench.event(0, Event::InvalidReply { client: "c1".into(), excerpt: excerpt.into() });
+        }
+        let texts: Vec<&str> = bench.findings.iter().map(|finding| finding.text.as_str()).collect();
+        assert_eq!(texts, ["host-0 sent invalid RESP to c1: `old`."]);
     }
 }

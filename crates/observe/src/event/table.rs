@@ -490,4 +490,12 @@ declare! {
             zone: Arc<str> = "The zone.",
         },
     }
+    /// The replies of server binaries.
+    Replies {
+        /// A server binary sent bytes that are not valid RESP, so the client drops the connection.
+        "invalid-reply" InvalidReply {
+            client: Arc<str> = "The name of the host that got the bytes, or `the console` for a `command` entry.",
+            excerpt: Arc<str> = "The beginning of the invalid value, with escapes for unprintable bytes and quotes.",
+        },
+    }
 }

@@ -2,7 +2,7 @@
 //!
 //! Supported are the replies of a 7.0.15 server, except for `DEBUG PROTOCOL` and scripts: attributes and big numbers
 //! are refused. It never panics, never allocates memory only because of a length field, and accepts at most 64 nested
-//! lists.
+//! lists. [`ReplyError::is_invalid_resp`] tells a mistake of the server from a limit of this decoder.
 
 use std::borrow::Cow;
 
@@ -18,8 +18,14 @@ const DEEPEST: usize = 64;
 const LONGEST_BULK: usize = 512 * 1024 * 1024;
 /// Maximum number of items for which memory is allocated in advance.
 const FORESEEN: usize = 64;
+/// The first bytes of all types of RESP2 and RESP3.
+const KINDS: &[u8] = b"$*+-:_#,=%~>(|!";
+/// The first bytes of the types whose line may have any length.
+const UNBOUNDED_KINDS: &[u8] = b"+-,(";
+/// The number of refused bytes that are kept for messages.
+const KEPT_REFUSED_BYTES: usize = 60;
 
-/// Why the bytes of a server are no valid reply. The connection cannot be used any more.
+/// Why the bytes of a server cannot be decoded. The connection cannot be used any more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ReplyError {
     /// No reply begins with this byte.
@@ -31,8 +37,8 @@ pub enum ReplyError {
     /// An invalid number, truth value or text format.
     #[error("a value of a reply is not of its type")]
     Value,
-    /// A length that is no number, negative or too large.
-    #[error("a length in a reply is no number from 0 to 2147483647, or 512 MiB")]
+    /// A length that is not a number, or is negative.
+    #[error("a length in a reply is not a number, or is negative")]
     Length,
     /// No line end after a string.
     #[error("a string of a reply is followed by something else than a line end")]
@@ -40,6 +46,19 @@ pub enum ReplyError {
     /// Too many lists inside of each other.
     #[error("a reply has more than {} lists inside of each other", DEEPEST)]
     Depth,
+    /// A type, a size or a spelling that RESP allows and this decoder does not support, with the type's first byte.
+    #[error("a value that begins with {:?} is valid RESP, but its type or form is not supported", char::from(*.0))]
+    Unsupported(u8),
+}
+
+impl ReplyError {
+    /// Whether the bytes violate RESP. Otherwise they may be valid, and only exceed the limits of this decoder.
+    pub const fn is_invalid_resp(self) -> bool {
+        match self {
+            ReplyError::Kind(_) | ReplyError::Value | ReplyError::Length | ReplyError::NoLineEnd => true,
+            ReplyError::LongLine | ReplyError::Depth | ReplyError::Unsupported(_) => false,
+        }
+    }
 }
 
 /// A list that is not complete yet.
@@ -79,6 +98,8 @@ pub struct ReplyDecoder {
     unfinished: Vec<PartialList>,
     /// After an error nothing else is read.
     broken: Option<ReplyError>,
+    /// The beginning of the value that caused the error.
+    refused: Vec<u8>,
 }
 
 impl ReplyDecoder {
@@ -94,6 +115,11 @@ impl ReplyDecoder {
         self.incoming.rest().is_empty() && self.unfinished.is_empty()
     }
 
+    /// After an error, the first bytes of the value that caused it.
+    pub fn refused_bytes(&self) -> &[u8] {
+        &self.refused
+    }
+
     /// The next reply, or none if more bytes are needed.
     ///
     /// # Errors
@@ -104,7 +130,8 @@ impl ReplyDecoder {
         }
         let decoded = self.next();
         if let Err(error) = decoded {
-            *self = ReplyDecoder { broken: Some(error), ..ReplyDecoder::default() };
+            let refused = self.incoming.rest().iter().copied().take(KEPT_REFUSED_BYTES).collect();
+            *self = ReplyDecoder { broken: Some(error), refused, ..ReplyDecoder::default() };
         }
         decoded
     }
@@ -153,34 +180,42 @@ impl ReplyDecoder {
     fn begun(&mut self) -> Result<Option<Begun>, ReplyError> {
         let end = self.incoming.find([b'\r', b'\r']);
         let rest = self.incoming.rest();
+        let Some(&kind) = rest.first() else { return Ok(None) };
+        // A line end may never follow stray bytes, so they are refused at once, as real clients do.
+        if !KINDS.contains(&kind) {
+            return Err(ReplyError::Kind(kind));
+        }
+        let too_long = if UNBOUNDED_KINDS.contains(&kind) { ReplyError::LongLine } else { ReplyError::Value };
         let Some(end) = end.filter(|end| rest.len() >= end + 2) else {
-            return if rest.len() > LONGEST_LINE + 2 { Err(ReplyError::LongLine) } else { Ok(None) };
+            return if rest.len() > LONGEST_LINE + 2 { Err(too_long) } else { Ok(None) };
         };
         if end > LONGEST_LINE {
-            return Err(ReplyError::LongLine);
+            return Err(too_long);
         }
         if rest[end + 1] != b'\n' {
             return Err(ReplyError::NoLineEnd);
         }
-        let [kind, value @ ..] = &rest[..end] else { return Err(ReplyError::Kind(b'\r')) };
+        let value = &rest[1..end];
+        let refuse = |error| if is_valid_line(kind, value) { ReplyError::Unsupported(kind) } else { error };
         let mut behind = end + 2;
         let begun = match kind {
             b'$' | b'=' if *value != *b"-1" => {
-                let length =
-                    length(value).filter(|length| *length <= LONGEST_BULK).ok_or(ReplyError::Length)?;
+                let length = length(value)
+                    .filter(|length| *length <= LONGEST_BULK)
+                    .ok_or_else(|| refuse(ReplyError::Length))?;
                 let Some(blob) = rest.get(behind..behind + length + 2) else { return Ok(None) };
                 behind += length + 2;
                 let blob = blob.strip_suffix(b"\r\n").ok_or(ReplyError::NoLineEnd)?;
-                Begun::Whole(string(*kind, blob)?)
+                Begun::Whole(string(kind, blob)?)
             }
             b'*' if value == b"-1" => Begun::Whole(Reply::NullArray),
             b'*' | b'~' | b'>' | b'%' => {
-                let length = length(value).ok_or(ReplyError::Length)?;
+                let length = length(value).ok_or_else(|| refuse(ReplyError::Length))?;
                 let missing =
-                    if *kind == b'%' { length.checked_mul(2).ok_or(ReplyError::Length)? } else { length };
-                Begun::List { kind: *kind, missing }
+                    if kind == b'%' { length.checked_mul(2).ok_or(ReplyError::Length)? } else { length };
+                Begun::List { kind, missing }
             }
-            kind => Begun::Whole(short(*kind, value)?),
+            _ => Begun::Whole(short(kind, value).map_err(refuse)?),
         };
         self.incoming.advance(behind);
         Ok(Some(begun))
@@ -199,9 +234,23 @@ fn short(kind: u8, value: &[u8]) -> Result<Reply, ReplyError> {
         (b'#', b"t") => Ok(Reply::Boolean(true)),
         (b'#', b"f") => Ok(Reply::Boolean(false)),
         (b'_', b"") | (b'$', b"-1") => Ok(Reply::Null),
-        (b',' | b'#' | b'_', _) => Err(ReplyError::Value),
-        (b'=', _) => Err(ReplyError::Length),
-        (kind, _) => Err(ReplyError::Kind(kind)),
+        (b'=' | b'|' | b'!', _) => Err(ReplyError::Length),
+        _ => Err(ReplyError::Value),
+    }
+}
+
+/// Whether RESP allows a line that the decoder has refused.
+fn is_valid_line(kind: u8, value: &[u8]) -> bool {
+    let text = std::str::from_utf8(value).unwrap_or_default();
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    match kind {
+        // A question mark begins a streamed string or list.
+        b'$' | b'*' | b'~' | b'%' => text == "?" || is_digits(text),
+        b'=' | b'>' | b'|' | b'!' => is_digits(text),
+        b'(' => is_digits(text.strip_prefix(['+', '-']).unwrap_or(text)),
+        b':' => text.parse::<i64>().is_ok(),
+        b',' => text.parse::<f64>().is_ok(),
+        _ => false,
     }
 }
 
@@ -210,7 +259,8 @@ fn string(kind: u8, blob: &[u8]) -> Result<Reply, ReplyError> {
     if kind == b'$' {
         return Ok(Reply::bulk(blob));
     }
-    let text = blob.strip_prefix(b"txt:").ok_or(ReplyError::Value)?;
+    let error = if blob.get(3) == Some(&b':') { ReplyError::Unsupported(kind) } else { ReplyError::Value };
+    let text = blob.strip_prefix(b"txt:").ok_or(error)?;
     Ok(Reply::verbatim(text_of(text)))
 }
 

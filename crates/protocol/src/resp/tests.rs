@@ -171,7 +171,7 @@ fn after_an_error_nothing_is_read() {
     let mut decoder = ReplyDecoder::default();
     decoder.feed(b"(1\r\n+OK\r\n");
     for _ in 0..2 {
-        assert_eq!(decoder.decode(), Err(ReplyError::Kind(b'(')));
+        assert_eq!(decoder.decode(), Err(ReplyError::Unsupported(b'(')));
         decoder.feed(b"+OK\r\n");
     }
 }
@@ -181,7 +181,9 @@ fn what_is_no_reply_is_refused() {
     let end = |bytes: &[u8]| replies(bytes, usize::MAX).1;
     let refused = [
         ("\r\n", ReplyError::Kind(b'\r')),
-        ("|1\r\n", ReplyError::Kind(b'|')),
+        ("no line end", ReplyError::Kind(b'n')),
+        ("|x\r\n", ReplyError::Length),
+        ("(old value\r\n", ReplyError::Value),
         (":\r\n", ReplyError::Value),
         (":1.5\r\n", ReplyError::Value),
         (",one\r\n", ReplyError::Value),
@@ -192,13 +194,16 @@ fn what_is_no_reply_is_refused() {
         ("=-1\r\n", ReplyError::Length),
         ("*-2\r\n", ReplyError::Length),
         ("~-1\r\n", ReplyError::Length),
-        ("*2147483648\r\n", ReplyError::Length),
-        ("$536870913\r\n", ReplyError::Length),
         ("$1\r\nxyz", ReplyError::NoLineEnd),
         ("+OK\rx", ReplyError::NoLineEnd),
     ];
     for (bytes, error) in refused {
         assert_eq!(end(bytes.as_bytes()), Err(error), "{bytes:?}");
+        assert!(error.is_invalid_resp(), "{bytes:?}");
+    }
+    for line in ["|1", "(-12", "!3", "$?", "*2147483648", "$536870913", ":+5", ",NAN", "=5\r\nmkd:a"] {
+        let error = end(format!("{line}\r\n").as_bytes()).expect_err(line);
+        assert!(!error.is_invalid_resp(), "{line} is valid RESP");
     }
     assert_eq!(end("*1\r\n".repeat(64).as_bytes()), Ok(()));
     assert_eq!(end("*1\r\n".repeat(65).as_bytes()), Err(ReplyError::Depth));

@@ -87,7 +87,7 @@ fn evidence(id: &str) -> Option<Evidence> {
         "S20" => {
             Last(&[&[K::ElectionStarted, K::Promoted], &[K::ManualFailoverTimedOut, K::ManualFailoverPaused]])
         }
-        "S21" => Moment(&[K::Exited]),
+        "S21" => Moment(&[K::Exited, K::InvalidReply]),
         "L1" | "L11" | "L12" => OF_SLOTS,
         "L2" => Last(&[&[K::StateFail, K::StateHeld], &[K::SlotsMoved]]),
         "L3" => {

@@ -49,6 +49,10 @@ pub(super) fn process(event: &Event, faults: &[FaultLedger]) -> Sentence {
         Event::ProgramAsked { fault } => fault::asked(faults.get(*fault as usize), *fault),
         Event::ProgramEnded { fault, status } => fault::exited(faults.get(*fault as usize), *fault, *status),
         Event::Healed => say(Up, Story, "", "all network faults end", ""),
+        Event::InvalidReply { client, excerpt } => {
+            let why = format!("the connection is dropped at `{excerpt}`");
+            say(Down, Story, "sends", format!("invalid RESP to {client}"), why)
+        }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }
 }

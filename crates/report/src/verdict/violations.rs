@@ -3,6 +3,7 @@
 use rcsim_observe::{Finding, FindingKind, Summary};
 
 use crate::narration::enumerated;
+use crate::similar_findings::CRASHED;
 
 /// Maximum number of invariants, and of known weaknesses, that the verdict names; the others are counted.
 const NAMED: usize = 3;
@@ -51,11 +52,15 @@ pub fn violation_in_words(id: &str) -> Option<&'static str> {
 pub(crate) fn finding_in_words(finding: &Finding) -> String {
     match finding.kind {
         FindingKind::Expectation => format!("an expectation was not met ({})", finding.id),
-        FindingKind::Safety | FindingKind::Liveness => effect(&finding.id),
+        FindingKind::Safety | FindingKind::Liveness => effect(finding),
     }
 }
 
-fn effect(id: &str) -> String {
+fn effect(finding: &Finding) -> String {
+    let id = &finding.id;
+    if id == "S21" && !finding.text.contains(CRASHED) {
+        return format!("a server sent invalid RESP ({id})");
+    }
     format!("{} ({id})", violation_in_words(id).unwrap_or("an invariant was violated"))
 }
 
@@ -85,11 +90,11 @@ pub(super) fn known_weaknesses(run: &Summary) -> Vec<String> {
 }
 
 fn effects<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
-    distinct(findings.map(|finding| finding.id.as_str())).into_iter().map(effect).collect()
+    distinct(findings.map(effect))
 }
 
 /// The different words, in the order of their first occurrence.
-fn distinct<'a>(words: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+fn distinct<T: PartialEq>(words: impl Iterator<Item = T>) -> Vec<T> {
     let mut distinct = Vec::new();
     for word in words {
         if !distinct.contains(&word) {

@@ -76,4 +76,11 @@ impl HostContext<'_> {
         command.report_result(Some(reply), self.place(), self.io);
         true
     }
+
+    /// Reports a console command as unanswered.
+    pub(super) fn abandon_console_command(&mut self, connection: ConnectionId) {
+        if let Some(command) = self.machine.console_commands.remove(&connection) {
+            command.report_result(None, self.place(), self.io);
+        }
+    }
 }

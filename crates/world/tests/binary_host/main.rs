@@ -3,4 +3,5 @@
 mod disk;
 mod network;
 mod process;
+mod replies;
 mod scripted_binary;

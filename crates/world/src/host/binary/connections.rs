@@ -10,8 +10,8 @@ use rcsim_inspect::InspectedServer;
 use rcsim_node::ConnectionId;
 use rcsim_node::replication::SOCKET_ROOM;
 use rcsim_protocol::Command;
-use rcsim_protocol::resp::ReplyDecoder;
 
+use super::replies::{Replies, Unreadable};
 use super::translator::Translator;
 use crate::event::{BinaryWakeup, Wakeup};
 use crate::host::{HostContext, ServerProcess};
@@ -32,7 +32,7 @@ pub(super) struct Connections {
     by_socket: LiteMap<SocketId, Connection>,
     sockets: LiteMap<(ConnId, End), SocketId>,
     /// The console connections that wait for their reply.
-    consoles: LiteMap<SocketId, (ConnectionId, ReplyDecoder)>,
+    consoles: LiteMap<SocketId, (ConnectionId, Replies)>,
     /// Console commands that wait until the server listens.
     queued_console_commands: Vec<(ConnectionId, Command)>,
     /// The port on which the server accepts clients; `None` until it listens.
@@ -117,14 +117,18 @@ impl Connections {
         payload: Payload,
         cx: &mut HostContext<'_>,
     ) -> Vec<u8> {
+        let translator = self.by_socket.get_mut(&socket).and_then(|it| it.translator.as_mut());
         let Payload::Bytes(bytes, _) = payload else {
+            if let Some(translator) = translator {
+                translator.note_received_message(&payload);
+            }
             let sender = || cx.other_host(cx.io.node_at_end(conn, end.other())?);
             let compresses =
                 matches!(payload, Payload::Feed(_)) && sender().is_none_or(|it| it.compresses_snapshots());
             return self.encoder.encode(conn, &payload, compresses, &cx.io.registry);
         };
         cx.schedule.fingerprint().mix_bytes(&bytes);
-        if let Some(Connection { translator: Some(translator), .. }) = self.by_socket.get_mut(&socket) {
+        if let Some(translator) = translator {
             translator.note_received_bytes(&bytes);
         }
         bytes.into_vec()
@@ -151,19 +155,24 @@ impl Connections {
         }
     }
 
-    /// Sends bytes that the server has written. Returns the end of the stream if they complete a reply to the console.
+    /// Sends bytes that the server has written. Returns the end of the stream if the client closes the connection: the
+    /// console after its reply, and any client after invalid RESP.
     pub(super) fn send(
         &mut self,
         socket: SocketId,
         bytes: Vec<u8>,
+        server: &InspectedServer,
         cx: &mut HostContext<'_>,
     ) -> Result<Option<Input>, BinaryError> {
-        match self.by_socket.get_mut(&socket) {
-            Some(Connection { conn, end, translator: Some(translator) }) => {
-                translator.send(bytes, *conn, *end, cx).map(|()| None)
-            }
-            _ => self.answer_console(socket, &bytes, cx),
-        }
+        let Some(Connection { conn, end, translator: Some(translator) }) = self.by_socket.get_mut(&socket)
+        else {
+            return self.answer_console(socket, &bytes, server, cx);
+        };
+        let Some(invalid_reply) = translator.send(bytes, *conn, *end, cx)? else { return Ok(None) };
+        cx.record(server.node_view(), invalid_reply);
+        // Clients never get raw bytes, so the end of the connection arrives in place of the invalid ones.
+        self.close(socket, cx);
+        Ok(Some(Input::EndOfStream(socket)))
     }
 
     pub(super) fn close(&mut self, socket: SocketId, cx: &mut HostContext<'_>) {
@@ -205,7 +214,9 @@ impl Connections {
         for (connection, command) in std::mem::take(&mut self.queued_console_commands) {
             let (socket, mut bytes) = (self.next_accepted_socket(), Vec::new());
             command.write_resp(&mut bytes);
-            self.consoles.insert(socket, (connection, ReplyDecoder::default()));
+            let mut replies = Replies::default();
+            replies.note_command(&command);
+            self.consoles.insert(socket, (connection, replies));
             server.push(Input::Accepted { socket, local, remote });
             server.record_writes_of(socket);
             server.push(Input::Data(socket, bytes));
@@ -217,17 +228,24 @@ impl Connections {
         &mut self,
         socket: SocketId,
         bytes: &[u8],
+        server: &InspectedServer,
         cx: &mut HostContext<'_>,
     ) -> Result<Option<Input>, BinaryError> {
-        let Some((connection, decoder)) = self.consoles.get_mut(&socket) else { return Ok(None) };
-        decoder.feed(bytes);
-        let reply = decoder.decode().map_err(|error| {
-            BinaryError::Unsupported(format!(
-                "rcsim cannot read the reply to a `command` entry ({error}); use another command"
-            ))
-        })?;
-        let Some(reply) = reply else { return Ok(None) };
-        cx.answer_console(*connection, reply);
+        let Some((connection, replies)) = self.consoles.get_mut(&socket) else { return Ok(None) };
+        replies.feed(bytes);
+        match replies.decode() {
+            Ok(None) => return Ok(None),
+            Ok(Some(reply)) => _ = cx.answer_console(*connection, reply),
+            Err(Unreadable::Invalid) => {
+                cx.record(server.node_view(), replies.invalid_reply_event("the console"));
+                cx.abandon_console_command(*connection);
+            }
+            Err(Unreadable::Unsupported(why)) => {
+                return Err(BinaryError::Unsupported(format!(
+                    "rcsim cannot read the reply to a `command` entry ({why}); use another command"
+                )));
+            }
+        }
         self.consoles.remove(&socket);
         Ok(Some(Input::EndOfStream(socket)))
     }

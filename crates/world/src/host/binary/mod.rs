@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `connections` | listening ports, TCP connections, send buffers, and the console |
 //! | `translator` | converts the binary's bytes to the messages that the other end of a connection understands |
+//! | `replies` | decodes the replies to a client, and recognises invalid RESP |
 //! | `files` | paths, directories and open files on the host's disk |
 //! | `disk_requests` | the time that file requests take, disk faults, fsync |
 //! | `data_costs` | the time that saving and loading keys takes |
@@ -16,6 +17,7 @@ mod connections;
 mod data_costs;
 mod disk_requests;
 mod files;
+mod replies;
 mod timer;
 mod translator;
 
@@ -225,7 +227,7 @@ impl HostedBinary {
         match output {
             Output::Listen { port, is_open } => self.connections.set_listening(port, is_open, cx),
             Output::Connect(socket, to) => self.connections.connect(socket, to, cx),
-            Output::Send(socket, bytes) => return self.connections.send(socket, bytes, cx),
+            Output::Send(socket, bytes) => return self.connections.send(socket, bytes, &self.server, cx),
             Output::SendBufferFull(socket) => connections::wait_for_send_buffer(socket, cx),
             Output::Read(..) | Output::Step(_) => {}
             Output::Close(socket) => self.connections.close(socket, cx),

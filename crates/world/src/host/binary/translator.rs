@@ -1,7 +1,8 @@
 //! Converts the bytes that a binary writes to one connection into messages of the simulated network.
 //!
 //! Another binary gets the original bytes. Models, clients and programs get decoded messages. If a model cannot take
-//! what a binary sends, the run ends with an error: skipping it would show a cluster that cannot exist.
+//! what a binary sends, the run ends with an error: skipping it would show a cluster that cannot exist. A reply that is
+//! not valid RESP is different: it is a bug of the server, and is passed to the caller.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -9,10 +10,13 @@ use std::sync::Arc;
 use rcsim_binary::BinaryError;
 use rcsim_devices::{ConnId, End, Label, MessageClass};
 use rcsim_node::replication::Feed;
+use rcsim_observe::Event;
+use rcsim_protocol::Command;
 use rcsim_protocol::bus::{MessageKind, codec};
 use rcsim_protocol::resp::CommandDecoder;
 use rcsim_scenario::Traffic;
 
+use super::replies::{Replies, Unreadable};
 use crate::host::{Host, HostContext, Socket};
 use crate::io::{Decoded, Decoder, SocketUse, take_packet};
 use crate::payload::{Payload, message_class};
@@ -34,7 +38,9 @@ pub(super) enum Translator {
     },
     /// Any other connection to a binary, with the kind of traffic that this end sends.
     Bytes(Traffic),
-    /// Any other connection to a model, a client or a program.
+    /// A connection on which a client, a program or a model sends commands and expects replies.
+    Replies(Box<Replies>),
+    /// Any other connection to a model.
     Messages(Box<Decoder>),
 }
 
@@ -61,7 +67,10 @@ impl Translator {
                 let socket = Socket { conn, end: End::Opener, label: Label::default() };
                 match model.and_then(|model| model.socket_use(socket)) {
                     Some(SocketUse::Slots(_)) => return Err(refuse_slot_migration(conn, end, cx)),
-                    purpose => Translator::Messages(Box::new(Decoder::for_connection_opened_as(purpose))),
+                    purpose => match Decoder::for_connection_opened_as(purpose) {
+                        Decoder::Replies(_) => Translator::Replies(Box::default()),
+                        decoder => Translator::Messages(Box::new(decoder)),
+                    },
                 }
             }
         })
@@ -76,14 +85,26 @@ impl Translator {
         }
     }
 
-    /// Sends all messages that these bytes complete.
+    /// Looks at a message from a model, a client or a program.
+    pub(super) fn note_received_message(&mut self, payload: &Payload) {
+        let Translator::Replies(replies) = self else { return };
+        let commands: &[Command] = match payload {
+            Payload::Command(command) => std::slice::from_ref(command),
+            Payload::Pipeline(commands) => commands,
+            _ => &[],
+        };
+        commands.iter().for_each(|command| replies.note_command(command));
+    }
+
+    /// Sends all messages that these bytes complete. Returns the event of an invalid reply; the connection must then be
+    /// closed.
     pub(super) fn send(
         &mut self,
         bytes: Vec<u8>,
         conn: ConnId,
         end: End,
         cx: &mut HostContext<'_>,
-    ) -> Result<(), BinaryError> {
+    ) -> Result<Option<Event>, BinaryError> {
         match self {
             Translator::Bus { unsent, is_to_binary } => {
                 if unsent.is_empty() {
@@ -96,6 +117,18 @@ impl Translator {
                 }
             }
             Translator::Bytes(traffic) => send_bytes(bytes, *traffic, conn, end, cx),
+            Translator::Replies(replies) => {
+                replies.feed(&bytes);
+                let result = send_replies(replies, conn, cx);
+                cx.io.flush_replies(cx.schedule);
+                return match result {
+                    Ok(()) => Ok(None),
+                    Err(Unreadable::Invalid) => {
+                        Ok(Some(replies.invalid_reply_event(name_of_peer(conn, end, cx))))
+                    }
+                    Err(Unreadable::Unsupported(why)) => Err(unreadable(why, conn, end, cx)),
+                };
+            }
             Translator::Messages(decoder) => {
                 decoder.append_bytes(&bytes);
                 let result = send_decoded_messages(decoder, conn, end, cx);
@@ -103,8 +136,15 @@ impl Translator {
                 result?;
             }
         }
-        Ok(())
+        Ok(None)
     }
+}
+
+fn send_replies(replies: &mut Replies, conn: ConnId, cx: &mut HostContext<'_>) -> Result<(), Unreadable> {
+    while let Some(reply) = replies.decode()? {
+        cx.io.send_reply(conn, reply, cx.schedule);
+    }
+    Ok(())
 }
 
 fn send_packet(
