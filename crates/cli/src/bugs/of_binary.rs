@@ -135,6 +135,11 @@ impl Row {
         Some(reproduction::of_run(run, seed))
     }
 
+    /// Whether the table of versions says that this version does not have the bug.
+    fn should_be_absent(&self, version: Version) -> bool {
+        self.bug.presence_in(version) == Presence::No
+    }
+
     /// A remark if the answer is not the one that the table of versions has.
     fn surprise(&self, version: Version) -> Option<String> {
         match (&self.answer, self.bug.is_in(version)) {
@@ -160,6 +165,9 @@ fn report(binary: &BinaryRecord, version: Version, rows: &[Row]) -> String {
         };
         let (id, word, title) = (row.bug.id, row.word(), row.bug.title);
         writeln!(text, "{id:<6} {word:<12} {title}\n{:20}{evidence}", "").expect("text");
+        if row.should_be_absent(version) {
+            writeln!(text, "{:20}{version} should not have this bug", "").expect("text");
+        }
     }
     let surprises: Vec<(&Row, String)> =
         rows.iter().filter_map(|row| Some((row, row.surprise(version)?))).collect();
@@ -183,6 +191,7 @@ fn to_json(binary: &BinaryRecord, version: Version, rows: &[Row]) -> Value {
             "id": row.bug.id,
             "title": row.bug.title,
             "answer": row.word().replace(' ', "-"),
+            "in-closest-version": row.bug.presence_in(version).word(),
             "unexpected": row.surprise(version).is_some(),
             "command": row.command(),
         });
@@ -203,6 +212,21 @@ fn to_json(binary: &BinaryRecord, version: Version, rows: &[Row]) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_answer_says_if_the_version_should_lack_the_bug() {
+        let [path, product, release, sha256] = ["./server", "Valkey", "9.1.0", "00"].map(str::to_owned);
+        let identity = rcsim_runner::Identity { path, product, release, sha256 };
+        let binary = BinaryRecord::sorted(std::iter::once((None, &identity))).remove(0);
+        // A fixed bug, a bug of the other family, and a bug that is left.
+        for (id, presence) in [("EL-05", "no"), ("X-29", "no"), ("X-30", "yes")] {
+            let bug = rcsim_runner::bug(id).expect("a known bug");
+            let rows = [Row { bug, answer: TrialAnswer::NotSeen { seeds: 3, shown_by_model: 5 }, run: None }];
+            let text = report(&binary, Version::Valkey91, &rows);
+            assert_eq!(text.contains("valkey-9.1 should not have this bug"), presence == "no", "{text}");
+            assert_eq!(to_json(&binary, Version::Valkey91, &rows)["bugs"][0]["in-closest-version"], presence);
+        }
+    }
 
     #[test]
     fn every_scenario_is_prepared_for_every_version_with_all_rules_on() {
