@@ -11,6 +11,9 @@ const COMMAND_NS: u64 = 2_000;
 /// A script that reads the clock this often in a row is waiting. Each further reading takes [`POLL_NS`], which keeps the
 /// wait cheap to simulate.
 const POLLS_AT_FULL_SPEED: u32 = 1_000;
+/// A script that has read the clock this often in all is waiting too, even if it runs other commands in between. That
+/// takes about a second at full speed; a script that only timestamps its work rarely gets there.
+const ALL_POLLS_AT_FULL_SPEED: u32 = 250_000;
 const POLL_NS: u64 = 100_000;
 /// A script whose stack is kept runs at most this far ahead of the virtual time.
 const SLICE_NS: u64 = 5_000_000;
@@ -30,6 +33,8 @@ pub(super) struct ScriptClock {
     waited_ns: u64,
     /// The number of clock reads (TIME, `os.clock`) since the script's last other command.
     polls: u32,
+    /// The number of clock reads since the script began.
+    all_polls: u32,
 }
 
 impl ScriptClock {
@@ -46,7 +51,8 @@ impl ScriptClock {
     pub(super) fn count_poll(&mut self) {
         self.elapsed_ns += COMMAND_NS;
         self.polls = self.polls.saturating_add(1);
-        if self.polls > POLLS_AT_FULL_SPEED {
+        self.all_polls = self.all_polls.saturating_add(1);
+        if self.polls > POLLS_AT_FULL_SPEED || self.all_polls > ALL_POLLS_AT_FULL_SPEED {
             self.elapsed_ns += POLL_NS;
             self.waited_ns += POLL_NS;
         }
@@ -93,5 +99,25 @@ impl ScriptClock {
     /// The script's computing time, without the time spent polling the clock.
     pub(super) fn worked_seconds(&self) -> u64 {
         (self.elapsed_ns - self.waited_ns) / 1_000_000_000
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loop_that_writes_until_a_deadline_needs_few_iterations_cm_32() {
+        let iterations_in = |seconds: u64| {
+            let (mut clock, mut iterations) = (ScriptClock::default(), 0);
+            while clock.elapsed_micros() < seconds * 1_000_000 {
+                clock.count_command(0);
+                clock.count_poll();
+                iterations += 1;
+            }
+            iterations
+        };
+        assert_eq!(iterations_in(1), 250_000, "the first second runs at full speed");
+        assert!(iterations_in(15) < 400_000);
     }
 }
