@@ -35,7 +35,7 @@ fn output_of(summary: &Summary) -> String {
     lines.join("\n").trim_end().to_owned()
 }
 
-/// The recorded release that a version must equal. No binary of Valkey 8.1 runs in virtual time, so 8.0 stands in.
+/// The recorded release that a version must equal. Valkey 8.1 was not recorded, so 8.0 stands in.
 fn reference_release(version: Version) -> Release {
     Some(Release::of(version)).filter(|release| *release != Release::Valkey81).unwrap_or(Release::Valkey80)
 }

@@ -142,7 +142,7 @@ fn the_library_chooses_a_version_and_upgrades_one_node() {
     cluster.crash("n4").expect("it is there");
     cluster.restart_as("n4", rcsim::prelude::Version::Valkey91).expect("it is there");
     cluster.run_for(rcsim::prelude::Span::from_secs(1));
-    for (node, number) in [("n1", "8.1.1"), ("n4", "9.1.2")] {
+    for (node, number) in [("n1", "8.1.1"), ("n4", "9.1.0")] {
         let info = cluster.command(node, ["INFO", "server"]).expect("it is there").expect("it answers");
         assert!(info.to_string().contains(&format!("valkey_version:{number}")), "{node}: {info}");
     }

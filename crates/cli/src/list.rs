@@ -2,7 +2,7 @@
 
 use rcsim_observe::{Event, EventKind};
 use rcsim_protocol::settings::{Changeable, Directive, DirectiveEffect, Release, Releases, Unit};
-use rcsim_protocol::{Settings, Version};
+use rcsim_protocol::{Change, Settings, Version};
 use rcsim_scenario::{ActionKind, action_aliases};
 
 use crate::arguments::{Catalogue, ListArguments};
@@ -35,6 +35,7 @@ pub(crate) fn list(arguments: &ListArguments, terminal: &Terminal) -> Result<Exi
         Catalogue::Faults => "fault",
         Catalogue::Invariants => "invariant",
         Catalogue::Settings => "setting",
+        Catalogue::Versions => "version",
     };
     let entries = entries(arguments.what);
     let text = match &arguments.explain {
@@ -53,6 +54,7 @@ pub(crate) fn entries(catalogue: Catalogue) -> Vec<ListEntry> {
         Catalogue::Faults => faults(),
         Catalogue::Invariants => invariants(),
         Catalogue::Settings => settings(),
+        Catalogue::Versions => versions(),
     }
 }
 
@@ -134,6 +136,24 @@ fn invariants() -> Vec<ListEntry> {
         ListEntry { id: invariant.id.to_owned(), sentence, more }
     };
     rcsim_runner::invariants().iter().map(entry).collect()
+}
+
+fn versions() -> Vec<ListEntry> {
+    let entry = |(version, name, release): &(Version, &str, &str)| {
+        let is_default = *version == Version::default();
+        let changes = Change::ALL.iter().filter(|info| version.has(info.change));
+        let changes: String = changes.map(|info| format!("  {:<7} {}\n", info.rule, info.says)).collect();
+        let heading =
+            if is_default { "" } else { "\nChanges since the default version, with their rules:\n" };
+        ListEntry {
+            id: (*name).to_owned(),
+            sentence: format!("models {release}{}", if is_default { " (default)" } else { "" }),
+            more: format!(
+                "In a scenario: {{ \"cluster\": {{ \"version\": \"{name}\" }} }}\n{heading}{changes}"
+            ),
+        }
+    };
+    Version::ALL.iter().map(entry).collect()
 }
 
 fn settings() -> Vec<ListEntry> {
@@ -223,7 +243,7 @@ mod tests {
 
     #[test]
     fn every_entry_has_a_sentence_on_one_line_and_can_be_explained() {
-        for entries in [scenarios(), events(), faults(), settings(), invariants()] {
+        for entries in [scenarios(), events(), faults(), settings(), invariants(), versions()] {
             for entry in &entries {
                 assert!(!entry.sentence.is_empty() && !entry.sentence.contains('\n'), "{}", entry.id);
                 let text = explain(&entries, "entry", &entry.id).expect("it is in the catalogue");

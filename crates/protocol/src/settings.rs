@@ -43,7 +43,7 @@ pub use table::Settings;
 use thiserror::Error;
 pub use user_lines::UserLines;
 
-use crate::version::{Change, Version};
+use crate::version::Version;
 
 /// Why a directive was not set.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -234,12 +234,6 @@ impl Settings {
     ) -> Result<(), SettingError> {
         let mut changed = self.clone();
         changed.change_in(pairs, Release::of(version), is_local)?;
-        if version.has(Change::NamesAreValidated) {
-            for (name, value) in pairs {
-                let name = name.to_ascii_lowercase();
-                differences::validate_announced_name(&name, value).map_err(|reason| error(&name, reason))?;
-            }
-        }
         *self = changed;
         Ok(())
     }

@@ -21,8 +21,9 @@ const RECORDED: [(&str, Version, Version); 5] = [
 ];
 
 /// What differs for a reason: the transcript, how its command begins, and the reason.
-const DIFFERENT: [(&str, &str, &str); 2] = [
-    ("redis-8.0.6/12_small_clusters", "redis-cli --version", "the simulated Redis 8 is 8.6.3"),
+const DIFFERENT: [(&str, &str, &str); 3] = [
+    ("redis-8.0.6/12_small_clusters", "redis-cli --version", "the simulated Redis 8 is 8.6.2"),
+    ("valkey-9.1.2/12_small_clusters", "valkey-cli --version", "the simulated Valkey 9.1 is 9.1.0"),
     (
         "redis-7.0.15/07_reshard_rebalance",
         "redis-cli --cluster rebalance",

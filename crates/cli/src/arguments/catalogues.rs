@@ -97,4 +97,6 @@ pub(crate) enum Catalogue {
     Invariants,
     /// The supported directives of redis.conf
     Settings,
+    /// The simulated server versions, and the release that each one models
+    Versions,
 }

@@ -418,6 +418,11 @@ impl Keyspace {
         self.database(database).map_or(0, |database| database.watched.count(key))
     }
 
+    /// The creation number of a key, by which older keys come first; `None` if the key does not exist.
+    pub(crate) fn creation_number(&self, database: DatabaseId, key: &[u8]) -> Option<u64> {
+        Some(self.database(database)?.entries.get(key)?.number)
+    }
+
     /// How often any watched key has changed, in any database.
     pub(crate) fn watched_changes(&self) -> u64 {
         self.total(|database| database.watched.changes)

@@ -79,6 +79,31 @@ fn those_that_wait_for_a_key_are_served_in_their_order() {
     assert_eq!(stream(&node, replica), ["RPUSH {t}b 1 2", "LPOP {t}b", "LPOP {t}b"]);
 }
 
+/// The replies are those of Redis 7.0.15, 7.4.7 and 8.6.2, and of Valkey 9.0.3 and 9.1.0.
+#[test]
+fn dv_122_keys_are_served_in_the_order_in_which_they_were_filled() {
+    for (version, ..) in rcsim_protocol::Version::ALL {
+        let is_7_0 = *version == rcsim_protocol::Version::Redis70;
+        for (waits, expected) in [
+            (&["BLPOP {t}a {t}b 0"][..], if is_7_0 { "[{t}b 1]" } else { "[{t}a 2]" }),
+            (&["BLMPOP 0 2 {t}a {t}b LEFT COUNT 2"], if is_7_0 { "[{t}b [1]]" } else { "[{t}a [2]]" }),
+            (&["BLMOVE {t}a {t}b LEFT LEFT 0", "BLPOP {t}b 0"], "2, [{t}b 1]"),
+        ] {
+            let mut node = super::data::master_as(*version);
+            let clients = [2, 3].map(|number| node.connect(number));
+            for (client, wait) in clients.iter().zip(waits) {
+                assert_eq!(node.try_ask_as(*client, wait), None);
+            }
+            for command in ["MULTI", "RPUSH {t}b 1", "RPUSH {t}a 2", "EXEC"] {
+                node.ask(command);
+            }
+            let replies = clients.iter().flat_map(|client| node.replies_to(*client));
+            let replies: Vec<String> = replies.map(|reply| reply.to_string()).collect();
+            assert_eq!(replies.join(", "), expected, "{version}: {waits:?}");
+        }
+    }
+}
+
 #[test]
 fn a_wait_ends_with_its_time_and_never_begins_in_a_transaction() {
     let mut node = master();

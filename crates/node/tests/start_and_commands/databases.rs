@@ -102,6 +102,6 @@ fn dv_94_a_user_may_use_only_its_databases() {
     run(&mut node, &["ACL SETUSER u on nopass ~* +@all db=1,2", "AUTH u any"]);
     let is_denied = |node: &mut Bench, command| node.ask(command).to_string().contains("NOPERM");
     assert!(is_denied(&mut node, "GET bar") && is_denied(&mut node, "SELECT 3"));
-    run(&mut node, &["SELECT 1", "SET bar v", "COPY bar bar DB 2", "FLUSHDB"]);
+    run(&mut node, &["SELECT 1", "SET bar v", "COPY bar bar DB 2", "FLUSHDB", "CLUSTER FLUSHSLOT 1"]);
     assert!(is_denied(&mut node, "MOVE bar 0") && is_denied(&mut node, "FLUSHALL"));
 }

@@ -22,10 +22,6 @@ const DIFFERENCES: &[(&str, &str)] = &[
         "a failed AUTH always gets an error reply; Redis 7.4 and 8 omit the error if earlier replies are still unsent",
     ),
     (
-        "blpop",
-        "in this and all other blocking commands, blocked clients retry in the order in which they blocked, as in Redis 7.2 and later; Redis 7.0 serves the keys in the order in which they were filled",
-    ),
-    (
         "clusterscan",
         "cursors contain different hash tags and fingerprints; keys are returned in the same order as by SCAN",
     ),
@@ -86,6 +82,10 @@ const DIFFERENCES: &[(&str, &str)] = &[
     (
         "srandmember",
         "this and similar commands refuse a negative count that asks for more than 10 million elements",
+    ),
+    (
+        "xread",
+        "if one transaction or script adds to several streams that a blocked XREAD or XREADGROUP waits for, the reply has all of them; Redis 7.0 returns only the first",
     ),
 ];
 
@@ -165,8 +165,8 @@ fn missing_commands() -> BTreeMap<&'static str, Vec<Version>> {
 fn page() -> String {
     let mut text = "# Commands\n\n<!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-node page -->\n\n\
         A simulated node has the commands and options of the server version that it simulates. This page lists the exceptions.\n\
-        Flags, key specifications and ACL categories are those of the real server. The references are Redis 7.0.15, 7.4.7 and 8.6,\n\
-        and Valkey 8.1, 9.0 and 9.1. The rule book lists [what each version adds](rules/20-later-versions.md#commands). Replies are\n\
+        Flags, key specifications and ACL categories are those of the real server. The reference of each version is\n\
+        [the release that it models](scenario-format.md#versions). The rule book lists [what each version adds](rules/20-later-versions.md#commands). Replies are\n\
         compared with real servers word for word ([transcripts](../tests/data/golden/README.md),\n\
         [random commands](fidelity-figures.md)). To list all commands, run `rcsim cli lessons/hello -- -h n1 COMMAND LIST`.\n\n\
         ## Different\n\n| Command | What differs |\n|---|---|\n"

@@ -158,16 +158,6 @@ pub(super) fn new_defaults() -> impl Iterator<Item = (&'static str, Releases, &'
     })
 }
 
-/// Refuses an announced IP or node name that would corrupt nodes.conf. The simulated Redis 8 is newer in this than the
-/// release whose settings it has (DV-108).
-pub(super) fn validate_announced_name(directive: &str, value: &str) -> Result<(), Reason> {
-    match directive {
-        "cluster-announce-ip" => address_or_hostname(value),
-        "cluster-announce-human-nodename" => strict_node_name(value),
-        _ => Ok(()),
-    }
-}
-
 fn require(condition: bool, refusal: &'static str) -> Result<(), Reason> {
     if condition { Ok(()) } else { Err(Reason::Invalid(refusal)) }
 }
@@ -189,6 +179,7 @@ fn ipv6(text: &str) -> Result<(), Reason> {
     require(text.is_empty() || text.parse::<Ipv6Addr>().is_ok(), "Invalid IPv6 address")
 }
 
+/// Refuses an announced IP that would corrupt nodes.conf (DV-108).
 fn address_or_hostname(text: &str) -> Result<(), Reason> {
     if text.parse::<Ipv6Addr>().is_ok() {
         return Ok(());

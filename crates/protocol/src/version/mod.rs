@@ -14,22 +14,22 @@ use crate::rule::{Rule, RuleSet};
 
 pub use table::Change;
 
-/// A version of Redis or Valkey. Patch releases between those that were measured behave alike.
+/// A version of Redis or Valkey. Each version models one release, and stands in for the releases nearest to it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Version {
     /// Redis 7.0.15.
     #[default]
     Redis70,
-    /// Redis 7.2 and 7.4.
+    /// Redis 7.4.7.
     Redis74,
-    /// Redis 8, as measured with 8.6.3.
+    /// Redis 8.6.2.
     Redis8,
-    /// Valkey 8.1.
+    /// Valkey 8.1.1.
     Valkey81,
-    /// Valkey 9.0.
+    /// Valkey 9.0.3.
     Valkey90,
-    /// Valkey 9.1.
+    /// Valkey 9.1.0.
     Valkey91,
 }
 
@@ -59,14 +59,14 @@ impl ServerFamily {
 }
 
 impl Version {
-    /// All versions with their names in scenarios, and what they stand for.
+    /// All versions with their names in scenarios, and the releases that they model.
     pub const ALL: &'static [(Version, &'static str, &'static str)] = &[
         (Version::Redis70, "redis-7.0", "Redis 7.0.15"),
-        (Version::Redis74, "redis-7.4", "Redis 7.2 and 7.4"),
-        (Version::Redis8, "redis-8", "Redis 8, as measured with 8.6"),
-        (Version::Valkey81, "valkey-8.1", "Valkey 8.1"),
-        (Version::Valkey90, "valkey-9.0", "Valkey 9.0"),
-        (Version::Valkey91, "valkey-9.1", "Valkey 9.1"),
+        (Version::Redis74, "redis-7.4", "Redis 7.4.7"),
+        (Version::Redis8, "redis-8", "Redis 8.6.2"),
+        (Version::Valkey81, "valkey-8.1", "Valkey 8.1.1"),
+        (Version::Valkey90, "valkey-9.0", "Valkey 9.0.3"),
+        (Version::Valkey91, "valkey-9.1", "Valkey 9.1.0"),
     ];
 
     /// The oldest and the newest version, one of each family. They stand in for a version that is not known.
@@ -144,10 +144,10 @@ impl Version {
         match self {
             Version::Redis70 => ("7.0.15", "7.0.15"),
             Version::Redis74 => ("7.4.7", "7.4.7"),
-            Version::Redis8 => ("8.6.3", "8.6.3"),
+            Version::Redis8 => ("8.6.2", "8.6.2"),
             Version::Valkey81 => ("8.1.1", "7.2.4"),
             Version::Valkey90 => ("9.0.3", "7.2.4"),
-            Version::Valkey91 => ("9.1.2", "7.2.4"),
+            Version::Valkey91 => ("9.1.0", "7.2.4"),
         }
     }
 
@@ -175,7 +175,7 @@ impl Version {
     /// Whether it reads snapshots of this version: older ones, but Valkey none of those that only Redis writes (DV-68).
     pub const fn reads_snapshots(self, version: u16) -> bool {
         let newest = match self {
-            // It stands for all of Redis 8; 8.8 writes this one.
+            // No simulated node writes this one. It is accepted so that rcsim can read the data of a real Redis 8.8.
             Version::Redis8 => 14,
             Version::Redis70
             | Version::Redis74
@@ -309,6 +309,15 @@ mod tests {
             assert!(!meaning.is_empty());
         }
         assert_eq!(Version::named("redis-6"), None);
+    }
+
+    #[test]
+    fn the_description_the_number_and_the_settings_of_a_version_are_those_of_one_release() {
+        for (version, _, description) in Version::ALL {
+            let release = release::Release::of(*version);
+            assert_eq!(*description, release.to_string());
+            assert_eq!(*description, format!("{} {}", release.vendor(), version.numbers().0));
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The releases of Redis and Valkey whose settings were measured.
 //!
-//! A simulated [`Version`] stands for several releases that behave alike in a cluster but have different settings.
+//! A simulated [`Version`] models one of them. It also stands in for its neighbours, so a scenario may use their settings.
 
 use std::fmt;
 
@@ -46,7 +46,7 @@ const MEASURED: [(Release, [u32; 3]); 10] = [
 ];
 
 impl Release {
-    /// The release whose CONFIG GET and CONFIG SET a simulated version has.
+    /// The release that a simulated version models.
     pub const fn of(version: Version) -> Release {
         match version {
             Version::Redis70 => Release::Redis70,

@@ -157,7 +157,6 @@ changes! {
     PausedDeletionCrashes  "DV-105" Redis74 -       "A master fails an assertion if it loses a slot with keys while writes are paused."
     ResetRewritesRdb       "DV-106" -      Valkey90 "A replica that is reset or leaves its master overwrites its RDB file."
     OwnPortFollowsConfig   "DV-107" Redis74 Valkey90 "CONFIG SET port changes the node's own line of CLUSTER NODES."
-    NamesAreValidated      "DV-108" Redis8 -        "CONFIG SET refuses an announced IP or node name that would corrupt nodes.conf."
     ClientsHavePort        "DV-109" -      Valkey90 "A node may announce a port of its own for clients."
     ZoneIsReported         "DV-109" -      Valkey81 "INFO and HELLO show the node's availability zone."
     ZonesAreGossiped       "DV-109" -      Valkey91 "CLUSTER SLOTS and SHARDS show the availability zone of each node."

@@ -13,8 +13,7 @@ use crate::data::databases::named_databases;
 use crate::data::keyspace::DatabaseId;
 
 /// The commands that act on all databases.
-const ON_ALL_DATABASES: [&str; 4] =
-    ["cluster|cancelslotmigrations", "cluster|flushslot", "cluster|migrateslots", "flushall"];
+const ON_ALL_DATABASES: [&str; 3] = ["cluster|cancelslotmigrations", "cluster|migrateslots", "flushall"];
 
 /// The database in which a command would run.
 #[derive(Clone, Copy, Debug)]

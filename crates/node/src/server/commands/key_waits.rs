@@ -1,7 +1,7 @@
 //! Blocking commands: BLPOP and the like, and XREAD with BLOCK.
 //!
-//! When a key changes, the clients blocked on it retry their commands in the order in which they blocked. That is how
-//! later versions work; 7.0 serves the keys in the order in which they became ready. A pop is propagated after
+//! Keys are served in the order in which they became ready, and the clients of one key in the order in which they
+//! blocked. 7.0 pops from the ready key; later versions run the whole command again (DV-122). A pop is propagated after
 //! the push that fed it. Nothing blocks inside EXEC or a script.
 
 use rcsim_protocol::{Change, Command, Reply};
@@ -11,12 +11,21 @@ use crate::command_table::{DataHandler, Declaration, WaitLimit};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::commands::pops::check_blocking_mpop_arguments;
-use crate::data::keyspace::Bytes;
+use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
 use crate::server::clients::{Blocked, KeyWait};
 use crate::server::{LowerParts, Server};
 use crate::text::arguments::word;
 use crate::text::numbers::lenient_float;
+
+/// A key that has changed since a blocked client last tried it.
+struct ChangedKey {
+    /// The key's creation number; `None` if the key was deleted.
+    number: Option<u64>,
+    connection: ConnectionId,
+    database: DatabaseId,
+    key: Bytes,
+}
 
 /// Parses the timeout in seconds at `index` into a deadline in ms; `Some(None)` for 0, which blocks forever.
 fn parse_deadline(command: &Command, index: usize, now_ms: i64) -> Result<Option<Option<i64>>, Reply> {
@@ -46,6 +55,20 @@ pub(crate) fn deadline_from_first_argument(
 ) -> Result<Option<Option<i64>>, Reply> {
     check_blocking_mpop_arguments(command)?;
     parse_deadline(command, 1, now_ms)
+}
+
+/// The same pop with only this key; `None` for commands that do not choose among several keys.
+fn pop_from_one_key(declaration: &Declaration, command: &Command, key: &[u8]) -> Option<Command> {
+    match declaration.name {
+        "blpop" | "brpop" | "bzpopmin" | "bzpopmax" => {
+            Some(Command::new([command.name(), key, word(command, command.len() - 1)]))
+        }
+        "blmpop" | "bzmpop" => {
+            let options = command.words().skip(3 + declaration.keys.of(command).count());
+            Some(Command::new([command.name(), word(command, 1), b"1", key].into_iter().chain(options)))
+        }
+        _ => None,
+    }
 }
 
 /// Whether a reply is a null or a null array.
@@ -90,35 +113,57 @@ impl Server {
 
     /// Retries the commands of the blocked clients whose keys have changed.
     pub(crate) fn serve_key_waits(&mut self, parts: &mut LowerParts<'_>, cx: &mut Context<'_>) {
-        let mut index = 0;
         // This runs after every command, and usually no client is blocked.
         while !self.clients.key_waits.is_empty() {
             let changes = parts.data.keyspace().watched_changes();
-            let is_suspended = self.is_suspended(parts.data);
-            let waits = &mut self.clients.key_waits;
-            if waits.served_until == changes && index == 0 || is_suspended {
+            if self.clients.key_waits.served_until == changes || self.is_suspended(parts.data) {
                 return;
             }
-            let Some(wait) = waits.all().get(index) else {
-                waits.served_until = changes;
-                return;
-            };
-            let keyspace = parts.data.keyspace();
-            let is_touched =
-                wait.keys.iter().any(|(key, seen)| keyspace.changes(wait.database, key) != *seen);
-            index = if is_touched && self.retry_blocked_command(index, parts, cx) { 0 } else { index + 1 };
+            for ChangedKey { number, connection, database, key } in self.changed_keys(parts.data) {
+                let index = self.clients.key_waits.connections().position(|it| it == connection);
+                // If earlier clients have emptied the key, the others wait for the turn of their other keys.
+                if number == parts.data.keyspace().creation_number(database, &key)
+                    && let Some(index) = index
+                {
+                    self.retry_blocked_command(index, Some(&key), parts, cx);
+                }
+            }
+            self.clients.key_waits.served_until = changes;
         }
+    }
+
+    /// The changed keys of the blocked clients, in the order of service. A list or a sorted set becomes ready when it
+    /// is created, so older keys come first, and deleted ones last.
+    fn changed_keys(&self, data: &Data) -> Vec<ChangedKey> {
+        let (keyspace, mut changed) = (data.keyspace(), Vec::new());
+        for KeyWait { connection, database, keys, .. } in self.clients.key_waits.all() {
+            for (key, _) in keys.iter().filter(|(key, seen)| keyspace.changes(*database, key) != *seen) {
+                let number = keyspace.creation_number(*database, key);
+                changed.push(ChangedKey {
+                    number,
+                    connection: *connection,
+                    database: *database,
+                    key: key.clone(),
+                });
+            }
+        }
+        changed.sort_by_key(|it| it.number.unwrap_or(u64::MAX));
+        changed
     }
 
     /// Retries the command of the blocked client at `index`. Returns whether the client got its reply.
     fn retry_blocked_command(
         &mut self,
         index: usize,
+        changed_key: Option<&[u8]>,
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) -> bool {
         let KeyWait { connection, declaration, command, run, database, .. } =
             self.clients.key_waits.all()[index].clone();
+        let only_key = changed_key.filter(|_| !self.has(Change::WaitsRunAgain));
+        let command =
+            only_key.and_then(|key| pop_from_one_key(declaration, &command, key)).unwrap_or(command);
         parts.data.select(database);
         parts.data.set_protocol(self.clients.session(connection).map_or(2, |session| session.protocol));
         let before = self.read_keys_before(connection, declaration, &command, parts.data);
@@ -217,7 +262,7 @@ impl Server {
         while let Some(wait) = self.clients.key_waits.all().get(index) {
             let can_claim =
                 wait.declaration.name == "xreadgroup" && parts.data.has_claimable_entry(&wait.command);
-            if !(can_claim && self.retry_blocked_command(index, parts, cx)) {
+            if !(can_claim && self.retry_blocked_command(index, None, parts, cx)) {
                 index += 1;
             }
         }
