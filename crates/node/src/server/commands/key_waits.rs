@@ -20,6 +20,8 @@ use crate::text::numbers::lenient_float;
 
 /// A key that has changed since a blocked client last tried it.
 struct ChangedKey {
+    /// Lower ranks are served first.
+    rank: u64,
     /// The key's creation number; `None` if the key was deleted.
     number: Option<u64>,
     connection: ConnectionId,
@@ -119,7 +121,7 @@ impl Server {
             if self.clients.key_waits.served_until == changes || self.is_suspended(parts.data) {
                 return;
             }
-            for ChangedKey { number, connection, database, key } in self.changed_keys(parts.data) {
+            for ChangedKey { number, connection, database, key, .. } in self.changed_keys(parts.data) {
                 let index = self.clients.key_waits.connections().position(|it| it == connection);
                 // If earlier clients have emptied the key, the others wait for the turn of their other keys.
                 if number == parts.data.keyspace().creation_number(database, &key)
@@ -136,18 +138,19 @@ impl Server {
     /// is created, so older keys come first, and deleted ones last.
     fn changed_keys(&self, data: &Data) -> Vec<ChangedKey> {
         let (keyspace, mut changed) = (data.keyspace(), Vec::new());
-        for KeyWait { connection, database, keys, .. } in self.clients.key_waits.all() {
-            for (key, _) in keys.iter().filter(|(key, seen)| keyspace.changes(*database, key) != *seen) {
-                let number = keyspace.creation_number(*database, key);
-                changed.push(ChangedKey {
-                    number,
-                    connection: *connection,
-                    database: *database,
-                    key: key.clone(),
-                });
+        for KeyWait { connection, declaration, database, keys, .. } in self.clients.key_waits.all() {
+            let is_move = matches!(declaration.name, "blmove" | "brpoplpush");
+            for (index, (key, seen)) in keys.iter().enumerate() {
+                if keyspace.changes(*database, key) != *seen {
+                    let number = keyspace.creation_number(*database, key);
+                    // A move waits for its source; its destination gives it no place in the queue.
+                    let rank = number.filter(|_| !(is_move && index > 0)).unwrap_or(u64::MAX);
+                    let (connection, database, key) = (*connection, *database, key.clone());
+                    changed.push(ChangedKey { rank, number, connection, database, key });
+                }
             }
         }
-        changed.sort_by_key(|it| it.number.unwrap_or(u64::MAX));
+        changed.sort_by_key(|it| it.rank);
         changed
     }
 
