@@ -84,6 +84,10 @@ const DIFFERENCES: &[(&str, &str)] = &[
         "this and similar commands refuse a negative count that asks for more than 10 million elements",
     ),
     (
+        "sunsubscribe",
+        "a simulated Redis 8 checks the slots of the channels, as the other versions do; the real Redis 8.6 does not",
+    ),
+    (
         "xread",
         "if one transaction or script adds to several streams that a blocked XREAD or XREADGROUP waits for, the reply has all of them; Redis 7.0 returns only the first",
     ),
