@@ -25,10 +25,6 @@ const DIFFERENCES: &[(&str, &str)] = &[
         "In rcsim, a failed AUTH always gets an error reply. Redis 7.4 and 8 omit the error reply to AUTH if earlier replies are still unsent.",
     ),
     (
-        "blpop",
-        "For BLPOP and all other blocking commands, rcsim serves blocked clients in the order in which they blocked, as Redis 7.2 and later do. Redis 7.0 instead serves blocked clients key by key, in the order in which the keys got data.",
-    ),
-    (
         "clusterscan",
         "The hash tag and the fingerprint inside a CLUSTERSCAN cursor differ from a real server's. CLUSTERSCAN returns keys in the same order as rcsim's SCAN.",
     ),
@@ -98,6 +94,14 @@ const DIFFERENCES: &[(&str, &str)] = &[
     (
         "srandmember",
         "SRANDMEMBER and similar commands refuse a negative count that asks for more than 10 million elements.",
+    ),
+    (
+        "sunsubscribe",
+        "In a simulated Redis 8, SUNSUBSCRIBE checks the slots of its channels, as in the other versions. The real Redis 8.6 does not check them.",
+    ),
+    (
+        "xread",
+        "If one transaction or script adds to several streams that a blocked XREAD or XREADGROUP waits for, rcsim replies with all of these streams. Redis 7.0 replies only with the first.",
     ),
 ];
 
@@ -177,8 +181,8 @@ fn missing_commands() -> BTreeMap<&'static str, Vec<Version>> {
 fn page() -> String {
     let mut text = "# Commands\n\n<!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-node page -->\n\n\
         A simulated node has the commands and options of the server version that it simulates. This page lists the commands that differ or are missing.\n\
-        Each command has the same flags, key specifications and ACL categories as on a real server. rcsim is compared with Redis 7.0.15, 7.4.7 and 8.6,\n\
-        and Valkey 8.1, 9.0 and 9.1. The rule book lists [what each version adds](rules/20-later-versions.md#commands). Replies are\n\
+        Each command has the same flags, key specifications and ACL categories as on a real server. Each version is compared with\n\
+        [the release that it models](scenario-format.md#versions). The rule book lists [what each version adds](rules/20-later-versions.md#commands). Replies are\n\
         compared with real servers word for word ([transcripts](../tests/data/golden/README.md),\n\
         [random commands](fidelity-figures.md)). To list all commands, run `rcsim cli lessons/hello -- -h n1 COMMAND LIST`.\n\n\
         ## Different\n\n| Command | What differs |\n|---|---|\n"

@@ -87,7 +87,7 @@ fn evidence(id: &str) -> Option<Evidence> {
         "S20" => {
             Last(&[&[K::ElectionStarted, K::Promoted], &[K::ManualFailoverTimedOut, K::ManualFailoverPaused]])
         }
-        "S21" => Moment(&[K::Exited]),
+        "S21" => Moment(&[K::Exited, K::InvalidReply]),
         "S22" => Last(&[&[K::StateOk], &[K::StateFail, K::Started]]),
         "S23" => Last(&[&[K::Reconfigured], &[K::Fail, K::FailReceived]]),
         "S24" => Last(&[&[K::ElectionStarted], &[K::ElectionScheduled]]),
