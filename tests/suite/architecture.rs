@@ -224,6 +224,19 @@ fn every_crate_uses_only_what_its_row_allows() {
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
+/// The library's users would wait for the importers to compile. `cargo xtask lab` builds the simulator without them, so
+/// that configuration is compiled in every `.ci/run`.
+#[test]
+fn only_the_command_turns_the_importers_on() {
+    let metadata = metadata();
+    let turns_on = |package: &&Package| {
+        let mut used = package.dependencies.iter().filter(|it| it.kind != DependencyKind::Development);
+        used.any(|it| it.name == "rcsim-scenario" && (it.uses_default_features || !it.features.is_empty()))
+    };
+    let packages = metadata.packages.iter().filter(turns_on).map(|package| package.name.as_str());
+    assert_eq!(BTreeSet::from_iter(packages), BTreeSet::from(["rcsim-cli", "rcsim-xtask"]));
+}
+
 #[test]
 fn arrows_point_down_only() {
     for (index, row) in HOUSE.iter().enumerate() {

@@ -17,17 +17,30 @@
 //! | `diagnostic`, `code` | errors and warnings, and their output |
 //! | `yaml` | parses YAML to the same kind of tree |
 //! | `passwords` | finds passwords in imported files; replaces them in scenarios and hides them in messages |
-//! | [`compose`] | converts Docker Compose files and redis.conf to scenarios |
-//! | [`fuzzer`] | converts scenario files of valkey-fuzzer |
+//! | `compose` | converts Docker Compose files and redis.conf to scenarios |
+//! | `fuzzer` | converts scenario files of valkey-fuzzer |
+//! | `cli_call`, `absent_servers` | the redis-cli calls of an imported script, and the answers of servers that are not simulated |
 //! | `schema`, `reference` | the JSON Schema and the tables of the documentation, from the same table |
+//!
+//! The modules `yaml`, `compose` and `fuzzer` need the feature `import`. They are half of this crate and the library
+//! `rcsim` cannot reach them, so its users do not compile them.
 //!
 //! This crate runs nothing, reads no files and uses no random numbers: it converts text to a scenario or to
 //! diagnostics.
 
+#![cfg_attr(
+    not(feature = "import"),
+    allow(dead_code, reason = "some helpers are used only by the importers")
+)]
+
+mod absent_servers;
+mod cli_call;
 mod code;
+#[cfg(feature = "import")]
 pub mod compose;
 mod diagnostic;
 mod encoding;
+#[cfg(feature = "import")]
 pub mod fuzzer;
 mod json;
 mod keys;
@@ -47,8 +60,10 @@ mod table;
 mod timing;
 mod typed;
 mod words;
+#[cfg(feature = "import")]
 mod yaml;
 
+pub use absent_servers::AbsentServers;
 pub use code::{CODES, Code, explain};
 pub use diagnostic::{Colour, Diagnostic, Diagnostics, Severity};
 pub use encoding::{NotText, decode};

@@ -2,33 +2,15 @@
 //! services that are passed over. They answer as healthy servers do in a rehearsal.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
 
-use rcsim_shell::{Call, Ending};
+use rcsim_shell::Ending;
 
 use super::Import;
-use super::cli_call::{CliCall, PretendedCluster};
 use super::container::{Container, Project};
 use super::health::Health;
 use super::script;
-
-/// The variable in which an imported script lists the absent servers, as `host:port` with blanks between them.
-const ABSENT_VARIABLE: &str = "RCSIM_ABSENT";
-
-/// Answers the calls of one imported script to servers that are not simulated.
-#[derive(Default)]
-pub struct AbsentServers(Mutex<PretendedCluster>);
-
-impl AbsentServers {
-    /// The output of a call of redis-cli; `None` if the call is for a simulated server.
-    pub fn answer(&self, call: &Call) -> Option<String> {
-        let absent = call.environment.get(ABSENT_VARIABLE)?;
-        let call = CliCall::of(call);
-        let (host, port) = call.target();
-        let is_absent = absent.split(' ').any(|address| address == format!("{host}:{port}"));
-        is_absent.then(|| self.0.lock().unwrap_or_else(PoisonError::into_inner).answer(&call))
-    }
-}
+use crate::absent_servers::ABSENT_VARIABLE;
+use crate::cli_call::CliCall;
 
 impl Project<'_> {
     /// Finds the servers outside the `chosen` nodes that a container asks, and removes these calls from its rehearsal.

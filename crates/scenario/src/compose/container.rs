@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use super::cli_call::CliCall;
 use super::conf::{Configured, ServerStart, configure};
 use super::file::File;
 use super::health::Health;
@@ -13,6 +12,7 @@ use super::network::{self, Namespace};
 use super::rehearsal::{Rehearsal, Stage, StageNetwork, StartedServer};
 use super::service::Service;
 use super::{Import, mounts, schedule, script, trial};
+use crate::cli_call::CliCall;
 use crate::code;
 use crate::model::ServerCall;
 use crate::words::is_name;

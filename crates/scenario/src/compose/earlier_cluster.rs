@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::cli_call::host_and_port;
 use super::container::{Container, ContainerServer, Project};
 use super::creation::{self, NodeCommands};
 use super::startup::data_folder;
 use super::{Import, network};
+use crate::cli_call::host_and_port;
 use crate::code;
 use crate::model::absolute;
 

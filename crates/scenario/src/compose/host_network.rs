@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use super::Import;
-use super::cli_call::CliCall;
 use super::container::{Container, Project};
+use crate::cli_call::CliCall;
 use crate::code;
 
 pub(super) const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);

@@ -12,7 +12,7 @@
 //! | `command` | the words of a command that is written as one text |
 //! | `service`, `environment`, `mounts`, `ports` | a service as it is written |
 //! | `image`, `launch`, `bitnami`, `ready_made`, `dockerfile`, `compiled_server`, `build_failures`, `system` | what images contain and start |
-//! | `script`, `rehearsal`, `cli_call`, `trial` | the script of a service, and what it does |
+//! | `script`, `rehearsal`, `trial` | the script of a service, and what it does |
 //! | `container`, `startup`, `clusters` | the containers with their servers; whether these start; the chosen cluster |
 //! | `outsiders`, `absent`, `possible_node` | services and servers outside the chosen cluster, or not simulated |
 //! | `assumptions` | notes about conditions that the user's machine has to meet |
@@ -29,7 +29,6 @@ mod assumptions;
 mod bitnami;
 mod build;
 mod build_failures;
-mod cli_call;
 mod clusters;
 mod command;
 // It needs the private model, and starts processes, which nothing under src/ may.
@@ -78,7 +77,6 @@ mod variables;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use self::absent::AbsentServers;
 pub use self::loader::MAIN_FILES;
 use crate::code::{self, Code};
 use crate::diagnostic::{Diagnostic, Diagnostics};

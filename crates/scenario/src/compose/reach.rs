@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::cli_call::{CliCall, host_and_port, is_local};
 use super::container::{Container, ContainerServer, Project};
 use super::host_network::LOCALHOST;
 use super::{Import, network, script};
+use crate::cli_call::{CliCall, host_and_port, is_local};
 use crate::code;
 use crate::model::PublishedPort;
 

@@ -14,10 +14,10 @@ use rcsim_shell::{
 };
 
 use super::Surroundings;
-use super::cli_call::{CliCall, PretendedCluster, is_local};
 use super::mounts::Mount;
 use super::script;
 use super::system::ImageSystem;
+use crate::cli_call::{CliCall, PretendedCluster, is_local};
 use crate::model::{ServerCall, StartingServers};
 
 /// The number of times that a script is gone through, each time with the files and folders that it missed before.

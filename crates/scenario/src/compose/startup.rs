@@ -6,10 +6,10 @@ use std::net::IpAddr;
 use rcsim_protocol::Change;
 use rcsim_shell::Folder;
 
-use super::cli_call::{CliCall, host_and_port, is_local};
 use super::container::{Container, ContainerServer, Project};
 use super::image::{self, ImageKind};
 use super::{Import, mounts, network, script};
+use crate::cli_call::{CliCall, host_and_port, is_local};
 use crate::code;
 use crate::model::absolute;
 use crate::source::TextRange;

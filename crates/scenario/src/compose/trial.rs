@@ -6,13 +6,13 @@
 
 use rcsim_shell::Dialect;
 
-use super::cli_call::CliCall;
 use super::container::Container;
 use super::image::StartScript;
 use super::possible_node::{PossibleNode, UnreadCause};
 use super::rehearsal::{Rehearsal, Stage, rehearse, replay_in};
 use super::system::ImageSystem;
 use super::{Import, script};
+use crate::cli_call::CliCall;
 use crate::code::{self, Code};
 use crate::model::{Script, ScriptError};
 use crate::source::TextRange;

@@ -15,10 +15,9 @@ use rcsim_client::program::{HostRequest, Outlet, ProcessState, Program, Shell};
 use rcsim_devices::HostIx;
 use rcsim_protocol::Version;
 use rcsim_protocol::version::ServerFamily;
-use rcsim_scenario::compose::AbsentServers;
 use rcsim_scenario::{
-    AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, NODE_VARIABLE, Script, ServerCall, StartingServers,
-    TOOL_VARIABLE,
+    AWAIT_PROGRAM, AbsentServers, BEFORE_7_0, CANNOT_CONTINUE, NODE_VARIABLE, Script, ServerCall,
+    StartingServers, TOOL_VARIABLE,
 };
 use rcsim_shell::{Call, DETACHED, Ending, Interpreter, Machine, RunningCall, STAYS, Signal, Writer};
 
