@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 
 use crate::exit::CommandError;
 
+/// A trace has many megabytes, and the default buffer would need a system call for every third bus message.
+const STREAM_BUFFER_BYTES: usize = 128 * 1024;
+
 /// A file that will be written later. Until then its old contents remain. If nothing is written, a new file is
 /// removed again.
 #[derive(Debug)]
@@ -63,7 +66,7 @@ impl Destination {
         self.is_new = false;
         let file = self.empty().and_then(|()| self.file.try_clone());
         let file = file.map_err(|error| cannot_write(&self.path, &error))?;
-        Ok((self.path.clone(), BufWriter::new(file)))
+        Ok((self.path.clone(), BufWriter::with_capacity(STREAM_BUFFER_BYTES, file)))
     }
 
     /// Empties the file. Pipes and devices cannot be truncated.

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::net::{IpAddr, Ipv6Addr};
 use std::time::Duration;
 
-use etherparse::{PacketBuilder, TcpOptionElement};
+use etherparse::{IpNumber, Ipv4Header, Ipv6Header, TcpHeader, TcpOptionElement};
 use pcap_file::pcap::{PcapHeader, PcapPacket, PcapTsResolution, PcapWriter};
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
@@ -121,33 +121,57 @@ fn record(address: IpAddr, names: &[String]) -> Record<'_> {
 }
 
 /// Puts the packet with its headers into the buffer.
+///
+/// It does not use etherparse's `PacketBuilder`, which has room for all IPv6 extensions and is copied in each step.
 fn encode(packet: &TcpPacket<'_>, buffer: &mut Vec<u8>) -> io::Result<()> {
-    let ip = match (packet.from.ip(), packet.to.ip()) {
-        (IpAddr::V4(from), IpAddr::V4(to)) => PacketBuilder::ipv4(from.octets(), to.octets(), TIME_TO_LIVE),
-        (from, to) => PacketBuilder::ipv6(v6(from).octets(), v6(to).octets(), TIME_TO_LIVE),
+    let mut tcp = tcp_header(packet)?;
+    let length = u16::try_from(tcp.header_len() + packet.payload.len()).map_err(io::Error::other)?;
+    buffer.clear();
+    let checksum = match (packet.from.ip(), packet.to.ip()) {
+        (IpAddr::V4(from), IpAddr::V4(to)) => {
+            let ip = Ipv4Header::new(length, TIME_TO_LIVE, IpNumber::TCP, from.octets(), to.octets());
+            let ip = ip.map_err(io::Error::other)?;
+            ip.write(buffer)?;
+            tcp.calc_checksum_ipv4(&ip, packet.payload)
+        }
+        (from, to) => {
+            let ip = Ipv6Header {
+                payload_length: length,
+                next_header: IpNumber::TCP,
+                hop_limit: TIME_TO_LIVE,
+                source: v6(from).octets(),
+                destination: v6(to).octets(),
+                ..Ipv6Header::default()
+            };
+            ip.write(buffer)?;
+            tcp.calc_checksum_ipv6(&ip, packet.payload)
+        }
     };
-    let mut tcp = ip.tcp(packet.from.port(), packet.to.port(), packet.sequence, WINDOW);
-    if let Some(number) = packet.acknowledges {
-        tcp = tcp.ack(number);
-    }
+    tcp.checksum = checksum.map_err(io::Error::other)?;
+    tcp.write(buffer)?;
+    buffer.extend_from_slice(packet.payload);
+    Ok(())
+}
+
+/// The TCP header of a packet, without its checksum.
+fn tcp_header(packet: &TcpPacket<'_>) -> io::Result<TcpHeader> {
+    let mut tcp = TcpHeader {
+        ack: packet.acknowledges.is_some(),
+        acknowledgment_number: packet.acknowledges.unwrap_or(0),
+        syn: packet.syn,
+        fin: packet.fin,
+        rst: packet.reset,
+        psh: !packet.payload.is_empty(),
+        ..TcpHeader::new(packet.from.port(), packet.to.port(), packet.sequence, WINDOW)
+    };
     if packet.syn {
         let options = [
             TcpOptionElement::MaximumSegmentSize(MAX_PAYLOAD as u16),
             TcpOptionElement::WindowScale(WINDOW_SCALE),
         ];
-        tcp = tcp.syn().options(&options).map_err(io::Error::other)?;
+        tcp.set_options(&options).map_err(io::Error::other)?;
     }
-    if packet.fin {
-        tcp = tcp.fin();
-    }
-    if packet.reset {
-        tcp = tcp.rst();
-    }
-    if !packet.payload.is_empty() {
-        tcp = tcp.psh();
-    }
-    buffer.clear();
-    tcp.write(buffer, packet.payload).map_err(io::Error::other)
+    Ok(tcp)
 }
 
 /// A packet has addresses of one family; only a scenario that mixes both needs this.
@@ -171,4 +195,44 @@ fn io_error(error: impl std::error::Error + Send + Sync + 'static) -> io::Error 
         cause = error.source();
     }
     io::Error::other(error)
+}
+
+#[cfg(test)]
+mod tests {
+    use etherparse::PacketBuilder;
+
+    use super::*;
+
+    #[test]
+    fn the_longest_packet_of_both_families_has_the_headers_that_the_library_builds() {
+        let payload = vec![7; MAX_PAYLOAD];
+        for to in ["10.0.0.2:6379", "[fd00::2]:6379"] {
+            let packet = TcpPacket {
+                at_ns: 0,
+                from: "10.0.0.1:40000".parse().expect("an address"),
+                to: to.parse().expect("an address"),
+                sequence: 5,
+                acknowledges: Some(9),
+                syn: false,
+                fin: true,
+                reset: false,
+                payload: &payload,
+            };
+            let ip = match packet.to.ip() {
+                IpAddr::V4(to) => PacketBuilder::ipv4([10, 0, 0, 1], to.octets(), TIME_TO_LIVE),
+                IpAddr::V6(to) => {
+                    PacketBuilder::ipv6(v6(packet.from.ip()).octets(), to.octets(), TIME_TO_LIVE)
+                }
+            };
+            let (mut expected, mut actual) = (Vec::new(), Vec::new());
+            ip.tcp(40000, 6379, 5, WINDOW)
+                .ack(9)
+                .fin()
+                .psh()
+                .write(&mut expected, &payload)
+                .expect("it fits");
+            encode(&packet, &mut actual).expect("it fits");
+            assert!(actual == expected, "to {to}: {:?} is not {:?}", &actual[..60], &expected[..60]);
+        }
+    }
 }

@@ -14,6 +14,9 @@ use rcsim_protocol::{Registry, Reply, RespVersion};
 use super::{Io, ephemeral_port};
 use crate::payload::Payload;
 
+/// Limits the memory that is reserved for a message before it is encoded: the length of a snapshot is only an estimate.
+const MAX_RESERVED_BYTES: u32 = 16 * 1024;
+
 /// Encodes messages as bytes, and keeps the per-connection state that the encoding depends on.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WireEncoder {
@@ -66,7 +69,7 @@ impl WireEncoder {
         compresses_snapshots: bool,
         registry: &Registry,
     ) -> Vec<u8> {
-        let mut bytes = Vec::new();
+        let mut bytes = Vec::with_capacity(payload.len().min(MAX_RESERVED_BYTES) as usize);
         match payload {
             Payload::Bus(message) => codec::encode_into(message, registry, &mut bytes),
             Payload::Command(command) => command.write_resp(&mut bytes),
