@@ -10,6 +10,7 @@ use rcsim_observe::{Place, Record};
 use serde_json::{Value, json};
 
 use crate::frames::millis;
+use crate::json::{object_of, to_bytes};
 use crate::questions::{PageQuestion, about, answer, begins_process, ends_process, finding};
 use crate::request::question_of;
 use crate::run_json::FinishedRun;
@@ -34,7 +35,7 @@ struct Answers<'a> {
     answers: Vec<Value>,
     steps: Vec<Value>,
     /// The number of each step in `steps`, by its text.
-    known: BTreeMap<String, usize>,
+    known: BTreeMap<Vec<u8>, usize>,
     /// The last answer to each question, to tell only what is new.
     last: BTreeMap<String, Value>,
     count: usize,
@@ -62,7 +63,11 @@ pub(crate) fn answers(finished: &FinishedRun, lines: &[Value]) -> Value {
     let places = (0..run.names.places.len() as u32).map(Place);
     places.clone().for_each(|place| all.add_roles(place));
     places.for_each(|place| all.add_beliefs(place));
-    json!({ "steps": all.steps, "answers": all.answers, "isWhole": all.is_whole })
+    object_of([
+        ("steps", all.steps.into()),
+        ("answers", all.answers.into()),
+        ("isWhole", all.is_whole.into()),
+    ])
 }
 
 impl Answers<'_> {
@@ -120,7 +125,11 @@ impl Answers<'_> {
         }
         let answer = Value::Object(answer);
         if self.last.insert(ask.to_string(), answer.clone()).as_ref() != Some(&answer) {
-            self.answers.push(json!({ "ask": ask, "from": millis(at_ns as i64), "answer": answer }));
+            self.answers.push(object_of([
+                ("ask", ask.clone()),
+                ("from", millis(at_ns as i64)),
+                ("answer", answer),
+            ]));
         }
     }
 
@@ -129,10 +138,10 @@ impl Answers<'_> {
         self.count += 1;
         let causes = step.as_object_mut().and_then(|step| step.remove("because"));
         let next = self.steps.len();
-        let number = *self.known.entry(step.to_string()).or_insert(next);
+        let number = *self.known.entry(to_bytes(&step)).or_insert(next);
         if number == next {
             self.steps.push(step);
         }
-        json!([number, causes])
+        Value::Array(vec![number.into(), causes.unwrap_or_default()])
     }
 }

@@ -6,6 +6,7 @@
 //! | `request` | what the page may ask |
 //! | `run_json` | a whole run: its story, its elections, and what the nodes believed at each moment |
 //! | `frames` | what each node was and believed, change by change |
+//! | `json` | builds and prints large JSON values without copies |
 //! | `lag`, `partitions` | the lag of each replica, and the sides of each partition |
 //! | `client_counts`, `lost_writes` | the successes, errors and losses of clients over time |
 //! | `traffic` | the period that the page shows: bus messages, `client_requests`, and `slot_keys` |
@@ -27,6 +28,7 @@ mod client_requests;
 mod diagnosis;
 mod elections;
 mod frames;
+mod json;
 pub mod lab;
 mod lag;
 pub mod lesson;

@@ -12,6 +12,8 @@ use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use serde_json::{Map, Value};
 
+use crate::json::to_bytes;
+
 /// A file of the page.
 #[derive(Clone, Copy, Debug)]
 pub struct PageFile {
@@ -145,8 +147,8 @@ pub fn one_file(modules: &[(&str, &str)], embedded: &[(&str, &[u8])]) -> String 
     let own = FILES.iter().filter(|file| file.kind == SCRIPT).map(|file| (&file.path[1..], file.text));
     let modules: Map<String, Value> =
         own.chain(modules.iter().copied()).map(|(name, text)| (name.to_owned(), text.into())).collect();
-    let modules = Value::Object(modules).to_string();
-    let embedded = std::iter::once(("modules", modules.as_bytes())).chain(embedded.iter().copied());
+    let modules = to_bytes(&Value::Object(modules));
+    let embedded = std::iter::once(("modules", modules.as_slice())).chain(embedded.iter().copied());
     let data: String = embedded.map(|(name, bytes)| element(name, bytes)).collect();
     let styles: String = FILES.iter().filter(|file| file.kind == STYLE).map(|file| file.text).collect();
     let head = format!(

@@ -9,6 +9,7 @@ use rcsim_report::{Explanation, ExplanationRequest, StoryLine};
 use serde_json::{Value, json};
 
 use crate::frames::millis;
+use crate::json::object_of;
 use crate::run_json::{FinishedRun, mark};
 
 /// What the reader points at.
@@ -422,11 +423,11 @@ fn to_json(answer: &Explanation<'_>) -> Value {
         step["because"] = json!(causes);
         step
     };
-    json!({
-        "title": answer.title(),
-        "happened": answer.happened(),
-        "remarks": answer.remarks(),
-        "steps": answer.step_lines().iter().map(step).collect::<Vec<_>>(),
-        "refused": answer.refusal_lines().iter().map(line).collect::<Vec<_>>(),
-    })
+    object_of([
+        ("title", json!(answer.title())),
+        ("happened", json!(answer.happened())),
+        ("remarks", json!(answer.remarks())),
+        ("steps", answer.step_lines().iter().map(step).collect()),
+        ("refused", answer.refusal_lines().iter().map(line).collect()),
+    ])
 }

@@ -14,6 +14,7 @@ use crate::answers::answers;
 use crate::client_counts::ClientCounts;
 use crate::elections::Elections;
 use crate::frames::StateFrames;
+use crate::json::{object_of, to_bytes};
 use crate::lab::plan;
 use crate::lesson::glossary;
 use crate::page;
@@ -122,9 +123,9 @@ impl Recording {
             _ => Value::Null,
         };
         let why = answers(&run, told["lines"].as_array().map(Vec::as_slice).unwrap_or_default());
-        let data = json!({ "start": start, "why": why, "packets": packets, "run": told });
+        let data = object_of([("start", start), ("why", why), ("packets", packets), ("run", told)]);
         let engine = include_str!("../page/recorded.js");
-        page::one_file(&[("engine.js", engine)], &[("run", data.to_string().as_bytes())])
+        page::one_file(&[("engine.js", engine)], &[("run", &to_bytes(&data))])
     }
 }
 

@@ -87,8 +87,9 @@ impl FinishedRun {
             "idle": self.idle(),
             "elections": self.elections.to_json(&run.names, end_ns),
             "lost": run.clients.lost_acknowledged,
-            "frames": self.frames.to_json(end_ns),
         });
+        // The frames are the largest part, and `json!` would copy them.
+        told["frames"] = self.frames.to_json(end_ns);
         if let (Value::Object(told), Value::Object(results)) =
             (&mut told, results(run, &self.binaries, end_ns))
         {
