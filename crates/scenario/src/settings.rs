@@ -1,6 +1,8 @@
 //! Settings of Redis in a scenario: names, values, and durations with units. The one place that asks
 //! `protocol`.
 
+use std::sync::LazyLock;
+
 use rcsim_protocol::settings::{Directive, DirectiveEffect, Reason, Release, Releases, Unit};
 use rcsim_protocol::{Settings, Version};
 
@@ -13,6 +15,9 @@ use crate::suggest::nearest;
 
 /// The port of a node that the scenario gives none.
 const DEFAULT_PORT: u16 = 6379;
+
+/// `Settings::default` parses the default of every setting, and a sweep checks dozens of values for each seed.
+static DEFAULTS: LazyLock<Settings> = LazyLock::new(Settings::default);
 
 /// Checks an object of settings.
 pub(crate) fn check(node: &TreeNode, diagnostics: &mut Diagnostics) {
@@ -99,7 +104,7 @@ fn warn_of_no_effect(
 
 /// Where a node with these settings listens: for clients, and for the cluster bus.
 pub(crate) fn ports(pairs: &[(String, String)]) -> [u16; 2] {
-    let mut settings = Settings { port: DEFAULT_PORT, ..Settings::default() };
+    let mut settings = Settings { port: DEFAULT_PORT, ..DEFAULTS.clone() };
     // What is refused has been told.
     pairs.iter().for_each(|(name, value)| drop(settings.set(name, value)));
     [settings.port, settings.bus_port()]
@@ -156,7 +161,7 @@ fn value(field: &Field, directive: &Directive) -> Result<String, String> {
         _ => return Err(format!("expected text, a number or a flag, found {}", field.value.describe())),
     };
     let text = in_unit(&text, directive.unit)?;
-    let mut settings = Settings::default();
+    let mut settings = DEFAULTS.clone();
     settings.set(directive.name, &text).map_err(|error| error.reason.to_string())?;
     Ok(settings.get(directive.name).unwrap_or(text))
 }

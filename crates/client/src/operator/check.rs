@@ -133,7 +133,7 @@ impl Manager {
         result: Result<(), Reported>,
     ) -> Result<Result<(), Reported>, Reported> {
         self.terminal.line(">>> Check slots coverage...");
-        let covered: SlotSet = self.nodes.iter().flat_map(|node| node.slots().iter()).collect();
+        let covered = self.nodes.iter().fold(SlotSet::empty(), |all, node| all.union(node.slots()));
         if covered.len() == SLOT_COUNT {
             self.terminal.line("[OK] All 16384 slots covered.");
             return Ok(result);

@@ -59,9 +59,7 @@ impl Holdings {
             } else if open.is_none() {
                 let (first, last) = word.split_once('-').unwrap_or((word, word));
                 if let (Some(first), Some(last)) = (slot_in(first), slot_in(last)) {
-                    (first.number()..=last.number()).filter_map(Slot::new).for_each(|slot| {
-                        holdings.slots.insert(slot);
-                    });
+                    holdings.slots.insert_range(first, last);
                 }
             }
         }

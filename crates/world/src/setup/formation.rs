@@ -75,5 +75,11 @@ fn build_node_table(members: &[Member], cx: &mut ClusterContext<'_>) -> Vec<(Pla
 }
 
 fn to_slot_set(ranges: &[SlotRange]) -> SlotSet {
-    ranges.iter().flat_map(|range| (range.first..=range.last).filter_map(Slot::new)).collect()
+    let mut slots = SlotSet::empty();
+    for range in ranges {
+        if let Some(first) = Slot::new(range.first) {
+            slots.insert_range(first, Slot::new(range.last).unwrap_or(Slot::LAST));
+        }
+    }
+    slots
 }
