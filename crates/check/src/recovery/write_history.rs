@@ -92,7 +92,8 @@ impl WriteHistory {
             && self.ended.is_some()
             && world.disk_emptied(place) == self.emptied
             && world.disk_lied_until_ns(place) <= self.since_ns
-            && world.node(place).is_none_or(|node| node.can_read_keys())
+            // A process that exits right after the load shows no keys.
+            && world.node(place).is_some_and(|node| node.can_read_keys())
     }
 
     /// The maximum age of a missing write before the end of the process, in ns (AO-10); `None`: any age.
