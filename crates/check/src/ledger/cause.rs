@@ -19,6 +19,11 @@ pub(super) struct MissingWrite {
     pub(super) is_stranded: bool,
 }
 
+/// Whether a loss with this cause violates S10, whatever the settings are.
+pub(super) fn blames_the_server(cause: LossCause) -> bool {
+    matches!(cause, LossCause::Unknown | LossCause::ManualFailover | LossCause::CleanMigration)
+}
+
 impl PlaceHistories {
     /// The cause of a missing write, with remedies.
     pub(super) fn explain(
@@ -49,7 +54,7 @@ impl PlaceHistories {
     }
 
     /// A write was executed between its request and its reply. A reply can be much later than the write: the kernel of a
-    /// dead process still sends it when a partition ends.
+    /// dead process still sends it when a partition ends, and a paused client reads it when it continues.
     fn cause_of_any_moment(
         &self,
         ack: &AcknowledgedWrite,
@@ -57,9 +62,11 @@ impl PlaceHistories {
         slot: Slot,
         world: &dyn WorldView,
     ) -> LossCause {
-        match (self.cause(ack, owner, slot, world), ack.by) {
-            (LossCause::Unknown, Some(by)) => self.cause(&ack.as_if(by, ack.invoked_ns), owner, slot, world),
-            (cause, _) => cause,
+        let at_reply = self.cause(ack, owner, slot, world);
+        let Some(by) = ack.by.filter(|_| blames_the_server(at_reply)) else { return at_reply };
+        match self.cause(&ack.as_if(by, ack.invoked_ns), owner, slot, world) {
+            LossCause::Unknown => at_reply,
+            at_request => at_request,
         }
     }
 

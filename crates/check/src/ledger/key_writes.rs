@@ -8,6 +8,7 @@ use rcsim_observe::{
     Loss, LossCause, Operation, OperationKind, OperationOutcome, Place, RecordedWrite, WorldView,
 };
 
+use super::cause::blames_the_server;
 use super::removals::Removals;
 use crate::change::{ChangeKind, Contents, KeyUses, ValueChange};
 
@@ -333,11 +334,17 @@ impl KeyWrites {
     }
 
     pub(super) fn losses(&self, key: &Arc<str>) -> impl Iterator<Item = Loss> {
-        let mut unknown_pops = self.removals.unknown_pops();
-        self.acks.iter().filter_map(move |ack| {
-            let gone = ack.gone.as_ref().filter(|_| !self.uses.is_mixed())?;
-            let is_open = self.removals.may_explain(&ack.change) || ack.was_popped(&mut unknown_pops);
-            (!is_open).then(|| ack.lost(key, gone))
+        let missing = self.acks.iter().filter_map(|ack| {
+            let gone = ack.gone.as_deref().filter(|_| !self.uses.is_mixed())?;
+            (!self.removals.may_explain(&ack.change)).then_some((ack, gone))
+        });
+        // A BLPOP without a reply accounts first for an element whose absence no fault explains.
+        let mut other_pops = self.removals.unknown_pops();
+        let unexplained = missing.clone().filter(|(_, gone)| blames_the_server(gone.cause));
+        let mut first_pops = unexplained.filter(|(ack, _)| ack.was_popped(&mut other_pops)).count() as u32;
+        missing.filter_map(move |(ack, gone)| {
+            let pops = if blames_the_server(gone.cause) { &mut first_pops } else { &mut other_pops };
+            (!ack.was_popped(pops)).then(|| ack.lost(key, gone))
         })
     }
 
