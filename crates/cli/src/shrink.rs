@@ -148,8 +148,8 @@ fn tell(shrunk: &Shrunk, terminal: &Terminal) {
     terminal.note(&format!("size before: {}", told(shrunk.before)));
     terminal.note(&format!("size after:  {}", told(shrunk.after)));
     terminal.note(&format!(
-        "the small scenario still has the finding: {} ({})",
-        shrunk.found.example, shrunk.found.signature.id
+        "the small scenario still has the finding {}. Its text is now: {}",
+        shrunk.found.signature.id, shrunk.found.example
     ));
     terminal.note(&match shrunk.stop {
         ShrinkStop::Minimal => {

@@ -128,7 +128,7 @@ fn simulated(state: &ClusterState, is_broken: bool) -> (Vec<String>, Vec<Repair>
     let choice =
         if repairs.len() > 1 { " Use the first repair whose conditions apply to your cluster." } else { "" };
     let method = format!(
-        "Each repair was simulated, with keys, in {cases} that cover what the input does not show; the \
+        "The input does not show everything, so each repair was simulated with test keys in {cases}. The \
          worst result is reported.{choice} Add your own password and TLS options to the commands."
     );
     sections.push(format!("what helps\n{}", wrapped("  ", "  ", &method)));

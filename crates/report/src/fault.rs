@@ -59,7 +59,8 @@ fn sides(targets: &[String]) -> String {
 fn reason(ledger: &FaultLedger, kind: ActionKind) -> String {
     // Other faults may have their effect later, and a host without a process still loses its power.
     let is_about_processes = kind.subject() == ActionSubject::Process && kind != ActionKind::PowerOff;
-    let without_effect = if is_about_processes && !ledger.fired() { ", without effect" } else { "" };
+    let without_effect =
+        if is_about_processes && !ledger.fired() { ", but this changed nothing" } else { "" };
     format!("{}{without_effect}", named(ledger))
 }
 
@@ -149,6 +150,6 @@ mod tests {
         let mut crash = example::faults().remove(0);
         assert_eq!(started(Some(&crash), 0).why, "fault crash-1");
         crash.effect.clear();
-        assert_eq!(started(Some(&crash), 0).why, "fault crash-1, without effect");
+        assert_eq!(started(Some(&crash), 0).why, "fault crash-1, but this changed nothing");
     }
 }

@@ -162,7 +162,7 @@ pub fn promotion(cause: PromotionCause) -> &'static str {
 /// Why a node replicates a master.
 pub fn reconfigured(cause: ReconfigureCause) -> &'static str {
     match cause {
-        ReconfigureCause::SlotsTaken => "the new master took over the shard's last slots",
+        ReconfigureCause::SlotsTaken => "the new master has taken over all slots of the shard",
         ReconfigureCause::SubReplica => "its master turned out to be a replica itself",
         ReconfigureCause::Migration => {
             "replica migration, because it saw that master without a working replica"

@@ -71,8 +71,8 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
             say(Up, Story, "becomes", format!("master with config epoch {epoch}"), why)
         }
         Event::Reconfigured { master, was_master, cause } => {
-            let change = if *was_master { "was a master before" } else { "had another master before" };
-            let why = format!("{} ({change})", reason_text::reconfigured(*cause));
+            let before = if *was_master { "it was a master" } else { "it had another master" };
+            let why = format!("{before}; {}", reason_text::reconfigured(*cause));
             say(Down, Story, "becomes", format!("a replica of {}", n(master)), why)
         }
         Event::RoleSeen { node, master, is_master, .. } => {
