@@ -172,7 +172,7 @@ fn missed_expectations(run: &Summary) -> Vec<String> {
         }
     };
     let mut clauses: Vec<String> = clause(Some(false), "was not met", "were not met").into_iter().collect();
-    clauses.extend(clause(None, "could not be checked", "could not be checked"));
+    clauses.extend(clause(None, "could not be confirmed", "could not be confirmed"));
     // The assertion of a test is a finding without an entry among the expectations.
     if clauses.is_empty() && run.findings.iter().any(|finding| finding.kind == FindingKind::Expectation) {
         clauses.push("an expectation was not met".to_owned());

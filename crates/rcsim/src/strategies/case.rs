@@ -29,6 +29,15 @@ pub struct Case {
     pub seed: u64,
 }
 
+impl Case {
+    /// The scenario to save. A case that the user has built may have no seed in its scenario, or another one.
+    fn scenario_with_seed(&self) -> Scenario {
+        let mut scenario = self.scenario.clone();
+        scenario.seed = Some(self.seed);
+        scenario
+    }
+}
+
 impl fmt::Debug for Case {
     /// Shows the case as a scenario file for `rcsim run`. This is what proptest prints for a failing case.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -47,7 +56,7 @@ pub fn hold(case: &Case) -> Result<Summary, Failure> {
     let summary = rcsim_runner::run(&case.scenario, &Options::seeded(case.seed));
     match summary.verdict {
         Verdict::Passed => Ok(summary),
-        _ => Err(Failure::new(None, summary, &case.scenario, UsedServers::default())),
+        _ => Err(Failure::new(None, summary, &case.scenario_with_seed(), UsedServers::default())),
     }
 }
 
@@ -66,7 +75,7 @@ pub fn hold_with(
         return Ok(run);
     }
     let servers = UsedServers { report: run.binaries, options: servers.to_options() };
-    Err(Failure::new(None, run.summary, &case.scenario, servers).into())
+    Err(Failure::new(None, run.summary, &case.scenario_with_seed(), servers).into())
 }
 
 /// Combines strategies for clusters, settings, clients and faults.
@@ -117,4 +126,19 @@ pub fn everything(version: Version) -> impl Strategy<Value = Case> {
             seed,
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_saved_scenario_of_a_case_built_by_hand_has_its_seed() {
+        let text = r#"{ "name": "by hand", "until": "1s", "expect": [{ "event": "promoted" }] }"#;
+        let case = Case { scenario: crate::parse(text).expect("a scenario"), seed: 77 };
+        let report = hold(&case).expect_err("nobody is promoted").to_string();
+        let path = report.split_whitespace().rfind(|word| word.ends_with(".json")).expect("a saved file");
+        let saved = crate::parse(&std::fs::read_to_string(path).expect("the file exists"));
+        assert_eq!(saved.expect("a scenario").seed, Some(77));
+    }
 }
