@@ -28,6 +28,7 @@ impl Comparison {
         if clients.len() > 1 {
             parts.push(format!("Operations answered, by client:\n{}", self.availability(&clients, &columns)));
         }
+        parts.extend(self.allowed_weaknesses(&columns));
         parts.extend(self.has_binaries().then(|| self.describe_servers(runs).join("\n")));
         format!("{}\n\n{LEGEND}\n", parts.join("\n\n"))
     }
@@ -56,13 +57,32 @@ impl Comparison {
             row.push(column.sum(|run| run.unreachable).to_string());
             let (answered, operations) = column.answered();
             row.push(share(answered, operations));
-            let findings =
-                column.findings().into_iter().map(|(name, seeds)| format!("{name} × {}", seeds.len()));
-            row.push(findings.collect::<Vec<_>>().join(", "));
+            row.push(with_run_counts(column.findings()));
             row
         };
         let rows: Vec<Vec<String>> = std::iter::once(head).chain(columns.iter().map(row)).collect();
         table(&rows, &align).join("\n")
+    }
+
+    /// The known weaknesses that do not count as findings. Without them, a build with a known bug and a build that fixes
+    /// it would have the same rows.
+    fn allowed_weaknesses(&self, columns: &[Column<'_>]) -> Option<String> {
+        if columns.iter().all(|column| column.known_weaknesses().is_empty()) {
+            return None;
+        }
+        let mut head = self.head();
+        head.push("known weaknesses".to_owned());
+        let align = vec![Align::Left; head.len()];
+        let row = |column: &Column<'_>| {
+            let found = Some(with_run_counts(column.known_weaknesses())).filter(|found| !found.is_empty());
+            let values = column.variant.values.iter().map(|(_, value)| value.clone());
+            values.chain([found.unwrap_or_else(|| "none".to_owned())]).collect()
+        };
+        let rows: Vec<Vec<String>> = std::iter::once(head).chain(columns.iter().map(row)).collect();
+        Some(format!(
+            "Known weaknesses of real servers, which count as findings only with `--known-weaknesses fail`:\n{}",
+            table(&rows, &align).join("\n")
+        ))
     }
 
     fn availability(&self, clients: &[&str], columns: &[Column<'_>]) -> String {
@@ -92,6 +112,12 @@ impl Comparison {
             "variants": self.columns(runs).iter().map(column_json).collect::<Vec<_>>(),
         })
     }
+}
+
+/// Findings with the number of runs that had each: `S1 × 3, L4 × 1`.
+fn with_run_counts(found: BTreeMap<&str, Vec<u64>>) -> String {
+    let counted = found.into_iter().map(|(name, seeds)| format!("{name} × {}", seeds.len()));
+    counted.collect::<Vec<_>>().join(", ")
 }
 
 fn column_json(column: &Column<'_>) -> Value {

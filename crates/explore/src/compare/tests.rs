@@ -110,6 +110,16 @@ fn the_table_has_the_clients_and_the_json_has_all() {
 }
 
 #[test]
+fn the_text_shows_known_weaknesses_once_whether_or_not_they_count() {
+    let (mut comparison, runs) = compared("batch");
+    let text = comparison.human(&runs);
+    assert!(text.contains("1s                    L4 as EL-05 × 1\n5s                    none"), "{text}");
+    comparison.known_weaknesses = KnownWeaknesses::Fail;
+    let text = comparison.human(&runs);
+    assert!(text.matches("L4 as EL-05 × 1").count() == 1 && !text.contains("Known weaknesses"), "{text}");
+}
+
+#[test]
 fn percentiles_are_taken_by_nearest_rank() {
     let of = |count| Percentiles::of(1..=count).map(|it| [it.low, it.median, it.high]);
     assert_eq!([0, 1, 10, 100].map(of), [None, Some([1, 1, 1]), Some([1, 5, 10]), Some([5, 50, 95])]);
