@@ -4,7 +4,7 @@
 //! relative to that start, as in the reference measurements of real clusters.
 
 use litemap::LiteMap;
-use rcsim_observe::reason::PromotionCause;
+use rcsim_observe::reason::{ExitCause, PromotionCause};
 use rcsim_observe::summary::{Failover, Millis};
 use rcsim_observe::{ActionKind, Event, NodeView, Place, Process, Record, WorldView};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
@@ -54,6 +54,10 @@ impl Failovers {
             Event::Crashed => self.note_loss(place, ActionKind::Crash.word(), at, view),
             Event::PoweredOff => self.note_loss(place, ActionKind::PowerOff.word(), at, view),
             Event::Paused => self.note_loss(place, ActionKind::Pause.word(), at, view),
+            Event::Exited { why: ExitCause::Shutdown } => {
+                self.note_loss(place, ActionKind::Stop.word(), at, view)
+            }
+            Event::Exited { .. } => self.note_loss(place, "exit", at, view),
             Event::Pfail { subject } => self.first(*subject, at, |told| &mut told.first_pfail_ms),
             Event::Fail { subject, .. } | Event::FailReceived { subject, .. } => {
                 self.first(*subject, at, |told| &mut told.first_fail_ms);
@@ -87,9 +91,17 @@ impl Failovers {
 
     /// Notes that a master is gone, which starts a failover unless one is in progress for it.
     fn note_loss(&mut self, place: Place, cause: &'static str, at: u64, view: &dyn WorldView) {
-        if let Some(master) = serving_master(place, view) {
+        if let Some(master) = serving_master(place, view).filter(|master| !self.is_just_replaced(*master)) {
             self.begin(master, Some(place), cause, at);
         }
+    }
+
+    /// Whether a master was replaced so recently that some nodes still see it with its slots.
+    fn is_just_replaced(&self, master: NodeIx) -> bool {
+        let Some(last) = self.stages.iter().rposition(|stages| stages.master == master) else { return false };
+        let stages = &self.stages[last];
+        let is_promoted_again = self.stages[last..].iter().any(|later| later.winner == stages.place);
+        stages.winner.is_some() && stages.told.slots_agreed_ms.is_none() && !is_promoted_again
     }
 
     /// Notes masters that a partition or cut separated from the majority of the others.
@@ -109,7 +121,9 @@ impl Failovers {
     }
 
     fn begin(&mut self, master: NodeIx, place: Option<Place>, cause: &'static str, at: u64) {
-        let under_way = |stages: &Stages| stages.master == master && stages.told.promoted_ms.is_none();
+        let under_way = |stages: &Stages| {
+            stages.master == master && stages.winner.is_none() && stages.told.back_ms.is_none()
+        };
         if !self.stages.iter().any(under_way) {
             let told = Failover { down_at_ms: Some(Millis::from_ns(at)), ..Failover::default() };
             self.stages.push(Stages { master, place, cause, began_ns: at, winner: None, told });
@@ -145,7 +159,10 @@ impl Failovers {
         let candidate = self.candidates.get(&winner).copied().unwrap_or_default();
         let asked = matches!(cause, PromotionCause::ManualFailover | PromotionCause::Takeover);
         let old_place = view.place_of(master);
-        let under_way = |stages: &&mut Stages| stages.master == master && stages.winner.is_none();
+        // An election can still be won after the master is back, but an operator's request starts a new failover.
+        let under_way = |stages: &&mut Stages| {
+            stages.master == master && stages.winner.is_none() && !(asked && stages.told.back_ms.is_some())
+        };
         if self.stages.iter_mut().rev().find(under_way).is_none() {
             let began = if asked { candidate.requested_ns } else { candidate.scheduled_ns };
             self.begin(master, old_place, if asked { "manual" } else { "election" }, began.min(at));
@@ -263,5 +280,45 @@ mod tests {
             assert!(back_ms.is_some_and(|at| since_ms.contains(&at)), "{fault}: {failover:?}");
             assert_eq!(failover.promoted_ms, None, "{fault}");
         }
+    }
+
+    /// The cause of each failover, the second in which it began, and whether a replica took over.
+    fn failovers(timeline: &str) -> Vec<(String, u64, bool)> {
+        let text = format!(
+            r#"{{ "name": "x", "cluster": {{ "settings": {{ "cluster-node-timeout": "2s" }} }}, "until": "15s",
+                  "timeline": [{timeline}] }}"#
+        );
+        let scenario = rcsim_scenario::parse(&text, "x", &crate::vocabulary());
+        let summary = run(&scenario.unwrap_or_else(|errors| panic!("{errors}")), &Options::seeded(1));
+        let second = |at: Option<Millis>| at.map_or(0, |Millis(micros)| micros / 1_000_000);
+        summary
+            .failovers
+            .into_iter()
+            .map(|it| (it.cause, second(it.down_at_ms), it.winner.is_some()))
+            .collect()
+    }
+
+    #[test]
+    fn a_failover_after_a_shutdown_is_measured_from_the_exit() {
+        assert_eq!(failovers(r#"{ "at": "2s", "stop": "n1" }"#), [("stop".to_owned(), 2, true)]);
+    }
+
+    #[test]
+    fn a_failover_is_not_measured_from_an_earlier_fault_that_the_master_survived() {
+        let pause = r#"{ "at": "2s", "pause": "n1", "for": "500ms" }"#;
+        for (later, cause) in [
+            (r#"{ "at": "6s", "crash": "n1" }"#, "crash"),
+            (r#"{ "at": "6s", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER"] } }"#, "manual"),
+        ] {
+            let expected = [("pause".to_owned(), 2, false), (cause.to_owned(), 6, true)];
+            assert_eq!(failovers(&format!("{pause}, {later}")), expected);
+        }
+    }
+
+    #[test]
+    fn stopping_a_master_that_has_just_been_replaced_starts_no_failover() {
+        let timeline = r#"{ "at": "2s", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER"] } },
+                          { "when": { "event": "promoted" }, "crash": "n1" }"#;
+        assert_eq!(failovers(timeline), [("manual".to_owned(), 2, true)]);
     }
 }
