@@ -239,13 +239,17 @@ impl Recovery {
         if lied || !self.logged.contains(&place) || why == DamageCause::EndsEarly {
             return;
         }
-        let is_torn_behind = why == DamageCause::EndsEarlyBeforeOthers && self.interrupted.contains(&place);
+        let is_not_last = why == DamageCause::EndsEarlyBeforeOthers;
+        let is_torn_behind = is_not_last && self.interrupted.contains(&place);
+        // A rewrite has begun a new file behind one in which the truncation left a MULTI open.
+        let is_left_open = is_not_last && !is_torn_behind && self.cut.contains(&place);
         // A real server takes a snapshot with an unknown signature for malformed commands.
         let fits_foreign_base = matches!(why, DamageCause::Snapshot | DamageCause::BadFormat);
         let (reason, known_as) = match self.bases.foreign(place).filter(|_| fits_foreign_base) {
             Some((writer, reader)) => {
                 (format!("{reader} cannot read a base file that {writer} wrote"), Some(known::FOREIGN_BASE))
             }
+            None if is_left_open => (damage(why).to_owned(), Some(known::SWALLOWED_LOG)),
             None => (damage(why).to_owned(), is_torn_behind.then_some(known::TORN_BEHIND)),
         };
         let text = format!("{} cannot load its append-only file: {reason}.", world.place_name(place));

@@ -4,8 +4,8 @@
 //! (W-SL-01): that is the case if the owner has again claimed the slot for longer than all views need to learn of it.
 
 use rcsim_observe::reason::BindCause;
-use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
-use rcsim_protocol::{NodeIx, SlotSet};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
+use rcsim_protocol::{Epoch, NodeIx, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::findings::{Findings, Violation};
@@ -53,6 +53,9 @@ impl Invariant for Downgrade {
         if to_epoch > from_epoch || (abandoned && !still_claims(from, slots, scene)) {
             return;
         }
+        if was_lowered_below(to_epoch, from, place, scene) {
+            return;
+        }
         let (old, new) = (scene.name(from), scene.name(to));
         let text = format!(
             "{place} reassigned {count} slots (the first is {first}) from {old} at epoch {from_epoch} to \
@@ -64,6 +67,14 @@ impl Invariant for Downgrade {
         let known_as = scene.weakness_at(place, known::STALE_MARK).filter(|_| abandoned);
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
     }
+}
+
+/// Whether an old message has lowered the owner's epoch in a binary's table (W-EP-09). The event has the epoch from before
+/// the binary's turn, and that message may have come earlier in the same turn.
+fn was_lowered_below(epoch: Epoch, owner: NodeIx, place: Place, scene: Scene<'_>) -> bool {
+    let binary = scene.world.node(place).filter(|node| node.is_binary());
+    scene.facts.servers.has(place, known::LOWERED_EPOCH)
+        && binary.and_then(|node| node.peer(owner)).is_some_and(|owner| owner.config_epoch < epoch)
 }
 
 /// Whether a node has claimed one of these slots long enough for all nodes to know.
@@ -80,8 +91,10 @@ fn still_claims(owner: NodeIx, slots: &SlotSet, scene: Scene<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use rcsim_protocol::Version;
+
     use super::*;
-    use crate::testing::{CheckBench, SECOND, moved};
+    use crate::testing::{CheckBench, SECOND, moved, node};
 
     #[test]
     fn ep_5_the_greater_epoch_wins_and_an_equal_one_does_not() {
@@ -90,6 +103,18 @@ mod tests {
         assert_eq!(bench.broken("S8"), 0);
         bench.event(1, moved(0, 3, 1, false));
         assert_eq!(bench.known("S8"), [None]);
+    }
+
+    #[test]
+    fn ep_9_a_binary_may_lower_the_epoch_of_the_owner_in_the_same_turn() {
+        for (version, epoch, broken) in
+            [(Version::Redis8, 0, 0), (Version::Redis8, 1, 1), (Version::Valkey91, 0, 1)]
+        {
+            let mut bench = CheckBench::of_version(3, 1, version);
+            bench.run_binary(1).set_epoch(node(0), Epoch(epoch));
+            bench.event(1, moved(0, 3, 1, false));
+            assert_eq!(bench.broken("S8"), broken, "{version:?} {epoch}");
+        }
     }
 
     #[test]

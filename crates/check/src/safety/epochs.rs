@@ -115,7 +115,8 @@ impl Invariant for Epochs {
         let mut look = actual;
         // The view is that after the whole iteration, so a lower config epoch is judged at the event with its cause.
         if !matches!(record.event, Event::ConfigEpochChanged { .. })
-            && let Some(before) = self.last.get(&place).filter(|it| it.node == look.node && it.is_master)
+            && let Some(before) =
+                self.last.get(&place).filter(|it| it.node == look.node && it.shows_own_config)
             && look.config < before.config
             && (node.is_binary()
                 || scene.facts.servers.has(place, known::LOWERED_EPOCH)
