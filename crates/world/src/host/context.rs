@@ -146,10 +146,13 @@ impl HostContext<'_> {
     }
 
     /// Counts a disk operation that is about to begin. Returns `false` if a disk trap has killed the process instead.
-    pub(super) fn survives_disk_operation(&mut self) -> bool {
+    pub(super) fn survives_disk_operation(&mut self, is_fsync: bool) -> bool {
         let Some(trap) = self.machine.count_disk_operation() else { return true };
         match trap.power {
-            true => _ = self.cut_power(),
+            true => {
+                self.cut_power();
+                self.machine.fsync_was_interrupted |= is_fsync;
+            }
             false => _ = self.kill_process(),
         }
         self.record(None, if trap.power { Event::PoweredOff } else { Event::Crashed });

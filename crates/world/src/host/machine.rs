@@ -42,7 +42,7 @@ pub(crate) struct Machine {
     /// Whether nodes.conf had unsynced changes at the last power loss.
     config_was_unsynced: bool,
     /// Whether the last power loss interrupted an fsync.
-    fsync_was_interrupted: bool,
+    pub(super) fsync_was_interrupted: bool,
     pub(super) has_power: bool,
     /// The active clock drift faults, as timeline entry and ppm; only the last one applies.
     drift_faults: Vec<(usize, i32)>,

@@ -67,7 +67,7 @@ impl DiskRequests {
             self.pending.insert(id, (task, Stage::Stalled(request)));
             return DiskProgress::Unanswered;
         }
-        if uses_disk && !cx.survives_disk_operation() {
+        if uses_disk && !cx.survives_disk_operation(matches!(request, FileRequest::Sync { .. })) {
             return DiskProgress::Unanswered;
         }
         let (stage, due) = match request {

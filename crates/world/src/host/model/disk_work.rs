@@ -177,7 +177,9 @@ impl ModelProcess {
                     if task.step == task.request.steps.len() {
                         return TaskProgress::Done(DiskAnswer { job: task.request.job, result: Ok(()) });
                     }
-                    if !cx.survives_disk_operation() {
+                    let step = &task.request.steps[task.step];
+                    let is_fsync = matches!(step, DiskStep::Fsync { .. } | DiskStep::FsyncDirectory);
+                    if !cx.survives_disk_operation(is_fsync) {
                         return TaskProgress::ProcessDied;
                     }
                     if let Some(progress) = self.begin_disk_step(task, cx) {
