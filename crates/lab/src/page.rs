@@ -186,7 +186,10 @@ mod tests {
     #[test]
     fn every_import_is_a_module_of_the_page() {
         let scripts = FILES.iter().filter(|file| file.kind == SCRIPT);
-        for import in scripts.flat_map(|file| file.text.split(" from \"").skip(1)) {
+        let lines = scripts.flat_map(|file| file.text.lines());
+        let imports =
+            lines.filter(|line| ["import ", "export ", "} from "].iter().any(|it| line.starts_with(it)));
+        for import in imports.filter_map(|line| line.split(" from \"").nth(1)) {
             let name = import.split('"').next().expect("a name");
             let path =
                 name.strip_prefix("lab").unwrap_or_else(|| panic!("\"{name}\" has to begin with lab/"));

@@ -84,7 +84,8 @@ fn a_case_that_does_not_hold_leaves_a_report_and_a_file_that_repeats_it() {
         path.ends_with("rcsim/a-case-that-does-not-hold-leaves-a-report-and-a-file-that-repeats-it.json")
     );
     let text = std::fs::read_to_string(path).expect("it was written");
-    assert_eq!(rcsim::parse(&text).expect("it is a scenario"), case.scenario);
+    let with_seed = Scenario { seed: Some(case.seed), ..case.scenario.clone() };
+    assert_eq!(rcsim::parse(&text).expect("it is a scenario"), with_seed);
     let TestCaseError::Fail(why) = failure.into() else { panic!("the case is not rejected") };
     let message = TestError::Fail(why, case).to_string();
     assert!(message.contains("verdict: vacuous"), "{message}");

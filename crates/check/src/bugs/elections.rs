@@ -139,8 +139,8 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::No,
         cured: "Redis 7.0.3",
         upstream: "redis #10798, commit 091701f36",
-        breaks: &["L1", "S7", "S9"],
-        finds: &["L1", "L2"],
+        breaks: &["L1", "S5", "S7", "S9"],
+        finds: &["L1", "L2", "S5"],
         shown: Demonstration::By("regressions/EP-03-a-replica-loads-the-epoch-of-its-master"),
     },
     Bug {

@@ -171,7 +171,7 @@ fn a_swarm_leaves_families_out_and_each_seed_can_be_shown_again() {
     let plain = object(&explore_text(FAMILIES, &["--seeds", "20", "--format", "json"]));
     assert_ne!(plain["coverage"], value["coverage"], "other faults, other runs");
     let quiet = explore_text(WEAKNESS, &["--seeds", "1", "--swarm"]);
-    assert!(quiet.code == 2 && quiet.stderr.contains("this scenario has no nemesis"), "{}", quiet.stderr);
+    assert!(quiet.code == 2 && quiet.stderr.contains("add a `nemesis`"), "{}", quiet.stderr);
 }
 
 #[test]

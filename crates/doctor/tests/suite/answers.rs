@@ -410,7 +410,11 @@ fn a_single_table_with_unowned_slots_may_be_an_excerpt() {
         &["may be in a missing line", "no repair"],
         &["only 1 master", "is down"],
     );
-    assert_says(&answer(&(two_lines + "cluster_known_nodes:2\n")), &["ADDSLOTS"], &["missing"]);
+    assert_says(
+        &answer(&(two_lines + "cluster_known_nodes:2\n")),
+        &["ADDSLOTS"],
+        &["missing line", "is missing"],
+    );
     assert_says(
         &answer(&beside_two_masters(0, &[])),
         &["assumes that no line of the node table is missing"],

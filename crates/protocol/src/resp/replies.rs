@@ -249,7 +249,8 @@ fn is_valid_line(kind: u8, value: &[u8]) -> bool {
         b'=' | b'>' | b'|' | b'!' => is_digits(text),
         b'(' => is_digits(text.strip_prefix(['+', '-']).unwrap_or(text)),
         b':' => text.parse::<i64>().is_ok(),
-        b',' => text.parse::<f64>().is_ok(),
+        // Before Redis 7.2 the C library chose how to spell "not a number".
+        b',' => text.trim_start_matches('-').to_ascii_lowercase().starts_with("nan"),
         _ => false,
     }
 }

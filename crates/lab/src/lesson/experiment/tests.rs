@@ -38,7 +38,7 @@ fn a_killed_master_is_followed_to_its_successor() {
     let last = after.lesson.stops.last().expect("stops").as_ref().expect("it is reached");
     assert!(last.state.at_ns < 12_000_000_000, "nobody waits for nothing: {}", last.state.at_ns);
     let says: Vec<&str> = after.scenario.lesson[1..].iter().map(|step| step.says.as_str()).collect();
-    assert!(says[0].starts_with("PFAIL") && says[4].starts_with("After that nothing more"), "{says:?}");
+    assert!(says[0].contains("as PFAIL") && says[4].starts_with("After that nothing more"), "{says:?}");
 }
 
 #[test]

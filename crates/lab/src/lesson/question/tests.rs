@@ -50,7 +50,7 @@ fn questions_are_understood_by_their_words() {
 #[test]
 fn words_and_states_are_no_causes() {
     for (line, beginning) in [
-        ("what is an epoch?", "The epoch is a number"),
+        ("what is an epoch?", "The epoch is a counter"),
         ("What does PFAIL mean", "A node flags another node as PFAIL"),
         ("what's a config epoch", "The config epoch"),
     ] {
