@@ -91,19 +91,15 @@ impl SlotMoves {
             return self.emit(&moved, cause, None, evidence, sink);
         };
         for packet in evidence.packets() {
-            let header = &packet.message.header;
-            if packet.message.heartbeat().is_some()
-                && moved.from == Some(header.sender)
-                && header.master.is_some()
-            {
-                // The old owner says that it is a replica now (PK-14, DV-8).
-                if header.master == Some(to) && evidence.has(Change::SuccessorHasSlots) {
+            if is_demotion_of(moved.from, packet) {
+                if packet.message.header.master == Some(to) && evidence.has(Change::SuccessorHasSlots) {
                     return self.emit(&moved, BindCause::OwnerDemoted, None, evidence, sink);
                 }
                 self.emit(&Move { to: None, ..moved.clone() }, BindCause::OwnerDemoted, None, evidence, sink);
                 moved.from = None;
             } else if let Some(claim) =
                 claim_in(packet).filter(|claim| claim.owner == to && to != evidence.after.me())
+                && !self.was_refused(&claim, &moved, evidence)
             {
                 let claimed = Move { slots: moved.slots.intersection(claim.slots), ..moved.clone() };
                 self.emit(&claimed, claim.cause, Some(greatest_claim(&claim, evidence)), evidence, sink);
@@ -113,6 +109,14 @@ impl SlotMoves {
         }
         let cause = self.cause_without_packet(&moved, evidence, is_starting);
         self.emit(&moved, cause, None, evidence, sink);
+    }
+
+    /// Whether a claim is too old to have moved the slots, and the demotion of their owner explains the move instead.
+    fn was_refused(&self, claim: &Claim<'_>, moved: &Move, evidence: &Evidence<'_>) -> bool {
+        let owner = moved.from.and_then(|from| evidence.before.get(from));
+        owner.is_some_and(|owner| claim.epoch <= owner.config_epoch)
+            && moved.slots.intersection(&self.abandoned).is_empty()
+            && evidence.packets().any(|packet| is_demotion_of(moved.from, packet))
     }
 
     fn cause_without_packet(&self, moved: &Move, evidence: &Evidence<'_>, is_starting: bool) -> BindCause {
@@ -171,6 +175,12 @@ pub(super) fn contested_slots<'a>(
     let rivals = packets.filter_map(claim_of).filter(|claim| claim.owner != owner.node);
     let contested = rivals.map(|claim| claim.slots.intersection(&owner.slots));
     contested.filter(|slots| !slots.is_empty()).reduce(|all, slots| all.union(&slots))
+}
+
+/// Whether the owner says in this packet that it is a replica now (PK-14, DV-8).
+fn is_demotion_of(owner: Option<NodeIx>, packet: &Packet) -> bool {
+    let header = &packet.message.header;
+    packet.message.heartbeat().is_some() && owner == Some(header.sender) && header.master.is_some()
 }
 
 fn claim_in(packet: &Packet) -> Option<Claim<'_>> {

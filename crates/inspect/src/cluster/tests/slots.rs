@@ -75,6 +75,15 @@ fn a_demotion_and_a_claim_in_one_run_are_two_moves() {
 }
 
 #[test]
+fn a_claim_that_was_refused_before_a_demotion_moves_nothing() {
+    let mut bench = Bench::member(C);
+    bench.set(&["A master - 1 0-199", "B slave A 1"]).read_heartbeat(A, &[]);
+    bench.read_heartbeat(B, &[]).read_heartbeat(A, &[]);
+    let causes: Vec<_> = moves(&bench.run()).iter().map(|fields| fields.5).collect();
+    assert_eq!(causes, [BindCause::OwnerDemoted, BindCause::Claim]);
+}
+
+#[test]
 fn a_command_explains_only_its_own_slots() {
     let mut bench = Bench::member(C);
     bench.set(&["A master - 4 0-101", "B master - 2 102-199"]).command("CLUSTER SETSLOT 100 NODE a");
