@@ -38,9 +38,9 @@ fn an_order_is_saved_during_a_failover() -> Result<(), Box<dyn Error>> {
     cluster.order("advance 1s")?; // the replica gets the write
 
     cluster.order("crash master-of:{order}")?;
-    save_order(&mut client, &urls, "paid")?; // retries until a replica has taken over
+    save_order(&mut client, &urls, "paid").expect("it retries until a replica has taken over");
 
-    let status: String = client.get("order")?;
+    let status: String = connect(&urls)?.get("order").expect("the cluster is up");
     assert_eq!(status, "paid");
     assert!(cluster.lost_writes()?.is_empty());
     Ok(())

@@ -153,7 +153,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "Valkey 8.0.1",
         upstream: "valkey #965",
-        breaks: &["L6", "L8"],
+        breaks: &[],
         finds: &[],
         shown: Demonstration::By("regressions/HS-06-a-new-address-that-came-by-gossip"),
     },
