@@ -6,6 +6,7 @@ use rcsim_explore::compare::Variant;
 use rcsim_explore::{Method, SweepDefinition};
 use rcsim_report::shell;
 use rcsim_runner::KnownWeaknesses;
+use rcsim_scenario::Scenario;
 
 use crate::arguments::{
     CompareArguments, ExploreArguments, KnownWeaknessMode, RunArguments, ScenarioArguments, ServerArguments,
@@ -70,6 +71,7 @@ pub(crate) fn of_comparison(arguments: &CompareArguments, first_seed: u64) -> St
 /// The command that shows one run of a comparison.
 pub(crate) fn of_compared(arguments: &CompareArguments, variant: &Variant, seed: u64) -> String {
     let (common, servers) = arguments.of_variant(&variant.values);
+    let servers = for_drawn_nodes(&servers, &variant.scenario, seed);
     let run = RunArguments {
         scenario: Some(arguments.scenario.clone()),
         common,
@@ -97,6 +99,7 @@ pub(crate) fn of_seed(
     folder: Option<&Path>,
     seed: u64,
 ) -> String {
+    let servers = for_drawn_nodes(servers, &description.scenario, seed);
     match (description.method, folder) {
         (Method::Guided, Some(folder)) => {
             let kept = folder.join(format!("failures/seed-{seed}.json"));
@@ -129,6 +132,17 @@ pub(crate) fn of_sweep(description: &SweepDefinition, servers: &ServerArguments)
 pub(crate) fn of_resuming(folder: &Path, servers: &ServerArguments) -> String {
     let words = ["rcsim", "explore", "--resume", &folder.display().to_string()].map(str::to_owned);
     shell::command(&[words.to_vec(), servers.words()].concat())
+}
+
+/// Leaves out the binaries of nodes that the cluster of this seed does not have, because `rcsim run` would refuse them.
+fn for_drawn_nodes(servers: &ServerArguments, scenario: &Scenario, seed: u64) -> ServerArguments {
+    let mut servers = servers.clone();
+    if scenario.draws_everything() && !servers.choices.is_empty() {
+        let (named, drawn) = (scenario.node_names(), rcsim_runner::plan(scenario, seed).node_names());
+        let is_missing = |node: &String| named.contains(node) && !drawn.contains(node);
+        servers.choices.retain(|choice| !choice.nodes.as_ref().is_some_and(is_missing));
+    }
+    servers
 }
 
 /// The command with this seed.
@@ -188,6 +202,24 @@ mod tests {
     use rcsim_protocol::Rule;
 
     use super::*;
+    use crate::arguments::ServerChoice;
+
+    #[test]
+    fn a_seed_is_repeated_without_the_binaries_of_nodes_that_it_did_not_draw() {
+        let text = r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#;
+        let scenario =
+            rcsim_scenario::parse(text, "x.json", &rcsim_runner::vocabulary()).expect("a scenario");
+        let choice =
+            |nodes: &str| ServerChoice { nodes: Some(nodes.to_owned()), path: "./server".to_owned() };
+        let servers = ServerArguments { choices: vec![choice("valkey-9.1"), choice("n5")] };
+        for (has_n5, kept) in [(true, 2), (false, 1)] {
+            let fits = |seed: &u64| {
+                rcsim_runner::plan(&scenario, *seed).node_names().contains(&"n5".to_owned()) == has_n5
+            };
+            let seed = (1..100).find(fits).expect("clusters differ in size");
+            assert_eq!(for_drawn_nodes(&servers, &scenario, seed).choices, servers.choices[..kept]);
+        }
+    }
 
     #[test]
     fn everything_that_decides_the_run_is_in_it_and_survives_a_shell() {

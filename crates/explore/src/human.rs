@@ -190,6 +190,10 @@ impl SweepReport<'_> {
 
     fn verdict(&self) -> Vec<String> {
         let ended = self.swept.ended();
+        let worst = match self.swept.tally.ended.get(&ended) {
+            Some(runs) => format!("{} had this verdict, and no run had a worse one", often(*runs)),
+            None => "no run had a worse verdict".to_owned(),
+        };
         let (style, meaning) = match ended {
             RunConclusion::Judged(rcsim_observe::Verdict::Passed) => (Style::Good, "every seed passed"),
             RunConclusion::Judged(rcsim_observe::Verdict::Unknown)
@@ -200,7 +204,7 @@ impl SweepReport<'_> {
             RunConclusion::Bug => {
                 (Style::Bad, "rcsim panicked in a run, which is a bug in rcsim; please report it")
             }
-            _ => (Style::Bad, "this is the worst verdict of all runs"),
+            _ => (Style::Bad, worst.as_str()),
         };
         let code = if self.swept.stop == SweepStop::Interrupted { 130 } else { ended.exit_code() };
         let word = self.paint.paint(style, &format!("verdict: {}", ended.name()));

@@ -45,6 +45,11 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
         },
     };
     let interest = if kind == ActionKind::Check { Interest::Detail } else { Interest::Story };
+    if !verb.is_empty() && ledger.targets.is_empty() && !is_program(ledger) {
+        let rest =
+            format!("nothing happens, because no node matches the target of the {} entry", ledger.kind);
+        return say(Symbol::Fault, interest, "", rest, named(ledger));
+    }
     let said = say(Symbol::Fault, interest, verb, rest.trim_end_matches(": "), reason(ledger, kind));
     if verb.is_empty() { said } else { said.of(ledger.targets.clone()) }
 }
@@ -143,6 +148,14 @@ mod tests {
     #[test]
     fn each_side_of_a_partition_is_a_list() {
         assert_eq!(sides(&["n1", "c1", "|", "n2", "|", "n3"].map(str::to_owned)), "[n1, c1], [n2] and [n3]");
+    }
+
+    #[test]
+    fn a_fault_without_a_target_strikes_nobody() {
+        let mut crash = example::faults().remove(0);
+        crash.targets.clear();
+        let said = started(Some(&crash), 0);
+        assert!(said.verb.is_empty() && said.rest.starts_with("nothing happens"), "{}", said.rest);
     }
 
     #[test]

@@ -201,7 +201,8 @@ fn last_line(summary: &Summary) -> Option<StoryLine> {
         1 => "1 acknowledged write cannot be read at the end".to_owned(),
         _ => format!("{unreachable} acknowledged writes cannot be read at the end"),
     };
-    let (symbol, interest, why) = (Symbol::Down, Interest::Story, lines.last().cloned().unwrap_or_default());
+    let why = lines.last().map_or("", |line| line.trim_start_matches("next: ")).to_owned();
+    let (symbol, interest) = (Symbol::Down, Interest::Story);
     let sentence = Sentence { symbol, interest, subjects: Vec::new(), verb: "", rest, why };
     Some(StoryLine { at_ns: end_ns, last_ns: end_ns, who: vec![WORLD.to_owned()], sentence, again: 0 })
 }

@@ -225,8 +225,8 @@ impl FoundedFail {
         let Quorum { needed, counted, strict, .. } = quorum;
         if strict < needed || quorum.is_stale {
             let text = format!(
-                "{place} marked {name} FAIL with {counted} failure reports, but only {strict} came from \
-                 masters with slots, and {needed} must.",
+                "{place} marked {name} FAIL, but that needs failure reports from {needed} masters with slots. \
+                 Reports counted: {counted}; from masters with slots: {strict}.",
                 place = scene.place_name(place)
             );
             // The timer of a process whose event loop is slow comes later by as much.
