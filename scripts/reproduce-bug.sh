@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # Reproduces a bug of docs/bugs-found.md on real servers in real time, without rcsim.
 #
-#   scripts/reproduce-bug.sh X-9|X-29|X-30|X-32|stale-slots PATH/valkey-server
+#   scripts/reproduce-bug.sh X-9|X-29|X-30|X-32|X-33|stale-slots PATH/valkey-server
 #   scripts/reproduce-bug.sh data-in-address PATH/valkey-server PATH/redis-server
 #
 # The servers run in a network namespace of their own. Needs redis-cli, ip and iptables.
 # Exit code: 0 if the bug was seen, 1 if it was not, 2 if the trial failed.
 set -euo pipefail
 
-if [[ ! "$# ${1:-}" =~ ^(2\ (X-9|X-29|X-30|X-32|stale-slots)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
-  echo "usage: $0 X-9|X-29|X-30|X-32|stale-slots PATH_OF_SERVER" >&2
+if [[ ! "$# ${1:-}" =~ ^(2\ (X-9|X-29|X-30|X-32|X-33|stale-slots)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
+  echo "usage: $0 X-9|X-29|X-30|X-32|X-33|stale-slots PATH_OF_SERVER" >&2
   echo "       $0 data-in-address PATH_OF_VALKEY PATH_OF_REDIS" >&2
   exit 2
 fi
@@ -50,6 +50,8 @@ cut_link() {
 }
 
 is_master() { [ "$(cli "$1" ROLE | sed -n 1p)" = master ]; }
+attach() { [ "$(cli "$1" CLUSTER REPLICATE "$(cli "$2" CLUSTER MYID)")" = OK ]; }
+is_synced() { [[ $(cli "$1" INFO replication) == *master_link_status:up* ]]; }
 is_gone() { ! cli "$1" PING; }
 
 has_replica() {
@@ -136,6 +138,37 @@ case $bug in
     replies="$(cli 1 SET bar old) $(cli "$replica" SET bar new)"
     echo "replies of the old and the new master: $replies"
     if [ "$replies" = 'OK OK' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
+  X-33)
+    replica_port=$(cli 1 ROLE | sed -n 4p)
+    replica=${replica_port#700}
+    start 7
+    for node in 1 2 3 4 5 6; do cli 7 CLUSTER MEET 127.0.0.1 "700$node" >/dev/null; done
+    wait_until attach 7 1
+    wait_until is_synced 7
+    for node in 1 2 3 4 5 6 7; do
+      cli "$node" CONFIG SET cluster-node-timeout 15000 repl-ping-replica-period 100 >/dev/null
+    done
+    cli 1 SET bar old >/dev/null
+    sleep 3
+    cut_link "$replica" 7
+    cut_link 1 7 # If Redis 7.0 hears of the demotion first, it does not learn who has the slots now.
+    iptables --append INPUT --source 127.0.0.17 --protocol tcp --dport "$replica_port" --jump DROP
+    cli "$replica" CLUSTER FAILOVER >/dev/null
+    wait_until is_master "$replica"
+    sleep 1.2
+    cut_link 1 7 --delete # Valkey learns it only from the old master.
+    wait_until attach 7 "$replica"
+    # The voters have to know the new master of node 7, and a MEET tells them sooner than the next PING.
+    for node in 2 3; do cli 7 CLUSTER MEET 127.0.0.1 "700$node" >/dev/null; done
+    sleep 0.3
+    echo "SET bar new: $(cli "$replica" SET bar new)"
+    cli 7 CLUSTER FAILOVER >/dev/null
+    # Only one connection is unblocked: TCP delivers the old PONG on it, and the true answer cannot overtake it.
+    iptables --delete INPUT --source "127.0.0.1$replica" --protocol tcp --dport 17007 --jump DROP
+    sleep 6
+    if is_master 7 && [ "$(cli 7 GET bar)" = old ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
   stale-slots)

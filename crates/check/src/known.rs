@@ -141,6 +141,8 @@ pub const SETSLOT_IN_TRANSACTION: &str = "X-30";
 pub const IMPORT_INTO_USED_SLOT: &str = "X-31";
 /// A replaced master that has not heard of its successor counts itself, so both sides of a partition have a majority.
 pub const COUNTS_ITSELF: &str = "X-32";
+/// A replica takes the late PONG of its master's own promotion for the answer to its manual failover.
+pub const STALE_PAUSE: &str = "X-33";
 
 /// All names, in the order of [`CONDITIONS`].
 pub const NAMES: &[&str] = &names();

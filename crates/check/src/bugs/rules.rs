@@ -318,6 +318,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/X-32-a-replaced-master-counts-itself"),
     },
     Bug {
+        id: "X-33",
+        title: "A second manual failover loses writes if a PONG of the first one arrives late",
+        presence: Presence::Yes,
+        cured: "Redis 8 and Valkey 8.1 send that PONG without the PAUSED bit",
+        upstream: "",
+        breaks: &["S20"],
+        finds: &["X-33", "S20"],
+        shown: Demonstration::By("regressions/X-33-a-late-pong-starts-a-manual-failover"),
+    },
+    Bug {
         id: "H-3",
         title: "A node learns a peer's new epoch without its new slots",
         presence: Presence::Suspected,

@@ -368,6 +368,12 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         lasts: Lasts::Until("one of these masters hears of the successor"),
     },
     WeaknessConditions {
+        name: STALE_PAUSE,
+        happened: "the offset that the replica took for that of its paused master is the one at which an operator \
+            promoted that master",
+        lasts: Lasts::Moment,
+    },
+    WeaknessConditions {
         name: SUB_REPLICA,
         happened: "the replica's master became a replica, and no change of the slot map has reached the replica \
                    since",

@@ -3,7 +3,8 @@
 //! This is checked when the replica requests votes and when it is promoted: it must have the offset that its master
 //! had when it paused its clients, and the master must not have continued. Writes that the master acknowledges later,
 //! before it learns of its successor, are covered by S10 (b). A master that has given up continues, and its replica
-//! may not have noticed (W-X-14). Equal offsets prove nothing if both are 0 (W-X-26).
+//! may not have noticed (W-X-14). Equal offsets prove nothing if both are 0 (W-X-26), or if the announcement is left
+//! over from the master's own manual failover (W-X-33).
 
 use std::collections::BTreeSet;
 
@@ -25,7 +26,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         offset that its paused master announced. The master then accepts no write until it becomes a \
         replica or its pause times out.",
     rules: &["MF-8", "MF-9", "MF-12", "MF-13"],
-    weaknesses: &[known::MASTER_GAVE_UP, known::EMPTY_HANDOVER],
+    weaknesses: &[known::MASTER_GAVE_UP, known::EMPTY_HANDOVER, known::STALE_PAUSE],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::Replication),
@@ -58,6 +59,8 @@ pub(crate) struct ManualGate {
     asked: LiteMap<Place, RequestedFailover>,
     /// Masters that gave up their last manual failover.
     gave_up: BTreeSet<Place>,
+    /// The offset at which an operator last promoted each node, if the node announced that with the PAUSED bit (EL-18).
+    promoted_at: LiteMap<Place, Offset>,
 }
 
 impl Invariant for ManualGate {
@@ -67,6 +70,12 @@ impl Invariant for ManualGate {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
         let Some(place) = record.place else { return };
+        if let Event::Promoted { cause: PromotionCause::ManualFailover | PromotionCause::Takeover, .. } =
+            record.event
+            && scene.facts.servers.has(place, known::STALE_PAUSE)
+        {
+            self.promoted_at.extend(scene.world.node(place).map(|node| (place, node.offset())));
+        }
         match record.event {
             Event::ManualFailoverRequested { kind: ManualFailoverKind::Default } => {
                 let master = scene.world.node(place).and_then(|node| node.peer(node.me())?.master);
@@ -145,7 +154,9 @@ impl ManualGate {
     ) {
         let master = asked.master.and_then(|master| scene.world.place_of(master));
         let gave_up = master.is_some_and(|master| self.gave_up.contains(&master));
-        let known_as = gave_up.then_some(known::MASTER_GAVE_UP);
+        let promoted_at = master.and_then(|master| self.promoted_at.get(&master).copied());
+        let is_stale = promoted_at.is_some() && promoted_at == asked.announced;
+        let known_as = gave_up.then_some(known::MASTER_GAVE_UP).or(is_stale.then_some(known::STALE_PAUSE));
         let places = master.into_iter().chain([place]).collect();
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
     }
@@ -173,7 +184,7 @@ fn judge_keys(place: Place, asked: RequestedFailover, scene: Scene<'_>, findings
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::Epoch;
+    use rcsim_protocol::{Epoch, Version};
 
     use super::*;
     use crate::testing::{CheckBench, node, promoted};
@@ -212,6 +223,24 @@ mod tests {
         bench.event(3, Event::ManualFailoverRequested { kind: ManualFailoverKind::Default });
         bench.event(3, ASKS);
         assert_eq!(bench.known("S20"), [None]);
+    }
+
+    #[test]
+    fn x_33_an_offset_may_be_left_over_from_the_promotion_of_the_master() {
+        for (version, promoted_at, known_as) in [
+            (Version::Redis70, 50, Some(known::STALE_PAUSE)),
+            (Version::Redis70, 49, None),
+            (Version::Valkey91, 50, None),
+        ] {
+            let mut bench = CheckBench::of_version(3, 3, version);
+            bench.world.places[0].node.offset = Offset(promoted_at);
+            bench.event(0, promoted(PromotionCause::Takeover, 4, 8));
+            bench.event(3, Event::ManualFailoverRequested { kind: ManualFailoverKind::Default });
+            bench.event(3, Event::ManualFailoverOffset { offset: Offset(50) });
+            bench.world.places[0].node.offset = Offset(60);
+            bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
+            assert_eq!(bench.known("S20"), [known_as], "{version:?} {promoted_at}");
+        }
     }
 
     #[test]
