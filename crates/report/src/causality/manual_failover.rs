@@ -14,9 +14,13 @@ pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
         Event::ManualFailoverPaused { replica } => {
             past.last_of(*replica, |event| matches!(event, Event::ManualFailoverRequested { .. }))
         }
-        Event::ManualFailoverOffset { .. } => past.last(
-            |record| matches!(record.event, Event::ManualFailoverPaused { replica } if past.is_here(replica)),
-        ),
+        Event::ManualFailoverOffset { .. } => {
+            let pause = past.last(
+                |record| matches!(record.event, Event::ManualFailoverPaused { replica } if past.is_here(replica)),
+            );
+            // The master need not have paused for this replica (W-X-33).
+            pause.or_else(|| past.last_here(|event| matches!(event, Event::ManualFailoverRequested { .. })))
+        }
         Event::ManualFailoverCaughtUp { .. } => {
             past.last_here(|event| matches!(event, Event::ManualFailoverOffset { .. }))
         }
