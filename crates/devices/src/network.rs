@@ -49,6 +49,8 @@ use crate::reachability::Reachability;
 struct NetworkHost {
     up: bool,
     listening: Vec<u16>,
+    /// The number of power losses so far, which may wrap around.
+    boot: u8,
 }
 
 /// The blocked messages of one direction of a connection, at the sender.
@@ -101,7 +103,7 @@ impl<P: Clone> Network<P> {
     /// Creates a network of `hosts` hosts without listening ports. All paths have the properties of `path`.
     pub fn new(streams: &Streams, hosts: u32, path: Path) -> Self {
         Self {
-            hosts: vec![NetworkHost { up: true, listening: Vec::new() }; hosts as usize],
+            hosts: vec![NetworkHost { up: true, listening: Vec::new(), boot: 0 }; hosts as usize],
             connections: Connections::default(),
             backlogs: BTreeMap::new(),
             rules: Rules::new(path, hosts),
@@ -120,7 +122,7 @@ impl<P: Clone> Network<P> {
 
     /// Adds a host. Active rules do not affect it.
     pub fn add_host(&mut self) -> HostIx {
-        self.hosts.push(NetworkHost { up: true, listening: Vec::new() });
+        self.hosts.push(NetworkHost { up: true, listening: Vec::new(), boot: 0 });
         self.rules.set_hosts(self.hosts.len() as u32);
         HostIx(self.hosts.len() as u32 - 1)
     }
@@ -316,7 +318,8 @@ impl<P: Clone> Network<P> {
     /// Handles a power loss: the host no longer responds and forgets all connections. Returns the number of
     /// connections.
     pub fn power_off<E: From<NetworkEvent<P>>>(&mut self, host: HostIx, schedule: &mut Schedule<E>) -> u32 {
-        self.hosts[host.index()] = NetworkHost { up: false, listening: Vec::new() };
+        let boot = self.hosts[host.index()].boot.wrapping_add(1);
+        self.hosts[host.index()] = NetworkHost { up: false, listening: Vec::new(), boot };
         let mine = |connection: &ConnectionState, end| connection.host(end) == host;
         let touched: Vec<ConnId> = (self.connections.iter())
             .filter(|(_, it)| mine(it, End::Opener) || mine(it, End::Acceptor))

@@ -42,7 +42,11 @@ impl<P: Clone> Network<P> {
             true => TcpAction::SynAck,
             false => TcpAction::Reset,
         });
-        let answer = Signal::SynAnswer { conn, attempt, accepted };
+        let answer = Signal::SynAnswer {
+            conn,
+            attempt,
+            accepted: accepted.then_some(self.hosts[target.index()].boot),
+        };
         if !self.send_back(target, source, End::Acceptor, answer, schedule) {
             self.await_syn_timer(conn, attempt, schedule);
         }
@@ -53,7 +57,7 @@ impl<P: Clone> Network<P> {
         &mut self,
         conn: ConnId,
         attempt: u8,
-        accepted: bool,
+        accepted: Option<u8>,
         schedule: &mut Schedule<E>,
     ) -> Option<Delivery<P>> {
         let connection = self.connections.get(conn)?;
@@ -63,8 +67,12 @@ impl<P: Clone> Network<P> {
             self.await_syn_timer(conn, attempt, schedule);
             return None;
         }
-        let what = if accepted {
+        let what = if let Some(boot) = accepted {
             self.set_phase(conn, End::Opener, Phase::Open);
+            if boot != self.hosts[source.index()].boot {
+                // The host has lost power since it answered, and knows nothing of this handshake.
+                self.set_phase(conn, End::Acceptor, Phase::Lost);
+            }
             self.dispatch(conn, End::Opener, Parcel::empty(StreamPacket::Ack), schedule);
             What::Connected
         } else {

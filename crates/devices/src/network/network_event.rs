@@ -47,8 +47,8 @@ pub(super) enum Signal<P> {
     Syn { conn: ConnId, attempt: u8 },
     /// The timeout of a connection request.
     SynTimer { conn: ConnId, attempt: u8 },
-    /// The answer to a connection request arrives at the opener.
-    SynAnswer { conn: ConnId, attempt: u8, accepted: bool },
+    /// The answer to a connection request arrives at the opener. If it accepts, it has the `boot` of the acceptor's host.
+    SynAnswer { conn: ConnId, attempt: u8, accepted: Option<u8> },
     /// A packet of the ordered stream arrives.
     Packet { conn: ConnId, from: End, class: MessageClass, bytes: u32, packet: StreamPacket<P> },
     /// The host of `from` retransmits unacknowledged data.

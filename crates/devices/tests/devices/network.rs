@@ -162,6 +162,21 @@ fn a_host_without_power_says_nothing_and_afterwards_resets() {
 }
 
 #[test]
+fn a_host_that_loses_power_after_its_syn_ack_resets_the_connection() {
+    let mut lab = lab(2);
+    lab.act(|network, schedule| network.connect(A, B, PORT, schedule));
+    lab.wait(ms(1));
+    lab.act(|network, schedule| {
+        network.power_off(B, schedule);
+        network.power_on(B);
+        network.set_listening(B, PORT, true);
+    });
+    lab.wait(ms(1000));
+    let seen: Vec<_> = lab.log().into_iter().map(|(_, host, what)| (host, what)).collect();
+    assert_eq!(seen, [(0, What::Connected), (0, What::Closed(Ended::Reset))]);
+}
+
+#[test]
 fn keepalive_finds_a_silent_half_open_end_lk_8() {
     let mut lab = lab(2);
     lab.act(|network, _| network.set_keepalive(PORT, Span::from_secs(10)));
