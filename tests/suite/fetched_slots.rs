@@ -3,7 +3,7 @@
 //! `tests/data/golden/redis-8.6.3` has what a real 8.6.3 answered. Rules: DV-60, DV-61.
 
 use rcsim::Simulation;
-use rcsim_observe::{Event, Summary};
+use rcsim_observe::{Event, Summary, Verdict};
 use rcsim_protocol::{Reply, RespVersion};
 use rcsim_runner::Options;
 use rcsim_scenario::Span;
@@ -216,4 +216,56 @@ fn dv_60_a_task_is_tried_again_until_it_is_cancelled_at_the_target() {
 fn dv_61_a_failover_of_the_source_ends_the_task() {
     let summary = run(r#", { "at": "5200ms", "crash": "n1" }"#, "25s");
     assert_eq!(told(&summary, 1).last(), Some(&"owner-changed"), "{:?}", told(&summary, 1));
+}
+
+#[test]
+fn dv_60_a_pause_keeps_an_import_from_starting_and_cancels_one_that_runs() {
+    let pause = |at: &str| {
+        format!(
+            r#", {{ "at": "{at}", "command": {{ "node": "n2", "argv": ["CLIENT", "PAUSE", "2000", "WRITE"] }} }}"#
+        )
+    };
+    let summary = run(&pause("4900ms"), "10s");
+    let moved = summary.records.iter().find(|record| matches!(record.event, Event::SlotsMoved { .. }));
+    assert!(moved.is_some_and(|record| record.at_ns > 6_900_000_000), "{moved:?}");
+    assert_eq!(told(&run(&pause("5200ms"), "10s"), 1), ["started", "cancelled"]);
+}
+
+#[test]
+fn dv_60_a_node_runs_one_task_at_a_time() {
+    let import = |node: &str, slot: &str, reply: &str| {
+        format!(
+            r#", {{ "at": "5200ms", "command": {{ "node": "{node}", "argv": ["CLUSTER", "MIGRATION", "IMPORT", "{slot}", "{slot}"] }} {reply} }}"#
+        )
+    };
+    let refused = r#", "reply": "ERR another ASM task is already in progress""#;
+    let summary = run(
+        &[import("n1", "16000", refused), import("n2", "16000", refused), import("n3", "5000", "")].concat(),
+        "10s",
+    );
+    assert_eq!(summary.verdict, Verdict::Passed);
+    let third = told(&summary, 2);
+    assert_eq!((&third[..2], third.last()), (&["started", "refused"][..], Some(&"succeeded")));
+}
+
+#[test]
+fn dv_60_a_failed_import_gives_way_to_a_new_task() {
+    let timeline = r#", { "at": "4s", "crash": "n1" },
+        { "at": "5500ms", "command": { "node": "n2", "argv": ["CLUSTER", "MIGRATION", "IMPORT", "16000", "16000"] } }"#;
+    let summary = run(timeline, "6s");
+    let told = told(&summary, 1);
+    assert!(told.ends_with(&["connect-failed", "cancelled", "started", "succeeded"]), "{told:?}");
+}
+
+#[test]
+fn dv_60_a_source_with_a_higher_epoch_keeps_the_slots_and_their_keys() {
+    let late = r#", { "at": "4s", "network": { "between": ["n1", "*"], "latency": "900ms", "messages": "pong" }, "for": "5s" },
+        { "when": { "event": "slots-moved" }, "command": { "node": "n1", "argv": ["CLUSTER", "BUMPEPOCH"] } },
+        { "at": "1s", "command": { "node": "n2", "argv": ["CLUSTER", "BUMPEPOCH"] } }"#;
+    let summary = run(late, "12s");
+    let has_dropped_keys = |place| {
+        let mut here = summary.records.iter().filter(|record| record.place.is_some_and(|it| it.0 == place));
+        here.any(|record| matches!(record.event, Event::KeysDropped { .. }))
+    };
+    assert_eq!([0, 1].map(has_dropped_keys), [false, true]);
 }

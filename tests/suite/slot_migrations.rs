@@ -146,3 +146,24 @@ fn dv_61_errors_have_the_words_of_valkey() {
     assert_sound(&summary);
     assert_eq!(told(&summary, 0), ["started", "cancelled", "started", "refused"]);
 }
+
+#[test]
+fn dv_58_a_paused_target_takes_the_slots_only_after_the_pause() {
+    for pause_at in ["4900ms", "5200ms"] {
+        let pause = ask(pause_at, "n2", "CLIENT PAUSE 4000 WRITE", r#""OK""#);
+        let summary = run(&format!("{}, {pause}", move_to("n2")), "12s");
+        assert_sound(&summary);
+        let moved = summary.records.iter().find(|record| matches!(record.event, Event::SlotsMoved { .. }));
+        assert!(moved.is_some_and(|record| record.at_ns > 8_900_000_000), "{pause_at}: {moved:?}");
+    }
+}
+
+#[test]
+fn dv_59_a_cancellation_after_the_grant_costs_writes() {
+    let late = r#"{ "at": "4s", "network": { "between": ["n1", "*"], "latency": "900ms", "messages": "pong" }, "for": "5s" }"#;
+    let cancel = r#"{ "when": { "event": "slots-moved" }, "after": "10ms",
+                      "command": { "node": "n1", "argv": ["CLUSTER", "CANCELSLOTMIGRATIONS"] }, "reply": "OK" }"#;
+    let summary = run(&format!("{late}, {}, {cancel}", move_to("n2")), "12s");
+    assert_sound(&summary);
+    assert!(lost(&summary, LossCause::UnconfirmedMove) > 0);
+}

@@ -3,6 +3,7 @@
 //! Rules: LP-2 … LP-5, BS-1 … BS-5. Files that are synced here are durable before the messages of the same turn are
 //! sent (LP-4).
 
+use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::Rule;
 
 use crate::commands::dispatch::{end_ack_waits, resume_clients};
@@ -96,6 +97,11 @@ impl Node {
     fn cluster_before_sleep(&mut self, cx: &mut Context<'_>) {
         let (migrations, parts) = &mut self.split_migrations();
         migrations.review(parts, cx);
+        if migrations.has_failed_assertion() && !self.has_exited() {
+            return self.exit(ExitCause::ImportFailedWhilePaused, cx);
+        }
+        let Node { migrations, cluster, data, server, .. } = self;
+        migrations.resume_imports(cluster, data, server, cx);
         if self.cluster.has_deferred() {
             self.with_cluster(|cluster, host| cluster.run_deferred_before_sleep_work(host, cx));
         }

@@ -214,6 +214,11 @@ impl Effects {
         self.done.extend(self.outbox.extract_if(.., leaves));
     }
 
+    /// Discards the bus messages in the outbox.
+    pub(crate) fn discard_bus_messages(&mut self) {
+        self.outbox.retain(|effect| !matches!(effect, Effect::Send(..)));
+    }
+
     /// Puts the writes in `kept` back at the front of the outbox.
     #[cold]
     pub(crate) fn restore_outbox(&mut self, kept: &mut Vec<Effect>) {

@@ -61,7 +61,8 @@ impl Node {
         if self.has(Change::ConfigIsSavedAtTheEnd) {
             self.cluster.save_config(true, cx);
         }
-        // Pending socket output is sent before the exit.
+        // Pending output is sent before the exit, but bus messages would need another poll (LP-3).
+        cx.effects.discard_bus_messages();
         let (data, host) = &mut self.split_data();
         data.send_to_replicas(host, cx);
         cx.effects.flush();

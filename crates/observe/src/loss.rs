@@ -95,10 +95,10 @@ causes! {
     /// Its time to live was measured by clocks that disagree: it was over too early (CK-1).
     ExpiredEarly = "expired-early",
         "the key expired too early, because the clocks of the nodes disagree";
-    /// Its slot moved whole, and the source served it again before it heard of that (DV-59).
+    /// Its slot moved whole, and the source served or claimed it again before it heard of that (DV-59).
     UnconfirmedMove = "unconfirmed-move",
-        "the source of a slot migration got no confirmation from the target in time, and served the slot \
-         again for a while";
+        "the source of an atomic slot migration, or its successor, did not hear in time that the target had \
+         taken the slot, and served or claimed it again";
     /// Nothing that was seen explains it.
     Unknown = "unknown",
         "no fault, setting or command in this run explains the loss";

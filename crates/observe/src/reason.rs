@@ -492,4 +492,6 @@ pub enum ExitCause {
     DeletionWhilePaused,
     /// Valkey stops on an assertion here: the target of an atomic slot migration has a key in one of the slots (DV-59).
     ImportIntoUsedSlot,
+    /// Valkey stops on an assertion here: an atomic slot migration fails while the target's writes are paused (DV-59).
+    ImportFailedWhilePaused,
 }

@@ -288,6 +288,9 @@ pub fn exit(why: ExitCause) -> &'static str {
         ExitCause::ImportIntoUsedSlot => {
             "it had to import a slot in which it already has a key, which fails an assertion in Valkey"
         }
+        ExitCause::ImportFailedWhilePaused => {
+            "a slot import failed while writes were paused, which fails an assertion in Valkey"
+        }
         ExitCause::Assertion => "an assertion failed",
         ExitCause::Signal => "a signal killed it",
         ExitCause::Watchdog => "rcsim's watchdog killed it, because it kept computing without ever blocking",

@@ -76,7 +76,7 @@ pub(crate) trait ClusterHost {
 
     /// The number of running atomic slot migrations.
     fn count_slot_migrations(&self) -> usize;
-    /// The slots that an atomic slot migration has handed over to `target`, whose claim wins at any epoch (DV-58).
+    /// The slots that an atomic slot migration has handed over to `target` (DV-58).
     fn slots_granted_to(&self, target: NodeIx) -> SlotSet;
     /// Ends the atomic slot migrations that a change of slot owners or roles has completed or made impossible (DV-59).
     fn review_slot_migrations(&mut self, cluster: &Cluster, cx: &mut Context<'_>);

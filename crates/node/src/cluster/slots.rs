@@ -105,7 +105,10 @@ impl Cluster {
         if self.keeps(Rule::DroppedSlotsAreFree) {
             self.update_abandoned_slots(claimant, claimed);
         }
-        let won = self.slots_won_by_claim(claimant, epoch, claimed, &host.slots_granted_to(claimant));
+        let granted = host.slots_granted_to(claimant);
+        // In Valkey the target of a migration wins the granted slots at any epoch (DV-58), but not in Redis (DV-60).
+        let promised = if self.has(Change::SlotsMoveWhole) { granted.clone() } else { SlotSet::empty() };
+        let won = self.slots_won_by_claim(claimant, epoch, claimed, &promised);
         let released = self.update_open_slots_for_claim(claimant, epoch, claimed, &won, cx);
         let runs = self.slots.runs(&won);
         let of = |owner: Option<NodeIx>| runs.iter().filter(move |run| run.owner == owner);
@@ -145,7 +148,8 @@ impl Cluster {
         } else if self.keeps(Rule::LostSlotsAreEmptied) {
             // End finished migrations first, so that the deletion of the keys is not forwarded to their target.
             host.review_slot_migrations(self, cx);
-            if !dirty.is_empty()
+            // Redis deletes the keys of an atomic migration only after the pause, and so survives that (DV-60).
+            if dirty.iter().any(|slot| !granted.contains(*slot))
                 && self.has(Change::PausedDeletionCrashes)
                 && host.would_propagate_while_paused()
             {

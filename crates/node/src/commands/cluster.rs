@@ -76,7 +76,10 @@ pub(crate) const LATER: &[(Change, Declaration)] = &[
         Change::SlotsMoveWhole,
         server("cluster|getslotmigrations", 2, "admin stale no_async_loading", getslotmigrations),
     ),
-    (Change::SlotsMoveWhole, session("cluster|syncslots", -3, "admin stale no_async_loading", syncslots)),
+    (
+        Change::SlotsMoveWhole,
+        session("cluster|syncslots", -3, "admin stale no_async_loading may_replicate", syncslots),
+    ),
     (Change::TargetsFetchSlots, server("cluster|migration", -4, "admin stale no_async_loading", migration)),
     (
         Change::TargetsFetchSlots,

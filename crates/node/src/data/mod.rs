@@ -201,6 +201,11 @@ impl Data {
         self.is_paused = is_paused;
     }
 
+    /// Whether a client pause of any purpose holds writes back.
+    pub(crate) fn is_paused(&self) -> bool {
+        self.is_paused
+    }
+
     /// Whether the timer and the end of a turn have no work here until the next save point. The once-per-second tasks
     /// are not covered.
     pub(crate) fn is_idle(&self) -> bool {

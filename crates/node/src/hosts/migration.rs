@@ -15,6 +15,10 @@ impl MigrationHost for Server {
         self.pause_clients(PausePurpose::SlotMigration, Paused::Writes, until_ms, data);
     }
 
+    fn count_other_pauses(&self) -> u32 {
+        self.count_interrupting_pauses()
+    }
+
     fn unpause_writes(&mut self, data: &mut Data) {
         self.unpause_clients(PausePurpose::SlotMigration, data);
     }

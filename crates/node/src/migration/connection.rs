@@ -73,10 +73,54 @@ impl SlotMigrations {
         host: &mut dyn MigrationHost,
         cx: &mut Context<'_>,
     ) {
+        self.handle_commands(channel, &chunk.commands, cluster, data, host, cx);
+    }
+
+    /// Does the work that a client pause has postponed, if the pause has ended.
+    #[inline]
+    pub(crate) fn resume_imports(
+        &mut self,
+        cluster: &mut Cluster,
+        data: &mut Data,
+        host: &mut dyn MigrationHost,
+        cx: &mut Context<'_>,
+    ) {
+        while !data.is_paused()
+            && let Some(job) = self.uncleaned.pop()
+        {
+            self.discard_imported_keys(&job, &mut MigrationParts { cluster, data, host }, cx);
+        }
+        while !data.is_paused()
+            && let Some(job) = self.find_running_job(|job| !job.postponed.is_empty())
+        {
+            let (commands, channel) = (std::mem::take(&mut job.postponed), job.channel());
+            channel
+                .into_iter()
+                .for_each(|channel| self.handle_commands(channel, &commands, cluster, data, host, cx));
+        }
+    }
+
+    fn handle_commands(
+        &mut self,
+        channel: SlotChannel,
+        commands: &[Command],
+        cluster: &mut Cluster,
+        data: &mut Data,
+        host: &mut dyn MigrationHost,
+        cx: &mut Context<'_>,
+    ) {
+        // A pause or a demotion earlier in this turn has ended the job.
+        self.review(&mut MigrationParts { cluster, data, host }, cx);
         let now_s = self.clock.cached_s();
-        for command in &chunk.commands {
+        for command in commands {
             let Some(job) = self.find_running_job(|job| job.channel() == Some(channel)) else { return };
             job.heard_s = now_s;
+            // To a Valkey target, its source is a client that writes (DV-58).
+            let is_client = matches!(job.end, JobEnd::Import { channel: SlotChannel::Accepted(_) });
+            if is_client && (data.is_paused() || !job.postponed.is_empty()) {
+                job.postponed.push(command.clone());
+                continue;
+            }
             let job = job.clone();
             let parts = &mut MigrationParts { cluster, data, host };
             if matches!(job.end, JobEnd::Export { .. }) {

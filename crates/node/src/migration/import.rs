@@ -93,26 +93,44 @@ impl SlotMigrations {
         }
     }
 
-    /// Cleans up a failed import: deletes the keys of slots that this node does not own, then notifies the replicas.
+    /// Ends a failed import. A paused Redis target sends its replicas nothing, so it leaves the keys for later.
     pub(super) fn clean_up_failed_import(
         &mut self,
         job: &Job,
         parts: &mut MigrationParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        parts.data.end_import(job.name);
-        if parts.cluster.am_master() && job.stage.is_handshake_done() {
-            let me = parts.cluster.me();
-            let foreign: Vec<Slot> =
-                job.slots.iter().filter(|slot| parts.cluster.owner_of(*slot) != Some(me)).collect();
-            parts.data.delete_slots(&foreign, cx);
-            let jobs = &self.jobs;
-            let message = jobs.iter().find(|other| other.name == job.name).map(|job| job.message.clone());
-            self.replicate_import_result(job, "FAILED", &message.unwrap_or_default(), parts);
+        if job.is_started_by_target() && parts.data.is_paused() {
+            self.uncleaned.push(job.clone());
+        } else {
+            self.discard_imported_keys(job, parts, cx);
         }
         if let Some(channel) = job.channel() {
             self.close_channel(channel, parts, cx);
         }
+    }
+
+    /// Deletes the keys of a failed import from the slots that this node does not own, then notifies the replicas.
+    pub(super) fn discard_imported_keys(
+        &mut self,
+        job: &Job,
+        parts: &mut MigrationParts<'_>,
+        cx: &mut Context<'_>,
+    ) {
+        parts.data.end_import(job.name);
+        if !parts.cluster.am_master() || !job.stage.is_handshake_done() {
+            return;
+        }
+        let me = parts.cluster.me();
+        let foreign: Vec<Slot> =
+            job.slots.iter().filter(|slot| parts.cluster.owner_of(*slot) != Some(me)).collect();
+        parts.data.delete_slots(&foreign, cx);
+        if self.behaviour.has(Change::SlotsMoveWhole) && parts.data.would_propagate_while_paused() {
+            self.has_failed_assertion = true;
+            return;
+        }
+        let message = self.jobs.iter().find(|other| other.name == job.name).map(|job| job.message.clone());
+        self.replicate_import_result(job, "FAILED", &message.unwrap_or_default(), parts);
     }
 
     fn replicate_import_result(

@@ -3,7 +3,7 @@
 //! The state names are those of CLUSTER GETSLOTMIGRATIONS and CLUSTER MIGRATION STATUS. Rules: DV-58, DV-59, DV-60.
 
 use rcsim_observe::reason::{SlotMark, SlotMigrationFailure};
-use rcsim_protocol::{NodeId, NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Command, NodeId, NodeIx, Slot, SlotSet};
 
 use super::AskedSlots;
 use crate::clock::Clock;
@@ -34,6 +34,8 @@ pub(super) struct Job {
     pub(super) message: String,
     /// On the target: the database that the source has selected.
     pub(super) database: DatabaseId,
+    /// On a Valkey target: the commands of the source that wait for the end of a client pause.
+    pub(super) postponed: Vec<Command>,
     /// The number of retries so far.
     pub(super) retries: u32,
     /// The peer of the migration; on a replica of the target, that replica's master.
@@ -72,7 +74,7 @@ pub(super) enum JobStage {
     AskedForSlots,
     /// The slots were granted, but a DEBUG switch keeps the target from taking them.
     HasGrant,
-    /// The import failed, and will be retried.
+    /// The import failed and will be retried, or a client pause has kept it from starting.
     Retries,
     // The only running stage of a target's replica.
     OnMaster,
@@ -165,6 +167,7 @@ impl Job {
             paused_ms: None,
             message: String::new(),
             database: DatabaseId::FIRST,
+            postponed: Vec::new(),
             retries: 0,
             other,
         }

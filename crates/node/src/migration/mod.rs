@@ -46,6 +46,8 @@ pub(crate) trait MigrationHost {
     fn forget_client(&mut self, client: ConnectionId, data: &mut Data);
     /// Pauses client writes until this Unix time in ms, while the target takes the slots over (DV-58).
     fn pause_writes(&mut self, until_ms: i64, data: &mut Data);
+    /// The number of client pauses so far that slot migration has not asked for.
+    fn count_other_pauses(&self) -> u32;
     /// Ends the write pause that slot migration asked for.
     fn unpause_writes(&mut self, data: &mut Data);
 }
@@ -69,6 +71,12 @@ pub(crate) struct SlotMigrations {
     opened: u32,
     /// The cluster's topology counter when the jobs were last checked against it.
     seen_topology: Option<u64>,
+    /// [`MigrationHost::count_other_pauses`] when the running job of a Redis node began.
+    seen_pauses: u32,
+    /// The failed imports of a Redis target that it cleans up when its client pause has ended (DV-60).
+    uncleaned: Vec<Job>,
+    /// A failed import was propagated during a client pause, which ends a Valkey process (DV-59).
+    has_failed_assertion: bool,
     debug: debug::DebugSwitches,
 }
 
@@ -82,6 +90,9 @@ impl SlotMigrations {
             jobs: Vec::new(),
             opened: 0,
             seen_topology: None,
+            seen_pauses: 0,
+            uncleaned: Vec::new(),
+            has_failed_assertion: false,
             debug: debug::DebugSwitches::default(),
         }
     }
@@ -97,7 +108,7 @@ impl SlotMigrations {
         self.clock = clock;
     }
 
-    /// The slots that this node has handed over to `target`, whose claim on them wins at any epoch (DV-58).
+    /// The slots that this node has handed over to `target`.
     pub(crate) fn slots_granted_to(&self, target: NodeIx) -> SlotSet {
         let granted = self.jobs.iter().filter(|job| job.stage == JobStage::Granted && job.peer() == target);
         granted.fold(SlotSet::empty(), |all, job| all.union(&job.slots))
@@ -121,6 +132,11 @@ impl SlotMigrations {
                  CANCEL"
             ))
         })
+    }
+
+    /// Whether the process has to end, because an import has failed during a client pause (DV-59).
+    pub(crate) fn has_failed_assertion(&self) -> bool {
+        self.has_failed_assertion
     }
 
     /// Whether any slot migration job is running.
@@ -191,7 +207,7 @@ impl SlotMigrations {
         self.forget_old_jobs();
     }
 
-    /// Ends the running jobs that a flush, a full buffer, a new slot owner or a role change has completed or broken (DV-59).
+    /// Ends the running jobs that a flush, a pause, a full buffer, a new slot owner or a role change has completed or broken (DV-59).
     #[inline]
     pub(crate) fn review(&mut self, parts: &mut MigrationParts<'_>, cx: &mut Context<'_>) {
         if !self.are_running() {
@@ -205,6 +221,7 @@ impl SlotMigrations {
         if parts.data.take_flush_during_slot_migration() {
             self.fail_jobs(|_| true, SlotMigrationFailure::Flushed, parts, cx);
         }
+        self.cancel_if_newly_paused(parts, cx);
         if let Some(channel) = parts.data.find_export_over_output_limit() {
             self.fail_jobs(
                 |job| job.channel() == Some(channel),

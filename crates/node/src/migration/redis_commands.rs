@@ -101,6 +101,9 @@ impl SlotMigrations {
             }
         }
         match source {
+            Some(source) if source != cluster.me() && self.is_busy_with_a_task() => {
+                Err(Reply::err("another ASM task is already in progress"))
+            }
             Some(source) if source != cluster.me() => Ok(source),
             _ => Err(Reply::err("this node is already the owner of the slot range")),
         }

@@ -96,6 +96,7 @@ impl SlotMigrations {
                 self.begin_import(connection, name, source, asked, parts.data, cx);
                 Reply::ok()
             }
+            Ok(_) if self.is_busy_with_a_task() => Reply::err("Another ASM task is already in progress"),
             Ok(Establish { name, peer: Some((SlotMark::Migrating, target)), asked }) => {
                 self.begin_requested_export(connection, name, target, asked, parts, cx);
                 Reply::ok()

@@ -291,8 +291,8 @@ declare! {
             offset: Offset = "The point.",
             data: DataDigest = "The data.",
         },
-        /// The node deleted the keys of slots that it lost, without propagating the deletion to replicas or the AOF
-        /// (rules SO-11, AO-19).
+        /// The node deleted the keys of slots that it does not own. Redis 7.0 does not propagate the deletion to
+        /// replicas or the AOF, but later versions do (rules SO-11, DV-14, AO-19).
         "keys-dropped" KeysDropped {
             keys: u64 = "How many keys.",
         },

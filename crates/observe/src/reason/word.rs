@@ -228,5 +228,6 @@ words! {
         ErrorStatus = "error-status",
         DeletionWhilePaused = "deletion-while-paused",
         ImportIntoUsedSlot = "import-into-used-slot",
+        ImportFailedWhilePaused = "import-failed-while-paused",
     }
 }

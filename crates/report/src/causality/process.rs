@@ -75,6 +75,9 @@ fn exited(why: ExitCause, past: &Past<'_>) -> Vec<usize> {
         }
         ExitCause::DeletionWhilePaused => last(|event| matches!(event, Event::SlotsMoved { .. })),
         ExitCause::ImportIntoUsedSlot => last(|event| matches!(event, Event::SlotMigration { .. })),
+        ExitCause::ImportFailedWhilePaused => {
+            last(|event| matches!(event, Event::SlotMigrationFailed { .. }))
+        }
         ExitCause::ReplicaWithoutMaster => {
             last(|event| matches!(event, Event::NodeRemoved { .. } | Event::RoleSeen { .. }))
         }

@@ -40,7 +40,7 @@ pub(super) fn replication(event: &Event, names: &Names) -> Sentence {
             say(Rest, Trace, "has", format!("data with the checksum {data}"), why)
         }
         Event::KeysDropped { keys } => {
-            let why = "the deletion is not propagated to replicas or the append-only file";
+            let why = "a master keeps no keys of slots that it does not own";
             say(Down, Story, "deletes", count_of_keys(*keys), why)
         }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),

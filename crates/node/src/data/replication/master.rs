@@ -141,10 +141,10 @@ impl Data {
         let period = self.settings.repl_ping_replica_period.max(1) as u64;
         let paused = is_in_failover && self.is_paused;
         let paused = paused && self.keeps(Rule::PausedStreamIsStill);
-        // Some versions ping on every pass while the offset is still zero (DV-37).
+        // Some versions ping on every pass while the offset is still zero, even during a manual failover (DV-37).
         let is_fresh = self.behaviour.has(Change::FreshShardsArePinged) && self.offset() == Offset::ZERO;
-        let is_due = loops.is_multiple_of(period) || is_fresh;
-        if !self.is_replicating() && is_due && self.has_replicas() && !paused {
+        let is_due = loops.is_multiple_of(period) && !paused || is_fresh;
+        if !self.is_replicating() && is_due && self.has_replicas() {
             self.append_to_stream(Command::new(["PING"]));
         }
         self.keep_waiting_replicas_alive(cx);

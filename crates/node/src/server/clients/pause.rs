@@ -46,11 +46,14 @@ pub(crate) struct Pause {
     asked: [Option<PauseRequest>; 4],
     /// The combined pause in force: the strictest kind and the latest end.
     now: Option<PauseRequest>,
+    /// The number of pauses so far, without those of slot migrations.
+    interruptions: u32,
 }
 
 impl Pause {
     /// Starts a pause. An existing pause with the same purpose can only become stricter and longer (MF-14).
     pub(super) fn begin(&mut self, purpose: PausePurpose, what: Paused, until: i64, now_ms: i64) {
+        self.interruptions = self.interruptions.wrapping_add((purpose != PausePurpose::SlotMigration).into());
         let asked = &mut self.asked[purpose as usize];
         let (before, end) = asked.map_or((what, until), |asked| (asked.what, asked.until));
         *asked = Some(PauseRequest { what: what.max(before), until: until.max(end) });
@@ -98,6 +101,11 @@ impl Server {
                 (reason, kind, (pause.until - self.clock.cached_ms).max(0))
             },
         )
+    }
+
+    /// The number of client pauses so far, without those of slot migrations.
+    pub(crate) fn count_interrupting_pauses(&self) -> u32 {
+        self.clients.pause.interruptions
     }
 
     /// Pauses clients until this Unix time in ms. Key expiry and eviction stop meanwhile.
