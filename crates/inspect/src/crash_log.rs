@@ -163,6 +163,8 @@ impl ParsedReport {
         } else if condition.contains("PAUSE_ACTION_REPLICA") && self.has_frame("clusterUpdateSlotsConfigWith")
         {
             Some(ExitCause::DeletionWhilePaused) // DV-105
+        } else if condition.contains("PAUSE_ACTION_REPLICA") && self.has_frame("propagateSyncSlotsFinish") {
+            Some(ExitCause::ImportFailedWhilePaused) // DV-59
         } else if self.has_frame("kvstoreSetIsImporting")
             && self.has_frame("clusterCommandSyncSlotsEstablish")
         {

@@ -23,7 +23,7 @@ pub(super) enum ClusterCommand {
     /// SETSLOT STABLE.
     CloseSlot(Slot),
     /// REPLICATE with a node ID.
-    Replicate,
+    Replicate(NodeId),
     /// REPLICATE NO ONE.
     LeaveMaster,
     Takeover,
@@ -58,7 +58,7 @@ impl ClusterCommand {
             ["cluster", "setslot", number, "stable", ..] => Self::CloseSlot(slot(number)?),
             ["cluster", "setslot", number, ..] => Self::OpenSlot(slot(number)?),
             ["cluster", "replicate", "no", "one"] => Self::LeaveMaster,
-            ["cluster", "replicate", _] => Self::Replicate,
+            ["cluster", "replicate", id] => Self::Replicate(NodeId::from_str(id).ok()?),
             ["cluster", "failover", "takeover"] => Self::Takeover,
             ["cluster", "failover", ..] => Self::Failover,
             ["cluster", "bumpepoch"] => Self::BumpEpoch,

@@ -84,9 +84,9 @@ impl Epochs {
             self.current = self.current.max(epoch);
         } else if evidence.has_command(&ClusterCommand::SetConfigEpoch) {
             self.change_config_epoch(epoch, EpochCause::Command, sink);
-        } else if epoch < self.config
-            && evidence.heartbeats().any(|packet| packet.message.header.master == Some(myself.node))
-        {
+        } else if evidence.heartbeats().map(|packet| &packet.message.header).any(|header| {
+            header.master == Some(myself.node) && (epoch < self.config || epoch == header.config_epoch)
+        }) {
             self.change_config_epoch(epoch, EpochCause::LateMessage, sink);
         } else if epoch < self.config || evidence.packets().any(|packet| is_about_me(&packet.message.body)) {
             self.change_config_epoch(epoch, EpochCause::Update, sink);

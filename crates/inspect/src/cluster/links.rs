@@ -77,9 +77,10 @@ impl Links {
             let address = evidence.registry.address_of(entry.address);
             address.cport == remote.port()
                 && address.ip.and_then(|host| evidence.registry.resolve(host)) == Some(remote.ip())
-                && !self.has_outbound_link(entry.node)
         };
-        let node = evidence.after.peers().chain(evidence.before.peers()).find(is_target)?.node;
+        // A link that the server has closed seems open for as long as a forked child has its socket.
+        let targets = evidence.after.peers().chain(evidence.before.peers()).filter(is_target);
+        let node = targets.min_by_key(|entry| self.has_outbound_link(entry.node))?.node;
         self.peers.insert(socket, node);
         self.outbound.insert(node, (socket, false));
         self.unanswered_since.entry(node).or_insert(evidence.now_ms);

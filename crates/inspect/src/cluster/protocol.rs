@@ -139,6 +139,7 @@ impl Protocol {
         // A replica may change its master and change back within one iteration.
         if roles::emit_reconfiguration(evidence, sink)
             || evidence.statements().any(|statement| matches!(statement, Statement::Reconfigured(_)))
+            || roles::was_told_to_replicate(evidence)
             || promotion.is_some()
             || membership::was_reset(evidence)
         {

@@ -92,6 +92,13 @@ pub(super) fn emit_promotion(cause: PromotionCause, evidence: &Evidence<'_>, sin
     });
 }
 
+/// Whether the node has read CLUSTER REPLICATE with the master that it has now, which may be its old one.
+pub(super) fn was_told_to_replicate(evidence: &Evidence<'_>) -> bool {
+    let master = evidence.after.myself().master;
+    master
+        .is_some_and(|master| evidence.has_command(&ClusterCommand::Replicate(evidence.registry.id(master))))
+}
+
 /// Emits the event for a node that has a new master, and returns whether it has one.
 pub(super) fn emit_reconfiguration(evidence: &Evidence<'_>, sink: &mut EventSink) -> bool {
     let before = evidence.before.myself();
@@ -104,7 +111,7 @@ pub(super) fn emit_reconfiguration(evidence: &Evidence<'_>, sink: &mut EventSink
     });
     let shard_master = before.master.unwrap_or(before.node);
     let has_slots = |table: &NodeTable| table.get(shard_master).is_some_and(|entry| entry.is_voter());
-    let shown = if evidence.has_command(&ClusterCommand::Replicate) {
+    let shown = if was_told_to_replicate(evidence) {
         Some(ReconfigureCause::Command)
     } else if has_slots(evidence.before) && !has_slots(evidence.after) {
         Some(ReconfigureCause::SlotsTaken)

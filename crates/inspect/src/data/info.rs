@@ -95,13 +95,16 @@ impl KeyTotals {
 pub(super) struct WriteCount {
     changes: u64,
     saves: u64,
+    /// A background save counts when it begins, and lowers `changes` when it ends.
+    is_saving: bool,
 }
 
 impl WriteCount {
     pub(super) fn query(process: &dyn BinaryProcess) -> Option<WriteCount> {
-        let (changes, saves) = ("rdb_changes_since_last_save", "rdb_saves");
-        let info = Info::query(process, "persistence", &[changes, saves])?;
-        Some(WriteCount { changes: info.number(changes)?, saves: info.number(saves)? })
+        let fields = ["rdb_changes_since_last_save", "rdb_saves", "rdb_bgsave_in_progress"];
+        let info = Info::query(process, "persistence", &fields)?;
+        let [changes, saves, saving] = fields.map(|field| info.number(field));
+        Some(WriteCount { changes: changes?, saves: saves?, is_saving: saving? > 0 })
     }
 }
 

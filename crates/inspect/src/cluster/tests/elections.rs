@@ -62,6 +62,16 @@ fn ep_8_the_epoch_of_a_master_that_is_flagged_as_a_replica_is_on_the_line_of_its
 }
 
 #[test]
+fn replicate_ends_a_manual_failover_even_if_the_master_stays_mf_3() {
+    let mut bench = Bench::member(D);
+    bench.log("Manual failover user request accepted.").run();
+    assert_eq!(
+        bench.wait(1).command(&format!("CLUSTER REPLICATE {}", id(A))).run(),
+        [Event::ManualFailoverEnded]
+    );
+}
+
+#[test]
 fn a_takeover_is_no_election() {
     let mut bench = Bench::member(D);
     bench.log("Taking over the master (user request).").log("New configEpoch set to 4");

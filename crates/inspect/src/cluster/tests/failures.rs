@@ -16,6 +16,14 @@ fn suspecting() -> Bench {
 }
 
 #[test]
+fn a_new_connection_awaits_an_answer_although_a_child_keeps_the_old_one_open() {
+    let mut bench = Bench::member(B);
+    bench.output(Output::Connect(SocketId::Opened(99), bus_address(A))).run();
+    let events = bench.wait(TIMEOUT_MS + 100).set(&["A master,fail? - 1 0-99"]).run();
+    assert_eq!(events, [Event::Pfail { subject: A }]);
+}
+
+#[test]
 fn a_fail_has_the_reports_that_were_read() {
     let mut bench = suspecting();
     bench.read_heartbeat(C, &[A]).log("Node <C> (x) reported node <A> (y) as not reachable.");

@@ -28,6 +28,16 @@ fn a_lower_own_epoch_is_traced_to_the_message_of_a_follower_ep_9() {
 }
 
 #[test]
+fn a_higher_own_epoch_is_traced_to_the_message_of_a_follower_too_ep_9() {
+    let mut bench = Bench::member(B);
+    let mut ping = bench.heartbeat(A, &[]);
+    (ping.header.master, ping.header.config_epoch) = (Some(B), Epoch(3));
+    let events = bench.read(A, &ping).set(&["A slave B 3", "B master - 3 0-199"]).run();
+    let cause = rcsim_observe::reason::EpochCause::LateMessage;
+    assert!(events.contains(&Event::ConfigEpochChanged { epoch: Epoch(3), cause }), "{events:?}");
+}
+
+#[test]
 fn a_replica_that_has_gained_slots_was_a_master_in_between_sl_10() {
     let mut bench = Bench::member(B);
     let mut claim = bench.heartbeat(D, &[]);

@@ -45,6 +45,23 @@ fn a_snapshot_is_taken_on_demand_and_kept_until_a_counter_changes() {
 }
 
 #[test]
+fn a_snapshot_is_not_kept_if_a_save_has_set_the_number_of_changes_back() {
+    let mut bench = master_with_keys(&[]);
+    for (value, is_saving) in [("5", "1"), ("6", "0")] {
+        let step = |process: &mut FakeProcess| {
+            process.write("a", Some(value));
+            process.info.insert("rdb_changes_since_last_save", "1".to_owned());
+            process.info.insert("rdb_bgsave_in_progress", is_saving.to_owned());
+        };
+        bench.run_with(step, &[]);
+        assert_eq!(
+            bench.data.stored_value(&bench.process, b"a"),
+            Some(StoredValue::Text(value.as_bytes().into()))
+        );
+    }
+}
+
+#[test]
 fn an_unreadable_snapshot_is_a_blind_spot_and_no_empty_data_set() {
     let mut bench = master_with_keys(&[]);
     bench.process.snapshot = Some(b"REDIS0099\x63\x01a".to_vec());

@@ -113,6 +113,7 @@ impl Bench {
             "master_repl_offset",
             "rdb_changes_since_last_save",
             "rdb_saves",
+            "rdb_bgsave_in_progress",
             "evicted_keys",
             "expired_keys",
         ];
