@@ -1,5 +1,6 @@
 //! State that several checkers need. It is updated with each record before the checkers see it.
 
+pub(crate) mod atomic_moves;
 pub(crate) mod claims;
 pub(crate) mod disturbances;
 pub(crate) mod group;
@@ -22,6 +23,7 @@ use rcsim_observe::reason::ReconfigureCause;
 use rcsim_observe::{Event, Place, Record, WorldView};
 use rcsim_protocol::NodeIx;
 
+use self::atomic_moves::AtomicMoves;
 use self::claims::Claims;
 use self::disturbances::Disturbances;
 use self::migration_history::{MigrationHistory, SilentDeletion};
@@ -52,6 +54,7 @@ pub(crate) struct Facts {
     pub(crate) disturbances: Disturbances,
     pub(crate) claims: Claims,
     pub(crate) moves: MigrationHistory,
+    pub(crate) atomic_moves: AtomicMoves,
     pub(crate) servers: Servers,
     pub(crate) setups: Setups,
     pub(crate) slots: Slots,
@@ -68,6 +71,8 @@ pub(crate) struct Facts {
     /// Places whose host lost power while nodes.conf had changes that were not synced, with the weakness by which the
     /// file that the next process read may be damaged.
     pub(crate) torn: LiteMap<Place, &'static str>,
+    /// When each host last lost power, in ns.
+    pub(crate) powered_off_ns: LiteMap<Place, u64>,
     /// Replicas that got their present master by a command (CM-21).
     pub(crate) commanded: BTreeSet<NodeIx>,
     /// Node ids that no longer exist, because the next process on their host found no nodes.conf and created a new
@@ -83,6 +88,7 @@ impl Facts {
             disturbances: Disturbances::default(),
             claims: Claims::default(),
             moves: MigrationHistory::default(),
+            atomic_moves: AtomicMoves::default(),
             servers: Servers::default(),
             setups: Setups::default(),
             slots: Slots::default(),
@@ -95,6 +101,7 @@ impl Facts {
             awake_since: Vec::new(),
             silent: LiteMap::new(),
             torn: LiteMap::new(),
+            powered_off_ns: LiteMap::new(),
             commanded: BTreeSet::new(),
             vanished: BTreeSet::new(),
         }
@@ -144,6 +151,7 @@ impl Facts {
         }
         let me = self.identity(place);
         self.moves.observe(record, me);
+        me.into_iter().for_each(|me| self.atomic_moves.observe(place, me, record, &self.servers));
         self.note_silent_deletion(place, record, world);
         self.unowned.observe(record);
         self.slots.observe(record, me, &self.claims, world);
@@ -201,6 +209,7 @@ impl Facts {
                 self.note_silence(place, record.at_ns);
             }
             Event::PoweredOff => {
+                self.powered_off_ns.insert(place, record.at_ns);
                 if world.config_was_unsynced(place) {
                     self.note_tear(place, world);
                     self.identity(place).into_iter().for_each(|node| self.moves.note_unsynced(node));

@@ -143,6 +143,10 @@ pub const IMPORT_INTO_USED_SLOT: &str = "X-31";
 pub const COUNTS_ITSELF: &str = "X-32";
 /// A replica takes the late PONG of its master's own promotion for the answer to its manual failover.
 pub const STALE_PAUSE: &str = "X-33";
+/// The source of an atomic slot migration takes a higher epoch during the handover, so both ends give up the slot.
+pub const GRANT_OUTRANKED: &str = "X-34";
+/// The target of an atomic slot migration fails an assertion if the import fails while its writes are paused (DV-59).
+pub const PAUSED_IMPORT: &str = "X-35";
 
 /// All names, in the order of [`CONDITIONS`].
 pub const NAMES: &[&str] = &names();

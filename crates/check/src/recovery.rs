@@ -4,7 +4,7 @@
 //! master, or when its data last changed in another way, and ends with the process. Of these writes, only the last
 //! ones may be missing after the load, transactions must be complete, and everything that `appendfsync` guarantees
 //! must be there. A write that was acknowledged before another one was sent was executed before it. Not checked: keys
-//! with a time to live, writes of replicas, and disks that reported false fsyncs. If the disk had faults, the age
+//! with a time to live, writes of replicas, disks that reported false fsyncs, and gaps after a disk error and a power loss. If the disk had faults, the age
 //! is checked only with `appendfsync always` (W-AO-01).
 
 mod base_versions;
@@ -47,6 +47,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::DataLoaded,
         EventKind::DataDamaged,
         EventKind::AofRewritten,
+        EventKind::AofError,
         EventKind::Promoted,
         EventKind::Reconfigured,
         EventKind::ReplicationUp,
@@ -148,6 +149,7 @@ impl Recovery {
                     self.begin(place, record.at_ns, world);
                 }
             }
+            Event::AofError => _ = self.histories.entry(place).and_modify(WriteHistory::note_disk_error),
             Event::ClockJumped { by_ms } if by_ms < 0 => _ = self.set_back.insert(place),
             Event::Paused | Event::Resumed => {
                 let stopped = record.event == Event::Paused;

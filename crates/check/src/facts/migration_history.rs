@@ -55,6 +55,8 @@ pub(crate) struct MigrationHistory {
     ancestors: LiteMap<NodeIx, BTreeSet<NodeIx>>,
     /// For each node, those that replaced it, until it is a master again.
     successors: LiteMap<NodeIx, BTreeSet<NodeIx>>,
+    /// Nodes that took no slots at their last promotion, as Valkey allows (DV-20).
+    empty_handed: BTreeSet<NodeIx>,
     /// Nodes whose last promotion was by TAKEOVER (MF-6).
     takers: BTreeSet<NodeIx>,
     /// Slots that a node lost in the present turn, and when.
@@ -127,7 +129,11 @@ impl MigrationHistory {
             Event::NodeRemoved { why: Departure::Reset, .. } => {
                 self.successors.iter_mut().for_each(|(_, successors)| _ = successors.remove(&me));
             }
-            Event::Promoted { old_master: Some(old_master), cause, .. } => {
+            Event::Promoted { old_master: Some(old_master), cause, slots, .. } => {
+                match slots {
+                    0 => _ = self.empty_handed.insert(me),
+                    _ => _ = self.empty_handed.remove(&me),
+                }
                 match cause {
                     PromotionCause::Takeover => _ = self.takers.insert(me),
                     _ => _ = self.takers.remove(&me),
@@ -219,9 +225,9 @@ impl MigrationHistory {
         self.lineage(node).into_iter().any(dropped)
     }
 
-    /// Whether one of the nodes replaced the other, directly or indirectly.
+    /// Whether one of the nodes replaced the other, or both replaced the same node, directly or indirectly.
     pub(crate) fn are_related(&self, a: NodeIx, b: NodeIx) -> bool {
-        a != b && (self.lineage(a).contains(&b) || self.lineage(b).contains(&a))
+        a != b && !self.lineage(a).is_disjoint(&self.lineage(b))
     }
 
     /// Whether the last promotion of a node was by TAKEOVER.
@@ -254,6 +260,11 @@ impl MigrationHistory {
     /// The nodes that replaced a node which has not become a master again.
     pub(crate) fn successors(&self, node: NodeIx) -> impl Iterator<Item = NodeIx> {
         self.successors.get(&node).into_iter().flatten().copied()
+    }
+
+    /// Those of its successors that took slots from it.
+    pub(crate) fn heirs(&self, node: NodeIx) -> impl Iterator<Item = NodeIx> {
+        self.successors(node).filter(|successor| !self.empty_handed.contains(successor))
     }
 
     /// Whether a command gave this slot to a node that has never imported it.

@@ -22,10 +22,16 @@ pub(crate) struct Slots {
     stolen: BTreeMap<Slot, NodeIx>,
     /// Slots that a command deleted and that no node has claimed since.
     deleted: SlotBitmap,
-    /// Slots that a node got by a command, while it still has the same epoch.
+    /// Slots that a node got by a command or an atomic migration, while it still has the same epoch.
     assigned: LiteMap<NodeIx, SlotSet>,
+    /// When each node last took a new config epoch, in ns.
+    new_epoch_ns: LiteMap<NodeIx, u64>,
     /// Slots that a master got by a command which did not reach every replica.
     unshared: SlotBitmap,
+    /// Slots that a command gave to a node with the highest epoch that it knew, with their former owner.
+    taken_from: BTreeMap<Slot, NodeIx>,
+    /// Those of them that the former owner's higher epoch took back, and that no node has claimed since.
+    fallen_back: SlotBitmap,
 }
 
 impl Slots {
@@ -37,15 +43,20 @@ impl Slots {
         claims: &Claims,
         world: &dyn WorldView,
     ) {
+        self.note_fall_back(record, me, world);
         match &record.event {
             Event::SlotsMoved { from: Some(_), to: None, slots, cause: BindCause::Command, .. } => {
                 self.deleted.unite(&SlotBitmap::from(&slots.0));
             }
+            Event::SlotsMoved { to: Some(to), slots, cause: BindCause::Migration, .. }
+                if self.new_epoch_ns.get(to) != Some(&record.at_ns) =>
+            {
+                self.note_assigned(*to, slots);
+            }
             Event::SlotsMoved { from, to: Some(to), slots, cause: BindCause::Command, .. }
                 if *from != Some(*to) =>
             {
-                let assigned = self.assigned.entry(*to).or_default();
-                *assigned = assigned.union(slots);
+                self.note_assigned(*to, slots);
                 if me == Some(*to) {
                     // ADDSLOTS, which gives a slot without an owner, is never propagated.
                     match from.is_some() && replicas_get_setslot(*to, world) {
@@ -71,8 +82,38 @@ impl Slots {
                 }
             }
             // The new epoch wins against every other claim.
-            Event::ConfigEpochChanged { .. } => _ = me.and_then(|me| self.assigned.remove(&me)),
+            Event::ConfigEpochChanged { .. } => {
+                me.and_then(|me| self.assigned.remove(&me));
+                self.new_epoch_ns.extend(me.map(|me| (me, record.at_ns)));
+            }
             _ => (),
+        }
+    }
+
+    fn note_assigned(&mut self, node: NodeIx, slots: &SlotSet) {
+        let assigned = self.assigned.entry(node).or_default();
+        *assigned = assigned.union(slots);
+    }
+
+    /// The new owner of a slot cannot know an epoch that the former owner has just taken, and loses the slot to it.
+    fn note_fall_back(&mut self, record: &Record, me: Option<NodeIx>, world: &dyn WorldView) {
+        let Event::SlotsMoved { from: Some(from), to: Some(to), slots, cause, .. } = &record.event else {
+            return;
+        };
+        if *cause == BindCause::Command && me == Some(*to) {
+            let node = record.place.and_then(|place| world.node(place));
+            self.taken_from.retain(|slot, _| !slots.contains(*slot));
+            if node.is_some_and(|node| node.config_epoch() == node.current_epoch()) {
+                self.taken_from.extend(slots.iter().map(|slot| (slot, *from)));
+            }
+        } else if me == Some(*from) {
+            let lost =
+                self.taken_from.iter().filter(|(slot, former)| slots.contains(**slot) && *former == to);
+            let back: SlotSet = lost.map(|(slot, _)| *slot).collect();
+            self.taken_from.retain(|slot, _| !slots.contains(*slot));
+            if *cause != BindCause::Command {
+                self.fallen_back.unite(&SlotBitmap::from(&back));
+            }
         }
     }
 
@@ -80,6 +121,7 @@ impl Slots {
     pub(crate) fn note_claim(&mut self, claim: &Claim) {
         if claim.owns_slots() {
             self.deleted.subtract(&claim.bits);
+            self.fallen_back.subtract(&claim.bits);
             self.stolen.retain(|slot, from| *from == claim.node || !claim.slots.contains(*slot));
         }
     }
@@ -88,6 +130,12 @@ impl Slots {
     /// claimed it since.
     pub(crate) fn robbed_of(&self, slot: Slot) -> Option<NodeIx> {
         self.stolen.get(&slot).copied()
+    }
+
+    /// Whether a command moved this slot, an unheard epoch of its former owner took it back, and no node has claimed it
+    /// since (W-SL-04).
+    pub(crate) fn has_fallen_back(&self, slot: Slot) -> bool {
+        self.fallen_back.contains(slot)
     }
 
     /// Whether a command deleted this slot and no node has claimed it since (W-SL-08).

@@ -114,7 +114,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: LOWERED_EPOCH,
         happened: "a master of Redis 7.4 or later hears its predecessor name it as the successor, with an older epoch \
                    than it has by then",
-        lasts: Lasts::Moment,
+        lasts: Lasts::Until("the master takes a new epoch"),
     },
     WeaknessConditions {
         name: SLOTLESS_REPORTERS,
@@ -152,7 +152,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: ALL_MOVED,
-        happened: "the node has wrong addresses for most masters with slots",
+        happened: "the node has wrong addresses for most masters with slots, or for one that has lost contact \
+            with the whole cluster",
         lasts: Lasts::Until("the next MEET"),
     },
     WeaknessConditions {
@@ -215,7 +216,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: EMPTIED_MASTER,
         happened: "the master has `cluster-allow-replica-migration no`, and the new owner of its last slots has \
-                   others, too",
+                   others too or, in Valkey, came from another shard",
         lasts: Lasts::Until("a command names a master"),
     },
     WeaknessConditions {
@@ -235,7 +236,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: ASSIGNED_BY_HAND,
         happened: "a command assigned the slot to a node whose config epoch is still not higher than the \
             previous owner's, or to a node that died without a new epoch, or to a node that did not get \
-            the command",
+            the command; an atomic migration in which the target took no new epoch counts as such a command",
         lasts: Lasts::Until("the node takes a new epoch, or gets the command"),
     },
     WeaknessConditions {
@@ -274,7 +275,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: TWO_VOTERS,
-        happened: "a master and the replica that was elected to replace it both voted in the epoch",
+        happened: "a master and a replica that was elected to replace it, or two such replicas, both voted in the \
+            epoch",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
@@ -343,7 +345,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: PING_NOT_REPEATED,
         happened: "a fault dropped messages between the two nodes, and the PING to the marked one has been pending \
-                   since before the last fault ended",
+                   since before the last fault ended; or it has been pending since before that node lost power",
         lasts: Lasts::Until("the link is reopened"),
     },
     WeaknessConditions {
@@ -372,6 +374,17 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         happened: "the offset that the replica took for that of its paused master is the one at which an operator \
             promoted that master",
         lasts: Lasts::Moment,
+    },
+    WeaknessConditions {
+        name: GRANT_OUTRANKED,
+        happened: "a Valkey master granted the slot in an atomic migration, and the target took it and lost it \
+            again to a claim of that master",
+        lasts: Lasts::Until("a command gives the slot to a node"),
+    },
+    WeaknessConditions {
+        name: PAUSED_IMPORT,
+        happened: "the target died while it told its replicas of a failed slot import, and its writes were paused",
+        lasts: Lasts::Until("the node is restarted"),
     },
     WeaknessConditions {
         name: SUB_REPLICA,

@@ -24,6 +24,11 @@ pub(super) fn blames_the_server(cause: LossCause) -> bool {
     matches!(cause, LossCause::Unknown | LossCause::ManualFailover | LossCause::CleanMigration)
 }
 
+/// Whether a cause names no fault or command that lost the write.
+fn is_unexplained(cause: LossCause) -> bool {
+    blames_the_server(cause) || cause == LossCause::Migration
+}
+
 impl PlaceHistories {
     /// The cause of a missing write, with remedies.
     pub(super) fn explain(
@@ -36,6 +41,12 @@ impl PlaceHistories {
         let early = || self.may_have_expired(found.missed.ends_ns, world.now_ns());
         let cause = match self.cause_of_any_moment(ack, owner, found.slot, world) {
             _ if found.is_stranded => self.half_moved(found.slot),
+            cause
+                if is_unexplained(cause)
+                    && self.moves.fell_back(found.slot, owner, ack.by, ack.invoked_ns) =>
+            {
+                LossCause::UnconfirmedMove
+            }
             // The node has the same data set as before, so only another write can have changed it.
             LossCause::Unknown | LossCause::CleanMigration if found.missed.is_overwritten => {
                 LossCause::LateWrite
@@ -43,9 +54,11 @@ impl PlaceHistories {
             LossCause::Unknown | LossCause::CleanMigration | LossCause::ManualFailover if early() => {
                 LossCause::ExpiredEarly
             }
-            LossCause::Unknown | LossCause::CleanMigration if self.moves.was_seized(found.slot) => {
-                LossCause::Migration
+            // The key has left again in a later migration, which was never finished.
+            LossCause::CleanMigration if self.moves.half_way(found.slot).next().is_some() => {
+                self.half_moved(found.slot)
             }
+            cause if blames_the_server(cause) && self.moves.was_seized(found.slot) => LossCause::Migration,
             cause => cause,
         };
         let place = ack.by.unwrap_or(owner);
@@ -119,8 +132,13 @@ impl PlaceHistories {
         let cause = match self.cause_of_any_moment(ack, owner, slot, world) {
             LossCause::Deleted => LossCause::Deleted,
             _ if ack.by.is_some_and(is_stranded) => self.half_moved(slot),
+            cause if is_unexplained(cause) && self.moves.fell_back(slot, owner, ack.by, ack.invoked_ns) => {
+                LossCause::UnconfirmedMove
+            }
             _ if ended(owner, had_it_ns) => self.after_death(owner, had_it_ns, world),
-            LossCause::Unknown if self.moves.half_way(slot).next().is_some() => self.half_moved(slot),
+            LossCause::Unknown | LossCause::CleanMigration if self.moves.half_way(slot).next().is_some() => {
+                self.half_moved(slot)
+            }
             LossCause::Unknown if missed.is_overwritten => LossCause::LateWrite,
             LossCause::Unknown | LossCause::CleanMigration if self.moves.was_seized(slot) => {
                 LossCause::Migration
@@ -128,10 +146,12 @@ impl PlaceHistories {
             LossCause::Unknown if self.may_have_expired(missed.ends_ns, world.now_ns()) => {
                 LossCause::ExpiredEarly
             }
-            LossCause::Unknown => match ack.by.filter(|by| ended(*by, ack.invoked_ns)) {
-                Some(by) => self.after_death(by, ack.invoked_ns, world),
-                None => LossCause::Unknown,
-            },
+            cause @ (LossCause::Unknown | LossCause::CleanMigration) => {
+                match ack.by.filter(|by| ended(*by, ack.invoked_ns)) {
+                    Some(by) => self.after_death(by, ack.invoked_ns, world),
+                    None => cause,
+                }
+            }
             cause => cause,
         };
         // The settings of the dead process are gone. All nodes of a cluster usually have similar settings.

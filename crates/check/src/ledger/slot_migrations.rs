@@ -3,16 +3,14 @@
 //! A migration begins with SETSLOT IMPORTING at the target, and ends with SETSLOT NODE at the target. It was
 //! undisturbed if neither end stopped, failed over or lost a reply meanwhile, no other node was assigned the slot,
 //! and the source had no key left at the end. Then no write may be missing (S10c). Slots that move whole (DV-58) lose
-//! nothing whatever happens to either end, unless the source served them again because it had not heard in time that they
-//! were taken.
+//! nothing whatever happens to either end, unless the source or its successor served or claimed them again, because it had
+//! not heard in time that they were taken.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::reason::{
-    BindCause, CloseCause, OpenCause, SlotMark, SlotMigrationFailure, SlotMigrationStage,
-};
+use rcsim_observe::reason::{BindCause, CloseCause, OpenCause, SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, Place, Record, WorldView};
-use rcsim_protocol::Slot;
+use rcsim_protocol::{Slot, SlotSet};
 
 #[derive(Clone, Debug)]
 pub(super) struct SlotMigration {
@@ -29,6 +27,12 @@ pub(super) struct SlotMigration {
     is_whole: bool,
     /// The successive replacements of the target. They have its keys, but not its importing mark (MIG-10).
     heirs: BTreeSet<Place>,
+    /// This is the copy of a whole move that a replica of the target follows. Its `source` is that replica's master.
+    is_watched: bool,
+    /// The source of a whole move, and its successive replacements.
+    source_shard: BTreeSet<Place>,
+    /// When the target of a whole move lost the slot to a claim of the source's shard.
+    fell_back_ns: Option<u64>,
 }
 
 /// All migrations so far.
@@ -37,6 +41,8 @@ pub(super) struct SlotMigrationHistory {
     by_slot: BTreeMap<Slot, Vec<SlotMigration>>,
     /// When a key of a slot last arrived at a place from another node.
     arrivals: BTreeMap<(Place, Slot), u64>,
+    /// The slots that a source has paused its writes for, so that the target may take them at any moment.
+    offered: BTreeSet<(Place, Slot)>,
     /// When a source last served a slot again that it had granted to a target.
     taken_back: BTreeMap<(Place, Slot), u64>,
     /// Slots that a node took by command from an owner from which it was not importing them.
@@ -62,6 +68,9 @@ impl SlotMigrationHistory {
                     is_clean: rivals == 0,
                     is_whole: false,
                     heirs: BTreeSet::new(),
+                    is_watched: false,
+                    source_shard: BTreeSet::new(),
+                    fell_back_ns: None,
                 });
             }
             Event::SlotClosed { slot, mark: SlotMark::Importing, cause: CloseCause::Stable, .. } => {
@@ -82,8 +91,11 @@ impl SlotMigrationHistory {
                 }
             }
             Event::SlotMigration { mark: SlotMark::Importing, other, ref slots, stage, .. } => {
+                let is_watched = world
+                    .node(place)
+                    .is_some_and(|node| node.peer(node.me()).is_some_and(|it| it.master.is_some()));
                 slots.iter().for_each(|slot| {
-                    self.note_whole(slot, place, world.place_of(other), stage, record.at_ns)
+                    self.note_whole(slot, place, world.place_of(other), is_watched, stage, record.at_ns)
                 });
             }
             Event::SlotMigrationFailed { mark: SlotMark::Importing, ref slots, .. } => {
@@ -92,8 +104,24 @@ impl SlotMigrationHistory {
                     self.by_slot.entry(slot).or_default().retain(|it| !is_over(it));
                 }
             }
-            Event::SlotMigrationFailed { why: SlotMigrationFailure::Unconfirmed, ref slots, .. } => {
-                self.taken_back.extend(slots.iter().map(|slot| ((place, slot), record.at_ns)));
+            Event::SlotMigration { mark: SlotMark::Migrating, ref slots, stage, .. } => {
+                slots.iter().for_each(|slot| self.note_export(place, slot, stage));
+            }
+            Event::SlotMigrationFailed { ref slots, .. } => {
+                let offered = slots.iter().map(|slot| (place, slot)).filter(|it| self.offered.remove(it));
+                self.taken_back.extend(offered.map(|it| (it, record.at_ns)));
+            }
+            Event::SlotsMoved {
+                cause: BindCause::Claim | BindCause::Update,
+                ref slots,
+                from,
+                to: Some(to),
+                ..
+            } if world.node(place).is_some_and(|node| Some(node.me()) == from) => {
+                world
+                    .place_of(to)
+                    .into_iter()
+                    .for_each(|winner| self.note_fall_back(slots, place, winner, record.at_ns));
             }
             Event::ConfigEpochChanged { .. } => self.note_comebacks(place, world),
             Event::KeyArrived { slot } => {
@@ -104,8 +132,17 @@ impl SlotMigrationHistory {
             | Event::Exited { .. }
             | Event::Paused
             | Event::Started { .. }
-            | Event::Reconfigured { .. }
             | Event::MigrateFailed { .. } => self.disturb(place),
+            Event::Reconfigured { master, .. } => {
+                self.disturb(place);
+                // A node that follows the target has the data of the target's shard.
+                let is_to = |it: &&mut SlotMigration| Some(it.target) == world.place_of(master);
+                self.by_slot
+                    .values_mut()
+                    .flatten()
+                    .filter(is_to)
+                    .for_each(|it| _ = it.source_shard.remove(&place));
+            }
             // The replaced node may not know about it yet.
             Event::Promoted { old_master, .. } => {
                 self.disturb(place);
@@ -124,6 +161,7 @@ impl SlotMigrationHistory {
         slot: Slot,
         target: Place,
         source: Option<Place>,
+        is_watched: bool,
         stage: SlotMigrationStage,
         at_ns: u64,
     ) {
@@ -137,11 +175,50 @@ impl SlotMigrationHistory {
                 was_given_up: false,
                 is_clean: true,
                 is_whole: true,
+                is_watched,
+                source_shard: source.into_iter().collect(),
+                fell_back_ns: None,
                 heirs: BTreeSet::new(),
             }),
             SlotMigrationStage::Succeeded => self.end(slot, target, at_ns, |_| true),
             SlotMigrationStage::Streaming | SlotMigrationStage::Paused | SlotMigrationStage::Granted => {}
         }
+    }
+
+    fn note_export(&mut self, source: Place, slot: Slot, stage: SlotMigrationStage) {
+        match stage {
+            SlotMigrationStage::Paused | SlotMigrationStage::Granted => {
+                _ = self.offered.insert((source, slot))
+            }
+            SlotMigrationStage::Succeeded => _ = self.taken_back.remove(&(source, slot)),
+            SlotMigrationStage::Started => _ = self.offered.remove(&(source, slot)),
+            SlotMigrationStage::Streaming => {}
+        }
+    }
+
+    /// Notes that `winner` has claimed slots of `loser`, which may have been the target of their last migration.
+    fn note_fall_back(&mut self, slots: &SlotSet, loser: Place, winner: Place, at_ns: u64) {
+        let of_slots = self.by_slot.iter_mut().filter(|(slot, _)| slots.contains(**slot));
+        for last in of_slots.filter_map(|(_, moves)| moves.iter_mut().rfind(|it| !it.is_watched)) {
+            if last.target == loser && last.source_shard.contains(&winner) {
+                last.fell_back_ns.get_or_insert(at_ns);
+            }
+        }
+    }
+
+    /// Whether a slot moved whole and went back to the shard of its source, and that can have lost a write which was sent
+    /// at `sent_ns`: it is older than the return, or the target acknowledged it without knowing of the return.
+    pub(super) fn fell_back(&self, slot: Slot, owner: Place, by: Option<Place>, sent_ns: u64) -> bool {
+        let last = self
+            .by_slot
+            .get(&slot)
+            .and_then(|moves| moves.iter().rfind(|it| it.came_to_its_end && !it.is_watched));
+        last.filter(|_| !self.was_seized(slot)).is_some_and(|it| match it.fell_back_ns {
+            Some(back_ns) => sent_ns <= back_ns,
+            None => {
+                it.source_shard.contains(&owner) && (by == Some(it.target) || Some(sent_ns) <= it.ended_ns)
+            }
+        })
     }
 
     /// Whether a place is importing a slot from a node that owns it, or has just handed it over.
@@ -173,11 +250,23 @@ impl SlotMigrationHistory {
 
     /// Whether a place acknowledged a write after it had taken back a slot that moved whole.
     pub(super) fn was_taken_back(&self, slot: Slot, place: Place, at_ns: u64) -> bool {
-        self.taken_back.get(&(place, slot)).is_some_and(|since| at_ns >= *since)
+        let Some(since_ns) = self.taken_back.get(&(place, slot)).filter(|since_ns| at_ns >= **since_ns)
+        else {
+            return false;
+        };
+        let last = self
+            .by_slot
+            .get(&slot)
+            .and_then(|moves| moves.iter().rfind(|it| it.begun_ns <= *since_ns && !it.is_watched));
+        // An import that has failed is no longer listed.
+        last.is_some_and(|it| it.source == Some(place) && it.is_whole)
     }
 
     /// Notes that a place replaced another one as master.
     fn inherit(&mut self, heir: Place, replaced: Place) {
+        for it in self.by_slot.values_mut().flatten().filter(|it| it.source_shard.contains(&replaced)) {
+            it.source_shard.insert(heir);
+        }
         let unfinished = self.by_slot.values_mut().flatten().filter(|it| !it.came_to_its_end);
         for it in unfinished.filter(|it| it.target == replaced || it.heirs.contains(&replaced)) {
             it.heirs.insert(heir);

@@ -34,6 +34,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::TWO_MOVES,
         known::HANDED_TO_THE_DEAD,
         known::UNSYNCED_MARKS,
+        known::GRANT_OUTRANKED,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
@@ -83,6 +84,8 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
         let Facts { moves, slots, disturbances, .. } = scene.facts;
         let known_as = if slots.robbed_of(slot).is_some() {
             Some(known::STALE_MARK)
+        } else if let Some(cause) = scene.facts.atomic_moves.why_unclaimed(slot) {
+            Some(cause)
         } else if moves.was_contested(slot, disturbances.agreed_ns()) {
             Some(known::TWO_MOVES)
         } else if way.iter().any(|node| moves.given_to(slot) == Some(*node) && moves.is_unsynced(slot, *node))
@@ -93,7 +96,8 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
         } else {
             let named = scene.facts.unaccepted.named_owners(slot);
             let by_hand = way.iter().any(|node| slots.was_assigned(*node, slot) || named.contains(node));
-            (by_hand || moves.is_outranked(slot)).then_some(known::ASSIGNED_BY_HAND)
+            (by_hand || moves.is_outranked(slot) || slots.has_fallen_back(slot))
+                .then_some(known::ASSIGNED_BY_HAND)
         };
         let places = scene.places_of(way).into_iter().chain([*place]).collect();
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });

@@ -36,6 +36,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::TORN_FILE,
         known::LYING_DISK,
         known::CLOCK_JUMP,
+        known::GRANT_OUTRANKED,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
@@ -125,7 +126,7 @@ fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: S
     };
     let shard_master = view.peer(view.me()).and_then(|myself| myself.master).unwrap_or(view.me());
     // An owner that was replaced is only the true one if its successor has lost the claim.
-    let is_replaced = scene.facts.moves.successors(claim.node).next().is_some();
+    let is_replaced = scene.facts.moves.heirs(claim.node).next().is_some();
     owner == Some(claim.node)
         && !is_replaced
         && scene.find_running(claim.node).is_none()
@@ -144,6 +145,10 @@ pub(crate) fn explain(
     let is_gone = |owner: NodeIx| scene.find_running(owner).is_none();
     if slots.robbed_of(slot).is_some() {
         return Some(known::STALE_MARK);
+    }
+    let is_unclaimed = scene.facts.claims.owner_of(slot).is_none();
+    if let Some(cause) = scene.facts.atomic_moves.why_unclaimed(slot).filter(|_| is_unclaimed) {
+        return Some(cause);
     }
     // The owner forgot the slot and no node tells it; or the file assigns it to a replica, whose claims are ignored.
     let tear = |view: &dyn NodeView, mine: Option<NodeIx>, theirs: Option<NodeIx>| match mine {
@@ -232,7 +237,7 @@ pub(crate) fn explain(
     let named = scene.facts.unaccepted.named_owners(slot);
     let is_unaccepted = scene.facts.unaccepted.was_given_away(slot)
         || views.iter().any(|(_, mine, _)| mine.is_some_and(|owner| named.contains(&owner)));
-    if by_hand || is_unaccepted || moves.is_outranked(slot) {
+    if by_hand || is_unaccepted || moves.is_outranked(slot) || slots.has_fallen_back(slot) {
         return Some(known::ASSIGNED_BY_HAND);
     }
     // Only a heartbeat of the former owner corrects the view, and clocks that were set back suspend heartbeats (CK-1).

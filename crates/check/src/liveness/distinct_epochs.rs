@@ -9,6 +9,7 @@ use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
+use crate::known;
 use crate::liveness::once::{Once, settling};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -18,7 +19,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "Running masters that know each other get distinct config epochs, within one heartbeat \
         round for each master that shares an epoch.",
     rules: &["EP-6", "EP-7"],
-    weaknesses: &[],
+    weaknesses: &[known::LOWERED_EPOCH],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::EpochCollision],
@@ -57,7 +58,8 @@ impl Invariant for DistinctEpochs {
         for (epoch, places) in shared {
             let names: Vec<String> = places.iter().map(|place| scene.place_name(*place)).collect();
             let text = format!("{} still share configEpoch {epoch}.", names.join(", "));
-            findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+            let known_as = places.iter().find_map(|place| unnoticed_fall(*place, epoch, &places, scene));
+            findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
         }
     }
 
@@ -70,6 +72,13 @@ impl DistinctEpochs {
     fn rounds(&self, start_ns: u64) -> u64 {
         self.colliding.filter(|(judged_ns, _)| *judged_ns == start_ns).map_or(1, |(_, count)| count)
     }
+}
+
+/// The known weakness by which a master's epoch fell to `epoch`. A rival that remembers the higher one sees no collision.
+fn unnoticed_fall(place: Place, epoch: Epoch, rivals: &[Place], scene: Scene<'_>) -> Option<&'static str> {
+    let node = scene.facts.identity(place)?;
+    let mut seen = rivals.iter().filter_map(|rival| scene.running(*rival)?.peer(node));
+    scene.past_weakness_at(place, known::LOWERED_EPOCH).filter(|_| seen.any(|seen| seen.config_epoch > epoch))
 }
 
 /// Epochs that several masters of a group have.

@@ -65,6 +65,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ReplicationUp,
         EventKind::Reconfigured,
         EventKind::ClockJumped,
+        EventKind::NodeAdded,
     ],
 };
 
@@ -76,6 +77,8 @@ const ROUNDING_MS: i64 = 2000;
 struct FailedMaster {
     place: Place,
     since_ns: u64,
+    /// When a node last added the master or a candidate to its table, in ns. It could neither report nor vote before.
+    introduced_ns: u64,
     first_slot: Slot,
     candidates: BTreeSet<NodeIx>,
     /// Replicas that consider their data too old, and since when, in ns.
@@ -110,6 +113,13 @@ impl Invariant for FailoverInTime {
             }
             Event::Started { node, .. } => {
                 self.cases.remove(&node);
+            }
+            Event::NodeAdded { node, .. } => {
+                let concerned = self
+                    .cases
+                    .iter_mut()
+                    .filter(|(master, case)| **master == node || case.candidates.contains(&node));
+                concerned.for_each(|(_, case)| case.introduced_ns = record.at_ns);
             }
             Event::Resumed => self.cases.retain(|_, case| case.place != place),
             Event::Promoted { .. } => self.cases.retain(|master, case| !is_replaced(*master, case, scene)),
@@ -158,7 +168,7 @@ impl Invariant for FailoverInTime {
 }
 
 fn start(case: &FailedMaster, facts: &Facts) -> u64 {
-    case.since_ns.max(facts.disturbances.disturbed_ns())
+    case.since_ns.max(case.introduced_ns).max(facts.disturbances.disturbed_ns())
 }
 
 /// Whether another node now claims the slots of a failed master.
@@ -178,6 +188,7 @@ impl FailoverInTime {
         let case = FailedMaster {
             place,
             since_ns: at_ns,
+            introduced_ns: 0,
             first_slot,
             candidates: candidates.collect(),
             too_old: LiteMap::new(),
@@ -244,7 +255,7 @@ impl FailoverInTime {
             ),
             None if case.too_old.keys().any(could_stand) => {
                 let why = "its replicas cannot start an election, because their data is too old".to_owned();
-                (self.collision(case, scene).or_else(|| aged(case, scene)), why)
+                (self.collision(master, case, scene).or_else(|| aged(case, scene)), why)
             }
             None => return,
         };
@@ -286,7 +297,7 @@ impl FailoverInTime {
         if scene.facts.vanished.contains(&master) && !able.iter().any(|(_, candidate)| marks(*candidate)) {
             return Some(known::EMPTY_FILE);
         }
-        if let Some(collision) = self.collision(case, scene) {
+        if let Some(collision) = self.collision(master, case, scene) {
             return Some(collision);
         }
         let concerned: Vec<Place> = able.iter().map(|(place, _)| *place).chain(owners).collect();
@@ -296,12 +307,15 @@ impl FailoverInTime {
 
     /// The known weakness by which its candidates lost votes, including candidates whose data has become too old
     /// meanwhile.
-    fn collision(&self, case: &FailedMaster, scene: Scene<'_>) -> Option<&'static str> {
+    fn collision(&self, master: NodeIx, case: &FailedMaster, scene: Scene<'_>) -> Option<&'static str> {
         let is_mine = |rival| case.candidates.contains(&rival) || case.too_old.contains_key(&rival);
+        // A replica that some voters have forgotten cannot win, but it takes the votes of the others from its siblings.
+        let can_win =
+            |node| scene.find_running(node).is_none_or(|(place, _)| reaches_majority(place, master, scene));
         // Since the last fault. If there was no request since, for example because the data became too old meanwhile,
         // since the start.
-        let since_fault = self.requests.collision(is_mine, start(case, scene.facts));
-        since_fault.or_else(|| self.requests.collision(is_mine, case.since_ns))
+        let since_fault = self.requests.collision(is_mine, can_win, start(case, scene.facts));
+        since_fault.or_else(|| self.requests.collision(is_mine, can_win, case.since_ns))
     }
 }
 

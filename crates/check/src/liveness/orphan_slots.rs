@@ -40,6 +40,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::TORN_FILE,
         known::LYING_DISK,
         known::EMPTY_FILE,
+        known::GRANT_OUTRANKED,
     ],
     cost: Cost::PerQuietTime,
     needs: &[
@@ -125,6 +126,8 @@ impl OrphanSlots {
         let unsynced = moves.given_to(slot).is_some_and(|node| moves.is_unsynced(slot, node));
         let known_as = if unsynced {
             Some(known::UNSYNCED_MARKS)
+        } else if let Some(cause) = scene.facts.atomic_moves.why_unclaimed(slot) {
+            Some(cause)
         } else if robbed.is_some() {
             Some(known::STALE_MARK)
         } else if was_of_the_vanished(slot, scene) || self.vanished_with_its_owner(slot, scene) {
@@ -133,7 +136,10 @@ impl OrphanSlots {
             Some(cause)
         } else if moves.was_contested(slot, None) {
             Some(known::TWO_MOVES)
-        } else if moves.is_outranked(slot) || scene.facts.unaccepted.was_given_away(slot) {
+        } else if moves.is_outranked(slot)
+            || slots.has_fallen_back(slot)
+            || scene.facts.unaccepted.was_given_away(slot)
+        {
             Some(known::ASSIGNED_BY_HAND)
         } else {
             let replaced = moves.given_to(slot).is_some_and(|node| moves.successors(node).next().is_some());
@@ -153,8 +159,7 @@ impl OrphanSlots {
     fn held_by_the_dead(&self, scene: Scene<'_>) -> Option<SlotProblem> {
         let claims: Vec<_> = scene.facts.claims.owning().collect();
         claims.iter().filter(|(place, _)| scene.world.node(*place).is_none()).find_map(|(place, dead)| {
-            let (home, _) =
-                scene.facts.moves.successors(dead.node).find_map(|node| scene.find_running(node))?;
+            let (home, _) = scene.facts.moves.heirs(dead.node).find_map(|node| scene.find_running(node))?;
             let mut others = SlotBitmap::default();
             claims
                 .iter()
@@ -163,8 +168,10 @@ impl OrphanSlots {
             let slot = dead.bits.first_beyond(&others)?;
             let given =
                 scene.facts.moves.given_to(slot) == Some(dead.node) && scene.facts.slots.is_unshared(slot);
-            let known_as =
-                given.then_some(known::HANDED_TO_THE_DEAD).or(scene.facts.tears.forgot(home, slot));
+            let known_as = given
+                .then_some(known::HANDED_TO_THE_DEAD)
+                .or(scene.facts.tears.forgot(home, slot))
+                .or(scene.facts.unaccepted.was_given_away(slot).then_some(known::ASSIGNED_BY_HAND));
             // A promotion that was neither saved nor announced has not happened; the missing failover is L4's.
             let successor = scene.facts.identity(home);
             let follows_again =

@@ -64,6 +64,8 @@ pub(crate) struct Roles {
     joined_slotless: BTreeSet<Place>,
     /// Replicas that a setting or the age of their data keeps from an election.
     may_not_stand: BTreeSet<Place>,
+    /// Nodes that have moved to another shard. A node that was down then still has their old shard ID (DV-22).
+    moved: BTreeSet<NodeIx>,
 }
 
 /// The node that took the last slots of a master.
@@ -71,7 +73,7 @@ pub(crate) struct Roles {
 enum NewOwner {
     /// It has exactly these slots, and is followed regardless of the settings (SO-9).
     OfAll,
-    /// It has other slots as well.
+    /// It has other slots as well, or may seem to belong to another shard.
     OfMore,
 }
 
@@ -107,6 +109,9 @@ impl SettledState for Roles {
             self.may_not_stand.remove(&place);
             self.sent_back.remove(&place);
             self.joined_slotless.remove(&place);
+            if matches!(cause, ReconfigureCause::Command | ReconfigureCause::Migration) {
+                self.moved.extend(scene.facts.identity(place));
+            }
             let seen = scene.world.node(place).and_then(|node| node.peer(master));
             if cause == ReconfigureCause::Command && seen.is_some_and(|seen| seen.slots.is_empty()) {
                 self.joined_slotless.insert(place);
@@ -126,7 +131,12 @@ impl SettledState for Roles {
         let Some(me) = scene.facts.identity(place).filter(|me| Some(*me) == from) else { return };
         let is_given =
             cause == BindCause::Command && scene.world.node(place).is_some_and(must_follow_receiver);
+        let goes_by_shard =
+            scene.world.node(place).is_some_and(|node| node.version().has(Change::ShardsStayTogether));
         match to.filter(|_| is_claim || is_given) {
+            Some(to) if goes_by_shard && self.moved.contains(&to) => {
+                _ = self.dispossessed.insert(me, NewOwner::OfMore)
+            }
             Some(to) => _ = self.dispossessed.insert(me, NewOwner::of(place, to, count, scene)),
             None => _ = self.dispossessed.remove(&me),
         }

@@ -8,7 +8,7 @@ use rcsim_protocol::{NodeFlags, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
-use crate::facts::group::{ClusterGroup, groups_by_membership};
+use crate::facts::group::{ClusterGroup, groups_by_membership, in_contact_with};
 use crate::facts::slot_bitmap::SlotBitmap;
 use crate::findings::{Findings, Violation};
 use crate::invariant::Scene;
@@ -118,7 +118,8 @@ fn why_still_marked(place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Opti
         .find_map(|owner| lost_ping(place, owner, scene))
 }
 
-/// Whether a node knows the correct addresses of a majority of the masters with slots.
+/// Whether a node knows the correct addresses of a majority of the masters with slots, and gossip can tell it those of
+/// the others.
 fn knows_the_way(place: Place, node: &dyn NodeView, scene: Scene<'_>) -> bool {
     let owners = scene.facts.claims.true_owners();
     let is_right = |owner: &&Place| {
@@ -126,7 +127,10 @@ fn knows_the_way(place: Place, node: &dyn NodeView, scene: Scene<'_>) -> bool {
         let known = claim.and_then(|claim| node.peer(claim.node));
         **owner == place || known.is_some_and(|known| scene.world.has_address(**owner, known.address))
     };
-    owners.iter().filter(is_right).count() > owners.len() / 2
+    let cluster = in_contact_with(place, scene);
+    let is_lost =
+        |owner: &Place| scene.running(*owner).is_some() && !is_right(&owner) && !cluster.contains(owner);
+    owners.iter().filter(is_right).count() > owners.len() / 2 && !owners.iter().any(is_lost)
 }
 
 /// Whether the nodes of a group claim all slots together.

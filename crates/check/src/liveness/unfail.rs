@@ -117,14 +117,17 @@ fn report(place: Place, marked: Place, scene: Scene<'_>, findings: &mut Findings
         .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place, marked], text, known_as });
 }
 
-/// The weakness by which a node still waits for the PONG to a PING from the time when a fault dropped messages. It sends
-/// no other PING meanwhile (CR-5, CR-6.3).
+/// The weakness by which a node still waits for the PONG to a PING from the time when a fault dropped messages, or
+/// from before the peer lost power. It sends no other PING meanwhile (CR-5, CR-6.3).
 pub(super) fn lost_ping(place: Place, peer: Place, scene: Scene<'_>) -> Option<&'static str> {
     let world = scene.world;
     let sent_ms = scene.running(place)?.ping_sent_ms(scene.running(peer)?.me())?;
-    let is_old = world.virtual_ns(place, sent_ms) <= scene.facts.disturbances.mended_ns().cast_signed();
+    let sent_ns = world.virtual_ns(place, sent_ms);
+    let is_half_open =
+        scene.facts.powered_off_ns.get(&peer).is_some_and(|off_ns| sent_ns <= off_ns.cast_signed());
+    let is_old = sent_ns <= scene.facts.disturbances.mended_ns().cast_signed();
     let was_dropped = world.has_dropped_messages(place, peer) || world.has_dropped_messages(peer, place);
-    (is_old && was_dropped).then_some(known::PING_NOT_REPEATED)
+    (is_old && was_dropped || is_half_open).then_some(known::PING_NOT_REPEATED)
 }
 
 #[cfg(test)]

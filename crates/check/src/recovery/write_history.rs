@@ -27,14 +27,23 @@ pub(super) struct WriteHistory {
     logged: bool,
     /// The weakest fsync policy during the period.
     policy: AppendFsync,
+    /// Whether a write or an fsync of the file has failed.
+    had_disk_error: bool,
 }
 
 impl WriteHistory {
     pub(super) fn new(place: Place, since_ns: u64, world: &dyn WorldView) -> WriteHistory {
         let policy = AppendFsync::Always;
         let emptied = world.disk_emptied(place);
-        let mut history =
-            WriteHistory { since_ns, ended: None, stops: Vec::new(), emptied, logged: true, policy };
+        let mut history = WriteHistory {
+            since_ns,
+            ended: None,
+            stops: Vec::new(),
+            emptied,
+            logged: true,
+            policy,
+            had_disk_error: false,
+        };
         history.note_settings(place, world);
         history
     }
@@ -80,6 +89,10 @@ impl WriteHistory {
             Some((_, lost)) => *lost |= power,
             ended => *ended = Some((at_ns, power)),
         }
+    }
+
+    pub(super) fn note_disk_error(&mut self) {
+        self.had_disk_error = true;
     }
 
     fn lost_power(&self) -> bool {
@@ -199,7 +212,10 @@ impl LoadResult {
         if let Some(present) = self.present.as_ref().filter(|present| missing.told_ns < present.invoked_ns) {
             let text = format!("without {}, but with the later write {}", missing.text, present.text);
             let kind = if is_too_old { ProblemKind::NoPrefix } else { ProblemKind::RecentGap };
-            problems.push(LoadProblem { text, kind });
+            // The kernel does not repeat a failed fsync, so a power loss takes those writes and leaves later ones.
+            if is_too_old || !(history.had_disk_error && history.lost_power()) {
+                problems.push(LoadProblem { text, kind });
+            }
         }
         if is_too_old {
             let (ms, policy) = (age_ns / 1_000_000, history.policy.word());

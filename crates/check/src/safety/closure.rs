@@ -91,10 +91,7 @@ impl Invariant for Closure {
     }
 
     fn begin(&mut self, scene: Scene<'_>) {
-        for place in scene.facts.places() {
-            let Some(node) = scene.world.node(place) else { continue };
-            node.table().into_iter().for_each(|known| self.bring_together(node.me(), known));
-        }
+        scene.facts.places().for_each(|place| self.read_table(place, scene));
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
@@ -132,6 +129,8 @@ impl Invariant for Closure {
             Event::Started { .. } => {
                 // The list of banned nodes is only in memory (BT-10).
                 self.bans.retain(|(at, _), _| *at != place);
+                // A server binary may start only after the run has begun.
+                self.read_table(place, scene);
                 judge_identity(place, scene, findings);
             }
             Event::IdentityChanged { .. } => judge_identity(place, scene, findings),
@@ -141,6 +140,11 @@ impl Invariant for Closure {
 }
 
 impl Closure {
+    fn read_table(&mut self, place: Place, scene: Scene<'_>) {
+        let Some(node) = scene.world.node(place) else { return };
+        node.table().into_iter().for_each(|known| self.bring_together(node.me(), known));
+    }
+
     fn root(&self, node: NodeIx) -> NodeIx {
         let mut root = node;
         while let Some(next) = self.company.get(&root).filter(|next| **next != root) {

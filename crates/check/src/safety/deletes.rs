@@ -18,7 +18,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "destructive deletes",
     kind: FindingKind::Safety,
     sentence: "A cluster bus message makes a master delete the keys of a slot only if, in that master's \
-        view, another node now owns the slot with a higher epoch.",
+        view, another node now owns the slot with a higher epoch, or has got it by atomic migration from that Valkey master.",
     rules: &["SO-2", "SO-11"],
     weaknesses: &[known::STALE_MARK],
     cost: Cost::PerEvent,
@@ -55,13 +55,16 @@ impl Invariant for Deletes {
             Event::SlotsMoved {
                 from: Some(from),
                 to: Some(to),
+                ref slots,
                 first,
                 from_epoch: mine,
                 to_epoch: theirs,
                 abandoned,
                 cause: BindCause::Claim | BindCause::Update,
                 ..
-            } if scene.facts.identity(place) == Some(from) => {
+            } if scene.facts.identity(place) == Some(from)
+                && !scene.facts.atomic_moves.has_granted(from, to, slots) =>
+            {
                 let taken = Taken { at_ns: record.at_ns, to, first, mine, theirs, abandoned };
                 self.note(place, taken);
             }

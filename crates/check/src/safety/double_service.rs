@@ -224,7 +224,17 @@ impl DoubleService {
         }
         let lonely_ns = *self.isolated.get(&lower)?;
         let awake_ns = scene.facts.awake_since(lower).max(scene.world.stalled_until_ns(lower));
-        Some(lonely_ns.max(awake_ns) + timing.fence())
+        // A third node that reaches the lost majority gossips its PONG times, which put the PINGs of the isolated master
+        // off (GS-9). But that node also tells the master of its successor.
+        let is_lost = |owner: &Place| scene.running(*owner).is_some() && !scene.connected(lower, *owner);
+        let mut lost = scene.facts.claims.true_owners().into_iter().filter(is_lost);
+        let is_relayed = lost.any(|owner| {
+            scene
+                .all_running()
+                .any(|(it, _)| [lower, higher, owner].into_iter().all(|end| scene.connected(it, end)))
+        });
+        let told_ns = if is_relayed { since_ns + timing.heartbeats() } else { 0 };
+        Some(told_ns.max(lonely_ns.max(awake_ns) + timing.fence()))
     }
 }
 

@@ -17,8 +17,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "no downgrade",
     kind: FindingKind::Safety,
     sentence: "A cluster bus message moves a slot to a new owner only if the slot had no owner, the old \
-        owner's latest packet did not claim it, or the new owner has a higher epoch.",
-    rules: &["SO-2", "SO-3", "SO-4", "EP-5", "IV-3"],
+        owner's latest packet did not claim it, or the new owner has a higher epoch. The source of an \
+        atomic migration in Valkey accepts the claim of the target at any epoch.",
+    rules: &["SO-2", "SO-3", "SO-4", "EP-5", "IV-3", "DV-58"],
     weaknesses: &[known::STALE_MARK],
     cost: Cost::PerEvent,
     needs: &[Observable::Reason(EventKind::SlotsMoved)],
@@ -53,7 +54,10 @@ impl Invariant for Downgrade {
         if to_epoch > from_epoch || (abandoned && !still_claims(from, slots, scene)) {
             return;
         }
-        if was_lowered_below(to_epoch, from, place, scene) {
+        if was_lowered_below(to_epoch, from, place, scene)
+            || scene.facts.identity(place) == Some(from)
+                && scene.facts.atomic_moves.has_granted(from, to, slots)
+        {
             return;
         }
         let (old, new) = (scene.name(from), scene.name(to));

@@ -130,7 +130,7 @@ impl ElectedEpoch {
 
 impl EpochVotes {
     /// Why a voter claims slots for which there already is a vote: it lost the record of its own vote, or it replaced
-    /// the other voter, or was replaced by it, without knowing.
+    /// the other voter, was replaced by it, or replaced the same master, without knowing.
     fn second_voice(
         &self,
         place: Place,

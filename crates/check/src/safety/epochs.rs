@@ -90,6 +90,8 @@ pub(crate) struct Epochs {
     floors: LiteMap<Place, Floor>,
     /// When a config epoch was first seen lowered, in ns, while the event with its cause may still come (W-EP-09).
     lowered_ns: LiteMap<Place, u64>,
+    /// The last vote of each process up to the present event. Its view may already show a later vote of the same turn.
+    votes: LiteMap<Place, Epoch>,
     /// The highest config epoch that each node has had.
     highest: LiteMap<NodeIx, Epoch>,
 }
@@ -101,6 +103,7 @@ impl Invariant for Epochs {
 
     fn begin(&mut self, scene: Scene<'_>) {
         self.highest.extend(scene.all_running().map(|(_, node)| (node.me(), node.config_epoch())));
+        self.votes.extend(scene.all_running().map(|(place, node)| (place, node.last_vote_epoch())));
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
@@ -138,7 +141,13 @@ impl Invariant for Epochs {
             (_, Some(before)) => look.below(before),
             (_, None) => None,
         };
-        let complaint = complaint.or_else(|| look.incoherence()).or_else(|| look.taken(&record.event));
+        match record.event {
+            Event::VoteGranted { epoch, .. } => _ = self.votes.insert(place, epoch),
+            Event::Started { .. } | Event::IdentityChanged { .. } => _ = self.votes.insert(place, look.vote),
+            _ => (),
+        }
+        let vote = self.votes.get(&place).map_or(look.vote, |vote| look.vote.min(*vote));
+        let complaint = complaint.or_else(|| look.incoherence()).or_else(|| taken(&record.event, vote));
         if let Some(what) = complaint {
             let text = format!("On {place}, {what}.", place = scene.place_name(place));
             let is_start = matches!(record.event, Event::Started { .. });
@@ -238,17 +247,15 @@ impl Look {
         (self.shows_own_config && current < config)
             .then(|| format!("currentEpoch {current} is below its own configEpoch {config}"))
     }
+}
 
-    /// Reports an epoch that was taken without a vote although this node has voted in it.
-    fn taken(self, event: &Event) -> Option<String> {
-        let Event::ConfigEpochChanged { epoch, cause: EpochCause::Bump | EpochCause::Collision } = event
-        else {
-            return None;
-        };
-        (*epoch <= self.vote).then(|| {
-            format!("the new configEpoch {epoch} is not higher than its last vote, in epoch {}", self.vote)
-        })
-    }
+/// Reports an epoch that was taken without an election although the node has voted in it.
+fn taken(event: &Event, vote: Epoch) -> Option<String> {
+    let Event::ConfigEpochChanged { epoch, cause: EpochCause::Bump | EpochCause::Collision } = event else {
+        return None;
+    };
+    (*epoch <= vote)
+        .then(|| format!("the new configEpoch {epoch} is not higher than its last vote, in epoch {vote}"))
 }
 
 impl Floor {
@@ -299,6 +306,17 @@ mod tests {
         bench.world.places[0].node.current_epoch = Epoch(8);
         bench.event(0, SAVED);
         assert_eq!(bench.broken("S5"), 1);
+    }
+
+    #[test]
+    fn ep_6_a_node_may_vote_in_the_epoch_that_it_took_earlier_in_the_turn() {
+        let mut bench = CheckBench::new(3, 0);
+        bench.event(0, SAVED);
+        let view = &mut bench.world.places[0].node;
+        (view.current_epoch, view.last_vote_epoch) = (Epoch(9), Epoch(9));
+        view.set_config_epoch(Epoch(9));
+        bench.event(0, Event::ConfigEpochChanged { epoch: Epoch(9), cause: EpochCause::Bump });
+        assert_eq!(bench.broken("S5"), 0);
     }
 
     #[test]
@@ -409,6 +427,7 @@ mod tests {
             let mut bench = CheckBench::new(3, 0);
             bench.world.places[0].node.current_epoch = Epoch(7);
             bench.world.places[0].node.last_vote_epoch = Epoch(6);
+            bench.event(0, Event::Started { node: node(0), fresh: false });
             bench.event(0, Event::ConfigEpochChanged { epoch: Epoch(epoch), cause });
             assert_eq!(bench.broken("S5"), broken, "{epoch} by {cause:?}");
         }

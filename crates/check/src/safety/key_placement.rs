@@ -92,7 +92,7 @@ impl SettledState for KeyPlacement {
 
     fn judge(&self, scene: Scene<'_>, findings: &mut Findings) {
         for (place, node) in groups(scene).iter().flat_map(|group| &group.members) {
-            if let Some((slot, owner)) = stray_slot(*node) {
+            if let Some((slot, owner)) = stray_slot(*place, *node, scene) {
                 self.report(*place, *node, slot, owner, scene, findings);
             }
         }
@@ -100,16 +100,26 @@ impl SettledState for KeyPlacement {
 }
 
 /// A slot of which a master has keys although another node owns it and it is not importing it; with the owner.
-fn stray_slot(node: &dyn NodeView) -> Option<(Slot, NodeIx)> {
+fn stray_slot(place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Option<(Slot, NodeIx)> {
     let is_master = node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::MASTER));
     if !is_master || node.is_loading() {
         return None;
     }
     let importing: BTreeSet<Slot> = node.importing().into_iter().map(|(slot, _)| slot).collect();
+    let atomic = &scene.facts.atomic_moves;
     node.slots_with_keys().into_iter().find_map(|slot| {
         let owner = node.owner(slot).filter(|owner| *owner != node.me())?;
-        (!importing.contains(&slot)).then_some((slot, owner))
+        let is_expected = importing.contains(&slot)
+            || atomic.is_importing(place, slot)
+            || atomic.has_abandoned(place, slot) && is_paused(node);
+        (!is_expected).then_some((slot, owner))
     })
+}
+
+/// Whether a master refuses writes although the cluster is up.
+fn is_paused(node: &dyn NodeView) -> bool {
+    let own = node.peer(node.me()).and_then(|myself| myself.slots.iter().next());
+    node.state_ok() && own.is_some_and(|slot| !node.accepts_write(slot))
 }
 
 impl KeyPlacement {

@@ -163,7 +163,8 @@ fn illegal_voter(voter: &dyn NodeView, vote: CheckedVote, scene: Scene<'_>) -> O
     if myself.slots.is_empty() {
         return Some("it has no slots".to_owned());
     }
-    if voter.current_epoch() != vote.epoch {
+    // A binary shows its epoch after the whole iteration, in which later packets may have raised it.
+    if voter.current_epoch() < vote.epoch || voter.current_epoch() > vote.epoch && !voter.is_binary() {
         return Some(format!("its currentEpoch is {}", voter.current_epoch()));
     }
     let candidate = voter.peer(vote.candidate);

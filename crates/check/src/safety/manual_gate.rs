@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use rcsim_observe::reason::{ManualFailoverKind, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{NodeIx, Offset};
+use rcsim_protocol::{Change, NodeIx, Offset};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::findings::{Findings, Violation};
@@ -39,6 +39,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ManualFailoverPaused,
         EventKind::ManualFailoverOffset,
         EventKind::ManualFailoverTimedOut,
+        EventKind::KeysDropped,
         EventKind::Started,
         EventKind::ElectionStarted,
         EventKind::Promoted,
@@ -51,6 +52,9 @@ struct RequestedFailover {
     master: Option<NodeIx>,
     /// The offset that the paused master announced.
     announced: Option<Offset>,
+    /// The master has deleted the keys of a lost slot since it paused. Valkey propagates that during the pause too
+    /// (DV-105), so a higher offset does not prove a write.
+    has_dropped_keys: bool,
 }
 
 /// Manual failovers in progress.
@@ -79,10 +83,14 @@ impl Invariant for ManualGate {
         match record.event {
             Event::ManualFailoverRequested { kind: ManualFailoverKind::Default } => {
                 let master = scene.world.node(place).and_then(|node| node.peer(node.me())?.master);
-                self.asked.insert(place, RequestedFailover { master, announced: None });
+                self.asked
+                    .insert(place, RequestedFailover { master, announced: None, has_dropped_keys: false });
             }
             Event::ManualFailoverRequested { .. } => _ = self.asked.remove(&place),
-            Event::ManualFailoverPaused { .. } => _ = self.gave_up.remove(&place),
+            Event::ManualFailoverPaused { .. } => {
+                self.gave_up.remove(&place);
+                self.note_dropped_keys(place, false, scene);
+            }
             Event::ManualFailoverTimedOut => _ = self.gave_up.insert(place),
             // A new process knows nothing of the failover that its replica is still in.
             Event::Started { .. } => {
@@ -90,6 +98,14 @@ impl Invariant for ManualGate {
                 if self.asked.values().any(|asked| asked.master == me) {
                     self.gave_up.insert(place);
                 }
+            }
+            Event::KeysDropped { .. }
+                if scene
+                    .world
+                    .node(place)
+                    .is_some_and(|node| node.version().has(Change::LostKeysArePropagated)) =>
+            {
+                self.note_dropped_keys(place, true, scene);
             }
             Event::ManualFailoverOffset { offset } => {
                 self.asked.entry(place).and_modify(|asked| asked.announced = Some(offset));
@@ -106,14 +122,26 @@ impl Invariant for ManualGate {
 }
 
 impl ManualGate {
+    fn note_dropped_keys(&mut self, master: Place, has_dropped_keys: bool, scene: Scene<'_>) {
+        let of_master =
+            self.asked.iter_mut().filter(|(_, asked)| asked.master == scene.facts.identity(master));
+        of_master.for_each(|(_, asked)| asked.has_dropped_keys = has_dropped_keys);
+    }
+
     fn judge_request(&self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
         let Some(asked) = self.asked.get(&place) else { return };
-        let Some(stands_at) = scene.world.node(place).map(NodeView::announced_offset) else { return };
+        let Some(stands_at) =
+            scene.world.node(place).map(|node| asked.without_first_ping(node.announced_offset()))
+        else {
+            return;
+        };
         let text = match asked.announced {
             Some(Offset::ZERO) if stands_at == Offset::ZERO => {
                 return judge_keys(place, *asked, scene, findings);
             }
-            Some(announced) if announced == stands_at => return,
+            Some(announced) if announced == stands_at || announced < stands_at && asked.has_dropped_keys => {
+                return;
+            }
             Some(announced) => {
                 format!(
                     "{place} asks for votes at offset {stands_at}, but its paused master announced \
@@ -132,9 +160,11 @@ impl ManualGate {
     fn judge_promotion(&self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
         let Some(asked) = self.asked.get(&place) else { return };
         let master = asked.master.and_then(|master| scene.world.place_of(master));
-        let went_to = master.and_then(|master| scene.world.node(master)).map(NodeView::offset);
+        let went_to = master
+            .and_then(|master| scene.world.node(master))
+            .map(|node| asked.without_first_ping(node.offset()));
         let Some((announced, went_to)) = asked.announced.zip(went_to) else { return };
-        if went_to > announced {
+        if went_to > announced && !asked.has_dropped_keys {
             let text = format!(
                 "{place} took over at the announced offset {announced}, but its master kept writing up \
                  to offset {went_to}.",
@@ -159,6 +189,14 @@ impl ManualGate {
         let known_as = gave_up.then_some(known::MASTER_GAVE_UP).or(is_stale.then_some(known::STALE_PAUSE));
         let places = master.into_iter().chain([place]).collect();
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+    }
+}
+
+impl RequestedFailover {
+    /// Takes back the PING with which a paused master of Valkey 9.1 leaves offset 0 (DV-37). No write is as short.
+    fn without_first_ping(&self, offset: Offset) -> Offset {
+        const PING: Offset = Offset(b"*1\r\n$4\r\nPING\r\n".len() as i64);
+        if self.announced == Some(Offset::ZERO) && offset == PING { Offset::ZERO } else { offset }
     }
 }
 

@@ -19,7 +19,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A server never dies from a failed assertion or a signal, and never loops forever, unless \
         a DEBUG command asks for that. A server never sends a client invalid RESP.",
     rules: &["IV-6"],
-    weaknesses: &[known::CRASH_WHILE_PAUSED, known::SETSLOT_IN_TRANSACTION, known::IMPORT_INTO_USED_SLOT],
+    weaknesses: &[
+        known::CRASH_WHILE_PAUSED,
+        known::SETSLOT_IN_TRANSACTION,
+        known::IMPORT_INTO_USED_SLOT,
+        known::PAUSED_IMPORT,
+    ],
     cost: Cost::PerEvent,
     needs: &[],
     events: &[EventKind::Exited, EventKind::InvalidReply],
@@ -66,6 +71,10 @@ fn find_known_crash(event: &Event) -> Option<(&'static str, &'static str)> {
         Event::Exited { why: ExitCause::ImportIntoUsedSlot } => Some((
             known::IMPORT_INTO_USED_SLOT,
             "an assertion failed, because it had to import a slot in which it already has a key",
+        )),
+        Event::Exited { why: ExitCause::ImportFailedWhilePaused } => Some((
+            known::PAUSED_IMPORT,
+            "an assertion failed, because a slot import failed while writes were paused",
         )),
         _ => None,
     }

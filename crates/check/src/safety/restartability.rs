@@ -68,6 +68,8 @@ struct Promise {
 #[derive(Clone, Default)]
 pub(crate) struct Restartability {
     promises: LiteMap<Place, Promise>,
+    /// The ID of each node at the beginning. Its nodes.conf has it, although no save was seen.
+    first_ids: LiteMap<Place, NodeIx>,
     /// Hosts that lost power with unsynced changes of nodes.conf since their process last started, with the weakness
     /// by which the file may be damaged.
     may_be_torn: LiteMap<Place, &'static str>,
@@ -83,6 +85,7 @@ impl Invariant for Restartability {
     }
 
     fn begin(&mut self, scene: Scene<'_>) {
+        self.first_ids = scene.all_running().map(|(place, node)| (place, node.me())).collect();
         self.is_secret_sent = scene.all_running().any(|(_, node)| sends_secret(node));
         // The members of a formed cluster have heard from each other, and saved that.
         let savers = scene.all_running().filter(|(_, node)| self.saves_secret(*node));
@@ -108,7 +111,8 @@ impl Invariant for Restartability {
                 let emptied = scene.world.disk_emptied(place);
                 // The new id has no votes and epochs yet.
                 let ids = self.promises.remove(&place).map_or_else(Vec::new, |promise| promise.ids);
-                let ids = ids.into_iter().chain([node]).collect();
+                let first = self.first_ids.remove(&place).filter(|_| ids.is_empty());
+                let ids = ids.into_iter().chain(first).chain([node]).collect();
                 self.promises.insert(place, Promise { ids, emptied, ..Promise::default() });
             }
             Event::PoweredOff => {

@@ -1,6 +1,8 @@
 //! Tests of writes that were acknowledged by the target of a migration, and of ends that were replaced or came back
 //! with other data.
 
+use rcsim_observe::reason::SlotMigrationStage;
+
 use super::*;
 
 #[test]
@@ -252,4 +254,23 @@ fn lw_4_a_master_that_serves_again_proves_nothing_by_what_it_acknowledged_before
     let forced = |value| (vec![(value, "forced-failover")], Some(Place(0)));
     assert_eq!(lost(OperationKind::Increment, OperationOutcome::Counted(1)), forced(1));
     assert_eq!(lost(OperationKind::Pop, OperationOutcome::Read(Some(7))), forced(7));
+}
+
+#[test]
+fn s10c_an_atomic_migration_must_not_lose_anything_although_a_replica_follows_it() {
+    let mut desk = LedgerBench::new();
+    desk.set(SECOND, 1);
+    desk.world.everywhere(|view| {
+        view.owners[0] = Some(node(1));
+        view.set_epoch(node(1), Epoch(9));
+    });
+    for (at_ns, stage) in
+        [(2 * SECOND, SlotMigrationStage::Started), (3 * SECOND, SlotMigrationStage::Succeeded)]
+    {
+        for (place, other) in [(1, node(0)), (4, node(1))] {
+            let (mark, slots) = (SlotMark::Importing, moved_slots([0]));
+            desk.event(at_ns, place, Event::SlotMigration { mark, other, slots, count: 1, first: 0, stage });
+        }
+    }
+    assert_eq!(desk.end(9 * SECOND), [(1, "clean-migration")]);
 }

@@ -35,12 +35,18 @@ impl VoteRequests {
         self.0.clear();
     }
 
-    /// The known weakness by which the candidates of a shard were not elected since a time: in each of their
-    /// elections another candidate got the votes.
-    pub(super) fn collision(&self, is_mine: impl Fn(NodeIx) -> bool, since_ns: u64) -> Option<&'static str> {
+    /// The known weakness by which the candidates of a shard were not elected since a time: in each election of
+    /// those that can win, another candidate got the votes.
+    pub(super) fn collision(
+        &self,
+        is_mine: impl Fn(NodeIx) -> bool,
+        can_win: impl Fn(NodeIx) -> bool,
+        since_ns: u64,
+    ) -> Option<&'static str> {
         let all = || self.0.iter().filter(|(_, request)| request.at_ns >= since_ns);
         let mine: Vec<_> = all().filter(|((candidate, _), _)| is_mine(*candidate)).collect();
-        if mine.is_empty() || mine.iter().any(|(_, request)| !request.outvoted) {
+        let mut hopeful = mine.iter().filter(|((candidate, _), _)| can_win(*candidate)).peekable();
+        if hopeful.peek().is_none() || hopeful.any(|(_, request)| !request.outvoted) {
             return None;
         }
         // A candidate that asks slightly later uses the next epoch, and gets the votes of the nodes that it reaches
