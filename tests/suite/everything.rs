@@ -58,6 +58,19 @@ fn the_version_settings_and_missing_rules_of_the_user_are_kept() {
 }
 
 #[test]
+fn atomic_slot_migration_is_drawn_for_the_versions_that_have_it() {
+    for (version, word) in
+        [("redis-7.4", None), ("redis-8", Some("MIGRATION")), ("valkey-9.0", Some("MIGRATESLOTS"))]
+    {
+        let scenario = template(&format!(r#"{{ "version": "{version}" }}"#));
+        let drawn: String = (1..=40).map(|seed| plan(&scenario, seed).to_json()).collect();
+        let used =
+            ["MIGRATION", "MIGRATESLOTS"].into_iter().filter(|it| drawn.contains(&format!("\"{it}\"")));
+        assert_eq!(Vec::from_iter(used), Vec::from_iter(word), "{version}");
+    }
+}
+
+#[test]
 fn a_missing_rule_does_not_change_what_is_drawn() {
     let (faithful, broken) = (template("{}"), template(r#"{ "without": ["data-age"] }"#));
     for seed in 1..=20 {

@@ -15,8 +15,9 @@
 //! | [`setup`] | nodes, settings, devices and clients |
 //! | [`script`] | the timeline under construction, and the choice of victims |
 //! | [`episodes`] | the table of all episodes, and their sequence |
-//! | [`faults`], [`operations`], [`slot_moves`], [`races`], [`redirects`] | the episodes |
+//! | [`faults`], [`operations`], [`slot_moves`], [`atomic_moves`], [`races`], [`redirects`] | the episodes |
 
+mod atomic_moves;
 mod dice;
 mod episodes;
 mod faults;

@@ -2,7 +2,7 @@
 
 use super::script::Script;
 use super::themes::Sequence;
-use super::{faults, operations, races, redirects, slot_moves};
+use super::{atomic_moves, faults, operations, races, redirects, slot_moves};
 
 /// A kind of episode.
 #[derive(Clone, Copy)]
@@ -43,6 +43,7 @@ const EPOCH_CHANGE: &[&str] = &["config-epoch-changed", "epoch-collision", "conf
 const MEMBERSHIP: &[&str] = &["node-added", "handshake-completed", "config-saved"];
 const SLOT_MOVE: &[&str] =
     &["slot-opened", "keys-migrated", "slot-closed", "slots-moved", "config-epoch-changed"];
+const ATOMIC_SLOT_MOVE: &[&str] = &["slot-migration", "slot-migration-failed", "slots-moved"];
 const FILES: &[&str] = &["aof-rewritten", "rdb-saved"];
 
 pub(super) const CRASH: Episode = Episode { add: faults::crash, causes: FAILOVER };
@@ -81,6 +82,8 @@ pub(super) const RESHARD: Episode = Episode { add: slot_moves::with_redis_cli, c
 pub(super) const REASSIGN: Episode = Episode { add: slot_moves::reassign, causes: SLOT_MOVE };
 pub(super) const DRAIN: Episode = Episode { add: slot_moves::drain, causes: SLOT_MOVE };
 pub(super) const PROBED_MOVE: Episode = Episode { add: redirects::probed_move, causes: SLOT_MOVE };
+pub(super) const ATOMIC_MOVE: Episode = Episode { add: atomic_moves::planned, causes: ATOMIC_SLOT_MOVE };
+pub(super) const DISTURBED_MOVE: Episode = Episode { add: atomic_moves::disturbed, causes: ATOMIC_SLOT_MOVE };
 pub(super) const ORPHANING: Episode = Episode { add: faults::orphaning, causes: FAILOVER };
 pub(super) const LAGGING_REPLICA: Episode = Episode { add: races::lagging_replica, causes: FAILOVER };
 pub(super) const LATE_VOTES: Episode = Episode { add: races::late_votes, causes: HANDOVER };

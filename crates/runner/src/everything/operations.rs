@@ -11,12 +11,13 @@ use super::setup::BUSY_PREFIXES;
 pub(super) fn create_cluster(script: &mut Script<'_, '_>) {
     let nodes: Vec<String> = (1..=script.setup.members()).map(|number| format!("n{number}:6379")).collect();
     let replicas = script.setup.replicas;
-    script.wait(100);
+    // On a slow disk, a server binary needs several fsyncs before it listens.
+    script.wait(500);
     script.redis_cli(&format!(
         "--cluster create {} --cluster-replicas {replicas} --cluster-yes",
         nodes.join(" ")
     ));
-    script.wait(4000 + 2000 * script.setup.members());
+    script.wait(4000 + 3000 * script.setup.members());
 }
 
 pub(super) fn manual_failover(script: &mut Script<'_, '_>) {

@@ -4,8 +4,9 @@ use rcsim_protocol::Version;
 use rcsim_scenario::Scenario;
 use serde_json::{Map, Value, json};
 
+use super::atomic_moves::Dialect;
 use super::dice::{Dice, ms};
-use super::themes::{Sequence, THEMES, Theme};
+use super::themes::{ATOMIC_THEMES, Sequence, THEMES, Theme};
 
 /// Key prefixes whose first hash tag is in slot 0 and in slot 1. `n1` owns these slots at first, and `redis-cli
 /// --cluster reshard` moves a master's lowest slots.
@@ -54,16 +55,21 @@ pub(super) struct Setup {
     pub(super) keys: u64,
     /// The versions that a restarted node may get; if empty, it keeps its version.
     pub(super) versions: Vec<Version>,
+    /// The commands for atomic slot migration, if all nodes have the same ones.
+    pub(super) atomic_dialect: Option<Dialect>,
 }
 
 impl Setup {
     /// Draws the setup, and returns it with its scenario, which has no timeline yet.
     pub(super) fn draw(template: &Scenario, dice: &mut Dice<'_>) -> (Setup, Value) {
         let given_timeout = template.cluster.settings.iter().find(|(name, _)| name == "cluster-node-timeout");
-        let theme = dice.pick_weighted(THEMES);
+        let versions = template.nemesis.as_ref().map_or(Vec::new(), |nemesis| nemesis.versions.clone());
+        let only_version = [template.cluster.version];
+        let atomic_dialect = Dialect::shared_by(if versions.is_empty() { &only_version } else { &versions });
+        let atomic_themes = if atomic_dialect.is_some() { ATOMIC_THEMES } else { &[] };
+        let theme = dice.pick_weighted(&[THEMES, atomic_themes].concat());
         let drawn_timeout_ms = dice.pick(theme.timeouts_ms);
         let (masters, replicas) = dice.pick(theme.shapes);
-        let versions = template.nemesis.as_ref().map_or(Vec::new(), |nemesis| nemesis.versions.clone());
         let mut setup = Setup {
             theme,
             masters,
@@ -77,6 +83,7 @@ impl Setup {
             clients: (1..=dice.pick(theme.clients)).map(|number| format!("c{number}")).collect(),
             keys: dice.pick(&[2, 4, 8]),
             versions,
+            atomic_dialect,
         };
         setup.draw_replicas(dice);
         let mut scenario = json!({
@@ -94,7 +101,8 @@ impl Setup {
         });
         if theme.sequence != Sequence::Orderly {
             setup.draw_devices(&mut scenario, dice);
-        } else if !setup.clients.is_empty() {
+        } else if !setup.clients.is_empty() && setup.versions.is_empty() {
+            // MIGRATE to an older version fails, and an operator who goes on then loses keys.
             scenario["expect"] = json!([{ "lost-acknowledged-writes": 0 }, { "linearizable": true }]);
         }
         (setup, scenario)
@@ -174,6 +182,7 @@ impl Setup {
             nodes[node as usize]["clock"] =
                 json!({ "offset": format!("{sign}{}", ms(dice.on_log_scale(4000, 600_000))) });
         }
+        nodes.extend((1..=self.extra).map(|it| json!({ "name": format!("e{it}") })));
         for node in nodes.iter_mut().filter(|_| !self.versions.is_empty()) {
             node["version"] = json!(dice.pick(&self.versions).name());
         }

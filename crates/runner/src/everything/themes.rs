@@ -339,7 +339,35 @@ const MIXED: Theme = Theme {
     ..FAILOVERS
 };
 
-/// All themes with their weights. Those with cheap runs have the most.
+const ATOMIC_MOVES: Theme = Theme {
+    name: "atomic slot migration",
+    shapes: &[(3, 1), (3, 1), (3, 1), (3, 0)],
+    clients: &[1, 2],
+    aof_rarity: 3,
+    recovery_rarity: 2,
+    episodes: &[
+        DISTURBED_MOVE,
+        DISTURBED_MOVE,
+        DISTURBED_MOVE,
+        DISTURBED_MOVE,
+        DISTURBED_MOVE,
+        ATOMIC_MOVE,
+        MANUAL_FAILOVER,
+        QUICK_RESTART,
+    ],
+    ..SLOTS
+};
+
+const PLANNED_ATOMIC_MOVES: Theme = Theme {
+    name: "planned atomic slot migration",
+    episodes: &[ATOMIC_MOVE, ATOMIC_MOVE, ATOMIC_MOVE, PLANNED_FAILOVER, WRITE_FILES],
+    ..MAINTENANCE
+};
+
+/// The further themes of versions with atomic slot migration.
+pub(super) const ATOMIC_THEMES: &[(usize, &Theme)] = &[(5, &ATOMIC_MOVES), (1, &PLANNED_ATOMIC_MOVES)];
+
+/// The themes of all versions, with their weights. Those with cheap runs have the most.
 pub(super) const THEMES: &[(usize, &Theme)] = &[
     (3, &FAILOVERS),
     (3, &EPOCHS),

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `selection` | [`Servers`], the caller's choice of binaries |
 //! | `refusals` | the scenarios that cannot run with these binaries |
+//! | `mixed` | what a cluster of models and binaries leaves out |
 //! | `configuration` | turns the settings of a scenario into a command line or a redis.conf |
 //! | `binaries` | [`Binaries`], the binaries during one run: starts, logs and the fatal error |
 //! | `error` | [`ServerError`] |
@@ -11,6 +12,7 @@
 mod binaries;
 mod configuration;
 mod error;
+mod mixed;
 mod refusals;
 mod selection;
 #[cfg(test)]
@@ -19,4 +21,5 @@ mod tests;
 pub(crate) use binaries::Binaries;
 pub(crate) use configuration::CONFIG_FILE;
 pub use error::ServerError;
+pub(crate) use mixed::without_optional_migrations;
 pub use selection::{RunningBinary, Servers, closest_version};

@@ -51,7 +51,7 @@ pub(super) fn initial_version(scenario: &Scenario, node: &str) -> Version {
 }
 
 /// The versions with which the timeline or the nemesis restarts nodes.
-fn upgrade_versions(scenario: &Scenario) -> Vec<Version> {
+pub(super) fn upgrade_versions(scenario: &Scenario) -> Vec<Version> {
     let of_timeline = scenario.timeline.iter().filter_map(|entry| match entry.action {
         Action::Upgrade { version, .. } => Some(version),
         _ => None,

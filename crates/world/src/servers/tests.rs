@@ -6,9 +6,9 @@ use rcsim_binary::{Binary, BinaryError, BinaryProcess, Exit, Identity, Launch};
 use rcsim_engine::Nanos;
 use rcsim_observe::Place;
 use rcsim_protocol::Version;
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Action, Argument, Entry, Scenario, Span, Target, When};
 
-use super::{Binaries, Servers};
+use super::{Binaries, Servers, without_optional_migrations};
 
 #[derive(Debug)]
 struct Unstartable(Identity);
@@ -97,4 +97,19 @@ fn a_first_process_that_exits_before_it_is_ready_fails_the_run() {
     let message = binaries.error(Default::default).unwrap().to_string();
     assert!(message.starts_with("n1 at 0.000 s: the server exits before it is ready"), "{message}");
     assert!(message.ends_with("a bad ACL rule"), "{message}");
+}
+
+#[test]
+fn only_a_cluster_of_models_and_binaries_leaves_an_optional_atomic_migration_out() {
+    let is_left_out = |must_fire: bool, servers: &Servers| {
+        let argv =
+            ["CLUSTER", "MIGRATION", "IMPORT", "0", "0"].map(|word| Argument::Text(word.to_owned())).into();
+        let action = Action::Command { node: Target::Node("n2".to_owned()), argv, reply: None };
+        let entry = Entry { id: "a".to_owned(), when: When::At(Span::from_secs(1)), action, must_fire };
+        let scenario = Scenario { timeline: vec![entry], ..Scenario::named("a") };
+        *without_optional_migrations(&scenario, servers) != scenario
+    };
+    let mixed = Servers::default().on_node("n1", binary("Redis", "8.8.0"));
+    assert!(is_left_out(false, &mixed) && !is_left_out(true, &mixed));
+    assert!(!is_left_out(false, &Servers::default().on_all_nodes(binary("Redis", "8.8.0"))));
 }

@@ -44,6 +44,7 @@ pub fn start_with_servers(
     if servers.is_empty() {
         return Ok(start_at(scenario, seed, unix_ms));
     }
+    let scenario = &*crate::servers::without_optional_migrations(scenario, servers);
     let empty = create_hosts(Io::new(scenario, seed, Binaries::new(servers, scenario)?), unix_ms);
     let mut models = empty.clone();
     setup::start_long_running_models(&mut cluster_of(&mut models));

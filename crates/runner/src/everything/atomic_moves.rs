@@ -1,0 +1,123 @@
+//! Episodes in which the servers move the busy slots by themselves (DV-24).
+
+use rcsim_protocol::{Change, Version};
+use serde_json::json;
+
+use super::dice::ms;
+use super::script::Script;
+
+/// The commands for atomic slot migration. Neither family understands the other's.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Dialect {
+    Valkey,
+    Redis,
+}
+
+impl Dialect {
+    /// The dialect that all these versions have, if any.
+    pub(super) fn shared_by(versions: &[Version]) -> Option<Dialect> {
+        let all_have = |change| versions.iter().all(|version| version.has(change));
+        let valkey = all_have(Change::SlotsMoveWhole).then_some(Dialect::Valkey);
+        valkey.or(all_have(Change::TargetsFetchSlots).then_some(Dialect::Redis))
+    }
+}
+
+/// An atomic migration of one busy slot, or of both.
+struct AtomicMove {
+    first: usize,
+    last: usize,
+    source: String,
+    target: String,
+    target_shard: u64,
+}
+
+impl AtomicMove {
+    fn draw(script: &mut Script<'_, '_>) -> AtomicMove {
+        let [one, other] = script.roles.busy_shards;
+        let (first, last) = script.dice.pick(&[(0, 0), (0, usize::from(one == other)), (1, 1)]);
+        let source_shard = script.roles.busy_shards[first];
+        let target_shard = script.shard_other_than(source_shard);
+        AtomicMove {
+            first,
+            last,
+            source: script.master_of(source_shard),
+            target: script.master_of(target_shard),
+            target_shard,
+        }
+    }
+
+    fn start(&self, script: &mut Script<'_, '_>) {
+        let AtomicMove { first, last, target, .. } = self;
+        if script.setup.atomic_dialect == Some(Dialect::Valkey) {
+            let line = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {first} {last} NODE id-of:{target}");
+            script.command(&format!("master-of:{first}"), &line);
+        } else {
+            script.command(target, &format!("CLUSTER MIGRATION IMPORT {first} {last}"));
+        }
+    }
+
+    fn note_done(&self, script: &mut Script<'_, '_>) {
+        script.roles.busy_shards[self.first..=self.last].fill(self.target_shard);
+    }
+
+    /// Something goes wrong at one end of the migration.
+    fn disturb(&self, script: &mut Script<'_, '_>) {
+        let (end, length_ms) = (script.dice.pick(&[&self.source, &self.target]), script.length_ms());
+        let replica = format!("one-of:replicas-of:{end}");
+        match script.dice.between(0, if script.setup.replicas > 0 { 11 } else { 7 }) {
+            0 | 1 => {
+                let action = script.dice.pick(&["crash", "power-off", "pause", "stop"]);
+                script.add_for(json!({ action: end }), length_ms);
+            }
+            2 => script.add_for(json!({ "partition": [[self.source], [self.target]] }), length_ms),
+            3 => script.add_for(json!({ "partition": [[end], ["*"]] }), 3 * length_ms),
+            4 => {
+                let fault = json!({ "between": [self.source, self.target], "reset": true });
+                script.add_for(json!({ "network": fault }), 10);
+            }
+            5 if script.setup.atomic_dialect == Some(Dialect::Valkey) => {
+                script.command(end, "CLUSTER CANCELSLOTMIGRATIONS")
+            }
+            5 => script.command(end, "CLUSTER MIGRATION CANCEL ALL"),
+            6 => {
+                let pause = format!("CLIENT PAUSE {length_ms} WRITE");
+                let lines = ["BGSAVE", "BGREWRITEAOF", "CLUSTER BUMPEPOCH", "CLIENT UNPAUSE", &pause];
+                let line = script.dice.pick(&lines);
+                script.command(end, line);
+            }
+            7 => AtomicMove::draw(script).start(script),
+            8 | 9 => {
+                let option = script.dice.pick(&["", "", " FORCE", " TAKEOVER"]);
+                script.command(&replica, &format!("CLUSTER FAILOVER{option}"));
+            }
+            10 => script.add_for(json!({ "crash": replica }), 10),
+            _ => script.command(end, "CLIENT KILL TYPE replica"),
+        }
+    }
+}
+
+/// A migration with time to finish.
+pub(super) fn planned(script: &mut Script<'_, '_>) {
+    let planned = AtomicMove::draw(script);
+    planned.start(script);
+    script.wait(1000);
+    planned.note_done(script);
+}
+
+/// A migration over a slow link, with up to three mishaps during its few round trips.
+pub(super) fn disturbed(script: &mut Script<'_, '_>) {
+    let (planned, latency_ms) = (AtomicMove::draw(script), script.dice.on_log_scale(10, 500));
+    let fault = json!({ "between": [planned.source, planned.target], "latency": ms(latency_ms) });
+    script.add_for(json!({ "network": fault }), 16 * latency_ms);
+    planned.start(script);
+    let mishaps = script.dice.between(1, 3);
+    for _ in 0..mishaps {
+        let delay_ms = script.dice.between(0, 12 * latency_ms / mishaps);
+        script.wait(delay_ms);
+        planned.disturb(script);
+    }
+    // The operator cannot know the outcome.
+    if script.dice.one_in(2) {
+        planned.note_done(script);
+    }
+}
