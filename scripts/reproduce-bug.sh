@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
 # Reproduces a bug of docs/bugs-found.md on real servers in real time, without rcsim.
 #
-#   scripts/reproduce-bug.sh X-9|X-29|X-30|X-32|X-33|stale-slots PATH/valkey-server
+#   scripts/reproduce-bug.sh BUG PATH/valkey-server
 #   scripts/reproduce-bug.sh data-in-address PATH/valkey-server PATH/redis-server
 #
 # The servers run in a network namespace of their own. Needs redis-cli, ip and iptables.
 # Exit code: 0 if the bug was seen, 1 if it was not, 2 if the trial failed.
 set -euo pipefail
 
-if [[ ! "$# ${1:-}" =~ ^(2\ (X-9|X-29|X-30|X-32|X-33|stale-slots)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
-  echo "usage: $0 X-9|X-29|X-30|X-32|X-33|stale-slots PATH_OF_SERVER" >&2
+bugs='X-9|X-29|X-30|X-32|X-33|X-34|X-35|late-cancel|copied-takeover|cycle-hang|stale-slots'
+if [[ ! "$# ${1:-}" =~ ^(2\ ($bugs)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
+  echo "usage: $0 $bugs PATH_OF_SERVER" >&2
   echo "       $0 data-in-address PATH_OF_VALKEY PATH_OF_REDIS" >&2
   exit 2
 fi
@@ -53,6 +54,22 @@ is_master() { [ "$(cli "$1" ROLE | sed -n 1p)" = master ]; }
 attach() { [ "$(cli "$1" CLUSTER REPLICATE "$(cli "$2" CLUSTER MYID)")" = OK ]; }
 is_synced() { [[ $(cli "$1" INFO replication) == *master_link_status:up* ]]; }
 is_gone() { ! cli "$1" PING; }
+
+owns_bar() { [[ $(cli "$1" GET bar) != MOVED* ]]; }
+
+# Starts the atomic migration of slot 5061, which has the key bar, from node 1 to another node.
+migrate_bar() {
+  if [[ $(cli 1 INFO server) == *valkey_version* ]]; then
+    [ "$(cli 1 CLUSTER MIGRATESLOTS SLOTSRANGE 5061 5061 NODE "$(cli "$1" CLUSTER MYID)")" = OK ]
+  else
+    [[ $(cli "$1" CLUSTER MIGRATION IMPORT 5061 5061) != ERR* ]]
+  fi
+}
+
+cancel_migrations() {
+  cli "$1" CLUSTER CANCELSLOTMIGRATIONS >/dev/null
+  cli "$1" CLUSTER MIGRATION CANCEL ALL >/dev/null
+}
 
 has_replica() {
   [[ $(cli "$1" INFO replication) == *state=online* && $(cli "$1" CLUSTER INFO) == *cluster_state:ok* ]]
@@ -170,6 +187,85 @@ case $bug in
     sleep 6
     if is_master 7 && [ "$(cli 7 GET bar)" = old ]; then finish seen 0; fi
     finish 'not seen' 1
+    ;;
+  X-34)
+    cli 1 SET bar old >/dev/null
+    cli 3 CLUSTER BUMPEPOCH >/dev/null # With the highest epoch, node 3 takes no new one for the slot.
+    sleep 4
+    for node in 2 3 4 5 6; do cut_link 1 "$node"; done
+    migrate_bar 3
+    wait_until owns_bar 3
+    cli 1 CLUSTER BUMPEPOCH >/dev/null
+    sleep 0.5
+    cut_link 1 3 --delete
+    sleep 2
+    for node in 2 4 5 6; do cut_link 1 "$node" --delete; done
+    sleep 15
+    keys="$(cli 1 DBSIZE) $(cli 3 DBSIZE)"
+    echo "keys on source and target: $keys; GET bar there: $(cli 1 GET bar), $(cli 3 GET bar)"
+    if [ "$keys" = '0 0' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
+  X-35)
+    cli 1 SET bar old >/dev/null
+    cli 1 CONFIG SET rdb-key-save-delay 3000000 >/dev/null # The snapshot takes 3 s, as that of many keys would.
+    cli 1 SET '{bar}2' old >/dev/null
+    migrate_bar 2
+    sleep 1
+    cli 2 CLIENT PAUSE 5000 WRITE >/dev/null
+    cancel_migrations 1
+    sleep 3
+    judge 2 'ASSERTION FAILED' 1
+    ;;
+  late-cancel)
+    cli 1 SET bar old >/dev/null
+    for node in 2 3 4 5 6; do cut_link 1 "$node"; done
+    migrate_bar 2
+    wait_until owns_bar 2
+    cancel_migrations 1
+    reply=$(timeout 1 redis-cli -p 7001 SET bar new || true)
+    for node in 2 3 4 5 6; do cut_link 1 "$node" --delete; done
+    sleep 6
+    echo "SET bar new: $reply; GET bar afterwards: $(cli 1 -c GET bar)"
+    if [ "$reply $(cli 1 -c GET bar)" = 'OK old' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
+  copied-takeover)
+    replica_port=$(cli 2 ROLE | sed -n 4p)
+    start 7
+    for node in 1 2 3 4 5 6; do cli 7 CLUSTER MEET 127.0.0.1 "700$node" >/dev/null; done
+    wait_until attach 7 2
+    wait_until is_synced 7
+    cli 1 CONFIG SET rdb-key-save-delay 3000000 >/dev/null # The snapshot takes 3 s for each key.
+    for key in 1 2 3; do cli 1 SETRANGE "{bar}$key" 5000000 x >/dev/null; done # Too large to wait in a buffer.
+    migrate_bar 2
+    sleep 4
+    cli "${replica_port#700}" CLUSTER FAILOVER TAKEOVER >/dev/null
+    sleep 3
+    grep 'Taking over' "$folder/7/log" || true
+    judge 7 'ASSERTION FAILED' 1
+    ;;
+  cycle-hang)
+    replica_port=$(cli 1 ROLE | sed -n 4p)
+    replica=${replica_port#700}
+    cli "$replica" SHUTDOWN
+    wait_until is_gone "$replica"
+    # The replica can connect to node 3, but its first PING does not arrive.
+    late=(INPUT --source "127.0.0.1$replica" --protocol tcp --dport 17003 --match length --length 1000: --jump DROP)
+    iptables --append "${late[@]}"
+    iptables --append INPUT --source 127.0.0.13 --protocol tcp --dport "1700$replica" --jump DROP
+    start "$replica"
+    sleep 0.3
+    cli "$replica" CLUSTER FAILOVER FORCE >/dev/null
+    wait_until is_master "$replica"
+    sleep 0.5
+    cli 1 CLUSTER MEET 127.0.0.1 7003 >/dev/null # Node 3 hears of the demotion sooner than by the next PING.
+    sleep 1.5
+    iptables --delete "${late[@]}"
+    sleep 10
+    echo "node 3 uses $(ps -o times= -p "${pids[3]}" | tr -d ' ') s of processor time"
+    if timeout 3 redis-cli -p 7003 PING >/dev/null; then finish 'not seen' 1; fi
+    finish seen 0
     ;;
   stale-slots)
     cut_link 1 3
