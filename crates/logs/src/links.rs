@@ -39,7 +39,7 @@ pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], tim
                 }
                 None => {
                     pairs.remove(&first);
-                    if [first.0, first.1].iter().any(|node| night.members[*node].log.is_none()) {
+                    if !can_tell_link_cut(night, first) {
                         continue;
                     }
                     link_cut(night, first, since_ms, timeout_ms)
@@ -97,6 +97,14 @@ fn open_suspicions(
         stretch.retain(|pair, _| !is_explained(pair.0) && !is_explained(pair.1));
     }
     stretches
+}
+
+/// Whether the logs tell a broken link from the failure of one end: both ends have a log, or two other nodes would have
+/// logged their suspicion too.
+fn can_tell_link_cut(night: &Night, (by, subject): NodePair) -> bool {
+    let others = (0..night.members.len()).filter(|node| ![by, subject].contains(node));
+    [by, subject].iter().all(|node| night.members[*node].log.is_some())
+        || others.filter(|node| !night.members[*node].is_poorly_known()).count() >= 2
 }
 
 fn cut_off(night: &Night, node: usize, since_ms: i64, timeout_ms: i64) -> Fault {

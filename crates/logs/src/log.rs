@@ -99,15 +99,17 @@ impl Log {
     }
 
     /// A replica marks the lines of its start as a master's. Its first line as a replica shows that it never was one.
-    fn drop_role_of_start(&mut self) {
+    fn drop_role_of_start(&mut self, now_ms: i64) {
         let Some(&(since_ms, LoggedRole::Master)) = self.roles.last() else { return };
         let is_loading =
             |said: &LogStatement| matches!(said, LogStatement::KeysLoaded(_) | LogStatement::DataLoaded(_));
-        let start = self
-            .moments
-            .iter()
-            .rev()
-            .take_while(|moment| moment.said.is_of_start() || is_loading(&moment.said));
+        // Valkey evaluates the cluster state before it begins to replicate.
+        let is_first_state = |moment: &TimedStatement| {
+            moment.said == LogStatement::StateOk && now_ms - moment.at_ms < ROLE_CHANGE_MS
+        };
+        let start = self.moments.iter().rev().take_while(|moment| {
+            moment.said.is_of_start() || is_loading(&moment.said) || is_first_state(moment)
+        });
         let started_ms =
             start.filter(|moment| moment.said == LogStatement::Starting).map(|moment| moment.at_ms).next();
         if started_ms.is_some_and(|started_ms| started_ms <= since_ms) {
@@ -144,7 +146,7 @@ impl Log {
             _ => line.role,
         };
         if role == LoggedRole::Replica && line.role == role {
-            self.drop_role_of_start();
+            self.drop_role_of_start(line.at_ms);
         }
         let first =
             self.roles.is_empty().then_some((line.at_ms - 1, line.role)).filter(|_| role != line.role);

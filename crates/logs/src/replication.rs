@@ -47,7 +47,9 @@ fn cut(night: &Night, replica: usize, moment: &TimedStatement, known: &[Fault]) 
     let (member, at_ms) = (&night.members[replica], moment.at_ms);
     let is_silence = moment.said == LogStatement::MasterSilent;
     let master = night.master_of(replica, at_ms - 1);
-    let concerned = [Some(replica), master];
+    // After a failover, a replica can go on replicating from the old master (W-X-5).
+    let upstream = member.master_address(at_ms - 1).and_then(|address| night.at_address(address));
+    let concerned = [Some(replica), master, upstream];
     let is_known = known.iter().any(|fault| {
         let until_ms = fault.until_ms.unwrap_or(fault.at_ms);
         // A process that ends closes its connections; only one that does not answer makes a replica wait.

@@ -3,6 +3,7 @@
 use crate::fault::{Certainty, Fault, FaultKind, Outcome};
 use crate::log::TimedStatement;
 use crate::night::{Night, NightMember};
+use crate::partition::RETURN_MS;
 use crate::said::{LogStatement, Takeover};
 use crate::time::clock;
 
@@ -13,7 +14,7 @@ pub(crate) const RESULT_MS: i64 = 60_000;
 
 /// The requests of operators.
 pub(crate) fn faults(night: &Night) -> Vec<Fault> {
-    let mut faults = Vec::new();
+    let mut faults = unlogged_takeovers(night);
     for (node, member) in night.members.iter().enumerate() {
         for (index, moment) in member.moments().iter().enumerate() {
             let LogStatement::FailoverRequested(how) = moment.said else {
@@ -34,6 +35,43 @@ pub(crate) fn faults(night: &Night) -> Vec<Fault> {
         }
     }
     faults
+}
+
+/// Takeovers by replicas without a log: a working master was replaced by its replica, and no log shows an election.
+fn unlogged_takeovers(night: &Night) -> Vec<Fault> {
+    let complete = night.members.iter().enumerate().filter(|(_, member)| !member.is_poorly_known());
+    let moments =
+        complete.flat_map(|(node, member)| member.moments().iter().map(move |moment| (node, moment)));
+    moments.filter_map(|(node, moment)| unlogged_takeover(night, node, moment)).collect()
+}
+
+fn unlogged_takeover(night: &Night, master: usize, demotion: &TimedStatement) -> Option<Fault> {
+    let LogStatement::Reconfigured(id) = demotion.said else { return None };
+    let successor = night.member(id).filter(|node| night.members[*node].log.is_none())?;
+    let (member, at_ms) = (&night.members[master], demotion.at_ms);
+    // A master that loses its last slot to another shard is demoted too, but keeps its replicas until then.
+    let is_lost = |moment: &TimedStatement| matches!(&moment.said, LogStatement::ReplicaLost(address) if night.at_address(address) == Some(successor));
+    let has_left = member.between(at_ms - LATE_MS, at_ms + LATE_MS).iter().any(is_lost);
+    let is_of_election = |said: &LogStatement| match *said {
+        LogStatement::VoteGranted(node, _) | LogStatement::HandoverRequested(node) => {
+            night.member(node) == Some(successor)
+        }
+        _ => said.failed().is_some_and(|node| night.member(node) == Some(master)),
+    };
+    let was_elected = night.members.iter().any(|other| other.said_near(at_ms, RESULT_MS, is_of_election));
+    let is_absence = |said: &LogStatement| matches!(said, LogStatement::StateFail | LogStatement::Starting);
+    let was_away = member.said_near(at_ms, RETURN_MS, is_absence);
+    // A master that stood still has missed the election, so another master must have seen none either.
+    let has_voter = (0..night.members.len()).any(|node| {
+        node != master && !night.members[node].is_poorly_known() && night.is_master(node, at_ms) == Some(true)
+    });
+    let because =
+        format!("{} became its replica at {}, and no log shows a FAIL or a vote", member.name, clock(at_ms));
+    (has_left && has_voter && !was_elected && !was_away).then(|| Fault {
+        certainty: Certainty::Unsure,
+        or: vec!["it won an election that these logs do not show"],
+        ..Fault::said(at_ms, FaultKind::Failover(Takeover::Taken, Outcome::Promoted), successor, because)
+    })
 }
 
 /// The result of the request that is this moment of the replica's or the master's log.

@@ -33,7 +33,8 @@ pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], tim
     let mut main: Vec<usize> =
         (0..night.members.len()).filter(|node| !lost.contains(node) && !is_dead(*node)).collect();
     let masters = lost.iter().chain(&main).filter(|node| is_master(node)).count();
-    let most_masters = masters / 2;
+    let has_majority = has_unseen_majority(night, losses, &main, timeout_ms);
+    let most_masters = if has_majority { masters } else { masters / 2 };
     let SideEvidence { apart, together } = evidence(night, losses, timeout_ms);
     let is_apart = |one: usize, other: usize| apart.contains(&(one, other)) || apart.contains(&(other, one));
 
@@ -72,7 +73,7 @@ pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], tim
         }
     }
     // Replicas that wrote nothing, while no master is left on the main side, were with their masters.
-    if !main.iter().any(is_master) {
+    if !has_majority && !main.iter().any(is_master) {
         for node in std::mem::take(&mut main) {
             let master = night.master_of(node, since_ms);
             let side = sides.iter().position(|side| master.is_some_and(|master| side.contains(&master)));
@@ -83,6 +84,16 @@ pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], tim
     sides.iter_mut().for_each(|side| side.sort_unstable());
     sides.sort_by_key(|side| (side.len(), side.clone()));
     Sides { sides, main, is_open }
+}
+
+/// Whether masters without a log formed a majority on the main side: only a majority marks a cut-off node as FAIL.
+fn has_unseen_majority(night: &Night, losses: &[LostMajority], main: &[usize], timeout_ms: i64) -> bool {
+    let since_ms = losses[0].since_ms;
+    let over_ms = losses.iter().filter_map(|loss| loss.until_ms).min().unwrap_or(i64::MAX);
+    let moments = main.iter().flat_map(|node| night.members[*node].between(since_ms - timeout_ms, over_ms));
+    let mut failed = moments.filter_map(|moment| night.member(moment.said.failed()?));
+    main.iter().any(|node| night.is_master(*node, since_ms).is_none())
+        && failed.any(|node| losses.iter().any(|loss| loss.node == node))
 }
 
 fn evidence(night: &Night, losses: &[LostMajority], timeout_ms: i64) -> SideEvidence {

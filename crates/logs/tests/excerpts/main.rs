@@ -1,6 +1,7 @@
 //! Short logs as people share them: what they state, whose lines they are, and what cannot be told from them.
 
 mod clocks;
+mod missing_logs;
 mod several_logs;
 
 use rcsim_logs::{Certainty, Night, NightExplanation, Window, answer, read, report, scenario};
