@@ -8,7 +8,7 @@
 # Exit code: 0 if the bug was seen, 1 if it was not, 2 if the trial failed.
 set -euo pipefail
 
-bugs='X-9|X-29|X-30|X-32|X-33|X-34|X-35|late-cancel|copied-takeover|cycle-hang|stale-slots'
+bugs='X-9|X-29|X-30|X-32|X-33|X-34|X-35|late-cancel|forgotten-grant|retried-failover|copied-takeover|cycle-hang|stale-slots'
 if [[ ! "$# ${1:-}" =~ ^(2\ ($bugs)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
   echo "usage: $0 $bugs PATH_OF_SERVER" >&2
   echo "       $0 data-in-address PATH_OF_VALKEY PATH_OF_REDIS" >&2
@@ -228,6 +228,47 @@ case $bug in
     sleep 6
     echo "SET bar new: $reply; GET bar afterwards: $(cli 1 -c GET bar)"
     if [ "$reply $(cli 1 -c GET bar)" = 'OK old' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
+  forgotten-grant)
+    for node in 1 2 3 4 5 6; do cli "$node" CONFIG SET cluster-node-timeout 30000 >/dev/null; done # Nobody is replaced.
+    cli 1 SET bar old >/dev/null
+    for node in 2 3 4 5 6; do cut_link 1 "$node"; done
+    migrate_bar 2
+    wait_until owns_bar 2
+    cli 1 SHUTDOWN NOW
+    wait_until is_gone 1
+    start 1
+    sleep 2.5 # A master serves no clients in its first two seconds.
+    reply=$(cli 1 SET bar new)
+    for node in 2 3 4 5 6; do cut_link 1 "$node" --delete; done
+    sleep 8
+    echo "SET bar new: $reply; GET bar afterwards: $(cli 1 -c GET bar)"
+    if [ "$reply $(cli 1 -c GET bar)" = 'OK old' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
+  retried-failover)
+    replica_port=$(cli 1 ROLE | sed -n 4p)
+    replica=${replica_port#700}
+    for node in 1 2 3 4 5 6; do
+      cli "$node" CONFIG SET cluster-node-timeout 30000 repl-ping-replica-period 100 >/dev/null
+    done
+    cli 1 SET bar old >/dev/null
+    sleep 3
+    # All packets from the master to the replica are dropped, and none in the other direction.
+    masters_link=(INPUT --source 127.0.0.11 --protocol tcp --dport "1$replica_port" --jump DROP)
+    iptables --append "${masters_link[@]}"
+    for port in 7001 17001; do
+      iptables --append INPUT --destination "127.0.0.1$replica" --protocol tcp --sport "$port" --jump DROP
+    done
+    cli "$replica" CLUSTER FAILOVER >/dev/null
+    sleep 5.4 # Both nodes give up after five seconds.
+    reply=$(cli 1 SET bar new)
+    cli "$replica" CLUSTER FAILOVER >/dev/null
+    iptables --delete "${masters_link[@]}" # TCP delivers the PING of the first attempt.
+    sleep 6
+    echo "SET bar new: $reply; GET bar afterwards: $(cli "$replica" -c GET bar)"
+    if is_master "$replica" && [ "$reply $(cli "$replica" GET bar)" = 'OK old' ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
   copied-takeover)

@@ -2,6 +2,7 @@
 
 pub(crate) mod atomic_moves;
 pub(crate) mod claims;
+pub(crate) mod counted_votes;
 pub(crate) mod disturbances;
 pub(crate) mod group;
 pub(crate) mod migration_history;
@@ -25,6 +26,7 @@ use rcsim_protocol::NodeIx;
 
 use self::atomic_moves::AtomicMoves;
 use self::claims::Claims;
+use self::counted_votes::CountedVotes;
 use self::disturbances::Disturbances;
 use self::migration_history::{MigrationHistory, SilentDeletion};
 use self::servers::Servers;
@@ -53,6 +55,7 @@ pub(crate) struct Facts {
     pub(crate) blind_spots: BlindSpots,
     pub(crate) disturbances: Disturbances,
     pub(crate) claims: Claims,
+    pub(crate) counted_votes: CountedVotes,
     pub(crate) moves: MigrationHistory,
     pub(crate) atomic_moves: AtomicMoves,
     pub(crate) servers: Servers,
@@ -87,6 +90,7 @@ impl Facts {
             blind_spots: BlindSpots::default(),
             disturbances: Disturbances::default(),
             claims: Claims::default(),
+            counted_votes: CountedVotes::default(),
             moves: MigrationHistory::default(),
             atomic_moves: AtomicMoves::default(),
             servers: Servers::default(),
@@ -140,6 +144,7 @@ impl Facts {
         self.blind_spots.observe(record, world);
         let Some(place) = record.place.filter(|place| place.index() < self.identities.len()) else { return };
         self.note_process(place, record, world);
+        self.counted_votes.observe(place, record);
         self.unsaved_votes.observe(place, record);
         if let Event::Started { node, fresh: true } = record.event {
             self.vanished.extend(self.identity(place).filter(|before| *before != node));

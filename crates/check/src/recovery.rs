@@ -81,6 +81,9 @@ pub struct Recovery {
     /// Nodes that lost power during an fsync, and have loaded no log since. If that was the last fsync of an incremental
     /// file, the file has lost its end although the next one has begun (W-X-18).
     interrupted: BTreeSet<Place>,
+    /// Nodes that have found such a file, and not rewritten it. The failed start truncates the file without an fsync, so
+    /// the next power loss can bring the torn end back.
+    torn_behind: BTreeSet<Place>,
     /// Nodes whose clock was set back since they started. The next fsync waits until the clock has caught up (AO-6).
     set_back: BTreeSet<Place>,
     /// Slots with a key that was evicted, or that got a time to live from an operator or a program.
@@ -144,6 +147,7 @@ impl Recovery {
             Event::ReplicationUp { full: true, .. } => _ = self.unlogged.insert(place),
             Event::AofRewritten { .. } => {
                 self.cut.remove(&place);
+                self.torn_behind.remove(&place);
                 self.bases.note_rewrite(place);
                 if self.unlogged.remove(&place) {
                     self.begin(place, record.at_ns, world);
@@ -159,7 +163,8 @@ impl Recovery {
                 self.unlogged.remove(&place);
                 self.running_without_log.remove(&place);
                 let power = record.event == Event::PoweredOff;
-                self.interrupted.extend((power && world.fsync_was_interrupted(place)).then_some(place));
+                let may_tear = world.fsync_was_interrupted(place) || self.torn_behind.contains(&place);
+                self.interrupted.extend((power && may_tear).then_some(place));
                 self.histories.entry(place).and_modify(|history| history.end(record.at_ns, power));
             }
             Event::Started { .. } if loads_nothing(place, world) => {
@@ -243,6 +248,7 @@ impl Recovery {
         }
         let is_not_last = why == DamageCause::EndsEarlyBeforeOthers;
         let is_torn_behind = is_not_last && self.interrupted.contains(&place);
+        self.torn_behind.extend(is_torn_behind.then_some(place));
         // A rewrite has begun a new file behind one in which the truncation left a MULTI open.
         let is_left_open = is_not_last && !is_torn_behind && self.cut.contains(&place);
         // A real server takes a snapshot with an unknown signature for malformed commands.

@@ -269,8 +269,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: MASTER_GAVE_UP,
-        happened: "the manual failover had timed out on the master, or the master had restarted, before the \
-            replica continued",
+        happened: "the manual failover had timed out on the master, or the master was restarted or reset, before \
+            the replica continued or received the master's offset",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
@@ -292,7 +292,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: TORN_BEHIND,
         happened: "the host lost its power during an fsync, and the damaged file is not the last one, or a \
-            write that was not synced yet is missing although a later one is there",
+            write that was not synced yet is missing although a later one is there; or a second power loss \
+            undid the truncation of that file",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {

@@ -127,11 +127,17 @@ impl SlotMigrationHistory {
             Event::KeyArrived { slot } => {
                 self.arrivals.insert((place, slot), record.at_ns);
             }
+            // A new process does not know that the old one has offered slots, and serves them.
+            Event::Started { .. } => {
+                self.disturb(place);
+                let own = self.offered.iter().filter(|(source, _)| *source == place);
+                self.taken_back.extend(own.map(|offer| (*offer, record.at_ns)));
+                self.offered.retain(|(source, _)| *source != place);
+            }
             Event::Crashed
             | Event::PoweredOff
             | Event::Exited { .. }
             | Event::Paused
-            | Event::Started { .. }
             | Event::MigrateFailed { .. } => self.disturb(place),
             Event::Reconfigured { master, .. } => {
                 self.disturb(place);
@@ -190,7 +196,10 @@ impl SlotMigrationHistory {
             SlotMigrationStage::Paused | SlotMigrationStage::Granted => {
                 _ = self.offered.insert((source, slot))
             }
-            SlotMigrationStage::Succeeded => _ = self.taken_back.remove(&(source, slot)),
+            SlotMigrationStage::Succeeded => {
+                self.offered.remove(&(source, slot));
+                self.taken_back.remove(&(source, slot));
+            }
             SlotMigrationStage::Started => _ = self.offered.remove(&(source, slot)),
             SlotMigrationStage::Streaming => {}
         }

@@ -71,6 +71,8 @@ pub(crate) struct Detection {
     /// For each dead node: when the last FAIL message was sent without any active fault, so that all connected nodes
     /// received it.
     told: LiteMap<NodeIx, u64>,
+    /// For each dead node: the nodes that the sender of that message did not know, and so did not tell.
+    left_out: LiteMap<NodeIx, Vec<Place>>,
 }
 
 impl Invariant for Detection {
@@ -96,6 +98,7 @@ impl Invariant for Detection {
             && scene.facts.had_links(place, record.at_ns)
         {
             self.told.insert(*subject, record.at_ns);
+            self.left_out.insert(*subject, strangers_to(place, scene));
         }
     }
 
@@ -190,7 +193,8 @@ impl Detection {
         let since_ns = scene.facts.silent.get(&place).map_or(0, |silence| silence.since_ns);
         let told_ns = self.told.get(&dead).copied().filter(|at| *at >= since_ns);
         let marks = |node: &dyn NodeView| node.peer(dead).is_some_and(|seen| seen.flags.any(NodeFlags::FAIL));
-        told_ns.is_some_and(|at| scene.facts.had_links(view, at))
+        let is_left_out = self.left_out.get(&dead).is_some_and(|places| places.contains(&view));
+        told_ns.is_some_and(|at| !is_left_out && scene.facts.had_links(view, at))
             || !scene.all_running().any(|(_, node)| marks(node))
     }
 
@@ -203,6 +207,12 @@ impl Detection {
         let patient_until = blind.iter().filter_map(allowed_ns).filter(|until| *until > scene.now_ns).min();
         (blind, patient_until)
     }
+}
+
+/// The running nodes that are not in a node's table, as after CLUSTER FORGET.
+fn strangers_to(place: Place, scene: Scene<'_>) -> Vec<Place> {
+    let Some(view) = scene.running(place) else { return Vec::new() };
+    scene.all_running().filter(|(_, node)| view.peer(node.me()).is_none()).map(|(place, _)| place).collect()
 }
 
 fn start(silence: SilentProcess, facts: &Facts) -> u64 {

@@ -30,6 +30,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::SLOTS_STAY_BEHIND,
         known::FORGOTTEN_VOTERS,
         known::TAKEOVER,
+        known::LATE_VOTES,
         known::TWO_VOTERS,
         known::TORN_FILE,
         known::UNSAVED_VOTE,
@@ -111,8 +112,12 @@ impl ElectedEpoch {
         let votes = self.votes.entry(epoch).or_default();
         let given = votes.given.iter().filter(|vote| vote.candidate == node).count();
         // Its own claim already counts, and includes the slots of its former master.
-        let is_minority = given <= scene.facts.claims.true_owners().len() / 2;
-        let minority = if is_minority { missing_masters(place, scene) } else { None };
+        let half = scene.facts.claims.true_owners().len() / 2;
+        let minority = match scene.facts.counted_votes.late(place, epoch) {
+            _ if given > half => None,
+            late if given + late > half => Some(known::LATE_VOTES),
+            _ => missing_masters(place, scene),
+        };
         let first = *self.elected.entry(epoch).or_insert(Winner { node, minority });
         if first.node == node {
             return;

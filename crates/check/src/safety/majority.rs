@@ -43,7 +43,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[
         EventKind::VoteGranted,
         EventKind::VoteReceived,
-        EventKind::ElectionScheduled,
         EventKind::ElectionWon,
         EventKind::NodeAdded,
         EventKind::NodeRemoved,
@@ -59,8 +58,6 @@ pub(crate) struct Majority {
     /// For a candidate's place and epoch: the voters whose votes arrived.
     received: LiteMap<(Place, Epoch), BTreeSet<NodeIx>>,
     won: BTreeSet<(Place, Epoch)>,
-    /// For a candidate's place: the epochs of the votes that arrived since its election was scheduled.
-    counted: LiteMap<Place, Vec<Epoch>>,
     /// The last change of the membership, or assignment of slots by command, in ns.
     reconfigured_ns: Option<u64>,
 }
@@ -78,11 +75,7 @@ impl Invariant for Majority {
                     self.given.entry((candidate, epoch)).or_default().insert(voter);
                 }
             }
-            Event::ElectionScheduled { .. } => {
-                self.counted.remove(&place);
-            }
             Event::VoteReceived { from, epoch, .. } => {
-                self.counted.entry(place).or_default().push(epoch);
                 self.received.entry((place, epoch)).or_default().insert(from);
             }
             Event::ElectionWon { epoch, needed, .. } => self.won(place, epoch, needed, scene, findings),
@@ -104,8 +97,7 @@ impl Majority {
         let again = !self.won.insert((place, epoch));
         let received = self.received.remove(&(place, epoch)).unwrap_or_default();
         let given = self.given.remove(&(winner, epoch)).unwrap_or_default();
-        let counted = self.counted.remove(&place).unwrap_or_default();
-        let late = counted.iter().filter(|other| **other < epoch).count() as u32;
+        let late = scene.facts.counted_votes.late(place, epoch) as u32;
         let votes = received.intersection(&given).count() as u32;
         let size = self.size(node, scene);
         let needed = size / 2 + 1;

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
-use rcsim_observe::reason::{ManualFailoverKind, PromotionCause};
+use rcsim_observe::reason::{Departure, ManualFailoverKind, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeIx, Offset};
 
@@ -40,6 +40,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ManualFailoverOffset,
         EventKind::ManualFailoverTimedOut,
         EventKind::KeysDropped,
+        EventKind::SlotMigration,
+        EventKind::SlotMigrationFailed,
+        EventKind::NodeRemoved,
         EventKind::Started,
         EventKind::ElectionStarted,
         EventKind::Promoted,
@@ -52,9 +55,11 @@ struct RequestedFailover {
     master: Option<NodeIx>,
     /// The offset that the paused master announced.
     announced: Option<Offset>,
-    /// The master has deleted the keys of a lost slot since it paused. Valkey propagates that during the pause too
-    /// (DV-105), so a higher offset does not prove a write.
-    has_dropped_keys: bool,
+    /// The master has propagated commands of its own since it paused, so a higher offset does not prove a write: the
+    /// deletion of a lost slot's keys (DV-105), or in Redis the state of an atomic slot migration.
+    has_own_commands: bool,
+    /// The announcement arrived after the master had given up, so it is a late packet of an earlier attempt.
+    is_outdated: bool,
 }
 
 /// Manual failovers in progress.
@@ -80,16 +85,24 @@ impl Invariant for ManualGate {
         {
             self.promoted_at.extend(scene.world.node(place).map(|node| (place, node.offset())));
         }
+        let has = |change| scene.world.node(place).is_some_and(|node| node.version().has(change));
         match record.event {
             Event::ManualFailoverRequested { kind: ManualFailoverKind::Default } => {
                 let master = scene.world.node(place).and_then(|node| node.peer(node.me())?.master);
-                self.asked
-                    .insert(place, RequestedFailover { master, announced: None, has_dropped_keys: false });
+                self.asked.insert(
+                    place,
+                    RequestedFailover {
+                        master,
+                        announced: None,
+                        has_own_commands: false,
+                        is_outdated: false,
+                    },
+                );
             }
             Event::ManualFailoverRequested { .. } => _ = self.asked.remove(&place),
             Event::ManualFailoverPaused { .. } => {
                 self.gave_up.remove(&place);
-                self.note_dropped_keys(place, false, scene);
+                self.note_own_commands(place, false, scene);
             }
             Event::ManualFailoverTimedOut => _ = self.gave_up.insert(place),
             // A new process knows nothing of the failover that its replica is still in.
@@ -99,17 +112,17 @@ impl Invariant for ManualGate {
                     self.gave_up.insert(place);
                 }
             }
-            Event::KeysDropped { .. }
-                if scene
-                    .world
-                    .node(place)
-                    .is_some_and(|node| node.version().has(Change::LostKeysArePropagated)) =>
+            // CLUSTER RESET ends the pause (CM-22).
+            Event::NodeRemoved { why: Departure::Reset, .. } => _ = self.gave_up.insert(place),
+            Event::KeysDropped { .. } if has(Change::LostKeysArePropagated) => {
+                self.note_own_commands(place, true, scene);
+            }
+            Event::SlotMigration { .. } | Event::SlotMigrationFailed { .. }
+                if has(Change::TargetsFetchSlots) =>
             {
-                self.note_dropped_keys(place, true, scene);
+                self.note_own_commands(place, true, scene);
             }
-            Event::ManualFailoverOffset { offset } => {
-                self.asked.entry(place).and_modify(|asked| asked.announced = Some(offset));
-            }
+            Event::ManualFailoverOffset { offset } => self.note_announcement(place, offset, scene),
             Event::ElectionStarted { manual: true, .. } => self.judge_request(place, scene, findings),
             Event::Promoted { cause: PromotionCause::ManualFailover, .. } => {
                 self.judge_promotion(place, scene, findings);
@@ -122,10 +135,17 @@ impl Invariant for ManualGate {
 }
 
 impl ManualGate {
-    fn note_dropped_keys(&mut self, master: Place, has_dropped_keys: bool, scene: Scene<'_>) {
+    fn note_announcement(&mut self, replica: Place, offset: Offset, scene: Scene<'_>) {
+        let Some(asked) = self.asked.get_mut(&replica) else { return };
+        let master = asked.master.and_then(|master| scene.world.place_of(master));
+        asked.announced = Some(offset);
+        asked.is_outdated = master.is_some_and(|master| self.gave_up.contains(&master));
+    }
+
+    fn note_own_commands(&mut self, master: Place, has_own_commands: bool, scene: Scene<'_>) {
         let of_master =
             self.asked.iter_mut().filter(|(_, asked)| asked.master == scene.facts.identity(master));
-        of_master.for_each(|(_, asked)| asked.has_dropped_keys = has_dropped_keys);
+        of_master.for_each(|(_, asked)| asked.has_own_commands = has_own_commands);
     }
 
     fn judge_request(&self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
@@ -139,7 +159,7 @@ impl ManualGate {
             Some(Offset::ZERO) if stands_at == Offset::ZERO => {
                 return judge_keys(place, *asked, scene, findings);
             }
-            Some(announced) if announced == stands_at || announced < stands_at && asked.has_dropped_keys => {
+            Some(announced) if announced == stands_at || announced < stands_at && asked.has_own_commands => {
                 return;
             }
             Some(announced) => {
@@ -164,7 +184,7 @@ impl ManualGate {
             .and_then(|master| scene.world.node(master))
             .map(|node| asked.without_first_ping(node.offset()));
         let Some((announced, went_to)) = asked.announced.zip(went_to) else { return };
-        if went_to > announced && !asked.has_dropped_keys {
+        if went_to > announced && !asked.has_own_commands {
             let text = format!(
                 "{place} took over at the announced offset {announced}, but its master kept writing up \
                  to offset {went_to}.",
@@ -183,7 +203,7 @@ impl ManualGate {
         findings: &mut Findings,
     ) {
         let master = asked.master.and_then(|master| scene.world.place_of(master));
-        let gave_up = master.is_some_and(|master| self.gave_up.contains(&master));
+        let gave_up = asked.is_outdated || master.is_some_and(|master| self.gave_up.contains(&master));
         let promoted_at = master.and_then(|master| self.promoted_at.get(&master).copied());
         let is_stale = promoted_at.is_some() && promoted_at == asked.announced;
         let known_as = gave_up.then_some(known::MASTER_GAVE_UP).or(is_stale.then_some(known::STALE_PAUSE));
@@ -222,10 +242,11 @@ fn judge_keys(place: Place, asked: RequestedFailover, scene: Scene<'_>, findings
 
 #[cfg(test)]
 mod tests {
+    use rcsim_observe::reason::{SlotMark, SlotMigrationStage};
     use rcsim_protocol::{Epoch, Version};
 
     use super::*;
-    use crate::testing::{CheckBench, node, promoted};
+    use crate::testing::{CheckBench, moved_slots, node, promoted};
 
     const ASKS: Event = Event::ElectionStarted { epoch: Epoch(9), manual: true };
 
@@ -278,6 +299,21 @@ mod tests {
             bench.world.places[0].node.offset = Offset(60);
             bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
             assert_eq!(bench.known("S20"), [known_as], "{version:?} {promoted_at}");
+        }
+    }
+
+    #[test]
+    fn a_paused_redis_master_tells_its_replicas_of_a_slot_migration() {
+        for (version, broken) in [(Version::Redis8, 0), (Version::Valkey91, 1)] {
+            let mut bench = CheckBench::of_version(3, 3, version);
+            bench.event(3, Event::ManualFailoverRequested { kind: ManualFailoverKind::Default });
+            bench.event(3, Event::ManualFailoverOffset { offset: Offset(50) });
+            let (mark, stage) = (SlotMark::Migrating, SlotMigrationStage::Started);
+            let slots = moved_slots([0]);
+            bench.event(0, Event::SlotMigration { mark, other: node(1), slots, count: 1, first: 0, stage });
+            bench.world.places[0].node.offset = Offset(264);
+            bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
+            assert_eq!(bench.broken("S20"), broken, "{version:?}");
         }
     }
 

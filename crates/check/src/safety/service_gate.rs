@@ -91,7 +91,10 @@ impl Invariant for ServiceGate {
                 // During the delay after its start, a master does not evaluate its state.
                 let awake_ns = scene.facts.awake_since(place);
                 let has_booted = awake_ns == 0 || awake_ns + 2 * BOOT_NS <= record.at_ns;
-                if matches!(cause, StateCause::Minority { .. }) && is_master(node) && has_booted {
+                // For a server binary, an unknown cause is reported as a minority whatever the counts are.
+                let is_minority =
+                    matches!(cause, StateCause::Minority { reachable, needed } if reachable < needed);
+                if is_minority && is_master(node) && has_booted {
                     self.holds.insert(place, Hold::Minority);
                 }
             }
@@ -219,6 +222,15 @@ mod tests {
             bench.event(0, Event::StateOk);
             assert_eq!(bench.broken("S22"), broken, "after {waited_ms} ms");
         }
+    }
+
+    #[test]
+    fn st_7_a_master_that_reaches_the_majority_need_not_wait() {
+        let mut bench = CheckBench::new(3, 3);
+        bench.event(0, Event::StateFail { cause: StateCause::Minority { reachable: 3, needed: 2 } });
+        bench.event(0, Event::PfailCleared { subject: node(1) });
+        bench.event(0, Event::StateOk);
+        assert_eq!(bench.broken("S22"), 0);
     }
 
     #[test]
