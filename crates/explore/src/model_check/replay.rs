@@ -12,7 +12,9 @@
 
 use std::cell::Cell;
 
-use rcsim_election::{Counterexample, Crash, FAILED_MASTER, Setup, Step, StepInput, Timer, node_name};
+use rcsim_election::{
+    Counterexample, Crash, FAILED_MASTER, Property, Setup, Step, StepInput, Timer, node_name,
+};
 use rcsim_observe::{DetailKinds, Details, Event, EventKind, Observer, Packet, Place, Record, WorldView};
 use rcsim_protocol::NodeIx;
 use rcsim_protocol::bus::MessageKind;
@@ -171,8 +173,11 @@ impl<'a> Attempt<'a> {
                 let signature = Signature::of(finding, &summary.names);
                 // The checkers name no weakness if a missing safeguard could have the same effect.
                 let is_unnamed = signature.weakness().is_none() && !self.setup.behaviour.without.is_empty();
+                // The search does not remember that an earlier winner counted late votes (W-X-13); the checkers do.
+                let is_unattributed =
+                    violation.property == Property::OneWinner && violation.weakness.is_none();
                 signature.id == violation.property.id()
-                    && (signature.weakness() == violation.weakness || is_unnamed)
+                    && (signature.weakness() == violation.weakness || is_unnamed || is_unattributed)
             });
         let outcome = match (shown, diverged) {
             (Some(finding), _) => ReplayOutcome::Shown(finding.text.clone()),
