@@ -13,6 +13,8 @@ const JITTER_MS: i64 = 300;
 const FORGOTTEN_MS: i64 = 600_000;
 /// The connections of a process break within this time.
 const CLOSING_MS: i64 = 1000;
+/// A connection that breaks this close to the start of the next process may have outlived the previous one.
+const RESET_MS: i64 = 100;
 /// The nodes of a cluster that is started as a whole begin within this time.
 const COMMON_START_MS: i64 = 3000;
 
@@ -212,7 +214,11 @@ fn unsaid_end(
         missed.map_or(gone_ms, |outage| outage.failed_ms + JITTER_MS),
     ) {
         Some((at_ms, why)) => {
-            let certainty = if is_incomplete { Certainty::Unsure } else { Certainty::Likely };
+            // A host that has lost power resets its old connections when it is back.
+            let may_be_reset =
+                night.members[node].said_near(at_ms, RESET_MS, |said| *said == LogStatement::Starting);
+            fault.or.extend(may_be_reset.then_some("its host lost power before that"));
+            let certainty = if is_incomplete || may_be_reset { Certainty::Unsure } else { Certainty::Likely };
             Fault { at_ms, certainty, because: vec![why, fault.because.concat()], ..fault }
         }
         None => {
@@ -276,6 +282,12 @@ pub(crate) fn closed_connections(
                     && losses.iter().all(|(_, witness)| *witness != index)
                     && night.members[node].log.is_some()
                     && !is_early_replica(night, index, node, moment.at_ms)
+            }
+            // A demoted master drops its replicas, or notices only now that they have left.
+            LogStatement::ReplicaLost(_)
+                if night.is_master(index, moment.at_ms + JITTER_MS) == Some(false) =>
+            {
+                false
             }
             LogStatement::ReplicaLost(address) => match night.at_address(address) {
                 Some(replica) => replica == node,

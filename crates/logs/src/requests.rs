@@ -14,7 +14,7 @@ pub(crate) const RESULT_MS: i64 = 60_000;
 
 /// The requests of operators.
 pub(crate) fn faults(night: &Night) -> Vec<Fault> {
-    let mut faults = unlogged_takeovers(night);
+    let mut faults = unlogged_failovers(night);
     for (node, member) in night.members.iter().enumerate() {
         for (index, moment) in member.moments().iter().enumerate() {
             let LogStatement::FailoverRequested(how) = moment.said else {
@@ -37,41 +37,56 @@ pub(crate) fn faults(night: &Night) -> Vec<Fault> {
     faults
 }
 
-/// Takeovers by replicas without a log: a working master was replaced by its replica, and no log shows an election.
-fn unlogged_takeovers(night: &Night) -> Vec<Fault> {
+/// FORCE and TAKEOVER on replicas without a log: a working master was replaced, and not asked to hand over.
+fn unlogged_failovers(night: &Night) -> Vec<Fault> {
     let complete = night.members.iter().enumerate().filter(|(_, member)| !member.is_poorly_known());
     let moments =
         complete.flat_map(|(node, member)| member.moments().iter().map(move |moment| (node, moment)));
-    moments.filter_map(|(node, moment)| unlogged_takeover(night, node, moment)).collect()
+    moments.filter_map(|(node, moment)| unlogged_failover(night, node, moment)).collect()
 }
 
-fn unlogged_takeover(night: &Night, master: usize, demotion: &TimedStatement) -> Option<Fault> {
+fn unlogged_failover(night: &Night, master: usize, demotion: &TimedStatement) -> Option<Fault> {
     let LogStatement::Reconfigured(id) = demotion.said else { return None };
     let successor = night.member(id).filter(|node| night.members[*node].log.is_none())?;
     let (member, at_ms) = (&night.members[master], demotion.at_ms);
     // A master that loses its last slot to another shard is demoted too, but keeps its replicas until then.
     let is_lost = |moment: &TimedStatement| matches!(&moment.said, LogStatement::ReplicaLost(address) if night.at_address(address) == Some(successor));
     let has_left = member.between(at_ms - LATE_MS, at_ms + LATE_MS).iter().any(is_lost);
-    let is_of_election = |said: &LogStatement| match *said {
-        LogStatement::VoteGranted(node, _) | LogStatement::HandoverRequested(node) => {
-            night.member(node) == Some(successor)
-        }
+    let is_absence = |said: &LogStatement| matches!(said, LogStatement::StateFail | LogStatement::Starting);
+    if !has_left || member.said_near(at_ms, RETURN_MS, is_absence) {
+        return None;
+    }
+    let how = unlogged_command(night, master, successor, at_ms)?;
+    let votes = if how == Takeover::Forced { "after voting for it" } else { "without any vote" };
+    let because =
+        format!("{} became its replica at {} {votes}, and no log shows a FAIL", member.name, clock(at_ms));
+    Some(Fault {
+        certainty: Certainty::Unsure,
+        or: vec!["an ordinary failover, whose lines are missing"],
+        ..Fault::said(at_ms, FaultKind::Failover(how, Outcome::Promoted), successor, because)
+    })
+}
+
+/// Tells FORCE from TAKEOVER by the votes. `None` if the master had failed, or was asked to hand over.
+fn unlogged_command(night: &Night, master: usize, successor: usize, at_ms: i64) -> Option<Takeover> {
+    let is_vote = |said: &LogStatement| matches!(said, LogStatement::VoteGranted(node, _) if night.member(*node) == Some(successor));
+    let is_other_cause = |said: &LogStatement| match *said {
+        LogStatement::HandoverRequested(node) => night.member(node) == Some(successor),
         _ => said.failed().is_some_and(|node| night.member(node) == Some(master)),
     };
-    let was_elected = night.members.iter().any(|other| other.said_near(at_ms, RESULT_MS, is_of_election));
-    let is_absence = |said: &LogStatement| matches!(said, LogStatement::StateFail | LogStatement::Starting);
-    let was_away = member.said_near(at_ms, RETURN_MS, is_absence);
+    if night.members.iter().any(|member| member.said_near(at_ms, RESULT_MS, is_other_cause)) {
+        return None;
+    }
+    // A master never sees itself as failed, so it votes for its own replica only in a manual failover.
+    if night.members[master].said_near(at_ms, LATE_MS, is_vote) {
+        return Some(Takeover::Forced);
+    }
     // A master that stood still has missed the election, so another master must have seen none either.
     let has_voter = (0..night.members.len()).any(|node| {
         node != master && !night.members[node].is_poorly_known() && night.is_master(node, at_ms) == Some(true)
     });
-    let because =
-        format!("{} became its replica at {}, and no log shows a FAIL or a vote", member.name, clock(at_ms));
-    (has_left && has_voter && !was_elected && !was_away).then(|| Fault {
-        certainty: Certainty::Unsure,
-        or: vec!["it won an election that these logs do not show"],
-        ..Fault::said(at_ms, FaultKind::Failover(Takeover::Taken, Outcome::Promoted), successor, because)
-    })
+    let has_votes = night.members.iter().any(|member| member.said_near(at_ms, RESULT_MS, is_vote));
+    (has_voter && !has_votes).then_some(Takeover::Taken)
 }
 
 /// The result of the request that is this moment of the replica's or the master's log.

@@ -92,8 +92,11 @@ fn has_unseen_majority(night: &Night, losses: &[LostMajority], main: &[usize], t
     let over_ms = losses.iter().filter_map(|loss| loss.until_ms).min().unwrap_or(i64::MAX);
     let moments = main.iter().flat_map(|node| night.members[*node].between(since_ms - timeout_ms, over_ms));
     let mut failed = moments.filter_map(|moment| night.member(moment.said.failed()?));
-    main.iter().any(|node| night.is_master(*node, since_ms).is_none())
-        && failed.any(|node| losses.iter().any(|loss| loss.node == node))
+    let roles = (0..night.members.len()).map(|node| night.is_master(node, since_ms));
+    // A majority against one master takes two others.
+    let lacks_masters =
+        roles.clone().any(|role| role.is_none()) || roles.filter(|role| *role == Some(true)).count() < 3;
+    lacks_masters && failed.any(|node| losses.iter().any(|loss| loss.node == node))
 }
 
 fn evidence(night: &Night, losses: &[LostMajority], timeout_ms: i64) -> SideEvidence {

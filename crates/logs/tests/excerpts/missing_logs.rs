@@ -38,16 +38,23 @@ fn a_node_that_reports_its_minority_was_cut_off_even_if_no_other_master_has_a_lo
         1:S @05:00.200 * FAIL message received from <c> () about <a> ()
         1:S @05:25.000 * Clear FAIL state for node <a> (): is reachable again and nobody is serving its slots after some time.";
     of_logs(&[cut_off, replica]).says("a was cut off from the other nodes").omits("a froze");
+    let by_quorum = replica.replace(
+        "FAIL message received from <c> () about <a> ()",
+        "Marking node <a> as failing (quorum reached).",
+    );
+    of_logs(&[cut_off, &by_quorum]).says("a was cut off from the other nodes");
 }
 
 #[test]
-fn a_replica_that_replaces_its_master_without_a_vote_got_takeover() {
+fn the_votes_show_which_command_made_a_replica_replace_its_working_master() {
     let master = "1:M @05:00.000 * Connection with replica 192.0.2.3:6379 lost.
         1:M @05:00.002 * Configuration change detected. Reconfiguring myself as a replica of <c>
         1:S @05:00.002 * Connecting to PRIMARY 192.0.2.3:6379";
     of_logs(&[master, QUIET]).has_faults(&[("failover-takeover", Certainty::Unsure)]);
     of_logs(&[master, "1:M @04:59.998 * Failover auth granted to <c> for epoch 7"]).has_faults(&[]);
     of_logs(&[master]).has_faults(&[]);
+    let voter = format!("1:M @04:59.998 * Failover auth granted to <c> for epoch 7\n{master}");
+    of_logs(&[&voter]).has_faults(&[("failover-force", Certainty::Unsure)]);
 }
 
 #[test]
@@ -55,4 +62,23 @@ fn a_suspicion_that_two_other_nodes_do_not_share_is_a_broken_link() {
     let suspects = "1:M @05:00.000 * NODE <c> () possibly failing.";
     of_logs(&[suspects, QUIET, QUIET]).has_faults(&[("link-cut", Certainty::Unsure)]);
     of_logs(&[suspects, QUIET]).has_faults(&[]);
+}
+
+#[test]
+fn a_lost_replica_proves_no_crash_if_its_host_has_just_returned_or_its_master_was_demoted() {
+    let replica = "1:S @00:00.003 * Connecting to PRIMARY 192.0.2.1:6379
+        1:S @00:00.010 * Trying a partial resynchronization (request <c>:9).
+        2:M @05:10.000 * oO0OoO0OoO0Oo Valkey is starting oO0OoO0OoO0Oo
+        2:M @05:10.001 * Node configuration loaded, I'm <b>";
+    for (role_and_time, certainty) in [
+        ("M @05:00.000", Certainty::Likely),
+        ("M @05:09.990", Certainty::Unsure),
+        ("S @05:00.000", Certainty::Unsure),
+    ] {
+        let master = format!(
+            "1:M @00:00.011 * Replica 192.0.2.2:6379 asks for synchronization
+             1:{role_and_time} * Connection with replica 192.0.2.2:6379 lost."
+        );
+        of_logs(&[&master, replica]).has_faults(&[("crash", certainty), ("restart", Certainty::Said)]);
+    }
 }
