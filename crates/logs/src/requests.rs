@@ -49,8 +49,11 @@ fn unlogged_failover(night: &Night, master: usize, demotion: &TimedStatement) ->
     let LogStatement::Reconfigured(id) = demotion.said else { return None };
     let successor = night.member(id).filter(|node| night.members[*node].log.is_none())?;
     let (member, at_ms) = (&night.members[master], demotion.at_ms);
-    // A master that loses its last slot to another shard is demoted too, but keeps its replicas until then.
-    let is_lost = |moment: &TimedStatement| matches!(&moment.said, LogStatement::ReplicaLost(address) if night.at_address(address) == Some(successor));
+    // A master that loses its last slot to another shard is demoted too, but its successor was not its replica.
+    let is_lost = |moment: &TimedStatement| match &moment.said {
+        LogStatement::ReplicaLost(address) => night.at_address(address) == Some(successor),
+        _ => false,
+    };
     let has_left = member.between(at_ms - LATE_MS, at_ms + LATE_MS).iter().any(is_lost);
     let is_absence = |said: &LogStatement| matches!(said, LogStatement::StateFail | LogStatement::Starting);
     if !has_left || member.said_near(at_ms, RETURN_MS, is_absence) {
@@ -69,7 +72,10 @@ fn unlogged_failover(night: &Night, master: usize, demotion: &TimedStatement) ->
 
 /// Tells FORCE from TAKEOVER by the votes. `None` if the master had failed, or was asked to hand over.
 fn unlogged_command(night: &Night, master: usize, successor: usize, at_ms: i64) -> Option<Takeover> {
-    let is_vote = |said: &LogStatement| matches!(said, LogStatement::VoteGranted(node, _) if night.member(*node) == Some(successor));
+    let is_vote = |said: &LogStatement| match *said {
+        LogStatement::VoteGranted(node, _) => night.member(node) == Some(successor),
+        _ => false,
+    };
     let is_other_cause = |said: &LogStatement| match *said {
         LogStatement::HandoverRequested(node) => night.member(node) == Some(successor),
         _ => said.failed().is_some_and(|node| night.member(node) == Some(master)),
