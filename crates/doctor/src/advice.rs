@@ -34,6 +34,7 @@ impl Adviser<'_> {
         let is_only_step = repair.steps.len() == 1;
         let phrase = |step: &Step| match step {
             Step::Wait(_) => is_only_step.then(|| "wait".to_owned()),
+            Step::BlockOldAddress { .. } | Step::Unblock => None,
             Step::Reconnect => Some("restore the network".to_owned()),
             Step::Start(nodes) => Some(format!("bring back {}", state.names(nodes))),
             Step::Meet(_) => Some("join the nodes with CLUSTER MEET".to_owned()),
@@ -166,6 +167,15 @@ impl Adviser<'_> {
             Step::Reconnect => {
                 "Let all nodes reach each other's client port and bus port, in both directions.".to_owned()
             }
+            Step::BlockOldAddress { replica, master } => {
+                let (replica, master) = (state.name(*replica), state.name(*master));
+                format!(
+                    "Block connections from {replica} to the old address of {master}, for example with a firewall rule. \
+                     The address is in {replica}'s nodes.conf, and another server listens there now. Without the block, \
+                     {replica} syncs with that server and deletes all its own keys."
+                )
+            }
+            Step::Unblock => "Allow the blocked connections again.".to_owned(),
             Step::Start(nodes) => self.start(nodes),
             Step::Meet(pairs) => {
                 let nodes: Vec<usize> = pairs.iter().map(|(_, node)| *node).collect();

@@ -140,7 +140,12 @@ impl<'a> Planner<'a> {
     }
 
     fn restore_contact(&mut self) {
-        let links = &self.state.links;
+        let (links, nodes) = (&self.state.links, &self.state.nodes);
+        for (&master, &replica) in &self.heirs {
+            if nodes[master].status == Status::Replaced && !nodes[replica].runs() {
+                self.steps.push(Step::BlockOldAddress { replica, master });
+            }
+        }
         self.steps.extend(links.has_network_fault().then_some(Step::Reconnect));
         self.push_if_any(
             self.started.iter().copied().filter(|node| !self.starts_late(*node)).collect(),
@@ -170,6 +175,9 @@ impl<'a> Planner<'a> {
             let is_electable =
                 votes >= state.quorum() && state.is_known_to_voters(*master) && !means.takes_over;
             self.steps.push(if is_electable { Step::Force(*heir) } else { Step::Takeover(*heir) });
+        }
+        if self.steps.iter().any(|step| matches!(step, Step::BlockOldAddress { .. })) {
+            self.steps.push(Step::Unblock);
         }
         self.push_if_any(
             self.started.iter().copied().filter(|node| self.starts_late(*node)).collect(),

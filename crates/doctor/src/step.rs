@@ -17,6 +17,11 @@ pub(crate) enum Step {
     Wait(Span),
     /// The network lets the running nodes reach each other again.
     Reconnect,
+    /// A replica is kept from syncing with the stranger at its master's old address. The simulation needs no such step,
+    /// because it has no server at an address that the input does not show.
+    BlockOldAddress { replica: usize, master: usize },
+    /// The block of [`Step::BlockOldAddress`] ends.
+    Unblock,
     /// These nodes are started with their files, or made reachable if they run.
     Start(Vec<usize>),
     /// The first node of each pair is told the address of the second.
@@ -72,7 +77,11 @@ impl Step {
         };
         let entry = host_and_port(state.entry_node().unwrap_or(0));
         match self {
-            Step::Wait(_) | Step::Reconnect | Step::Start(_) => Vec::new(),
+            Step::Wait(_)
+            | Step::Reconnect
+            | Step::Start(_)
+            | Step::BlockOldAddress { .. }
+            | Step::Unblock => Vec::new(),
             Step::Meet(pairs) => {
                 pairs.iter().map(|(node, other)| Call::Command(*node, meet(address(*other)))).collect()
             }
@@ -135,7 +144,11 @@ impl Step {
             | Step::AddSlots(..)
             | Step::Assign { .. }
             | Step::Fix { .. } => GOSSIP,
-            Step::Forget(_) | Step::Drain { .. } | Step::Create => Span::ZERO,
+            Step::Forget(_)
+            | Step::Drain { .. }
+            | Step::Create
+            | Step::BlockOldAddress { .. }
+            | Step::Unblock => Span::ZERO,
         }
     }
 }

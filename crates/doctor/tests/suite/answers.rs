@@ -495,3 +495,18 @@ fn thousands_of_open_slots_get_a_diagnosis_and_no_simulated_repair() {
     ));
     assert_says(&text, &["what is wrong", "at most 200 nodes and 2000 open slots"], &["repair 1"]);
 }
+
+#[test]
+fn a_stopped_replica_is_kept_from_the_stranger_at_its_masters_address_until_it_is_promoted() {
+    let text = beside_two_masters(60, &["1 master,noaddr - 0-5460", "4 slave,fail 1"]);
+    let steps = [
+        "promote n4",
+        "1. Block connections from n4 to the old address of n1",
+        "2. Start n4",
+        "ROLE",
+        "4. Allow",
+    ];
+    assert_says(&answer(&text), &steps, &[]);
+    let text = beside_two_masters(60, &["1 master,fail - 0-5460", "4 slave,fail 1"]);
+    assert_says(&answer(&text), &["promote n4"], &["Block connections"]);
+}

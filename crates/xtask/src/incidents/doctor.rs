@@ -135,14 +135,25 @@ impl Operator {
 
     fn follow(&mut self, repair: &Repair) {
         let steps = repair.instructions.iter().skip_while(|instruction| !instruction.text.starts_with("1. "));
+        let mut blocks = Vec::new();
         for instruction @ Instruction { text, commands } in steps {
+            if text.contains(". Block connections from") {
+                let block = json!({ "partition": self.nodes_in(text)[..2] });
+                self.patient.act(block.clone());
+                blocks.push(block);
+            }
+            let unblocks = text.contains(". Allow the blocked");
+            if unblocks {
+                blocks.clear();
+            }
             let (running, down): (Vec<String>, _) = self
                 .nodes_in(started_nodes(instruction))
                 .into_iter()
                 .partition(|node| self.patient.running().contains(node));
             down.iter().for_each(|node| self.patient.restart(node, "kept", "same"));
-            if !running.is_empty() || text.contains("Let all nodes reach") {
+            if unblocks || !running.is_empty() || text.contains("Let all nodes reach") {
                 self.patient.act(json!({ "heal": true }));
+                blocks.iter().for_each(|block| self.patient.act(block.clone()));
             }
             let mut output = String::new();
             for command in
