@@ -40,6 +40,16 @@ enum SharedEvent {
     /// A sync request of any replica, or a start of this node and the end of its FAIL flag. Such events need not be the
     /// same in two logs, so they can only show a time zone.
     Hint(Option<LoggedId>),
+    /// This node is marked FAIL, or itself reports the cluster as down. A node that is cut off shares nothing else with
+    /// the others. The two lines can be seconds apart, so they too can only show a time zone.
+    CutOff(LoggedId),
+}
+
+impl SharedEvent {
+    /// Whether two logs have it at the same time.
+    fn is_exact(self) -> bool {
+        !matches!(self, SharedEvent::Hint(_) | SharedEvent::CutOff(_))
+    }
 }
 
 type SharedMoments = BTreeMap<SharedEvent, Vec<i64>>;
@@ -57,9 +67,10 @@ pub(crate) fn align(logs: &mut [(OwnIds, Log)]) -> Vec<LogClock> {
     for moments in &mut shared {
         moments.retain(|what, _| match *what {
             SharedEvent::Synchronisation(port) => is_own(port),
-            SharedEvent::Fail(id) | SharedEvent::Cleared(id) | SharedEvent::Handover(id) => {
-                id != LoggedId::UNKNOWN
-            }
+            SharedEvent::Fail(id)
+            | SharedEvent::Cleared(id)
+            | SharedEvent::Handover(id)
+            | SharedEvent::CutOff(id) => id != LoggedId::UNKNOWN,
             SharedEvent::Election(_) | SharedEvent::Hint(_) => true,
         });
     }
@@ -146,6 +157,7 @@ fn join_groups(
             contemporaries.iter().any(|other| {
                 let expected_ms = clocks[*index].ahead_ms - clocks[*other].ahead_ms;
                 leads(&shared[*other], &shared[*index])
+                    .filter(|(what, _)| !matches!(what, SharedEvent::CutOff(_)))
                     .any(|(_, lead_ms)| (lead_ms - expected_ms).abs() <= CLOSE_MS)
             })
         };
@@ -167,8 +179,7 @@ fn usual_log(logs: &[usize], clocks: &[LogClock]) -> usize {
 }
 
 fn most_talkative(shared: &[SharedMoments]) -> usize {
-    let count =
-        |moments: &SharedMoments| moments.keys().filter(|what| !matches!(what, SharedEvent::Hint(_))).count();
+    let count = |moments: &SharedMoments| moments.keys().filter(|what| what.is_exact()).count();
     let most = shared.iter().map(count).max();
     shared.iter().position(|moments| Some(count(moments)) == most).unwrap_or(0)
 }
@@ -207,6 +218,8 @@ fn shared_moments(ids: &[LoggedId], log: &Log) -> SharedMoments {
             LogStatement::Identity(id, _) | LogStatement::FailCleared(id) => {
                 Some(SharedEvent::Hint(Some(id)))
             }
+            LogStatement::StateFail => own.map(SharedEvent::CutOff),
+            LogStatement::Fail(id) => Some(SharedEvent::CutOff(id)),
             _ => None,
         };
         for what in what.into_iter().chain(hint) {
@@ -221,8 +234,7 @@ fn shared_moments(ids: &[LoggedId], log: &Log) -> SharedMoments {
 /// `None` if the logs share no event, or if delays may have caused that difference.
 fn difference(first: &SharedMoments, second: &SharedMoments) -> Option<LogClock> {
     let mut pairs: Vec<(i64, SharedEvent, i64)> = Vec::new();
-    let is_exact = |what: &SharedEvent| !matches!(what, SharedEvent::Hint(_));
-    for (what, times) in first.iter().filter(|(what, _)| is_exact(what)) {
+    for (what, times) in first.iter().filter(|(what, _)| what.is_exact()) {
         for other in second.get(what).into_iter().flatten() {
             pairs.extend(times.iter().map(|time| (other - time, *what, *time)));
         }
@@ -244,7 +256,7 @@ fn difference(first: &SharedMoments, second: &SharedMoments) -> Option<LogClock>
     let is_zone = is_zone(best.ahead_ms);
     // Flags that come and go in a rhythm fit at many distances, so most of the shared events must fit.
     let is_majority =
-        2 * best.shared > first.keys().filter(|what| is_exact(what) && second.contains_key(what)).count();
+        2 * best.shared > first.keys().filter(|what| what.is_exact() && second.contains_key(what)).count();
     match best.ahead_ms.abs() > CLOSE_MS {
         true => (is_zone || is_spread && best.shared >= 2 && is_majority).then_some(best),
         false => (best.shared > 0).then_some(LogClock { ahead_ms: 0, ..best }),

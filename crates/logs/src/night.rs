@@ -1,15 +1,18 @@
 //! The cluster as its logs show it: members, their roles and masters at any time, on one common clock.
 
+mod member;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::LoggedId;
+pub use member::NightMember;
 
-use crate::clocks::{self, LogClock};
+use crate::clocks;
+use crate::id::LoggedId;
 use crate::identity::{OwnIds, owners, without_rotation};
 use crate::line::LoggedRole;
 use crate::log::{Log, TimedStatement};
 use crate::notice::Effect;
-use crate::said::{IdOrigin, LogStatement};
+use crate::said::LogStatement;
 use crate::syncs;
 use crate::time::{has_year, shift_into_year};
 use crate::unique_names::UniqueNames;
@@ -29,104 +32,6 @@ struct Following {
     is_old: bool,
     replica: usize,
     master: usize,
-}
-
-/// A node of the cluster.
-#[derive(Clone, Debug, Default)]
-pub struct NightMember {
-    /// Its name in the answer and in the scenario.
-    pub name: String,
-    /// Its IDs.
-    pub ids: OwnIds,
-    /// Its log; `None` if only others speak of it.
-    pub log: Option<Log>,
-    /// How its clock compares with that of the others.
-    pub clock: LogClock,
-    /// Its port and what others call it.
-    addresses: BTreeSet<String>,
-    /// Replication ids that it gave to its stream.
-    streams: BTreeSet<String>,
-}
-
-impl NightMember {
-    /// Whether the logs tell where it listens. The default port alone does not, because most hosts use it.
-    pub fn has_address(&self) -> bool {
-        self.addresses.iter().any(|address| address.contains(':') && address != ":6379")
-    }
-
-    /// What it said, in order; nothing if it has no log.
-    pub fn moments(&self) -> &[TimedStatement] {
-        self.log.as_ref().map_or(&[], |log| &log.moments)
-    }
-
-    /// Whether it had heard nothing of its master for too long, just before a time.
-    pub fn gave_up_at(&self, at_ms: i64) -> bool {
-        self.between(at_ms - 100, at_ms).iter().any(|moment| moment.said == LogStatement::MasterSilent)
-    }
-
-    /// Whether its silence proves nothing: its log is missing or incomplete, or may be that of another node.
-    pub fn is_poorly_known(&self) -> bool {
-        self.ids.is_guessed || self.log.as_ref().is_none_or(Log::is_excerpt)
-    }
-
-    /// The moments within a time, both ends included.
-    pub(crate) fn between(&self, from_ms: i64, to_ms: i64) -> &[TimedStatement] {
-        let all = self.moments();
-        let later = &all[all.partition_point(|moment| moment.at_ms < from_ms)..];
-        &later[..later.partition_point(|moment| moment.at_ms <= to_ms)]
-    }
-
-    /// Whether it said such a thing within some ms before or after a time.
-    pub(crate) fn said_near(
-        &self,
-        at_ms: i64,
-        within_ms: i64,
-        is_meant: impl Fn(&LogStatement) -> bool,
-    ) -> bool {
-        self.between(at_ms - within_ms, at_ms + within_ms).iter().any(|moment| is_meant(&moment.said))
-    }
-
-    /// Whether it had a new ID at a time, and had not yet seen a cluster that works.
-    pub(crate) fn is_new_at(&self, at_ms: i64) -> bool {
-        let last = self.between(i64::MIN, at_ms).iter().rev().find_map(|moment| match moment.said {
-            LogStatement::Identity(_, origin) => Some(origin != IdOrigin::Loaded),
-            LogStatement::StateOk => Some(false),
-            _ => None,
-        });
-        last == Some(true)
-    }
-
-    /// The address of the master that it last connected to, or is about to retry.
-    pub(crate) fn master_address(&self, at_ms: i64) -> Option<&str> {
-        let before = self.between(i64::MIN, at_ms).iter().rev();
-        let before =
-            before.take_while(|moment| !moment.said.changes_role() && moment.said != LogStatement::Starting);
-        let after =
-            self.between(at_ms, at_ms + REACTION_MS).iter().take_while(|moment| !moment.said.changes_role());
-        before.chain(after).find_map(|moment| match &moment.said {
-            LogStatement::Connecting(address) => Some(address.as_str()),
-            _ => None,
-        })
-    }
-
-    /// When it last wrote anything, up to a time.
-    pub fn last_line_before(&self, at_ms: i64) -> Option<i64> {
-        let stretches = self.stretches_around(at_ms).iter();
-        stretches.filter(|(first, _)| *first < at_ms).map(|(_, last)| (*last).min(at_ms)).max()
-    }
-
-    /// When it next wrote anything, from a time on.
-    pub fn first_line_after(&self, at_ms: i64) -> Option<i64> {
-        let stretches = self.stretches_around(at_ms).iter();
-        stretches.filter(|(_, last)| *last >= at_ms).map(|(first, _)| (*first).max(at_ms)).min()
-    }
-
-    /// The first stretch of activity from a time on, and the last few before it: swapped lines make stretches overlap.
-    fn stretches_around(&self, at_ms: i64) -> &[(i64, i64)] {
-        let all = self.log.as_ref().map_or(&[][..], |log| log.activity.as_slice());
-        let next = all.partition_point(|(first, _)| *first < at_ms);
-        &all[next.saturating_sub(16)..all.len().min(next + 1)]
-    }
 }
 
 /// All that the logs of one cluster say.
@@ -180,6 +85,7 @@ impl Night {
         night.match_syncs();
         night.match_last_address();
         night.add_refusing_masters();
+        night.add_reconnecting_replicas();
         name(&mut night.members);
         night.note_masters();
         night.note_broken_connections();
@@ -405,6 +311,29 @@ impl Night {
                         self.members.len() - 1
                     });
                 self.members[master].addresses.insert(address);
+            }
+        }
+    }
+
+    /// Gives a member to each address from which a replica reconnected, unless a known node may be that replica.
+    fn add_reconnecting_replicas(&mut self) {
+        let may_be_it = |member: &NightMember| {
+            let mut later = member.moments().iter().skip(1);
+            let has_lost_link =
+                later.any(|moment| matches!(moment.said, LogStatement::MasterLost | LogStatement::Starting));
+            !member.has_address() && (member.is_poorly_known() || has_lost_link)
+        };
+        if self.members.iter().any(may_be_it) {
+            return;
+        }
+        let reconnections = self
+            .members
+            .iter()
+            .flat_map(|member| member.moments().iter().filter_map(|moment| member.reconnection(moment)));
+        let addresses: BTreeSet<String> = reconnections.map(|(address, _)| address.to_owned()).collect();
+        for address in addresses {
+            if address.contains(':') && self.at_address(&address).is_none() {
+                self.members.push(NightMember { addresses: [address].into(), ..NightMember::default() });
             }
         }
     }

@@ -85,8 +85,13 @@ pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], tim
 /// Whether a node lost the majority only long after the others had lost it: it stood still, and its timers fire on its return.
 fn is_waking(outage: &NodeOutage, isolation: &Isolation, timeout_ms: i64) -> bool {
     let is_back = |cleared_ms: i64| (isolation.since_ms - cleared_ms).abs() < RETURN_MS;
+    // The others hear a node as soon as it wakes, and the FAIL flag of a master with slots has then had half of its time.
+    let flagged_ms = isolation.since_ms - outage.failed_ms;
+    let most_ms = if outage.is_late { flagged_ms.max(RETURN_MS) } else { RETURN_MS };
+    let stays_away = outage.cleared_ms.is_some_and(|cleared_ms| cleared_ms - isolation.since_ms > most_ms);
     outage.subject == isolation.node
-        && isolation.since_ms - outage.failed_ms > timeout_ms
+        && flagged_ms > timeout_ms
+        && !stays_away
         && (outage.contains(isolation.node, isolation.since_ms) || outage.cleared_ms.is_some_and(is_back))
 }
 
@@ -95,7 +100,13 @@ fn is_missed(outage: &NodeOutage, losses: &[LostMajority], timeout_ms: i64) -> b
     losses.iter().any(|loss| {
         let until_ms = loss.until_ms.map_or(loss.since_ms + 4 * timeout_ms, |until_ms| until_ms + REUNION_MS);
         loss.node == outage.subject && (loss.since_ms - timeout_ms..until_ms).contains(&outage.failed_ms)
+            || is_flagged_meanwhile(outage, loss)
     })
+}
+
+/// Whether a node lost the majority while it had a FAIL flag. This holds however wrong the assumed node timeout is.
+fn is_flagged_meanwhile(outage: &NodeOutage, loss: &LostMajority) -> bool {
+    outage.cleared_ms.is_some() && outage.contains(loss.node, loss.since_ms)
 }
 
 /// A network that comes and goes also does so for times that are too short to leave traces.
@@ -246,6 +257,9 @@ fn of_losses(
         let range = since_ms - timeout_ms / 2..until_ms.map_or(i64::MAX, |until_ms| until_ms - 100);
         member.log.is_none() || member.moments().iter().any(|moment| range.contains(&moment.at_ms))
     });
+    // Only running masters mark a node FAIL.
+    let is_awake =
+        is_awake || outages.iter().any(|outage| losses.iter().any(|loss| is_flagged_meanwhile(outage, loss)));
     let has_master = main.iter().any(|node| night.is_master(*node, since_ms) == Some(true));
     if has_master && !is_awake {
         fault.certainty = Certainty::Unsure;
@@ -278,6 +292,7 @@ fn of_losses(
     let missed = outages.iter().filter(|outage| {
         lost.contains(&outage.subject)
             && (since_ms - timeout_ms / 2..until_ms.unwrap_or(i64::MAX)).contains(&outage.failed_ms)
+            || losses.iter().any(|loss| is_flagged_meanwhile(outage, loss))
     });
     if let Some(first) = missed.min_by_key(|outage| outage.failed_ms) {
         let why = format!(

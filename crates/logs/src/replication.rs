@@ -1,5 +1,7 @@
 //! Replication links that broke although no other fault explains it, and masters that only their replicas miss.
 
+use std::ops::Range;
+
 use crate::fault::{Certainty, Fault, FaultKind, list};
 use crate::log::TimedStatement;
 use crate::night::{Night, NightMember};
@@ -14,23 +16,27 @@ const CHANGE_MS: i64 = 1500;
 const REFUSED_MS: i64 = 3_000;
 /// Links that break within this time of their repair are one fault.
 const SAME_CUT_MS: i64 = 5_000;
+/// A master answers a sync request within this time.
+const ANSWER_MS: i64 = 5;
 /// The default of `repl-timeout`.
 const REPLICATION_TIMEOUT_MS: i64 = 60_000;
 
 /// Connections of replicas that broke without a reason that is already known.
 pub(crate) fn faults(night: &Night, known: &[Fault]) -> Vec<Fault> {
     let mut faults: Vec<Fault> = Vec::new();
-    for (replica, member) in night.members.iter().enumerate() {
+    for (node, member) in night.members.iter().enumerate() {
         for moment in member.moments() {
             let fault = match moment.said {
-                LogStatement::Refused => dead_master(night, replica, moment, known.iter().chain(&faults)),
+                LogStatement::Refused => dead_master(night, node, moment, known.iter().chain(&faults)),
                 LogStatement::MasterLost if member.gave_up_at(moment.at_ms) => None,
-                LogStatement::MasterLost | LogStatement::MasterSilent => cut(night, replica, moment, known),
+                LogStatement::MasterLost | LogStatement::MasterSilent => cut(night, node, moment, known),
+                LogStatement::ReplicaLost(_) => lost_replica(night, node, moment, known),
                 _ => None,
             };
             let Some(fault) = fault else { continue };
             let is_same = |other: &&mut Fault| {
                 (other.kind, &other.nodes) == (FaultKind::ReplicationCut, &fault.nodes)
+                    && fault.kind == other.kind
                     && other.until_ms.is_some_and(|until_ms| moment.at_ms - until_ms < SAME_CUT_MS)
             };
             match faults.iter_mut().rfind(is_same) {
@@ -50,21 +56,13 @@ fn cut(night: &Night, replica: usize, moment: &TimedStatement, known: &[Fault]) 
     // After a failover, a replica can go on replicating from the old master (W-X-5).
     let upstream = member.master_address(at_ms - 1).and_then(|address| night.at_address(address));
     let concerned = [Some(replica), master, upstream];
-    let is_known = known.iter().any(|fault| {
-        let until_ms = fault.until_ms.unwrap_or(fault.at_ms);
-        // A process that ends closes its connections; only one that does not answer makes a replica wait.
-        (fault.kind.is_noticed_late() || fault.kind == FaultKind::PowerOff || !is_silence)
-            && !matches!(fault.kind, FaultKind::Disk(_))
-            && fault.nodes.iter().any(|node| concerned.contains(&Some(*node)))
-            && (fault.at_ms - fault.within_ms - CHANGE_MS..=until_ms + CHANGE_MS).contains(&at_ms)
-    });
-    if is_known || concerned.iter().flatten().any(|node| has_new_role(&night.members[*node], at_ms)) {
-        return None;
-    }
     let mut later = member.between(at_ms, i64::MAX).iter().take_while(|later| {
         !later.said.changes_role() && !matches!(later.said, LogStatement::Starting | LogStatement::Refused)
     });
     let back_ms = later.find(|later| matches!(later.said, LogStatement::Synced(_)))?.at_ms;
+    if is_explained(night, &concerned, at_ms..back_ms, is_silence, known) {
+        return None;
+    }
     let name = master.map_or("its master", |master| night.members[master].name.as_str());
     let lost = if is_silence { "timed out waiting for" } else { "lost the connection to" };
     let because =
@@ -88,6 +86,58 @@ fn cut(night: &Night, replica: usize, moment: &TimedStatement, known: &[Fault]) 
     if master.is_none_or(|master| night.members[master].is_poorly_known()) {
         fault.certainty = Certainty::Unsure;
         fault.or.push("its master restarted, or closed the link because of a full output buffer");
+    }
+    Some(fault)
+}
+
+/// Whether a known fault or a role change of one of these nodes explains why a link was down for this time.
+fn is_explained(
+    night: &Night,
+    concerned: &[Option<usize>],
+    down_ms: Range<i64>,
+    is_silence: bool,
+    known: &[Fault],
+) -> bool {
+    let explains = |fault: &Fault| {
+        let until_ms = fault.until_ms.unwrap_or(fault.at_ms);
+        // A process that ends closes its connections; only one that does not answer makes a replica wait.
+        (fault.kind.is_noticed_late() || fault.kind == FaultKind::PowerOff || !is_silence)
+            && !matches!(fault.kind, FaultKind::Disk(_))
+            // Both ends still ran when they repaired the link.
+            && !(fault.kind == FaultKind::Pause && down_ms.end <= fault.at_ms)
+            && fault.nodes.iter().any(|node| concerned.contains(&Some(*node)))
+            && (fault.at_ms - fault.within_ms - CHANGE_MS..=until_ms + CHANGE_MS).contains(&down_ms.start)
+    };
+    known.iter().any(explains)
+        || concerned.iter().flatten().any(|node| has_new_role(&night.members[*node], down_ms.start))
+}
+
+/// A replica without a log that its master lost for a moment. A process that keeps running reconnects with the same
+/// replication ID, and a new process usually does not.
+fn lost_replica(night: &Night, master: usize, lost: &TimedStatement, known: &[Fault]) -> Option<Fault> {
+    let member = &night.members[master];
+    let (address, back_ms) = member.reconnection(lost)?;
+    let replica = night.at_address(address).filter(|replica| night.members[*replica].log.is_none())?;
+    if is_explained(night, &[Some(master), Some(replica)], lost.at_ms..back_ms, false, known) {
+        return None;
+    }
+    let because = format!(
+        "its master {} lost the connection to it at {}, and it reconnected at {}",
+        member.name,
+        clock(lost.at_ms),
+        clock(back_ms)
+    );
+    let mut fault = Fault {
+        until_ms: Some(back_ms),
+        certainty: Certainty::Unsure,
+        or: vec!["it restarted from a recent snapshot"],
+        ..Fault::said(lost.at_ms, FaultKind::ReplicationCut, replica, because)
+    };
+    let is_mismatch = |said: &LogStatement| matches!(said, LogStatement::Notice(notice) if notice.kind.word == "other-history");
+    if member.said_near(back_ms, ANSWER_MS, is_mismatch) {
+        fault.because.push("it then had another replication ID".to_owned());
+        (fault.kind, fault.or) =
+            (FaultKind::Crash, vec!["it was shut down", "its first sync was interrupted"]);
     }
     Some(fault)
 }

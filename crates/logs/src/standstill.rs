@@ -85,7 +85,10 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
     let back_ms = outage.cleared_ms.unwrap_or(i64::MAX);
     let mut fault =
         fault(FaultKind::Pause, Certainty::Likely, &["a slow command or script blocked the node"]);
-    if member.first_line_after(outage.failed_ms).is_some_and(|at_ms| at_ms < back_ms - timeout_ms) {
+    // A frozen node has been silent for a whole node timeout when it is marked FAIL.
+    let silent_from_ms = outage.failed_ms - timeout_ms / 2;
+    let silent_to_ms = outage.failed_ms.max(back_ms - timeout_ms);
+    if member.first_line_after(silent_from_ms).is_some_and(|at_ms| at_ms < silent_to_ms) {
         fault.certainty = Certainty::Unsure;
         fault.or.push("the network cut the node off");
     }

@@ -8,6 +8,10 @@ use crate::said::LogStatement;
 
 /// The two lines of one request are this close, in ms. Nodes that start together send their requests not much further apart.
 const REQUEST_MS: i64 = 15;
+/// The greatest offset between two clocks at which requests are still paired.
+const MOST_OFFSET_MS: i64 = 3_000;
+/// Among more requests than this, some would have the same offset by chance.
+const MOST_CANDIDATES: usize = 8;
 
 /// One end of a sync request: the time of its line, its member, and the address of the other end.
 type End<'a> = (i64, usize, &'a str);
@@ -31,12 +35,19 @@ pub(crate) fn addresses(members: &[NightMember]) -> Vec<(usize, String)> {
     }
     sent.sort_unstable();
     received.sort_unstable();
+    let (mut pairs, mut unanswered) = (Vec::new(), Vec::new());
+    for &request in &sent {
+        match sole_end(&received, request.0) {
+            Some(answer) if sole_end(&sent, answer.0).is_some() => pairs.push((request, answer)),
+            _ => unanswered.push(request),
+        }
+    }
+    let answered: BTreeSet<_> = pairs.iter().map(|(_, answer)| (answer.1, answer.2)).collect();
+    received.retain(|answer| !answered.contains(&(answer.1, answer.2)));
+    pairs.extend(pairs_with_clock_offset(&unanswered, &received));
     let mut owners: BTreeMap<&str, BTreeSet<usize>> = BTreeMap::new();
-    for &(at_ms, replica, master_address) in &sent {
-        if let [(answered_ms, master, replica_address)] = *near(&received, at_ms)
-            && near(&sent, answered_ms).len() == 1
-            && master != replica
-        {
+    for ((_, replica, master_address), (_, master, replica_address)) in pairs {
+        if master != replica {
             owners.entry(master_address).or_default().insert(master);
             owners.entry(replica_address).or_default().insert(replica);
         }
@@ -45,7 +56,30 @@ pub(crate) fn addresses(members: &[NightMember]) -> Vec<(usize, String)> {
     sole.filter_map(|(address, owners)| Some((*owners.first()?, address.to_owned()))).collect()
 }
 
-fn near<'a, 'b>(ends: &'a [End<'b>], at_ms: i64) -> &'a [End<'b>] {
-    let later = &ends[ends.partition_point(|end| end.0 < at_ms - REQUEST_MS)..];
-    &later[..later.partition_point(|end| end.0 <= at_ms + REQUEST_MS)]
+/// The end of the only request at about this time. A full sync over two connections logs its request twice.
+fn sole_end<'a>(ends: &[End<'a>], at_ms: i64) -> Option<End<'a>> {
+    let (first, others) = near(ends, at_ms, REQUEST_MS).split_first()?;
+    others.iter().all(|other| (other.1, other.2) == (first.1, first.2)).then_some(*first)
+}
+
+/// The requests between two nodes whose clocks differ: the same offset shows on two separate occasions.
+fn pairs_with_clock_offset<'a>(sent: &[End<'a>], received: &[End<'a>]) -> Vec<(End<'a>, End<'a>)> {
+    let (mut firsts, mut pairs) = (BTreeMap::new(), Vec::new());
+    for &request in sent {
+        let answers = near(received, request.0, MOST_OFFSET_MS);
+        for &answer in answers.iter().take_while(|_| answers.len() <= MOST_CANDIDATES) {
+            let offset_ms = answer.0 - request.0;
+            let link = (request.1, request.2, answer.1, answer.2);
+            let (first_ms, first_offset_ms) = *firsts.entry(link).or_insert((request.0, offset_ms));
+            if request.0 - first_ms > MOST_OFFSET_MS && (offset_ms - first_offset_ms).abs() <= REQUEST_MS {
+                pairs.push((request, answer));
+            }
+        }
+    }
+    pairs
+}
+
+fn near<'a, 'b>(ends: &'a [End<'b>], at_ms: i64, within_ms: i64) -> &'a [End<'b>] {
+    let later = &ends[ends.partition_point(|end| end.0 < at_ms - within_ms)..];
+    &later[..later.partition_point(|end| end.0 <= at_ms + within_ms)]
 }

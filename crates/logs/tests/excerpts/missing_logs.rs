@@ -82,3 +82,51 @@ fn a_lost_replica_proves_no_crash_if_its_host_has_just_returned_or_its_master_wa
         of_logs(&[&master, replica]).has_faults(&[("crash", certainty), ("restart", Certainty::Said)]);
     }
 }
+
+#[test]
+fn a_master_shows_whether_its_replica_lost_only_the_link_or_restarted() {
+    let master = "1:M @05:00.000 * Connection with replica 192.0.2.3:6379 lost.
+        1:M @05:00.600 * Replica 192.0.2.3:6379 asks for synchronization";
+    of_logs(&[master, QUIET]).has_faults(&[("replication-cut", Certainty::Unsure)]);
+    let mismatch = "1:M @05:00.600 * Partial resynchronization not accepted: Replication ID mismatch";
+    of_logs(&[&format!("{master}\n{mismatch}"), QUIET]).has_faults(&[("crash", Certainty::Unsure)]);
+    of_logs(&[&master.replace("05:00.600", "05:20.000"), QUIET]).has_faults(&[]);
+}
+
+#[test]
+fn sync_requests_give_the_addresses_if_they_are_logged_twice_or_with_a_steady_clock_offset() {
+    let replica = "1:S @00:00.003 * Connecting to PRIMARY 192.0.2.1:6379
+        1:S @00:00.010 * Trying a partial resynchronization (request 7:9).
+        1:S @05:00.000 * Connection with primary lost.
+        1:S @05:00.010 * Trying a partial resynchronization (request 7:9).";
+    for (times, found) in [
+        (["00:00.011", "00:00.016"], Some(0)),
+        (["00:02.011", "05:02.012"], Some(0)),
+        (["00:02.011", "05:01.012"], None),
+    ] {
+        let master = times.map(|at| format!("1:M @{at} * Replica 192.0.2.2:6379 asks for synchronization"));
+        assert_eq!(
+            of_logs(&[&master.join("\n"), replica]).night.at_address("192.0.2.1:6379"),
+            found,
+            "{times:?}"
+        );
+    }
+}
+
+const MISSES_A: &str = "1:M @00:05.000 * Marking node <a> as failing (quorum reached).
+    1:M @00:20.000 * Clear FAIL state for node <a>: replica is reachable again.";
+
+#[test]
+fn a_node_that_reports_the_cluster_down_long_before_the_others_hear_it_was_not_frozen() {
+    let cut_off = "1:S @00:09.000 # Cluster state changed: fail\n1:S @00:20.100 * Cluster state changed: ok";
+    of_logs(&[cut_off, MISSES_A]).says("a was cut off from the other nodes").omits("a froze");
+}
+
+#[test]
+fn the_time_zone_of_a_node_that_was_cut_off_follows_from_its_fail_flag() {
+    let cut_off = "1:M @30:00.000 * Node configuration loaded, I'm <a>
+        1:M @30:00.002 * Cluster state changed: ok
+        1:M @30:05.900 # Cluster state changed: fail";
+    let night = of_files(&[("a.log", cut_off), ("b.log", MISSES_A)]).night;
+    assert_eq!(night.members[0].clock.ahead_ms - night.members[1].clock.ahead_ms, 30 * 60_000);
+}
