@@ -34,7 +34,7 @@ impl Adviser<'_> {
         let is_only_step = repair.steps.len() == 1;
         let phrase = |step: &Step| match step {
             Step::Wait(_) => is_only_step.then(|| "wait".to_owned()),
-            Step::BlockOldAddress { .. } | Step::Unblock => None,
+            Step::BlockOldAddress { .. } | Step::Unblock | Step::CountSlots(_) | Step::ListOpenSlots => None,
             Step::Reconnect => Some("restore the network".to_owned()),
             Step::Start(nodes) => Some(format!("bring back {}", state.names(nodes))),
             Step::Meet(_) => Some("join the nodes with CLUSTER MEET".to_owned()),
@@ -101,18 +101,28 @@ impl Adviser<'_> {
                 }
                 commands.push(format!("sleep {pause_s}"));
             }
-            if let Step::Force(node) | Step::Takeover(node) = step {
-                commands.push(Commands(self.0).at(*node, "ROLE | head -n 1"));
-            }
-            if let Step::Drain { source, slots, .. } = step {
-                let count = Commands(self.0).for_each_slot(*source, slots, "CLUSTER COUNTKEYSINSLOT %s");
-                commands.push(format!("{count} | sort -u"));
-            }
+            commands.extend(self.confirmation(step));
             instructions.push(Instruction { text, commands });
             instructions.extend(self.new_addresses().filter(|_| matches!(step, Step::Start(_))));
         }
         instructions.push(sentence(self.result(repair)));
         instructions
+    }
+
+    /// The command whose output tells the user whether to continue after a step.
+    fn confirmation(self, step: &Step) -> Option<String> {
+        let (commands, entry) = (Commands(self.0), self.0.entry_node().unwrap_or(0));
+        Some(match step {
+            Step::Force(node) | Step::Takeover(node) => commands.at(*node, "ROLE | head -n 1"),
+            Step::CountSlots(_) => commands.at(entry, "CLUSTER INFO | grep cluster_slots_assigned"),
+            Step::ListOpenSlots => {
+                commands.manager(&format!("check {} | grep 'slots are open'", commands.host_and_port(entry)))
+            }
+            Step::Drain { source, slots, .. } => {
+                commands.for_each_slot(*source, slots, "CLUSTER COUNTKEYSINSLOT %s") + " | sort -u"
+            }
+            _ => return None,
+        })
     }
 
     /// The read-only commands that show whether a repair destroys data, or rests on a wrong assumption.
@@ -181,6 +191,11 @@ impl Adviser<'_> {
                 let nodes: Vec<usize> = pairs.iter().map(|(_, node)| *node).collect();
                 match nodes.iter().all(|node| state.nodes[*node].view.is_none()) && state.links.is_whole() {
                     true => format!("If a CLUSTER RESET was run, join {} to the cluster again.", state.names(&nodes)),
+                    false if !state.links.unknown.is_empty() => format!(
+                        "Join {} to the cluster. The bus ports must be open, and any CLUSTER FORGET must be at least a \
+                         minute old.",
+                        state.names(&nodes)
+                    ),
                     false => format!("Join {} to the cluster. The bus ports must be open.", state.names(&nodes)),
                 }
             }
@@ -208,6 +223,18 @@ impl Adviser<'_> {
             Step::Assign { told, owner, slots } => {
                 format!("Tell {} that {} owns {}.", state.name(*told), state.name(*owner), slots_text(slots))
             }
+            Step::ListOpenSlots => {
+                let open: SlotSet = state.open_slots.iter().map(|mark| mark.slot).collect();
+                let known = if open.is_empty() { String::new() } else { format!(" besides {}", slots_text(&open)) };
+                format!(
+                    "Continue only if no slot is open{known}. Otherwise give doctor the CLUSTER NODES output of all \
+                     masters, because the next step could delete keys of those slots."
+                )
+            }
+            Step::CountSlots(least) => format!(
+                "Continue only if at least {least} slots are assigned. Otherwise the next step would take the slots of \
+                 a missing master and delete its keys: wait a minute, and run doctor again."
+            ),
             Step::Fix { assigns: true } if state.may_hide_keys() => {
                 "Give each slot without an owner to a master. On Redis 8 this command may overlook the master that has \
                  the keys of a slot: give it these slots first, with CLUSTER ADDSLOTS."

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::{Slot, SlotSet};
+use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet};
 
 use crate::case::shard_of_spares;
-use crate::cluster_state::{ClusterState, Status};
+use crate::cluster_state::{ClusterState, KnownNode, Status};
 use crate::disagreement::disagreements;
 use crate::overlap::Overlap;
 use crate::step::Step;
+use crate::view::Source;
 
 /// More ranges than this are left to `--cluster fix` instead of being listed in a command.
 const MOST_RANGES: usize = 8;
@@ -96,8 +97,8 @@ struct Planner<'a> {
     spares: Vec<usize>,
     /// The masters with slots after the steps so far, with their numbers of replicas.
     replicas: BTreeMap<usize, usize>,
-    /// `--cluster fix` must give slots an owner.
-    leaves_slots: bool,
+    /// The slots that `--cluster fix` must give an owner.
+    left_slots: SlotSet,
 }
 
 impl<'a> Planner<'a> {
@@ -126,7 +127,7 @@ impl<'a> Planner<'a> {
             started.extend((starts && can_return && !(is_forgotten && heir.is_some())).then_some(index));
         }
         let (steps, spares, replicas) = (Vec::new(), state.spares(), BTreeMap::new());
-        Planner { state, steps, heirs, started, spares, replicas, leaves_slots: false }
+        Planner { state, steps, heirs, started, spares, replicas, left_slots: SlotSet::empty() }
     }
 
     fn push_if_any<T>(&mut self, items: Vec<T>, step: impl FnOnce(Vec<T>) -> Step) {
@@ -223,7 +224,7 @@ impl<'a> Planner<'a> {
         let is_by_hand = state.may_hide_keys() && gaps.len() <= MOST_RANGES;
         match gaps.iter().map(holder).collect::<Option<Vec<_>>>().filter(|_| is_by_hand) {
             Some(shares) => self.push_if_any(shares, Step::AddSlots),
-            None => self.leaves_slots |= !gaps.is_empty(),
+            None => gaps.iter().for_each(|gap| self.left_slots = self.left_slots.union(gap)),
         }
     }
 
@@ -241,7 +242,7 @@ impl<'a> Planner<'a> {
             None => (self.replicas.keys().copied().take(MOST_TAKERS).collect(), slots.clone()),
         };
         if takers.is_empty() || rest.runs().len() > MOST_RANGES {
-            self.leaves_slots = true;
+            self.left_slots = self.left_slots.union(&rest);
         } else if !rest.is_empty() {
             self.steps.push(Step::AddSlots(shared(&rest, &takers)));
         }
@@ -344,8 +345,18 @@ impl<'a> Planner<'a> {
             self.push_if_any(dropped_slots(state), Step::AddSlots);
         }
         self.drain_open_slots();
-        if self.leaves_slots || !state.open_slots.is_empty() {
-            self.steps.push(Step::Fix { assigns: self.leaves_slots });
+        let assigns = !self.left_slots.is_empty();
+        // `fix` also gives away the slots of a master that an earlier step has failed to bring back.
+        if assigns && !self.steps.is_empty() {
+            self.steps.push(Step::CountSlots(SLOT_COUNT - self.left_slots.len()));
+        }
+        if assigns || !state.open_slots.is_empty() {
+            // `fix` closes every open slot, and only a master's own table shows those that it has.
+            let is_unseen = |node: &KnownNode| !node.is_replica && node.view.is_none();
+            let is_check = state.views.iter().any(|view| view.source == Source::Check);
+            self.steps
+                .extend((!is_check && state.nodes.iter().any(is_unseen)).then_some(Step::ListOpenSlots));
+            self.steps.push(Step::Fix { assigns });
         }
     }
 }

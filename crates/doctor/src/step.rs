@@ -40,6 +40,10 @@ pub(crate) enum Step {
     Assign { told: usize, owner: usize, slots: SlotSet },
     /// The source of a migration sends the rest of its keys to the target.
     Drain { source: usize, target: usize, slots: SlotSet },
+    /// The user continues only if at least this many slots have an owner.
+    CountSlots(u16),
+    /// The user continues only if no slot is open that the input does not show.
+    ListOpenSlots,
     /// `redis-cli --cluster fix`, which closes open slots, and assigns slots without an owner if it may.
     Fix { assigns: bool },
     /// `redis-cli --cluster create` with all nodes.
@@ -81,7 +85,9 @@ impl Step {
             | Step::Reconnect
             | Step::Start(_)
             | Step::BlockOldAddress { .. }
-            | Step::Unblock => Vec::new(),
+            | Step::Unblock
+            | Step::CountSlots(_)
+            | Step::ListOpenSlots => Vec::new(),
             Step::Meet(pairs) => {
                 pairs.iter().map(|(node, other)| Call::Command(*node, meet(address(*other)))).collect()
             }
@@ -148,7 +154,9 @@ impl Step {
             | Step::Drain { .. }
             | Step::Create
             | Step::BlockOldAddress { .. }
-            | Step::Unblock => Span::ZERO,
+            | Step::Unblock
+            | Step::CountSlots(_)
+            | Step::ListOpenSlots => Span::ZERO,
         }
     }
 }

@@ -510,3 +510,22 @@ fn a_stopped_replica_is_kept_from_the_stranger_at_its_masters_address_until_it_i
     let text = beside_two_masters(60, &["1 master,fail - 0-5460", "4 slave,fail 1"]);
     assert_says(&answer(&text), &["promote n4"], &["Block connections"]);
 }
+
+#[test]
+fn fix_assigns_no_slots_unless_the_forgotten_master_is_back() {
+    let rows = ["1 master - 0-5459", "2 master - 5461-10922", "3 master - 10923-16383"];
+    let tables = [(1, &rows[..2]), (2, &rows[..2]), (3, &rows[..])].map(|(me, rows)| {
+        format!("=== rcsim node 10.0.0.{me}:6379\n{}redis_version:7.0.15\n", table(me, 0, rows))
+    });
+    let steps =
+        ["at least a minute old", "only if at least 16383 slots", "cluster_slots_assigned", "--cluster fix"];
+    assert_says(&answer(&tables.concat()), &steps, &[]);
+}
+
+#[test]
+fn fix_runs_only_if_the_unseen_masters_have_no_other_open_slots() {
+    let own = format!("2 master - 5461-10922 [7-<-{}]", id(1));
+    let text = table(2, 0, &["1 master - 0-5460", &own, "3 master - 10923-16383"]);
+    let steps = ["only if no slot is open besides slot 7.", "--cluster check", "Close the open slots"];
+    assert_says(&answer(&text), &steps, &[]);
+}

@@ -45,6 +45,21 @@ pub(super) fn repairs(answer: &str) -> Vec<Repair> {
     answer.split("\n\n").filter_map(parse).collect()
 }
 
+/// Whether a step says "Continue only if", and the output of its last command does not meet that condition.
+pub(super) fn must_stop(step: &str, output: &str) -> bool {
+    let number_after =
+        |text: &str, words| text.split_once(words)?.1.split_whitespace().next()?.parse::<u16>().ok();
+    let slots_after = |text: &str, words| {
+        let list = text.split_once(words).and_then(|(_, rest)| rest.split('.').next());
+        parse_slots(list.unwrap_or_default().trim_start_matches('s'))
+    };
+    let lines = [("prints \"master\"", "master"), ("prints just 0", "0")];
+    lines.iter().any(|(phrase, line)| step.contains(phrase) && output.trim() != *line)
+        || number_after(step, "only if at least ") > number_after(output, "cluster_slots_assigned:")
+        || step.contains("only if no slot is open")
+            && !slots_after(output, "are open:").without(&slots_after(step, "besides slot")).is_empty()
+}
+
 /// The node names in a text.
 pub(super) fn names(text: &str) -> Vec<&str> {
     text.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| is_name(word)).collect()

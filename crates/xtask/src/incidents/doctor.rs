@@ -162,8 +162,7 @@ impl Operator {
                 output = self.patient.run_script(&command);
                 self.patient.history += &output;
             }
-            let expected = [("prints \"master\"", "master"), ("prints just 0", "0")];
-            if expected.iter().any(|(phrase, line)| text.contains(phrase) && output.trim() != *line) {
+            if advice::must_stop(text, &output) {
                 return;
             }
         }
