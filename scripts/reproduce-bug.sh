@@ -8,7 +8,7 @@
 # Exit code: 0 if the bug was seen, 1 if it was not, 2 if the trial failed.
 set -euo pipefail
 
-bugs='X-9|X-29|X-30|X-32|X-33|X-34|X-35|late-cancel|forgotten-grant|retried-failover|copied-takeover|cycle-hang|stale-slots'
+bugs='X-9|X-29|X-30|X-32|X-33|X-34|X-35|X-36|late-cancel|forgotten-grant|retried-failover|copied-takeover|cycle-hang|stale-slots'
 if [[ ! "$# ${1:-}" =~ ^(2\ ($bugs)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
   echo "usage: $0 $bugs PATH_OF_SERVER" >&2
   echo "       $0 data-in-address PATH_OF_VALKEY PATH_OF_REDIS" >&2
@@ -216,6 +216,19 @@ case $bug in
     cancel_migrations 1
     sleep 3
     judge 2 'ASSERTION FAILED' 1
+    ;;
+  X-36)
+    cli 1 SET bar old >/dev/null
+    cli 2 CONFIG SET min-replicas-to-write 1 >/dev/null
+    replica_port=$(cli 2 ROLE | sed -n 4p)
+    kill -9 "${pids[${replica_port#700}]}"
+    sleep 1
+    migrate_bar 2
+    sleep 4
+    grep -m 2 'NOREPLICAS' "$folder/2/log" || true
+    echo "GET bar afterwards: '$(cli 1 -c GET bar)'; keys of source and target: $(cli 1 DBSIZE), $(cli 2 DBSIZE)"
+    if owns_bar 2 && [ "$(cli 1 DBSIZE) $(cli 2 DBSIZE)" = '0 0' ]; then finish seen 0; fi
+    finish 'not seen' 1
     ;;
   late-cancel)
     cli 1 SET bar old >/dev/null

@@ -146,7 +146,10 @@ impl Facts {
         self.note_process(place, record, world);
         self.counted_votes.observe(place, record);
         self.unsaved_votes.observe(place, record);
-        if let Event::Started { node, fresh: true } = record.event {
+        // The process that created the new ID may have died before it was up.
+        if let Event::Started { node, fresh } = record.event
+            && (fresh || world.disk_emptied(place) > 0)
+        {
             self.vanished.extend(self.identity(place).filter(|before| *before != node));
         }
         if let Event::Started { node, .. } | Event::IdentityChanged { node } = record.event {
@@ -158,6 +161,10 @@ impl Facts {
         self.moves.observe(record, me);
         me.into_iter().for_each(|me| self.atomic_moves.observe(place, me, record, &self.servers));
         self.note_silent_deletion(place, record, world);
+        // The return of a forgotten node is a late effect of CLUSTER FORGET, so the time limits start again.
+        if matches!(record.event, Event::NodeAdded { node, .. } if self.unowned.has_forgotten(place, node)) {
+            self.disturbances.note_disturbance(record.at_ns);
+        }
         self.unowned.observe(record);
         self.slots.observe(record, me, &self.claims, world);
         self.unaccepted.observe(record, me, world);

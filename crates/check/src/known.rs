@@ -147,6 +147,8 @@ pub const STALE_PAUSE: &str = "X-33";
 pub const GRANT_OUTRANKED: &str = "X-34";
 /// The target of an atomic slot migration fails an assertion if the import fails while its writes are paused (DV-59).
 pub const PAUSED_IMPORT: &str = "X-35";
+/// A Redis target with fewer replicas than `min-replicas-to-write` completes an import without its keys (DV-60).
+pub const REFUSED_IMPORT: &str = "X-36";
 
 /// All names, in the order of [`CONDITIONS`].
 pub const NAMES: &[&str] = &names();

@@ -20,6 +20,7 @@ mod cause;
 mod key_writes;
 mod place_history;
 mod real_writes;
+mod refused_imports;
 mod removals;
 mod slot_migrations;
 mod unserved;
@@ -38,10 +39,12 @@ use rcsim_protocol::{NodeIx, Slot, key_slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::claims::Claims;
+use crate::known;
 use cause::MissingWrite;
 use key_writes::{KeyWrites, Owner};
 use place_history::PlaceHistories;
 use real_writes::RealWrites;
+use refused_imports::RefusedImports;
 use unserved::Unserved;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -54,7 +57,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         MIGRATESLOTS it loses none, whatever happens to the two nodes, if the source learns in time that \
         the migration has ended.",
     rules: &["LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
-    weaknesses: &[],
+    weaknesses: &[known::REFUSED_IMPORT],
     cost: Cost::PerChange,
     needs: WriteLedger::NEEDS,
     events: &[
@@ -96,6 +99,7 @@ pub struct WriteLedger {
     /// A server binary has evicted keys that no event names, so a missing key proves nothing any more.
     has_missed_eviction: bool,
     real: RealWrites,
+    refused_imports: RefusedImports,
 }
 
 impl WriteLedger {
@@ -124,6 +128,7 @@ impl WriteLedger {
             self.start(world);
         }
         self.past.note(record, world);
+        self.refused_imports.note(record, world);
         if let Some(place) = record.place {
             let me = world.node(place).map(|node| node.me());
             if Claims::may_change(&record.event, me) {
@@ -298,6 +303,7 @@ impl WriteLedger {
         let losses = self.losses();
         let finding = |cause: LossCause, part: &str| {
             let mut found = losses.iter().filter(|loss| loss.cause == cause);
+            let is_refused = found.clone().all(|loss| self.refused_imports.explains(loss));
             let first = found.next()?;
             let count = 1 + found.count();
             let places = first.acknowledged_by.into_iter().chain([first.owner]).collect();
@@ -314,7 +320,7 @@ impl WriteLedger {
                 at_ns: first.noticed_ns,
                 places,
                 text,
-                known_as: None,
+                known_as: is_refused.then_some(known::REFUSED_IMPORT),
                 led_by: Vec::new(),
             })
         };

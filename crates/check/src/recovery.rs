@@ -5,7 +5,8 @@
 //! ones may be missing after the load, transactions must be complete, and everything that `appendfsync` guarantees
 //! must be there. A write that was acknowledged before another one was sent was executed before it. Not checked: keys
 //! with a time to live, writes of replicas, disks that reported false fsyncs, and gaps after a disk error and a power loss. If the disk had faults, the age
-//! is checked only with `appendfsync always` (W-AO-01).
+//! is checked only with `appendfsync always` (W-AO-01), or if the host kept its power and the process had a few
+//! seconds to catch up.
 
 mod base_versions;
 mod write_history;

@@ -4,8 +4,8 @@
 
 use std::sync::Arc;
 
-use rcsim_protocol::Command;
 use rcsim_protocol::bus::Message;
+use rcsim_protocol::{Change, Command};
 
 use crate::cluster::link::LinkId;
 use crate::commands::{dispatch, migrate, scripts};
@@ -149,6 +149,9 @@ impl Node {
     /// Processes a bus message, on the fast path if possible, and recycles its memory.
     #[inline(always)]
     fn receive_message(&mut self, link: LinkId, message: Arc<Message>, cx: &mut Context<'_>) {
+        if self.has(Change::TimeIsCachedEachTurn) {
+            self.event_loop.clock.cached_ms = cx.now_ms;
+        }
         if !self.cluster.try_fast_path(link, &message, &self.data, cx) {
             self.with_cluster(|cluster, host| cluster.process_packet(link, &message, host, cx));
         }

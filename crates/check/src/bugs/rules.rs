@@ -348,6 +348,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/X-35-an-import-fails-during-a-pause"),
     },
     Bug {
+        id: "X-36",
+        title: "An atomic slot migration loses all keys if its target has too few replicas",
+        presence: Presence::Later,
+        cured: "none is known: set min-replicas-to-write to 0 on the target during the migration",
+        upstream: "",
+        breaks: &["S10"],
+        finds: &["X-36", "S10"],
+        shown: Demonstration::By("regressions/X-36-a-target-without-replicas-drops-the-keys"),
+    },
+    Bug {
         id: "H-3",
         title: "A node learns a peer's new epoch without its new slots",
         presence: Presence::Suspected,

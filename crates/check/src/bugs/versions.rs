@@ -49,6 +49,7 @@ impl Bug {
             "X-29" => only_if(version.has(Change::PausedDeletionCrashes)),
             "X-30" => only_if(version.has(Change::SetslotReplicatesFirst)),
             "X-31" | "X-34" | "X-35" => only_if(version.has(Change::SlotsMoveWhole)),
+            "X-36" => only_if(version.has(Change::TargetsFetchSlots)),
             "X-33" => fixed_by(Change::RolesAreAnnounced),
             _ => self.presence,
         }

@@ -76,6 +76,10 @@ impl MigrationHistory {
     pub(crate) fn observe(&mut self, record: &Record, me: Option<NodeIx>) {
         let Some(me) = me else { return };
         match record.event {
+            // The target may have taken the slots all the same, and the replicas no longer expect that (DV-60).
+            Event::SlotMigrationFailed { mark: SlotMark::Migrating, ref slots, .. } => {
+                self.ever.extend(slots.iter().map(|slot| (me, slot, SlotMark::Migrating)));
+            }
             Event::SlotOpened { slot, mark, cause, .. } => {
                 self.ever.insert((me, slot, mark));
                 if cause == OpenCause::Command {

@@ -22,6 +22,8 @@ pub(crate) struct Slots {
     stolen: BTreeMap<Slot, NodeIx>,
     /// Slots that a command deleted and that no node has claimed since.
     deleted: SlotBitmap,
+    /// The slots that each node deleted from its own claim, until it claims slots again.
+    given_up: LiteMap<NodeIx, SlotSet>,
     /// Slots that a node got by a command or an atomic migration, while it still has the same epoch.
     assigned: LiteMap<NodeIx, SlotSet>,
     /// When each node last took a new config epoch, in ns.
@@ -44,6 +46,7 @@ impl Slots {
         world: &dyn WorldView,
     ) {
         self.note_fall_back(record, me, world);
+        self.note_given_up(record, me);
         match &record.event {
             Event::SlotsMoved { from: Some(_), to: None, slots, cause: BindCause::Command, .. } => {
                 self.deleted.unite(&SlotBitmap::from(&slots.0));
@@ -90,6 +93,21 @@ impl Slots {
         }
     }
 
+    /// A replaced master that returns claims deleted slots for a moment, and then yields to the node that deleted them.
+    fn note_given_up(&mut self, record: &Record, me: Option<NodeIx>) {
+        let Event::SlotsMoved { from: Some(from), to, slots, cause, .. } = &record.event else { return };
+        match to {
+            _ if me != Some(*from) => (),
+            None if *cause == BindCause::Command => _ = self.given_up.insert(*from, slots.0.clone()),
+            _ => {
+                let given_up = to.and_then(|to| self.given_up.get(&to));
+                given_up
+                    .into_iter()
+                    .for_each(|it| self.deleted.unite(&SlotBitmap::from(&it.intersection(slots))));
+            }
+        }
+    }
+
     fn note_assigned(&mut self, node: NodeIx, slots: &SlotSet) {
         let assigned = self.assigned.entry(node).or_default();
         *assigned = assigned.union(slots);
@@ -120,6 +138,7 @@ impl Slots {
     /// Notes that the slots of a claim have an owner.
     pub(crate) fn note_claim(&mut self, claim: &Claim) {
         if claim.owns_slots() {
+            self.given_up.remove(&claim.node);
             self.deleted.subtract(&claim.bits);
             self.fallen_back.subtract(&claim.bits);
             self.stolen.retain(|slot, from| *from == claim.node || !claim.slots.contains(*slot));

@@ -50,7 +50,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: ASYNCHRONOUS,
-        happened: "a master had the slot marked as migrating, and the node with the keys replaced that master",
+        happened: "a master was migrating the slot, and the node with the keys replaced that master",
         lasts: Lasts::Until("a command deletes the keys"),
     },
     WeaknessConditions {
@@ -129,7 +129,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: PONG_FROM_THE_FUTURE,
-        happened: "clocks differ or have jumped, and the dead node is suspected only after the time limit",
+        happened: "clocks differ or have jumped, and the silent node is suspected only after the time limit",
         lasts: Lasts::Until("as much time has passed as the clocks differ"),
     },
     WeaknessConditions {
@@ -388,6 +388,12 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         lasts: Lasts::Until("the node is restarted"),
     },
     WeaknessConditions {
+        name: REFUSED_IMPORT,
+        happened: "the node that lacks the writes imported their slot atomically while it had fewer connected replicas \
+            than its `min-replicas-to-write`",
+        lasts: Lasts::Moment,
+    },
+    WeaknessConditions {
         name: SUB_REPLICA,
         happened: "the replica's master became a replica, and no change of the slot map has reached the replica \
                    since",
@@ -413,7 +419,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: STALE_SIZE,
         happened: "the node counted fewer masters than it knows, because it started less than 2.2 s ago \
-            by its own clock, has been stalled since its start, or slots changed owner in the same event \
+            by its own clock, has been stalled since its start, or a slot owner changed in the same event \
             loop iteration",
         lasts: Lasts::Moment,
     },

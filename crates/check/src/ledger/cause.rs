@@ -47,6 +47,9 @@ impl PlaceHistories {
             {
                 LossCause::UnconfirmedMove
             }
+            cause if blames_the_server(cause) && self.moves.was_granted_twice(found.slot, owner) => {
+                LossCause::UnconfirmedMove
+            }
             // The node has the same data set as before, so only another write can have changed it.
             LossCause::Unknown | LossCause::CleanMigration if found.missed.is_overwritten => {
                 LossCause::LateWrite
@@ -89,7 +92,8 @@ impl PlaceHistories {
         if ack.client != REAL_CLIENT && self.was_deleted(slot, ack.invoked_ns) {
             return LossCause::Deleted;
         }
-        if by != owner && self.moves.was_taken_back(slot, by, ack.at_ns) {
+        let has_returned = || self.moves.to(slot, owner, ack.at_ns).is_some_and(|it| it.begun_ns > ack.at_ns);
+        if (by != owner || has_returned()) && self.moves.was_taken_back(slot, by, ack.at_ns) {
             return LossCause::UnconfirmedMove;
         }
         // The node never became the owner of the slot, so what it acknowledged is not at the owner (MIG-10).
@@ -103,6 +107,9 @@ impl PlaceHistories {
         }
         match self.cause_at(ack, by, owner, world) {
             LossCause::Unknown if self.was_reassigned(slot, ack.at_ns) => LossCause::Migration,
+            LossCause::Unknown if self.moves.has_replaced_source(slot, by, owner) => {
+                LossCause::UnconfirmedMove
+            }
             // A value from the other end of the migration replaced it.
             LossCause::Unknown if self.moves.brought_keys(slot, owner, ack.at_ns) => LossCause::Migration,
             cause => cause,
@@ -306,8 +313,16 @@ impl PlaceHistories {
         };
         match promotion.how {
             // The master had given up the failover and acknowledged writes again, but its replica continued (W-X-14).
-            PromotionKind::Manual if acker.is_some_and(|story| story.had_given_up(ack.at_ns)) => {
+            PromotionKind::Manual
+                if acker.is_some_and(|story| {
+                    story.had_given_up(ack.at_ns) || story.had_forgotten_pause(ack.at_ns, at_ns)
+                }) =>
+            {
                 LossCause::ReplicationWindow
+            }
+            // Both were at offset 0 (W-X-26).
+            PromotionKind::Manual if winner.is_some_and(|story| story.is_unsynced_since_demotion(at_ns)) => {
+                LossCause::StaleSuccessor
             }
             PromotionKind::Manual if !stopped(acker) && !stopped(winner) => LossCause::ManualFailover,
             _ => LossCause::ReplicationWindow,

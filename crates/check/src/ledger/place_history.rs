@@ -175,7 +175,10 @@ impl PlaceHistories {
         let (at_ns, story) = (record.at_ns, self.stories.entry(place).or_default());
         story.note_log(place, world);
         match record.event {
-            Event::Crashed | Event::PoweredOff | Event::Exited { .. } => story.ended.push(at_ns),
+            Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
+                story.ended.push(at_ns);
+                story.streams.push((at_ns, false));
+            }
             Event::Started { fresh, .. } => {
                 story.started.push(at_ns);
                 story.started_anew.extend(fresh.then_some(at_ns));
@@ -318,6 +321,12 @@ impl PlaceHistory {
         self.gave_up.iter().rfind(|(at, _)| *at <= at_ns).is_some_and(|(_, gave_up)| *gave_up)
     }
 
+    /// Whether it was restarted before `at_ns`, and had not paused its clients again by `until_ns` (W-X-14).
+    pub(super) fn had_forgotten_pause(&self, at_ns: u64, until_ns: u64) -> bool {
+        let last = self.gave_up.iter().rfind(|(at, _)| *at <= until_ns);
+        last.is_some_and(|(paused_ns, _)| self.started_between(*paused_ns, at_ns).is_some())
+    }
+
     /// Whether a start since this time loaded a snapshot.
     pub(super) fn loaded_snapshot_since(&self, at_ns: u64) -> bool {
         self.snapshots.iter().any(|at| *at >= at_ns)
@@ -337,6 +346,13 @@ impl PlaceHistory {
         let followed = self.streams.iter().any(|(at, up)| *up && (*adopted_ns..=until_ns).contains(at));
         // It has the writes of its old shard from before the change.
         !followed && (*foreign || written_ns < *adopted_ns)
+    }
+
+    /// Whether it was demoted before this time, and had not synchronised with any master since.
+    pub(super) fn is_unsynced_since_demotion(&self, at_ns: u64) -> bool {
+        let demoted_ns = self.demoted.iter().rfind(|at| **at <= at_ns);
+        demoted_ns
+            .is_some_and(|from| !self.streams.iter().any(|(at, up)| *up && (*from..=at_ns).contains(at)))
     }
 
     /// Whether it could not receive from its master at this time. After an interruption TCP continues with the next

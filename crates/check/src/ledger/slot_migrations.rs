@@ -263,12 +263,30 @@ impl SlotMigrationHistory {
         else {
             return false;
         };
-        let last = self
-            .by_slot
-            .get(&slot)
-            .and_then(|moves| moves.iter().rfind(|it| it.begun_ns <= *since_ns && !it.is_watched));
+        // The target may already have passed the slot on.
+        let is_own = |it: &&SlotMigration| !it.is_watched && (it.source == Some(place) || it.target == place);
+        let mut own = self.by_slot.get(&slot).into_iter().flatten().filter(is_own);
+        let last = own.rfind(|it| it.begun_ns <= *since_ns);
         // An import that has failed is no longer listed.
         last.is_some_and(|it| it.source == Some(place) && it.is_whole)
+    }
+
+    /// Whether a slot last moved whole to `owner`, and `place` has replaced its source. Nobody pauses such a successor, so it
+    /// serves the slot until it hears the claim.
+    pub(super) fn has_replaced_source(&self, slot: Slot, place: Place, owner: Place) -> bool {
+        let last = self.by_slot.get(&slot).and_then(|moves| moves.iter().rfind(|it| !it.is_watched));
+        last.is_some_and(|it| {
+            it.target == owner && it.source != Some(place) && it.source_shard.contains(&place)
+        })
+    }
+
+    /// Whether a source granted a slot to `owner` and to another target, because it had not heard that the first took it.
+    pub(super) fn was_granted_twice(&self, slot: Slot, owner: Place) -> bool {
+        let moves = self.by_slot.get(&slot).into_iter().flatten().rev();
+        let mut taken = moves.filter(|it| !it.is_watched && (it.came_to_its_end || it.target == owner));
+        taken.next().zip(taken.next()).is_some_and(|(one, other)| {
+            one.is_whole && other.is_whole && one.source == other.source && one.target != other.target
+        })
     }
 
     /// Notes that a place replaced another one as master.

@@ -47,9 +47,9 @@ const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
 /// Orphaned masters, and replicas that migrated.
 #[derive(Clone, Default)]
 pub(crate) struct Adoption {
-    /// Promoted masters that have had no replica since, with the time of the promotion. They are a target because
-    /// their shard had a replica (RM-3).
-    promoted: LiteMap<NodeIx, u64>,
+    /// Promoted masters that have had no replica since, with the time of the promotion and the nodes that knew them
+    /// then. For these nodes they are a target (RM-3).
+    promoted: LiteMap<NodeIx, (u64, Vec<NodeIx>)>,
     /// When each node was last promoted, in ns.
     promoted_ns: LiteMap<NodeIx, u64>,
     /// When each replica last migrated, in ns, and whether its new master had just been promoted.
@@ -66,7 +66,9 @@ impl SettledState for Adoption {
         let Some(me) = scene.facts.identity(place) else { return };
         match record.event {
             Event::Promoted { old_master: Some(_), .. } => {
-                self.promoted.insert(me, record.at_ns);
+                let nodes = scene.all_running().map(|(_, node)| node);
+                let witnesses = nodes.filter(|node| node.peer(me).is_some());
+                self.promoted.insert(me, (record.at_ns, witnesses.map(|node| node.me()).collect()));
                 self.promoted_ns.insert(me, record.at_ns);
             }
             Event::Reconfigured { master, cause, .. } => {
@@ -140,12 +142,16 @@ impl Adoption {
         })
     }
 
-    /// Whether replicas may migrate to this master. A promoted master counts for every node that was running at the
-    /// time (RM-3).
+    /// Whether replicas may migrate to this master. A promoted master counts for every node that was running and knew
+    /// it at the time (RM-3).
     fn is_target(&self, place: Place, node: &dyn NodeView, master: NodeIx, scene: Scene<'_>) -> bool {
         let flagged = node.peer(master).is_some_and(|seen| seen.flags.any(NodeFlags::MIGRATE_TO));
         let awake_since = scene.facts.awake_since(place);
-        flagged || self.promoted.get(&master).is_some_and(|at_ns| awake_since <= *at_ns)
+        flagged
+            || self
+                .promoted
+                .get(&master)
+                .is_some_and(|(at_ns, witnesses)| awake_since <= *at_ns && witnesses.contains(&node.me()))
     }
 
     /// Checks a migration.

@@ -96,8 +96,11 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
         } else {
             let named = scene.facts.unaccepted.named_owners(slot);
             let by_hand = way.iter().any(|node| slots.was_assigned(*node, slot) || named.contains(node));
-            (by_hand || moves.is_outranked(slot) || slots.has_fallen_back(slot))
-                .then_some(known::ASSIGNED_BY_HAND)
+            (by_hand
+                || scene.facts.unaccepted.was_given_away(slot)
+                || moves.is_outranked(slot)
+                || slots.has_fallen_back(slot))
+            .then_some(known::ASSIGNED_BY_HAND)
         };
         let places = scene.places_of(way).into_iter().chain([*place]).collect();
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });

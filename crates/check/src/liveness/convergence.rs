@@ -113,8 +113,8 @@ fn first_difference(
     })
 }
 
-/// Whether `owner` is the true owner of a slot, and no packet can tell this view: the owner is silent, and the view's
-/// shard does not claim the slot.
+/// Whether no packet can tell this view that `owner` has a slot: the true owner is silent, and the view's shard does not
+/// claim the slot.
 fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: Scene<'_>) -> bool {
     // A newcomer never learns the slots of an ID that is gone: gossip names no slots, and no node without address (GS-2).
     let is_unknown = |owner: NodeIx| {
@@ -127,9 +127,13 @@ fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: S
     let shard_master = view.peer(view.me()).and_then(|myself| myself.master).unwrap_or(view.me());
     // An owner that was replaced is only the true one if its successor has lost the claim.
     let is_replaced = scene.facts.moves.heirs(claim.node).next().is_some();
-    owner == Some(claim.node)
-        && !is_replaced
-        && scene.find_running(claim.node).is_none()
+    let is_silent = |node: NodeIx| scene.find_running(node).is_none();
+    // The views stopped at different members of a shard that has died one by one.
+    let is_extinct = owner.is_some_and(is_silent)
+        && view.owner(slot).is_none_or(is_silent)
+        && scene.facts.moves.heirs(claim.node).all(is_silent);
+    (owner == Some(claim.node) && !is_replaced || is_extinct)
+        && is_silent(claim.node)
         && view.owner(slot) != Some(shard_master)
 }
 

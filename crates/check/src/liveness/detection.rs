@@ -222,7 +222,7 @@ fn start(silence: SilentProcess, facts: &Facts) -> u64 {
 /// How long PONG times from gossip can delay a PING, in ns. Such a time is ahead by the difference of two clocks at
 /// most. A node adopts it only before its own PING is due (GS-9), so each node that passes it on adds one ping interval
 /// and [`AHEAD_NS`] at most.
-fn longest_hidden_ns(facts: &Facts) -> u64 {
+pub(crate) fn longest_hidden_ns(facts: &Facts) -> u64 {
     let passed_on_ns = facts.timing.nodes * (facts.timing.ping_interval_ns + AHEAD_NS);
     let after_jump_ns = if facts.disturbances.any_jump() { AHEAD_NS } else { 0 };
     facts.setups.clock_spread_ns().min(passed_on_ns).max(after_jump_ns)

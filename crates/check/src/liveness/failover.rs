@@ -294,7 +294,10 @@ impl FailoverInTime {
         // (NC-5).
         let marks =
             |view: &dyn NodeView| view.peer(master).is_some_and(|seen| seen.flags.any(NodeFlags::FAIL));
-        if scene.facts.vanished.contains(&master) && !able.iter().any(|(_, candidate)| marks(*candidate)) {
+        let marking_voters = owners.iter().filter(|owner| scene.running(**owner).is_some_and(marks)).count();
+        let is_marked =
+            marking_voters > owners.len() / 2 && able.iter().any(|(_, candidate)| marks(*candidate));
+        if scene.facts.vanished.contains(&master) && !is_marked {
             return Some(known::EMPTY_FILE);
         }
         if let Some(collision) = self.collision(master, case, scene) {

@@ -7,7 +7,7 @@
 //! this is judged only if nothing else can have paused them since the request.
 
 use litemap::LiteMap;
-use rcsim_observe::reason::ManualFailoverKind;
+use rcsim_observe::reason::{Departure, ManualFailoverKind};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{NodeIx, Slot};
 
@@ -49,6 +49,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ProgramAsked,
         EventKind::ShutdownWaits,
         EventKind::SlotMigration,
+        EventKind::AofRewritten,
+        EventKind::NodeRemoved,
     ],
 };
 
@@ -103,7 +105,8 @@ impl Invariant for ManualFailoverEnds {
             Event::Paused => {
                 self.pending.entry(place).and_modify(|pending| pending.stopped = true);
             }
-            Event::Resumed => {
+            // The end of a rewrite stalls the process with several fsyncs in a row, each too short to count alone.
+            Event::Resumed | Event::AofRewritten { .. } => {
                 self.pending.entry(place).and_modify(|pending| {
                     (pending.since_ns, pending.stopped) = (record.at_ns, false);
                 });
@@ -112,6 +115,7 @@ impl Invariant for ManualFailoverEnds {
                 // A new request ends the previous one at the same instant (MF-14).
                 self.pending.retain(|at, pending| *at != place || pending.asked_ns == record.at_ns);
             }
+            Event::NodeRemoved { why, .. } if why != Departure::Reset => (),
             _ => {
                 self.pending.remove(&place);
             }

@@ -180,8 +180,8 @@ impl Membership {
         }
     }
 
-    /// Explains why a node knows another only by gossip that does not flow back: the members have forgotten the node, or
-    /// one of the two is at an end of a lost MEET.
+    /// Explains why a node knows another only by gossip that does not flow back: the members have forgotten the node or
+    /// the one that introduced it, or one of the two is at an end of a lost MEET.
     fn why_outside(
         &self,
         place: Place,
@@ -189,7 +189,10 @@ impl Membership {
         listed: NodeIx,
         scene: Scene<'_>,
     ) -> Option<&'static str> {
-        if self.forgot.iter().any(|((_, gone), (by_reset, _))| *gone == me && !by_reset) {
+        let knows =
+            |node: NodeIx, other| scene.find_running(node).is_some_and(|(_, it)| it.peer(other).is_some());
+        let is_beside = |gone: NodeIx| gone == me || knows(gone, me) && !knows(listed, gone);
+        if self.forgot.iter().any(|((_, gone), (by_reset, _))| !by_reset && is_beside(*gone)) {
             return Some(known::FORGOTTEN);
         }
         let is_lost = |(introducer, met): &&(Place, NodeIx)| {

@@ -8,6 +8,7 @@ use rcsim_protocol::{Slot, key_slot};
 
 use super::AppendFsync;
 use crate::change::{ChangeKind, Contents, KeyUses, ValueChange};
+use crate::facts::time_limits::SECOND_NS;
 
 /// Maximum data loss with `everysec` and a healthy disk (AO-6, AO-10), in ns: the time until the next fsync starts,
 /// including the timer's delay, plus its duration.
@@ -111,11 +112,15 @@ impl WriteHistory {
 
     /// The maximum age of a missing write before the end of the process, in ns (AO-10); `None`: any age.
     pub(super) fn allowed_ns(&self, place: Place, world: &dyn WorldView) -> Option<u64> {
-        let in_trouble = world.disk_troubled_until_ns(place) > self.since_ns;
+        let troubled_ns = world.disk_troubled_until_ns(place);
+        let healthy_ns = self.awake_after(troubled_ns.max(world.stalled_until_ns(place)));
         match self.policy {
             // The reply waits for a slow disk, and a failed write or fsync ends the process (AO-5).
             AppendFsync::Always => Some(0),
-            _ if in_trouble => None,
+            // A failed write is retried every second (AO-11), but a failed fsync is not.
+            _ if troubled_ns > self.since_ns => {
+                (healthy_ns > EVERYSEC_NS + SECOND_NS && !self.lost_power()).then_some(healthy_ns)
+            }
             AppendFsync::EverySec => Some(EVERYSEC_NS),
             // The page cache outlives the process.
             AppendFsync::No => (!self.lost_power()).then_some(0),

@@ -5,7 +5,8 @@
 //! learns of the newer claim according to L1. Contact means both directions. But a master whose packets are lost
 //! still receives from the others until they close their links, and that counts as a sign of life (FD-2): its contact
 //! ends with the last such link. Time in which its process was stopped, dead or blocked by a disk does not count:
-//! after it continues, the full time limit applies again (ST-2, ST-7).
+//! after it continues, the full time limit applies again (ST-2, ST-7). PONG times from gossip can put the limit off: those
+//! of a node that has just started, and those from a clock that is ahead (GS-9).
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{BindCause, EpochCause, LinkDown, PromotionCause};
@@ -18,6 +19,7 @@ use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
 use crate::liveness::convergence::owners;
+use crate::liveness::detection::longest_hidden_ns;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S9",
@@ -28,7 +30,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         trip, unless the higher epoch came without an election (TAKEOVER, BUMPEPOCH, manual assignment). \
         With equal config epochs, both serve for at most one heartbeat round.",
     rules: &["ST-5", "ST-7", "ST-12", "EP-6", "TL-6"],
-    weaknesses: &[known::EPOCH_WITHOUT_CONSENT, known::TAKEOVER, known::COUNTS_ITSELF, known::CLOCK_JUMP],
+    weaknesses: &[
+        known::EPOCH_WITHOUT_CONSENT,
+        known::TAKEOVER,
+        known::COUNTS_ITSELF,
+        known::PONG_FROM_THE_FUTURE,
+        known::CLOCK_JUMP,
+    ],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),
@@ -67,6 +75,8 @@ struct Conflict {
     since_ns: u64,
     /// The deadline in ns; `None` while this is allowed.
     due_ns: Option<u64>,
+    /// The time by which PONG times from other clocks have extended the deadline, in ns (W-FD-05).
+    extra_ns: u64,
 }
 
 /// An epoch that a node took without a vote.
@@ -134,7 +144,11 @@ impl Invariant for DoubleService {
         let isolated = &self.isolated;
         let alone = &self.alone;
         for (pair, conflict) in self.open.iter_mut().filter(|(_, conflict)| due(conflict)) {
-            conflict.due_ns = None;
+            let extra_ns = longest_hidden_ns(scene.facts);
+            let is_isolated = isolated.contains_key(&pair.0) || isolated.contains_key(&pair.1);
+            let is_extended = is_isolated && conflict.extra_ns < extra_ns;
+            conflict.due_ns = is_extended.then_some(scene.now_ns + extra_ns);
+            conflict.extra_ns = if is_extended { extra_ns } else { conflict.extra_ns };
             report(*pair, *conflict, isolated, alone, scene, findings);
         }
     }
@@ -201,11 +215,12 @@ impl DoubleService {
             let Some(slot) = served_by_both(pair, scene) else { continue };
             let before = self.open.get(&pair).copied();
             let since_ns = before.map_or(scene.now_ns, |before| before.since_ns);
-            let due_ns = self.allowed_until(pair, since_ns, scene).filter(|due| {
+            let extra_ns = before.map_or(0, |before| before.extra_ns);
+            let due_ns = self.allowed_until(pair, since_ns, scene).map(|due| due + extra_ns).filter(|due| {
                 // A conflict is reported once, and has no new deadline at the same time.
                 before.is_none_or(|before| before.due_ns.is_some() || *due > scene.now_ns)
             });
-            found.insert(pair, Conflict { slot, since_ns, due_ns });
+            found.insert(pair, Conflict { slot, since_ns, due_ns, extra_ns });
         }
         self.open = found;
     }
@@ -214,7 +229,10 @@ impl DoubleService {
         let timing = scene.facts.timing;
         let epoch = |place| scene.facts.claims.of(place).map(|claim| claim.epoch);
         let (lower, higher) = match epoch(a)?.cmp(&epoch(b)?) {
-            std::cmp::Ordering::Equal => return Some(since_ns + timing.heartbeats()),
+            std::cmp::Ordering::Equal => {
+                let stalled_ns = scene.world.stalled_until_ns(a).max(scene.world.stalled_until_ns(b));
+                return Some(since_ns.max(stalled_ns) + timing.heartbeats());
+            }
             std::cmp::Ordering::Less => (a, b),
             std::cmp::Ordering::Greater => (b, a),
         };
@@ -234,7 +252,11 @@ impl DoubleService {
                 .any(|(it, _)| [lower, higher, owner].into_iter().all(|end| scene.connected(it, end)))
         });
         let told_ns = if is_relayed { since_ns + timing.heartbeats() } else { 0 };
-        Some(told_ns.max(lonely_ns.max(awake_ns) + timing.fence()))
+        // A node that starts takes that moment for the time of every last PONG, and gossips it too.
+        let allies = scene.all_running().filter(|(it, _)| scene.connected(*it, lower));
+        let starts = allies.map(|(it, _)| scene.facts.awake_since(it));
+        let heard_ns = starts.filter(|at_ns| *at_ns <= lonely_ns + timing.fence()).fold(lonely_ns, u64::max);
+        Some(told_ns.max(heard_ns.max(awake_ns) + timing.fence()))
     }
 }
 
@@ -288,6 +310,8 @@ fn report(
                 let (lower, higher) = if epoch(a) < epoch(b) { (a, b) } else { (b, a) };
                 (!equal && has_outdated_majority(lower, higher, slot, scene)).then_some(known::COUNTS_ITSELF)
             })
+            // If the conflict outlasts its extended deadline, it is reported again without an explanation.
+            .or(conflict.due_ns.map(|_| known::PONG_FROM_THE_FUTURE))
     };
     findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![a, b], text, known_as });
 }

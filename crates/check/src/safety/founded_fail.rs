@@ -150,7 +150,12 @@ impl Invariant for FoundedFail {
             }
             // The view is that after the whole turn, in which a master may have reported and then become a replica.
             Event::RoleSeen { node, was_master, .. } => {
-                view.roles_of(node).for_each(|role| role.was_master |= was_master)
+                view.roles_of(node).for_each(|role| role.was_master |= was_master);
+                // A replica that kept its slots (W-SL-10) counts for the size again.
+                let seen = scene.world.node(place).and_then(|view| view.peer(node));
+                if !was_master && seen.is_some_and(|seen| !seen.slots.is_empty()) {
+                    view.bound_ns = Some(record.at_ns);
+                }
             }
             Event::FailureReportWithdrawn { subject, reporter } => {
                 view.reports.entry(subject).and_modify(|reporters| {

@@ -26,7 +26,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         offset that its paused master announced. The master then accepts no write until it becomes a \
         replica or its pause times out.",
     rules: &["MF-8", "MF-9", "MF-12", "MF-13"],
-    weaknesses: &[known::MASTER_GAVE_UP, known::EMPTY_HANDOVER, known::STALE_PAUSE],
+    weaknesses: &[known::MASTER_GAVE_UP, known::EMPTY_HANDOVER, known::STALE_PAUSE, known::CLOCK_JUMP],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::Replication),
@@ -180,7 +180,9 @@ impl ManualGate {
     fn judge_promotion(&self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
         let Some(asked) = self.asked.get(&place) else { return };
         let master = asked.master.and_then(|master| scene.world.place_of(master));
+        // The offset of a master that a rival has replaced grows with that rival's writes.
         let went_to = master
+            .filter(|master| scene.facts.claims.of(*master).is_some_and(|claim| claim.is_master))
             .and_then(|master| scene.world.node(master))
             .map(|node| asked.without_first_ping(node.offset()));
         let Some((announced, went_to)) = asked.announced.zip(went_to) else { return };
@@ -206,7 +208,15 @@ impl ManualGate {
         let gave_up = asked.is_outdated || master.is_some_and(|master| self.gave_up.contains(&master));
         let promoted_at = master.and_then(|master| self.promoted_at.get(&master).copied());
         let is_stale = promoted_at.is_some() && promoted_at == asked.announced;
-        let known_as = gave_up.then_some(known::MASTER_GAVE_UP).or(is_stale.then_some(known::STALE_PAUSE));
+        // The pause ends at once if the cached time is still from before a jump back (CK-2).
+        let jumped = master.is_some_and(|master| {
+            scene.world.node(master).is_some_and(|it| !it.version().has(Change::TimeIsCachedEachTurn))
+                && scene.facts.disturbances.jumped(&[master], scene.now_ns, 0)
+        });
+        let known_as = gave_up
+            .then_some(known::MASTER_GAVE_UP)
+            .or(is_stale.then_some(known::STALE_PAUSE))
+            .or(jumped.then_some(known::CLOCK_JUMP));
         let places = master.into_iter().chain([place]).collect();
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
     }

@@ -139,8 +139,15 @@ fn answers_of<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Packet> +
 fn find_temporary_id(node: NodeIx, evidence: &Evidence<'_>) -> Option<NodeIx> {
     let mut answered_as =
         answers_of(evidence).filter(|packet| packet.sender() == node).filter_map(|packet| packet.peer);
-    answered_as
-        .find(|peer| evidence.before.is_flagged(*peer, NodeFlags::HANDSHAKE) && !evidence.after.knows(*peer))
+    let has_ended = |peer: &NodeIx| {
+        evidence.before.is_flagged(*peer, NodeFlags::HANDSHAKE) && !evidence.after.knows(*peer)
+    };
+    // Several handshakes with one address cannot be told apart by their connections.
+    let twin_of = |peer: NodeIx| {
+        let address = evidence.before.get(peer)?.address;
+        evidence.before.peers().filter(|it| it.address == address).map(|it| it.node).find(has_ended)
+    };
+    answered_as.find_map(|peer| Some(peer).filter(has_ended).or_else(|| twin_of(peer)))
 }
 
 fn cause_of_handshake(entry: &Entry, evidence: &Evidence<'_>) -> Arrival {

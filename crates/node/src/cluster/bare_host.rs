@@ -136,6 +136,10 @@ impl ClusterHost for BareHost {
         0
     }
 
+    fn take_master_export(&mut self) -> SlotSet {
+        SlotSet::empty()
+    }
+
     fn slots_granted_to(&self, _: NodeIx) -> SlotSet {
         SlotSet::empty()
     }

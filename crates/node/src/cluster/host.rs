@@ -76,6 +76,8 @@ pub(crate) trait ClusterHost {
 
     /// The number of running atomic slot migrations.
     fn count_slot_migrations(&self) -> usize;
+    /// Returns the slots that my former master was exporting, and forgets them (DV-60).
+    fn take_master_export(&mut self) -> SlotSet;
     /// The slots that an atomic slot migration has handed over to `target` (DV-58).
     fn slots_granted_to(&self, target: NodeIx) -> SlotSet;
     /// Ends the atomic slot migrations that a change of slot owners or roles has completed or made impossible (DV-59).

@@ -68,6 +68,10 @@ impl Cluster {
             let foreign = self.verify_slots_with_keys(host.data(), cx);
             host.delete_slots(&foreign, cx);
         }
+        let exported = host.take_master_export().without(&self.view.peer(self.me()).slots);
+        if !exported.is_empty() {
+            host.delete_slots(&exported.iter().collect::<Vec<_>>(), cx);
+        }
     }
 
     /// Makes this node a replica of `master`, and points replication at it (RP-27).

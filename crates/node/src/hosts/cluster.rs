@@ -155,6 +155,10 @@ impl ClusterHost for ClusterHostParts<'_> {
         self.migrations.count_running()
     }
 
+    fn take_master_export(&mut self) -> SlotSet {
+        self.migrations.take_master_export()
+    }
+
     fn slots_granted_to(&self, target: NodeIx) -> SlotSet {
         self.migrations.slots_granted_to(target)
     }

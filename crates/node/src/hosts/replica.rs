@@ -62,7 +62,7 @@ impl ReplicaHost for ReplicaHostParts<'_> {
     fn apply_cluster_command(&mut self, command: &Command, data: &mut Data, cx: &mut Context<'_>) {
         let ReplicaHostParts { event_loop, cluster, migrations, server } = self;
         if command.is(1, "syncslots") {
-            migrations.track_import_of_my_master(command, cluster, data, cx);
+            migrations.track_migration_of_my_master(command, cluster, data, cx);
         } else {
             cluster.apply_master_command(
                 command,

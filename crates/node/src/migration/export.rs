@@ -5,7 +5,7 @@
 //! the slots after all.
 
 use rcsim_observe::reason::{SlotMark, SlotMigrationFailure};
-use rcsim_protocol::{Change, Command, NodeId, NodeIx};
+use rcsim_protocol::{Change, Command, NodeId, NodeIx, SlotSet};
 
 use super::connection::build_syncslots_message;
 use super::{AskedSlots, Job, JobEnd, JobStage, MigrationParts, SlotMigrations};
@@ -189,6 +189,7 @@ impl SlotMigrations {
         cx: &mut Context<'_>,
     ) {
         parts.data.drop_export(channel);
+        self.replicate_export(&SlotSet::empty(), parts.data);
         self.close_channel(channel, parts, cx);
         let pauses = |job: &Job| matches!(job.end, JobEnd::Export { paused_until_ms: Some(_), .. });
         if !self.running().any(pauses) {

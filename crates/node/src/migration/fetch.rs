@@ -76,6 +76,7 @@ impl SlotMigrations {
         let channel = SlotChannel::Accepted(client);
         let end = JobEnd::Export { channel, paused_until_ms: None };
         self.seen_pauses = parts.host.count_other_pauses();
+        self.replicate_export(&asked.slots, parts.data);
         parts.data.add_export(channel, asked.slots.clone());
         self.add_job(Job::new(name, asked, end, target, self.clock), cx);
     }

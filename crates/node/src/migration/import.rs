@@ -58,7 +58,20 @@ impl SlotMigrations {
             return ControlFlow::Continue(());
         }
         if !is_syncslots {
-            if !parts.data.apply_imported_write(command, job.database, cx) {
+            if parts.data.lacks_good_replicas() {
+                // The write is refused with NOREPLICAS. Redis goes on without it (DV-60); Valkey gives up (DV-59).
+                if !job.is_started_by_target() {
+                    let message =
+                        "Failed to process command during slot migration. Check logs for more information";
+                    self.fail_job_with_message(
+                        job,
+                        SlotMigrationFailure::ConnectionLost,
+                        message.to_owned(),
+                        parts,
+                        cx,
+                    );
+                }
+            } else if !parts.data.apply_imported_write(command, job.database, cx) {
                 self.fail_job(job, SlotMigrationFailure::OutOfMemory, parts, cx);
             }
             return ControlFlow::Continue(());
@@ -170,8 +183,8 @@ impl SlotMigrations {
         }
     }
 
-    /// Tracks the master's slot import on a replica, from the replicated SYNCSLOTS ESTABLISH and FINISH commands.
-    pub(crate) fn track_import_of_my_master(
+    /// Tracks the master's slot migration on a replica, from the replicated SYNCSLOTS commands.
+    pub(crate) fn track_migration_of_my_master(
         &mut self,
         command: &Command,
         cluster: &Cluster,
@@ -190,6 +203,8 @@ impl SlotMigrations {
             }
         } else if command.is(2, "finish") {
             self.end_import_tracked_for_my_master(command, data, cx);
+        } else if command.is(2, "exporting") {
+            self.track_export_of_my_master(command);
         }
     }
 

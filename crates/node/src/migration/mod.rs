@@ -7,6 +7,7 @@
 //! | `export` | the source: sends the keys, pauses its writes, and grants the slots |
 //! | `import` | the target: receives the keys, then takes the slots in one step; its replicas |
 //! | `fetch` | migrations that the target starts, as in Redis |
+//! | `master_export` | the replicas of a Redis source |
 //! | `valkey_commands`, `redis_commands` | the CLUSTER subcommands that start, list and cancel migrations |
 //!
 //! Rules: DV-58 to DV-61. A slot has one owner at any time, which serves it until the target has all its keys. The keys
@@ -19,6 +20,7 @@ mod export;
 mod fetch;
 mod import;
 mod job;
+mod master_export;
 mod redis_commands;
 mod valkey_commands;
 
@@ -75,6 +77,8 @@ pub(crate) struct SlotMigrations {
     seen_pauses: u32,
     /// The failed imports of a Redis target that it cleans up when its client pause has ended (DV-60).
     uncleaned: Vec<Job>,
+    /// The slots that the master of this Redis replica is exporting (DV-60).
+    master_export: SlotSet,
     /// A failed import was propagated during a client pause, which ends a Valkey process (DV-59).
     has_failed_assertion: bool,
     debug: debug::DebugSwitches,
@@ -92,6 +96,7 @@ impl SlotMigrations {
             seen_topology: None,
             seen_pauses: 0,
             uncleaned: Vec::new(),
+            master_export: SlotSet::empty(),
             has_failed_assertion: false,
             debug: debug::DebugSwitches::default(),
         }

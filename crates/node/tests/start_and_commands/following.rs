@@ -186,6 +186,20 @@ fn ao_14_what_comes_right_behind_a_data_set_is_in_the_new_log() {
 }
 
 #[test]
+fn ao_14_the_first_incremental_file_is_synced_under_its_new_name() {
+    let mut master = Bench::formed(0);
+    master.try_ask("CONFIG SET appendonly yes");
+    master.serve_disk(None);
+    master.try_ask("SET bar 1");
+    master.serve_disk(None);
+    master.tick_after(1000);
+    let steps = master.serve_disk(None);
+    let syncs =
+        |end: &str| steps.iter().any(|step| matches!(step, DiskStep::Fsync { file } if file.ends_with(end)));
+    assert!(syncs(".incr.aof") && !syncs(".incr"), "{steps:?}");
+}
+
+#[test]
 fn rp_13_a_transfer_that_breaks_is_tried_again_at_once_from_the_old_place() {
     let mut replica = in_transfer();
     from_master(&mut replica, bulk(true, 400, 400));

@@ -87,6 +87,7 @@ pub(super) const DISTURBED_MOVE: Episode = Episode { add: atomic_moves::disturbe
 pub(super) const ORPHANING: Episode = Episode { add: faults::orphaning, causes: FAILOVER };
 pub(super) const LAGGING_REPLICA: Episode = Episode { add: races::lagging_replica, causes: FAILOVER };
 pub(super) const LATE_VOTES: Episode = Episode { add: races::late_votes, causes: HANDOVER };
+pub(super) const FROZEN_VOTER: Episode = Episode { add: races::frozen_voter, causes: HANDOVER };
 pub(super) const CONTESTED_EPOCH: Episode = Episode { add: races::contested_epoch, causes: EPOCH_CHANGE };
 pub(super) const DOOMED_SUCCESSOR: Episode = Episode { add: races::doomed_successor, causes: RESTART };
 pub(super) const UNHEARD_FAILOVER: Episode = Episode { add: races::unheard_failover, causes: HANDOVER };

@@ -35,7 +35,10 @@ pub(super) fn planned_failover(script: &mut Script<'_, '_>) {
         if script.roles.promoted.contains(&node) {
             return;
         }
-        script.roles.master_positions[shard as usize] = position;
+        // A new master ignores the request until a heartbeat has told it of its replica.
+        if std::mem::replace(&mut script.roles.master_positions[shard as usize], position) != 0 {
+            script.wait(2000 * script.setup.members());
+        }
         script.roles.promoted.push(node.clone());
         script.command(&node, "CLUSTER FAILOVER");
         script.wait(2000);
@@ -77,9 +80,13 @@ pub(super) fn change_master(script: &mut Script<'_, '_>) {
     script.command(&replica, &format!("CLUSTER REPLICATE id-of:{master}"));
 }
 
-/// An empty node joins as a master or a replica. Without one, a member meets a node that it already knows.
+/// An empty node joins as a master or a replica. Without one, a member meets a node that it already knows. The
+/// operator may mistype the port first.
 pub(super) fn add_node(script: &mut Script<'_, '_>) {
     let member = script.member();
+    if script.dice.one_in(4) {
+        script.command(&member, &format!("CLUSTER MEET ip-of:{member} 6397"));
+    }
     let node = match script.setup.extra {
         0 => script.peer_of(&member),
         extra => format!("e{}", script.dice.between(1, extra)),

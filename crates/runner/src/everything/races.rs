@@ -30,6 +30,20 @@ pub(super) fn late_votes(script: &mut Script<'_, '_>) {
     script.wait(retry_ms / 2);
 }
 
+/// A voter freezes during an election, and continues during the next one.
+pub(super) fn frozen_voter(script: &mut Script<'_, '_>) {
+    let (replica, shard) = (script.busy_replica(), script.shard_other_than(0));
+    let voter = script.master_of(shard);
+    script.add(json!({ "crash": MASTER }));
+    script.add(json!({ "pause": voter }));
+    script.command(&replica, "CLUSTER FAILOVER FORCE");
+    script.wait((4 * script.setup.timeout_ms).max(4000) + 500);
+    script.command(&replica, "CLUSTER FAILOVER FORCE");
+    let delay_ms = script.dice.between(0, 500);
+    script.wait(delay_ms);
+    script.add(json!({ "resume": voter }));
+}
+
 /// Masters take new config epochs shortly before or during a slow election.
 pub(super) fn contested_epoch(script: &mut Script<'_, '_>) {
     let (replica, latency_ms) = (script.busy_replica(), script.dice.between(300, 2000));
@@ -130,7 +144,7 @@ pub(super) fn interrupted_save(script: &mut Script<'_, '_>) {
 pub(super) fn restart_after_full_disk(script: &mut Script<'_, '_>) {
     let length_ms = script.dice.on_log_scale(100, 1000);
     script.add_for(json!({ "disk": { "node": MASTER, "full": true } }), length_ms);
-    let delay_ms = length_ms + script.dice.between(1000, 2500);
+    let delay_ms = length_ms + script.dice.between(1000, 5000);
     script.wait(delay_ms);
     script.add_for(json!({ "crash": MASTER }), 10);
     script.wait(2000);

@@ -215,7 +215,9 @@ impl Setup {
 
     fn draw_devices(&self, scenario: &mut Value, dice: &mut Dice<'_>) {
         if dice.one_in(3) {
-            let longest_ms = dice.on_log_scale(2, self.timeout_ms / 16);
+            // `--cluster create` takes about ten round trips per node, and must end before the first fault.
+            let most_ms = if self.is_formed { u64::MAX } else { 50 };
+            let longest_ms = dice.on_log_scale(2, most_ms.min(self.timeout_ms / 16));
             // With a constant latency, symmetric decisions stay in step.
             let shortest = if dice.one_in(2) { ms(longest_ms) } else { "200us".to_owned() };
             scenario["network"] = json!({ "latency": { "uniform": [shortest, ms(longest_ms)] } });

@@ -287,6 +287,9 @@ const RACES: Theme = Theme {
     recovery_rarity: 2,
     episodes: &[
         LATE_VOTES,
+        FROZEN_VOTER,
+        UNHEARD_MOVE,
+        DRAIN,
         CONTESTED_EPOCH,
         CONTESTED_EPOCH,
         DOOMED_SUCCESSOR,
@@ -380,5 +383,5 @@ pub(super) const THEMES: &[(usize, &Theme)] = &[
     (1, &REDIRECTS),
     (1, &IDLE_HANDOVER),
     (4, &SPARE_REPLICAS),
-    (7, &RACES),
+    (10, &RACES),
 ];

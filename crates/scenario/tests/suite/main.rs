@@ -33,6 +33,7 @@ fn vocabulary() -> Vocabulary<'static> {
         "RM-04", "RM-06", "RM-07", "SL-01", "SL-04", "SL-08", "SL-10", "X-1", "X-5", "X-6", "X-7", "X-8",
         "X-9", "X-12", "X-13", "X-14", "X-15", "X-16", "X-17", "X-18", "X-20", "X-21", "X-22", "X-23",
         "X-24", "X-25", "X-26", "X-27", "X-28", "X-29", "X-30", "X-31", "X-32", "X-33", "X-34", "X-35",
+        "X-36",
     ];
     Vocabulary {
         events: rcsim_observe::event_names(),

@@ -110,8 +110,10 @@ impl Data {
     /// postponed.
     pub(crate) fn flush_aof(&mut self, force: bool, cx: &mut Context<'_>) {
         let (now_s, policy) = (self.clock.cached_s(), self.settings.appendfsync);
+        // The turn flushes again when the file has its new name.
+        let is_renaming = self.is_renaming_open_aof();
         let log = &mut self.persistence.log;
-        if log.in_flight.is_some() {
+        if log.in_flight.is_some() || is_renaming {
             return;
         }
         if log.buffer.is_empty() {
@@ -243,7 +245,8 @@ impl Data {
         let now_s = self.clock.cached_s();
         let due = self.settings.appendfsync == AppendFsync::EverySec
             && now_s > self.persistence.log.last_fsync_s
-            && !self.is_fsync_suspended();
+            && !self.is_fsync_suspended()
+            && !self.is_renaming_open_aof();
         let log = &mut self.persistence.log;
         let Some(file) = log.current_file().filter(|_| due) else { return };
         log.last_fsync_s = now_s;

@@ -169,6 +169,13 @@ impl Data {
         self.send_blocking_disk_request(DiskJob::AofInstall, steps, cx);
     }
 
+    /// Whether the first rewrite is giving the open incremental file its final name. Disk requests name their files, so
+    /// none may use that file meanwhile.
+    pub(super) fn is_renaming_open_aof(&self) -> bool {
+        self.persistence.log.state == LogState::WaitsForRewrite
+            && matches!(self.persistence.child, Some(Child::Installs { .. }))
+    }
+
     /// Finishes the rewrite once the manifest lists the new base, and deletes the old files.
     pub(crate) fn finish_aof_rewrite(&mut self, result: Result<(), DiskFailure>, cx: &mut Context<'_>) {
         let Some(Child::Installs { size, files }) = self.persistence.child.take() else { return };

@@ -92,9 +92,12 @@ impl Data {
         attached.find(has_all)?.identity.node
     }
 
-    /// Sends a command that changes no keys to the replicas, but not to the AOF.
+    /// Sends a command that changes no keys to the replicas, but not to the AOF. A replica sends nothing, because
+    /// its stream is a copy of its master's (RP-5).
     pub(crate) fn replicate_command(&mut self, command: Command) {
-        self.append_to_stream_with_select(command, self.replication.database);
+        if !self.is_replicating() {
+            self.append_to_stream_with_select(command, self.replication.database);
+        }
     }
 
     /// The REPLCONF commands by which newer replicas announce their version and node ID to the master.
