@@ -54,6 +54,7 @@ impl PlaceHistories {
             LossCause::Unknown | LossCause::CleanMigration if found.missed.is_overwritten => {
                 LossCause::LateWrite
             }
+            LossCause::ManualFailover if found.missed.is_overwritten && ack.was_found => LossCause::LateWrite,
             LossCause::Unknown | LossCause::CleanMigration | LossCause::ManualFailover if early() => {
                 LossCause::ExpiredEarly
             }

@@ -55,7 +55,7 @@ struct RequestedFailover {
     master: Option<NodeIx>,
     /// The offset that the paused master announced.
     announced: Option<Offset>,
-    /// The master has propagated commands of its own since it paused, so a higher offset does not prove a write: the
+    /// The master has propagated commands of its own since the request, so a higher offset does not prove a write: the
     /// deletion of a lost slot's keys (DV-105), or in Redis the state of an atomic slot migration.
     has_own_commands: bool,
     /// The announcement arrived after the master had given up, so it is a late packet of an earlier attempt.
@@ -100,10 +100,7 @@ impl Invariant for ManualGate {
                 );
             }
             Event::ManualFailoverRequested { .. } => _ = self.asked.remove(&place),
-            Event::ManualFailoverPaused { .. } => {
-                self.gave_up.remove(&place);
-                self.note_own_commands(place, false, scene);
-            }
+            Event::ManualFailoverPaused { .. } => _ = self.gave_up.remove(&place),
             Event::ManualFailoverTimedOut => _ = self.gave_up.insert(place),
             // A new process knows nothing of the failover that its replica is still in.
             Event::Started { .. } => {
@@ -115,12 +112,12 @@ impl Invariant for ManualGate {
             // CLUSTER RESET ends the pause (CM-22).
             Event::NodeRemoved { why: Departure::Reset, .. } => _ = self.gave_up.insert(place),
             Event::KeysDropped { .. } if has(Change::LostKeysArePropagated) => {
-                self.note_own_commands(place, true, scene);
+                self.note_own_commands(place, scene);
             }
             Event::SlotMigration { .. } | Event::SlotMigrationFailed { .. }
                 if has(Change::TargetsFetchSlots) =>
             {
-                self.note_own_commands(place, true, scene);
+                self.note_own_commands(place, scene);
             }
             Event::ManualFailoverOffset { offset } => self.note_announcement(place, offset, scene),
             Event::ElectionStarted { manual: true, .. } => self.judge_request(place, scene, findings),
@@ -142,10 +139,10 @@ impl ManualGate {
         asked.is_outdated = master.is_some_and(|master| self.gave_up.contains(&master));
     }
 
-    fn note_own_commands(&mut self, master: Place, has_own_commands: bool, scene: Scene<'_>) {
+    fn note_own_commands(&mut self, master: Place, scene: Scene<'_>) {
         let of_master =
             self.asked.iter_mut().filter(|(_, asked)| asked.master == scene.facts.identity(master));
-        of_master.for_each(|(_, asked)| asked.has_own_commands = has_own_commands);
+        of_master.for_each(|(_, asked)| asked.has_own_commands = true);
     }
 
     fn judge_request(&self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
