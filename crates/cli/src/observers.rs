@@ -68,7 +68,9 @@ impl<'a> Observers<'a> {
 impl Observer for Observers<'_> {
     fn details(&self) -> DetailKinds {
         let kinds = self.traces.iter().map(|(_, trace)| trace.details());
-        kinds.fold(DetailKinds::default(), DetailKinds::or)
+        kinds
+            .chain(self.recording.as_ref().map(Recording::details))
+            .fold(DetailKinds::default(), DetailKinds::or)
     }
 
     fn sample_every_ns(&self) -> u64 {
@@ -95,6 +97,9 @@ impl Observer for Observers<'_> {
     }
 
     fn observe_details(&mut self, details: &Details, view: &dyn WorldView) {
+        if let Some(recording) = &mut self.recording {
+            recording.observe_details(details, view);
+        }
         self.each_trace(&mut |trace| trace.observe_details(details, view));
     }
 }

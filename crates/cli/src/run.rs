@@ -99,7 +99,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             live: binaries.is_empty().then(|| reproduction::in_the_lab(arguments, seed)),
         };
         let scenario = Scenario { until: arguments.until.unwrap_or(scenario.until), ..scenario.clone() };
-        page.write(&recording.page(summary.clone(), scenario, (&servers, &binaries), &commands, &go_on))?;
+        page.write(&recording.page(summary.clone(), scenario, &binaries, &commands))?;
     }
     let compared = comparison::compare(&scenario.log, &summary);
     match arguments.format {
@@ -171,7 +171,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     Ok(Exit::Judged(summary.verdict))
 }
 
-/// Adds `--logs` and `--debug-at`, which apply only to the first run: `--twice` and `--html` repeat it.
+/// Adds `--logs` and `--debug-at`, which apply only to the first run: `--twice` repeats it.
 fn watched(
     mut servers: Servers,
     arguments: &RunArguments,

@@ -8,7 +8,7 @@ use rcsim_observe::{NodeView, PeerView, Place, Process, Record, WorldView};
 use rcsim_protocol::{NodeFlags, NodeIx, SLOT_COUNT, SlotSet};
 use serde_json::{Map, Value, json};
 
-use crate::lag::Lags;
+use crate::lag::{Lag, Lags};
 
 /// A PING that waits for a shorter time than this is no suspicion yet.
 const SHORTEST_WAIT_NS: i64 = 100_000_000;
@@ -21,9 +21,19 @@ pub(crate) struct StateFrames {
     last: Vec<Map<String, Value>>,
     /// By place: the owner of each slot, as the node there sees it.
     claims: Vec<Vec<(Place, SlotSet)>>,
+    /// By place: the delays at the last look.
+    delays: Vec<Option<Delays>>,
     /// The node timeout of the first node, in ms.
     timeout_ms: u64,
     lags: Lags,
+}
+
+/// The values of a node that change without an event, and so must be sampled.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Delays {
+    /// The receiver and the time in ns of each PING that waits for its PONG; `None` unless the process runs.
+    waits: Option<Vec<(Place, i64)>>,
+    lag: Lag,
 }
 
 impl StateFrames {
@@ -32,6 +42,7 @@ impl StateFrames {
         let is_first = self.last.is_empty();
         self.last.resize(world.place_count() as usize, Map::new());
         self.claims.resize(world.place_count() as usize, Vec::new());
+        self.delays.resize(world.place_count() as usize, None);
         if is_first {
             let first = world.node(Place(0));
             self.timeout_ms = first.map_or(0, |node| node.settings().cluster_node_timeout.max(0) as u64);
@@ -41,8 +52,7 @@ impl StateFrames {
         for place in (0..world.place_count()).map(Place) {
             match record {
                 None if !is_first => {
-                    let mut state = waits(place, world);
-                    state.extend(self.lags.of(place, world));
+                    let state = self.changed_delays(place, world);
                     self.note(place, state, now_ns);
                 }
                 // Only the node that a record speaks of can have changed its mind.
@@ -50,7 +60,7 @@ impl StateFrames {
                 _ => {
                     let mut state = state(place, world);
                     state.extend(self.owners(place, world).map(|owners| ("owners".to_owned(), owners)));
-                    state.extend(self.lags.of(place, world));
+                    state.extend(self.changed_delays(place, world));
                     self.note(place, state, now_ns);
                 }
             }
@@ -58,6 +68,22 @@ impl StateFrames {
         if record.is_none() {
             self.lags.sample(world);
         }
+    }
+
+    /// The frame keys of a node's delays. Most samples find no change, and build no JSON.
+    fn changed_delays(&mut self, place: Place, world: &dyn WorldView) -> Map<String, Value> {
+        let delays = Delays { waits: waits(place, world), lag: self.lags.of(place, world) };
+        let last = &mut self.delays[place.index()];
+        if last.as_ref() == Some(&delays) {
+            return Map::new();
+        }
+        let Delays { waits, lag } = last.insert(delays);
+        let mut keys = object(json!({ "lag": lag.bytes, "has": lag.percent_received }));
+        if let Some(waits) = waits {
+            let waits = waits.iter().map(|(place, sent_ns)| (place.0.to_string(), millis(*sent_ns)));
+            keys.insert("waits".to_owned(), Value::Object(waits.collect()));
+        }
+        keys
     }
 
     /// The owners of the slots as a node sees them, if they have changed: that is seldom, and they are many.
@@ -188,7 +214,6 @@ fn state(place: Place, world: &dyn WorldView) -> Map<String, Value> {
         "told": reports(node, world),
         "stands": candidacy(place, node, world, is_master),
     })));
-    state.extend(waits(place, world));
     state
 }
 
@@ -264,16 +289,14 @@ fn candidacy(place: Place, node: &dyn NodeView, world: &dyn WorldView, is_master
 }
 
 /// Since when a PING waits for an answer, by the place that it went to.
-fn waits(place: Place, world: &dyn WorldView) -> Map<String, Value> {
-    let running = world.process(place) == Process::Running;
-    let Some(node) = world.node(place).filter(|_| running) else { return Map::new() };
+fn waits(place: Place, world: &dyn WorldView) -> Option<Vec<(Place, i64)>> {
+    let node = world.node(place).filter(|_| world.process(place) == Process::Running)?;
     let waits = node.table().into_iter().filter_map(|peer| {
         let sent_ns = world.virtual_ns(place, node.ping_sent_ms(peer)?);
         let is_long = world.now_ns() as i64 - sent_ns >= SHORTEST_WAIT_NS;
-        let subject = world.place_of(peer).filter(|_| is_long)?;
-        Some((subject.0.to_string(), millis(sent_ns)))
+        Some((world.place_of(peer).filter(|_| is_long)?, sent_ns))
     });
-    object(json!({ "waits": Value::Object(waits.collect()) }))
+    Some(waits.collect())
 }
 
 #[cfg(test)]

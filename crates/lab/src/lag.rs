@@ -1,10 +1,17 @@
 //! Replication lag: how much of its master's replication stream each replica lacks.
 
 use rcsim_observe::{DataPoint, Place, WorldView};
-use serde_json::{Map, Value};
 
 /// The value of `lag` for a replica whose data are not from the stream of its master.
 const OTHER_STREAM: i64 = -1;
+
+/// How far a replica is behind its master.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Lag {
+    pub(crate) bytes: i64,
+    /// The share of the stream that the replica has.
+    pub(crate) percent_received: i64,
+}
 
 /// The position of each node in its replication stream.
 #[derive(Debug, Default)]
@@ -24,10 +31,10 @@ impl Lags {
         }
     }
 
-    /// The frame keys `lag`, in bytes, and `has`, the share of the stream that the node has.
-    pub(crate) fn of(&self, place: Place, world: &dyn WorldView) -> Map<String, Value> {
-        let (lag, percent) = self.measure(place, world).unwrap_or((0, 100));
-        Map::from_iter([("lag".to_owned(), lag.into()), ("has".to_owned(), percent.into())])
+    /// The lag of a node; no bytes for a master.
+    pub(crate) fn of(&self, place: Place, world: &dyn WorldView) -> Lag {
+        let (bytes, percent_received) = self.measure(place, world).unwrap_or((0, 100));
+        Lag { bytes, percent_received }
     }
 
     /// The lag and the percentage of a replica that is behind. Data in flight are no lag: the replica is behind only if it

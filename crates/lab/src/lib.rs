@@ -17,6 +17,7 @@
 //! | [`lesson`] | the lessons of the course, for the page and for a terminal |
 //! | [`page`] | the files of the page, as text; and the page as one file |
 //! | [`Recording`] | one run as a page of its own, without an engine |
+//! | `packet_log` | the bus messages in it |
 //! | `answers` | why things happened in it, and why not |
 //!
 //! Every change that a reader makes is an entry of the timeline, and the run is made anew. So each state that the page can
@@ -34,6 +35,7 @@ mod lag;
 pub mod lesson;
 pub mod library;
 mod lost_writes;
+mod packet_log;
 pub mod page;
 mod partitions;
 mod questions;

@@ -119,6 +119,15 @@ const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline' 'wasm-unsaf
                       worker-src data: blob:; connect-src data: blob:; style-src 'unsafe-inline'; \
                       img-src data: blob:; base-uri 'none'; form-action 'none'";
 
+/// The effort that goes into compressing a page of one file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Packing {
+    /// For a page that a user waits for: the best compression takes as long as a third of a typical run.
+    Quick,
+    /// For a page that is built once, and downloaded often.
+    Smallest,
+}
+
 /// The import map in `index.html`: a server has to allow it by its hash, as an inline script.
 pub fn import_map() -> &'static str {
     let (_, rest) = FILES[0].text.split_once(IMPORT_MAP[0]).expect("the page has an import map");
@@ -135,21 +144,23 @@ pub fn import_map() -> &'static str {
 ///   `import { embedded } from "lab/embedded.js"; const bytes = await embedded("NAME");`. They are compressed in the file.
 ///
 /// ```
+/// use rcsim_lab::page::{Packing, one_file};
+///
 /// let engine = r#"
 ///     import { embedded } from "lab/embedded.js";
 ///     export async function ask(request) {
 ///       return JSON.parse(new TextDecoder().decode(await embedded("answers")))[request.ask];
 ///     }"#;
-/// let html = rcsim_lab::page::one_file(&[("engine.js", engine)], &[("answers", br#"{ "start": {} }"#)]);
+/// let html = one_file(&[("engine.js", engine)], &[("answers", br#"{ "start": {} }"#)], Packing::Quick);
 /// assert!(html.starts_with("<!doctype html>"));
 /// ```
-pub fn one_file(modules: &[(&str, &str)], embedded: &[(&str, &[u8])]) -> String {
+pub fn one_file(modules: &[(&str, &str)], embedded: &[(&str, &[u8])], packing: Packing) -> String {
     let own = FILES.iter().filter(|file| file.kind == SCRIPT).map(|file| (&file.path[1..], file.text));
     let modules: Map<String, Value> =
         own.chain(modules.iter().copied()).map(|(name, text)| (name.to_owned(), text.into())).collect();
     let modules = to_bytes(&Value::Object(modules));
     let embedded = std::iter::once(("modules", modules.as_slice())).chain(embedded.iter().copied());
-    let data: String = embedded.map(|(name, bytes)| element(name, bytes)).collect();
+    let data: String = embedded.map(|(name, bytes)| element(name, bytes, packing)).collect();
     let styles: String = FILES.iter().filter(|file| file.kind == STYLE).map(|file| file.text).collect();
     let head = format!(
         "<meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n<style>\n{styles}</style>"
@@ -160,13 +171,17 @@ pub fn one_file(modules: &[(&str, &str)], embedded: &[(&str, &[u8])]) -> String 
 }
 
 /// Data as an element that no byte of them can end.
-fn element(name: &str, bytes: &[u8]) -> String {
-    let text = BASE64.encode(deflated(bytes));
+fn element(name: &str, bytes: &[u8], packing: Packing) -> String {
+    let text = BASE64.encode(deflated(bytes, packing));
     format!("<script type=\"text/plain\" id=\"embedded-{name}\">{text}</script>\n")
 }
 
-fn deflated(bytes: &[u8]) -> Vec<u8> {
-    let mut encoder = DeflateEncoder::new(Vec::new(), Compression::best());
+fn deflated(bytes: &[u8], packing: Packing) -> Vec<u8> {
+    let level = match packing {
+        Packing::Quick => Compression::new(2),
+        Packing::Smallest => Compression::best(),
+    };
+    let mut encoder = DeflateEncoder::new(Vec::new(), level);
     encoder.write_all(bytes).expect("a vector takes everything");
     encoder.finish().expect("a vector takes everything")
 }
@@ -178,7 +193,7 @@ mod tests {
     #[test]
     fn the_page_of_one_file_loads_nothing_and_no_module_ends_its_script() {
         let hostile = "export const ask = () => '</script><script>alert(1)</script>100% # <!--';\n";
-        let page = one_file(&[("engine.js", hostile)], &[("x", b"</script>\0\xff")]);
+        let page = one_file(&[("engine.js", hostile)], &[("x", b"</script>\0\xff")], Packing::Quick);
         assert_eq!(page.matches("</script>").count(), 3, "the modules, the data, and the start");
         assert!(!page.contains("<!--") && !page.contains("src=\"") && !page.contains("href=\"style"));
     }

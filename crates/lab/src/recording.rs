@@ -4,11 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{BinaryReport, Observer, Operation, Packet, Record, Summary, WorldView};
+use rcsim_observe::{BinaryReport, DetailKinds, Details, Observer, Operation, Record, Summary, WorldView};
 use rcsim_report::NodeStates;
-use rcsim_runner::{RunReplay, Servers};
 use rcsim_scenario::Scenario;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::answers::answers;
 use crate::client_counts::ClientCounts;
@@ -17,7 +16,8 @@ use crate::frames::StateFrames;
 use crate::json::{object_of, to_bytes};
 use crate::lab::plan;
 use crate::lesson::glossary;
-use crate::page;
+use crate::packet_log::PacketLog;
+use crate::page::{self, Packing};
 use crate::partitions::Partitions;
 use crate::request::RunInput;
 use crate::run_json::FinishedRun;
@@ -28,11 +28,8 @@ const LOOK_EVERY_NS: u64 = 100_000_000;
 const SMALL: u64 = 20;
 /// The ring draws messages for up to this many nodes (`page/traffic.js`).
 const NODES_WITH_PACKETS: usize = 40;
-/// The page has the messages of at most this many seconds …
+/// The page has the messages of at most this many seconds.
 const SECONDS: usize = 40;
-/// … and at most this many of them.
-const PACKETS: usize = 4_000;
-const SECOND_NS: u64 = 1_000_000_000;
 
 /// What the page needs of a run that cannot be seen when it is over.
 #[derive(Debug)]
@@ -42,6 +39,8 @@ pub struct Recording {
     pub(crate) partitions: Partitions,
     pub(crate) clients: ClientCounts,
     pub(crate) states: NodeStates,
+    /// `None` if the page shows no messages, or gets them from a replay.
+    packets: Option<PacketLog>,
     sample_every_ns: u64,
 }
 
@@ -56,6 +55,16 @@ pub struct Commands {
 }
 
 impl Observer for Recording {
+    fn details(&self) -> DetailKinds {
+        DetailKinds { packets: self.packets.is_some(), ..DetailKinds::default() }
+    }
+
+    fn observe_details(&mut self, details: &Details, _: &dyn WorldView) {
+        if let Some(packets) = &mut self.packets {
+            packets.add(&details.packets);
+        }
+    }
+
     fn sample_every_ns(&self) -> u64 {
         self.sample_every_ns
     }
@@ -74,33 +83,41 @@ impl Observer for Recording {
         self.elections.look(record, world);
         self.partitions.look(record, world);
         self.states.record(record, world);
+        if let Some(packets) = &mut self.packets {
+            packets.note_event(record.at_ns);
+        }
     }
 }
 
 impl Recording {
     /// An empty recording for a run of this scenario.
     pub fn of(scenario: &Scenario) -> Recording {
+        let packets = (scenario.node_names().len() <= NODES_WITH_PACKETS).then(PacketLog::default);
+        Recording { packets, ..Recording::without_packets(scenario) }
+    }
+
+    /// An empty recording for the lab, which gets the messages of the shown period from a replay.
+    pub(crate) fn without_packets(scenario: &Scenario) -> Recording {
         Recording {
             frames: StateFrames::default(),
             elections: Elections::default(),
             partitions: Partitions::default(),
             clients: ClientCounts::of(scenario),
             states: NodeStates::default(),
+            packets: None,
             sample_every_ns: LOOK_EVERY_NS * (scenario.node_names().len() as u64 / SMALL).pow(2).max(1),
         }
     }
 
-    /// The page of a run that kept all its records. The messages in it are taken from an equal run with the same
-    /// servers, as long as `go_on` says so.
+    /// The page of a run that kept all its records.
     pub fn page(
         self,
         run: Summary,
         scenario: Scenario,
-        (servers, report): (&Servers, &BinaryReport),
+        report: &BinaryReport,
         commands: &Commands,
-        go_on: &dyn Fn() -> bool,
     ) -> String {
-        let Recording { frames, elections, partitions, clients, states, .. } = self;
+        let Recording { frames, elections, partitions, clients, states, packets, .. } = self;
         let of = RunInput { scenario, seed: run.seed };
         let run = FinishedRun {
             of,
@@ -118,14 +135,11 @@ impl Recording {
         start["glossary"] = glossary::to_json();
         let binaries: Vec<String> = report.binaries.iter().map(rcsim_report::binaries::identity).collect();
         start["recorded"] = json!({ "again": commands.again, "live": commands.live, "binaries": binaries });
-        let packets = match run.summary.names.places.len() {
-            0..=NODES_WITH_PACKETS => packets(&run, servers, &seconds(&told), go_on),
-            _ => Value::Null,
-        };
+        let packets = packets.map_or(Value::Null, |packets| packets.to_json(&seconds(&told)));
         let why = answers(&run, told["lines"].as_array().map(Vec::as_slice).unwrap_or_default());
         let data = object_of([("start", start), ("why", why), ("packets", packets), ("run", told)]);
         let engine = include_str!("../page/recorded.js");
-        page::one_file(&[("engine.js", engine)], &[("run", &to_bytes(&data))])
+        page::one_file(&[("engine.js", engine)], &[("run", &to_bytes(&data))], Packing::Quick)
     }
 }
 
@@ -142,26 +156,4 @@ fn seconds(told: &Value) -> BTreeSet<u64> {
         }
     }
     seconds
-}
-
-/// The messages of these seconds: of each its µs in the second, how many µs it takes (-1: for ever), from, to, and kind.
-fn packets(run: &FinishedRun, servers: &Servers, seconds: &BTreeSet<u64>, go_on: &dyn Fn() -> bool) -> Value {
-    let Ok(mut replay) = RunReplay::with_servers(&run.of.scenario, run.of.seed, servers) else {
-        return Value::Null;
-    };
-    let (mut all, mut count) = (Map::new(), 0);
-    for second in seconds {
-        let from_ns = second * SECOND_NS;
-        if !go_on() || count > PACKETS || from_ns > run.summary.sim_ns {
-            break;
-        }
-        let sent = replay.packets(from_ns, from_ns + SECOND_NS - 1);
-        count += sent.len();
-        let packet = |packet: &Packet| {
-            let takes = packet.arrives_ns.map_or(-1, |at_ns| ((at_ns - packet.sent_ns) / 1_000) as i64);
-            json!([(packet.sent_ns - from_ns) / 1_000, takes, packet.from.0, packet.to.0, packet.kind.name()])
-        };
-        all.insert(second.to_string(), sent.iter().map(packet).collect());
-    }
-    Value::Object(all)
 }

@@ -29,7 +29,7 @@ pub(crate) struct FinishedRun {
 impl FinishedRun {
     /// Runs a scenario, as long as `go_on` says so.
     pub(crate) fn new(of: RunInput, go_on: &dyn Fn() -> bool) -> FinishedRun {
-        let mut recording = Recording::of(&of.scenario);
+        let mut recording = Recording::without_packets(&of.scenario);
         let options = Options { keep: Keep::All, ..Options::seeded(of.seed) };
         let summary = run_observed(&of.scenario, &options, go_on, &mut recording);
         let Recording { frames, elections, partitions, clients, states, .. } = recording;

@@ -6,7 +6,7 @@
 use rcsim_engine::{Engine, Nanos};
 use rcsim_observe::{DetailKinds, Details, Packet, WorldSnapshot, WorldView};
 use rcsim_scenario::Scenario;
-use rcsim_world::{ServerError, Servers, World};
+use rcsim_world::World;
 
 use crate::run::with_model;
 
@@ -19,17 +19,10 @@ pub struct RunReplay {
 impl RunReplay {
     /// The run of a scenario with a seed, at its start.
     pub fn new(scenario: &Scenario, seed: u64) -> RunReplay {
-        with_model(|servers| RunReplay::with_servers(scenario, seed, servers))
-    }
-
-    /// Like [`RunReplay::new`], with server binaries.
-    ///
-    /// # Errors
-    /// The scenario needs the model, or a binary does not start.
-    pub fn with_servers(scenario: &Scenario, seed: u64, servers: &Servers) -> Result<RunReplay, ServerError> {
-        Ok(RunReplay {
-            engine: rcsim_world::start_with_servers(&crate::plan(scenario, seed), seed, None, servers)?,
-        })
+        let scenario = crate::plan(scenario, seed);
+        RunReplay {
+            engine: with_model(|servers| rcsim_world::start_with_servers(&scenario, seed, None, servers)),
+        }
     }
 
     /// The virtual time, in ns.

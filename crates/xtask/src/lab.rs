@@ -36,6 +36,7 @@ pub(crate) fn lab(arguments: &LabBuildArguments) -> Result<(), String> {
     let html = page::one_file(
         &[("engine.js", &engine)],
         &[("lab.wasm", &simulator), ("worker.js", worker.as_bytes())],
+        page::Packing::Smallest,
     );
     let out = arguments.out.clone().unwrap_or_else(|| target_folder.join("lab.html"));
     fs::write(&out, &html).map_err(|error| format!("cannot write {}: {error}", out.display()))?;

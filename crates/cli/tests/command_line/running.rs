@@ -344,3 +344,19 @@ fn a_page_shows_every_node_and_the_story() {
     assert_eq!(promoted["owners"]["0"], 3, "{promoted}");
     assert!(run["lines"].as_array().is_some_and(|lines| lines.iter().any(|line| line["who"][0] == "n4")));
 }
+
+#[test]
+fn a_page_shows_the_messages_of_the_recovery_after_the_last_fault_is_healed() {
+    let path = scratch("healed.html");
+    let scenario = r#"{ "name": "never healed", "cluster": { "settings": { "cluster-node-timeout": "1s" } },
+        "timeline": [{ "at": "1s", "partition": [["n1"], ["*"]] }], "until": "6s" }"#;
+    let ended = run_text(scenario, &["--html", path.to_str().expect("a path that is text")]);
+    assert_eq!(ended.code, 0, "{}", ended.stderr);
+    let data = crate::binary::data_in(&fs::read_to_string(&path).expect("the page is there"));
+    let seconds = data["packets"].as_object().expect("messages by second");
+    let reaches_n1 = |period: std::ops::Range<u64>| {
+        let messages = period.filter_map(|second| seconds.get(&second.to_string())?.as_array()).flatten();
+        messages.into_iter().any(|message| message[3] == 0 && message[1] != -1)
+    };
+    assert_eq!((reaches_n1(2..6), reaches_n1(6..20)), (false, true));
+}
