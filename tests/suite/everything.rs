@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::Verdict;
 use rcsim_protocol::{Rule, Version};
-use rcsim_runner::{Keep, Options, plan, run};
+use rcsim_runner::{Keep, Options, plan, run, run_blind};
 use rcsim_scenario::{ActionKind, Colour, Scenario};
 
 use crate::committed::{on_threads, parse};
@@ -145,5 +145,20 @@ fn the_commands_during_a_slot_move_notice_every_missing_rule_of_redirection() {
         "full-slots-stay",
     ] {
         assert!(fails(&template(&format!(r#"{{ "without": ["{rule}"] }}"#))), "{rule}");
+    }
+}
+
+/// Their absence was once taken for a known weakness, had no invariant, or needed a cluster that was never drawn.
+#[test]
+fn the_first_seeds_notice_missing_safeguards_of_suspicion_and_adoption_without_being_told() {
+    for (rule, invariant) in
+        [("all-data-proves-life", "S25"), ("reports-expire", "S19"), ("promoted-may-be-orphan", "L8")]
+    {
+        let scenario = template(&format!(r#"{{ "without": ["{rule}"] }}"#));
+        let is_noticed = (1..=1000).any(|seed| {
+            let findings = run_blind(&scenario, &options(seed), &|| true).findings;
+            findings.iter().any(|finding| finding.id == invariant && finding.known_as.is_none())
+        });
+        assert!(is_noticed, "{rule}");
     }
 }

@@ -63,7 +63,7 @@ impl InvariantInfo {
     }
 }
 
-static ALL: [InvariantInfo; 36] = [
+static ALL: [InvariantInfo; 37] = [
     safety::one_vote::DESCRIPTION,
     safety::durable_vote::DESCRIPTION,
     safety::elected_epoch::DESCRIPTION,
@@ -88,6 +88,7 @@ static ALL: [InvariantInfo; 36] = [
     safety::service_gate::DESCRIPTION,
     safety::replica_migration::DESCRIPTION,
     safety::election_order::DESCRIPTION,
+    safety::founded_pfail::DESCRIPTION,
     liveness::convergence::DESCRIPTION,
     liveness::state_ok::DESCRIPTION,
     liveness::detection::DESCRIPTION,

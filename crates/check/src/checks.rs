@@ -200,6 +200,7 @@ fn all() -> Vec<Box<dyn Invariant>> {
         Box::<safety::service_gate::ServiceGate>::default(),
         Box::<safety::replica_migration::ReplicaMigration>::default(),
         Box::<safety::election_order::ElectionOrder>::default(),
+        Box::new(safety::founded_pfail::FoundedPfail),
         Box::<WhenSettled<liveness::convergence::Convergence>>::default(),
         Box::<WhenSettled<liveness::state_ok::StateOk>>::default(),
         Box::<liveness::detection::Detection>::default(),

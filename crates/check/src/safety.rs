@@ -13,6 +13,7 @@ mod electorate;
 pub(crate) mod epochs;
 pub(crate) mod equal_data;
 pub(crate) mod founded_fail;
+pub(crate) mod founded_pfail;
 pub(crate) mod key_placement;
 pub(crate) mod legal_vote;
 pub(crate) mod majority;

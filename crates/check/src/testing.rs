@@ -42,6 +42,8 @@ pub(crate) struct FakeNode {
     pub(crate) migrating: BTreeMap<Slot, NodeIx>,
     pub(crate) importing: BTreeMap<Slot, NodeIx>,
     pub(crate) keys: BTreeMap<Slot, usize>,
+    /// When it last heard from any peer, in Unix ms.
+    pub(crate) data_received_ms: Option<i64>,
 }
 
 impl FakeNode {
@@ -127,6 +129,9 @@ impl NodeView for FakeNode {
     }
     fn blind_spots(&self) -> Vec<BlindSpot> {
         self.blind_spots.clone()
+    }
+    fn data_received_ms(&self, _: NodeIx) -> Option<i64> {
+        self.data_received_ms
     }
     fn can_read_keys(&self) -> bool {
         !self.blind_spots.iter().any(|spot| spot.hides(Observable::Fact(Fact::Keys)))
@@ -308,6 +313,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         migrating: BTreeMap::new(),
         importing: BTreeMap::new(),
         keys: BTreeMap::new(),
+        data_received_ms: None,
     };
     for master in 0..masters {
         let peer = view.peer_mut(node(master));

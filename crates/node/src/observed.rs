@@ -135,6 +135,10 @@ impl NodeView for Observed {
         self.0.cluster.ping_sent_ms(node)
     }
 
+    fn data_received_ms(&self, node: NodeIx) -> Option<i64> {
+        self.0.cluster.data_received_ms(node)
+    }
+
     fn reporters(&self, node: NodeIx) -> Vec<NodeIx> {
         self.0.cluster.reporters(node)
     }

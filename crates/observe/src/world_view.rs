@@ -230,6 +230,11 @@ pub trait NodeView {
     fn ping_sent_ms(&self, _node: NodeIx) -> Option<i64> {
         None
     }
+    /// When it last read a packet from a node, in Unix ms of this node's clock; `None` if it has read none (ND-10). For a
+    /// server binary only PING, PONG and MEET count.
+    fn data_received_ms(&self, _node: NodeIx) -> Option<i64> {
+        None
+    }
     /// The masters that reported to it that this node does not answer. Expired reports count until they are dropped
     /// (ND-19).
     fn reporters(&self, _node: NodeIx) -> Vec<NodeIx> {

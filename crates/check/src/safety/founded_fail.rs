@@ -3,7 +3,8 @@
 //! The checker tracks PFAIL flags and failure reports for each view. In the strict form, only reports of nodes that
 //! are masters with slots in the reporting view count. Redis has a weaker form, in which every node with the master
 //! flag counts (FD-7); a FAIL that only satisfies the weaker form is a known weakness. The age of reports is taken
-//! from the node itself (`reports` of the event), because refreshed reports cause no events. A FAIL that arrived as a
+//! from the node itself (`reports` of the event), because refreshed reports cause no events. Only a master refreshes a
+//! report, so the checker does know when the report of a demoted master must have expired. A FAIL that arrived as a
 //! message must have been detected by another node before.
 
 use std::collections::BTreeSet;
@@ -79,6 +80,8 @@ struct Reporter {
     was_master: bool,
     /// Whether it has had slots.
     had_slots: bool,
+    /// When the viewing node saw it become a replica, in ns; `None` while it is a master.
+    demoted_ns: Option<u64>,
 }
 
 /// Evidence for every FAIL.
@@ -144,13 +147,16 @@ impl Invariant for FoundedFail {
             Event::FailureReport { subject, reporter } => {
                 let seen = scene.world.node(place).and_then(|node| node.peer(reporter));
                 let was_master = seen.as_ref().is_some_and(|seen| seen.flags.any(NodeFlags::MASTER));
-                let role =
-                    Reporter { was_master, had_slots: seen.is_some_and(|seen| !seen.slots.is_empty()) };
+                let had_slots = seen.is_some_and(|seen| !seen.slots.is_empty());
+                let role = Reporter { was_master, had_slots, demoted_ns: None };
                 view.reports.entry(subject).or_default().insert(reporter, role);
             }
             // The view is that after the whole turn, in which a master may have reported and then become a replica.
-            Event::RoleSeen { node, was_master, .. } => {
-                view.roles_of(node).for_each(|role| role.was_master |= was_master);
+            Event::RoleSeen { node, was_master, is_master, .. } => {
+                for role in view.roles_of(node).filter(|_| was_master || is_master) {
+                    role.was_master |= was_master;
+                    role.demoted_ns = (!is_master).then_some(record.at_ns);
+                }
                 // A replica that kept its slots (W-SL-10) counts for the size again.
                 let seen = scene.world.node(place).and_then(|view| view.peer(node));
                 if !was_master && seen.is_some_and(|seen| !seen.slots.is_empty()) {
@@ -226,6 +232,7 @@ impl FoundedFail {
         // A binary may have lost its slots later in the same iteration; its claim is read again only at that event.
         let was_voter =
             node.is_binary() && scene.facts.claims.of(place).is_some_and(|claim| claim.owns_slots());
+        view.drop_expired_reports(subject, place, node, scene);
         let quorum = view.quorum(node, subject, account, was_voter);
         let Quorum { needed, counted, strict, .. } = quorum;
         if strict < needed || quorum.is_stale {
@@ -267,6 +274,19 @@ impl Suspicions {
         self.reports.remove(&node);
         self.reports.iter_mut().for_each(|(_, reporters)| {
             reporters.remove(&node);
+        });
+    }
+
+    /// Drops the reports of replicas that were demoted more than two node timeouts ago (FD-4).
+    fn drop_expired_reports(&mut self, subject: NodeIx, place: Place, view: &dyn NodeView, scene: Scene<'_>) {
+        // The expiry follows the wall clock, so any jump can keep a report alive, even a jump before the demotion.
+        let has_jumped = scene.facts.disturbances.jumped(&[place], scene.now_ns, u64::MAX);
+        let Some(reporters) = self.reports.get_mut(&subject).filter(|_| !has_jumped) else { return };
+        // Valkey 9 rounds the time of a report up to the next second (DV-33).
+        let validity_ns = 2 * scene.facts.timing.node_timeout_ns + scene.facts.timing.second_ns;
+        reporters.retain(|reporter, role| {
+            let is_master = view.peer(*reporter).is_some_and(|peer| peer.flags.any(NodeFlags::MASTER));
+            is_master || role.demoted_ns.is_none_or(|at_ns| scene.now_ns - at_ns <= validity_ns)
         });
     }
 
@@ -449,6 +469,22 @@ mod tests {
             bench.world.places[1].node.flag(node(0), flags);
             bench.event(1, Event::NodeAdded { node: node(0), how: Arrival::Gossip });
             fail(&mut bench, 1, &[2]);
+            assert_eq!(bench.known("S19"), [expected]);
+        }
+    }
+
+    #[test]
+    fn fd_4_the_report_of_a_demoted_master_expires() {
+        for (age_s, expected) in [(1, Some(known::DEMOTED_REPORTER)), (60, None)] {
+            let mut bench = CheckBench::new(3, 2);
+            bench.world.places[1].node.lead(node(4));
+            bench.event(1, Event::FailureReport { subject: node(0), reporter: node(4) });
+            bench.world.places[1].node.follow(node(4), node(1));
+            let master = Some(node(1));
+            bench.event(1, Event::RoleSeen { node: node(4), was_master: true, is_master: false, master });
+            bench.advance(age_s * SECOND_NS);
+            bench.event(1, Event::Pfail { subject: node(0) });
+            bench.event(1, Event::Fail { subject: node(0), reports: 1, own_vote: true, needed: 2 });
             assert_eq!(bench.known("S19"), [expected]);
         }
     }

@@ -64,7 +64,7 @@ pub const PROOFS: &[Proof] = &[
     at(&[Rule::NoPongOfTheFuture], "fast-clock", 1, "L3"),
     at(&[Rule::QuietNodesArePinged], "lessons/first-cluster", 1, "L3"),
     at(&[Rule::SilentLinksAreRenewed], "rules/silent-links-are-renewed", 1, "L5"),
-    at(&[Rule::AllDataProvesLife], "rules/all-data-proves-life", 1, EXPECTATION),
+    at(&[Rule::AllDataProvesLife], "rules/all-data-proves-life", 1, "S25"),
     at(&[Rule::SilentMastersCount], "library/kill-two-masters-of-three", 1, "S4"),
     at(&[Rule::MinorityStops], "library/isolated-master-with-clients", 1, "S9"),
     at(&[Rule::MajorityServes], "library/isolated-master-with-clients", 1, "S9"),

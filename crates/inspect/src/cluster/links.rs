@@ -22,6 +22,8 @@ pub(super) struct Links {
     outbound: LiteMap<NodeIx, (SocketId, bool)>,
     /// For each node that owes a PONG, the Unix ms of the oldest unanswered PING or connection attempt.
     unanswered_since: LiteMap<NodeIx, i64>,
+    /// For each known node, the Unix ms at which the server last read a PING, PONG or MEET from it.
+    last_heartbeat: LiteMap<NodeIx, i64>,
 }
 
 impl Links {
@@ -34,7 +36,15 @@ impl Links {
     ) -> Option<NodeIx> {
         match observation {
             Observation::Connecting(socket, remote) => self.on_connecting(*socket, *remote, evidence),
-            Observation::Read(packet) => self.on_read(packet, evidence),
+            Observation::Read(packet) => {
+                let peer = self.on_read(packet, evidence)?;
+                let is_heartbeat =
+                    matches!(packet.message.body, Body::Ping(_) | Body::Pong(_) | Body::Meet(_));
+                if is_heartbeat && peer == packet.sender() && evidence.before.get(peer).is_some() {
+                    self.last_heartbeat.insert(peer, evidence.now_ms);
+                }
+                Some(peer)
+            }
             Observation::Sent(packet) => self.on_sent(packet, evidence.now_ms, sink),
             Observation::Closed(socket, ending) => self.on_closed(*socket, *ending, evidence, sink),
             _ => None,
@@ -52,6 +62,7 @@ impl Links {
 
     pub(super) fn forget(&mut self, node: NodeIx) {
         self.unanswered_since.remove(&node);
+        self.last_heartbeat.remove(&node);
     }
 
     pub(super) fn has_outbound_link(&self, node: NodeIx) -> bool {
@@ -65,6 +76,10 @@ impl Links {
 
     pub(super) fn unanswered_since_ms(&self, node: NodeIx) -> Option<i64> {
         self.unanswered_since.get(&node).copied()
+    }
+
+    pub(super) fn last_heartbeat_ms(&self, node: NodeIx) -> Option<i64> {
+        self.last_heartbeat.get(&node).copied()
     }
 
     fn on_connecting(

@@ -298,6 +298,10 @@ impl ClusterInspector {
         self.protocol.links.unanswered_since_ms(node)
     }
 
+    pub(crate) fn data_received_ms(&self, node: NodeIx) -> Option<i64> {
+        self.protocol.links.last_heartbeat_ms(node)
+    }
+
     pub(crate) fn reporters(&self, node: NodeIx) -> Vec<NodeIx> {
         self.protocol.failures.reporters(node)
     }

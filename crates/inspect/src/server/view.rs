@@ -140,6 +140,10 @@ impl NodeView for InspectedServer {
         self.inspectors.cluster.ping_sent_ms(node)
     }
 
+    fn data_received_ms(&self, node: NodeIx) -> Option<i64> {
+        self.inspectors.cluster.data_received_ms(node)
+    }
+
     fn reporters(&self, node: NodeIx) -> Vec<NodeIx> {
         self.inspectors.cluster.reporters(node)
     }

@@ -288,6 +288,11 @@ impl Cluster {
         self.view.get(node).map(|peer| peer.ping_sent()).filter(|sent| *sent != 0)
     }
 
+    /// When the last packet from a node arrived, in Unix ms (ND-10).
+    pub(crate) fn data_received_ms(&self, node: NodeIx) -> Option<i64> {
+        self.view.get(node).map(|peer| peer.data_received).filter(|received| *received != 0)
+    }
+
     /// The masters that have sent a failure report about a node (ND-19).
     pub(crate) fn reporters(&self, node: NodeIx) -> Vec<NodeIx> {
         let reports = self.view.get(node).map(|peer| peer.reports());

@@ -161,7 +161,7 @@ rules! {
     SilentLinksAreRenewed = "silent-links-are-renewed", "A bus link is reconnected when a PING on it stays unanswered.";
         "The link is kept until the connection breaks."; ["CR-6"] ["L5"]
     AllDataProvesLife = "all-data-proves-life", "Any bus traffic from a node proves that it is alive.";
-        "Only a PONG proves that a node is alive."; ["CR-6"] []
+        "Only a PONG proves that a node is alive."; ["CR-6"] ["S25"]
 }
 "state" {
     SilentMastersCount = "silent-masters-count",

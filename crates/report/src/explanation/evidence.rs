@@ -91,6 +91,7 @@ fn evidence(id: &str) -> Option<Evidence> {
         "S22" => Last(&[&[K::StateOk], &[K::StateFail, K::Started]]),
         "S23" => Last(&[&[K::Reconfigured], &[K::Fail, K::FailReceived]]),
         "S24" => Last(&[&[K::ElectionStarted], &[K::ElectionScheduled]]),
+        "S25" => Last(&[&[K::Pfail]]),
         "L1" | "L11" | "L12" => OF_SLOTS,
         "L2" => Last(&[&[K::StateFail, K::StateHeld], &[K::SlotsMoved]]),
         "L3" => {

@@ -35,6 +35,7 @@ pub fn violation_in_words(id: &str) -> Option<&'static str> {
         "S22" => "a master served clients when it should have refused them",
         "S23" => "a replica migrated to another master when it should have stayed",
         "S24" => "a replica did not let a replica with more data go first",
+        "S25" => "a node suspected a node that it had just heard from",
         "L1" => "the nodes did not agree on the slot owners in time",
         "L2" => "a node did not return to cluster_state:ok in time",
         "L3" => "a dead node was not detected in time",

@@ -70,6 +70,8 @@ pub(super) const EARLY_FAILOVER: Episode =
 pub(super) const BUMP_EPOCHS: Episode = Episode { add: operations::bump_epochs, causes: EPOCH_CHANGE };
 pub(super) const CHANGE_MASTER: Episode = Episode { add: operations::change_master, causes: ROLE_CHANGE };
 pub(super) const ADD_NODE: Episode = Episode { add: operations::add_node, causes: MEMBERSHIP };
+pub(super) const FIRST_REPLICAS: Episode =
+    Episode { add: operations::add_first_replicas, causes: ROLE_CHANGE };
 pub(super) const REMOVE_NODE: Episode = Episode { add: operations::remove_node, causes: MEMBERSHIP };
 pub(super) const WRITE_FILES: Episode = Episode { add: operations::write_files, causes: FILES };
 pub(super) const DROP_CONNECTIONS: Episode =

@@ -104,6 +104,27 @@ pub(super) fn add_node(script: &mut Script<'_, '_>) {
     }
 }
 
+/// All empty nodes join, and become replicas one after the other. Meanwhile the busy master dies.
+pub(super) fn add_first_replicas(script: &mut Script<'_, '_>) {
+    let nodes: Vec<String> = (1..=script.setup.extra).map(|number| format!("e{number}")).collect();
+    for node in &nodes {
+        script.command(node, "CLUSTER MEET ip-of:n1 port-of:n1");
+    }
+    script.wait(4000);
+    let (last_before_death, other_shard) =
+        (script.dice.pick(&["e1", "e1", "e2"]), script.shard_other_than(0));
+    for node in &nodes {
+        let shard = if node == "e1" || script.dice.one_in(5) { 0 } else { other_shard };
+        script.command(node, &format!("CLUSTER REPLICATE id-of:{}", script.master_of(shard)));
+        if node == last_before_death {
+            script.wait(2500);
+            script.add(json!({ "crash": "master-of:0" }));
+            let delay_ms = script.setup.timeout_ms + script.length_ms();
+            script.wait(delay_ms);
+        }
+    }
+}
+
 /// A replica is removed properly, or only some nodes forget it.
 pub(super) fn remove_node(script: &mut Script<'_, '_>) {
     let node = script.replica();

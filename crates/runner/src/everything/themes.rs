@@ -279,6 +279,16 @@ const SPARE_REPLICAS: Theme = Theme {
     ..FAILOVERS
 };
 
+const GROWTH: Theme = Theme {
+    name: "a cluster that gets its first replicas",
+    most_episodes: 1,
+    shapes: &[(3, 0)],
+    extra: &[3],
+    episodes: &[FIRST_REPLICAS],
+    sequence: Sequence::Quick,
+    ..SPARE_REPLICAS
+};
+
 const RACES: Theme = Theme {
     name: "races",
     most_episodes: 1,
@@ -382,6 +392,7 @@ pub(super) const THEMES: &[(usize, &Theme)] = &[
     (1, &MIXED),
     (1, &REDIRECTS),
     (1, &IDLE_HANDOVER),
-    (4, &SPARE_REPLICAS),
+    (3, &SPARE_REPLICAS),
+    (1, &GROWTH),
     (10, &RACES),
 ];

@@ -24,8 +24,8 @@ use rcsim_scenario::Vocabulary;
 fn vocabulary() -> Vocabulary<'static> {
     const FINDINGS: &[&str] = &[
         "S1", "S2", "S3", "S4", "S5", "S6", "S7", "S8", "S9", "S10", "S11", "S12", "S13", "S14", "S15",
-        "S16", "S17", "S18", "S19", "S20", "S21", "S22", "S23", "S24", "L1", "L2", "L3", "L4", "L5", "L6",
-        "L7", "L8", "L9", "L10", "L11", "L12",
+        "S16", "S17", "S18", "S19", "S20", "S21", "S22", "S23", "S24", "S25", "L1", "L2", "L3", "L4", "L5",
+        "L6", "L7", "L8", "L9", "L10", "L11", "L12",
     ];
     const WEAKNESSES: &[&str] = &[
         "AO-15", "BT-7", "EL-03", "EL-04", "EL-05", "EL-06", "EL-07", "EL-11", "EL-15", "EP-09", "FD-01",

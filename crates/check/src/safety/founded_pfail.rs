@@ -1,0 +1,96 @@
+//! S25: a node does not suspect a peer that it has just heard from.
+//!
+//! Any packet proves that its sender is alive, even while the PONGs are missing (FD-2). Redis waits for a whole node
+//! timeout of silence. The checker demands only half of it, because it learns a little late when a server binary has
+//! read a packet.
+
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
+
+use crate::catalogue::{Cost, InvariantInfo};
+use crate::findings::{Findings, Violation};
+use crate::invariant::{Invariant, Scene};
+
+pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
+    id: "S25",
+    name: "founded PFAIL",
+    kind: FindingKind::Safety,
+    sentence: "A node does not flag a peer as PFAIL if it has read a packet from that peer within the last \
+        half node timeout.",
+    rules: &["FD-2", "CR-6"],
+    weaknesses: &[],
+    cost: Cost::PerEvent,
+    needs: &[Observable::Event(EventKind::Pfail)],
+    events: &[EventKind::Pfail],
+};
+
+const MILLISECOND_NS: i64 = 1_000_000;
+
+/// Checks the silence before every PFAIL.
+#[derive(Clone)]
+pub(crate) struct FoundedPfail;
+
+impl Invariant for FoundedPfail {
+    fn description(&self) -> &'static InvariantInfo {
+        &DESCRIPTION
+    }
+
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+        let (Event::Pfail { subject }, Some((place, node))) = (&record.event, scene.node_of(record)) else {
+            return;
+        };
+        let Some(heard_ms) = node.data_received_ms(*subject) else { return };
+        let heard_ns = scene.world.virtual_ns(place, heard_ms);
+        let silence_ms = scene.now_ns.cast_signed().saturating_sub(heard_ns) / MILLISECOND_NS;
+        // A binary shows the packets and flags of one turn together, so the flag may have come before the packet.
+        let is_order_unknown = node.is_binary()
+            && (silence_ms <= 1 || scene.world.stalled_until_ns(place).cast_signed() >= heard_ns);
+        let timeout_ms = node.settings().cluster_node_timeout;
+        if is_order_unknown || silence_ms >= timeout_ms / 2 {
+            return;
+        }
+        let text = format!(
+            "{} flagged {} as PFAIL only {silence_ms} ms after a packet from it, but the node timeout is \
+             {timeout_ms} ms.",
+            scene.place_name(place),
+            scene.name(*subject)
+        );
+        let places = [Some(place), scene.world.place_of(*subject)].into_iter().flatten().collect();
+        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{CheckBench, SECOND, node};
+
+    /// The number of violations if a node suspects a peer after this silence, at a node timeout of 2 s.
+    fn violations(silence_ms: i64, prepare: fn(&mut CheckBench)) -> usize {
+        let mut bench = CheckBench::new(3, 0);
+        bench.advance(10 * SECOND);
+        prepare(&mut bench);
+        let view = &mut bench.world.places[1].node;
+        view.settings.cluster_node_timeout = 2000;
+        view.data_received_ms = Some(10_000 - silence_ms);
+        bench.event(1, Event::Pfail { subject: node(0) });
+        bench.broken("S25")
+    }
+
+    #[test]
+    fn fd_2_a_packet_proves_life() {
+        assert_eq!([0, 900, 2001].map(|silence_ms| violations(silence_ms, |_| ())), [1, 1, 0]);
+    }
+
+    #[test]
+    fn a_binary_is_not_judged_if_its_flag_may_have_come_before_the_packet() {
+        assert_eq!(
+            [0, 900].map(|silence_ms| violations(silence_ms, |bench| _ = bench.run_binary(1))),
+            [0, 1]
+        );
+        let stalled = |bench: &mut CheckBench| {
+            bench.run_binary(1);
+            bench.world.places[1].stalled_until_ns = 10 * SECOND;
+        };
+        assert_eq!(violations(900, stalled), 0);
+    }
+}
