@@ -172,7 +172,7 @@ impl Cluster {
                 && let Some(grandmaster) = self.master_of_my_master()
             {
                 self.become_replica_of(grandmaster, ReconfigureCause::SubReplica, host, cx);
-                self.defer_save_and_state_update();
+                self.defer_durable_save_and_state_update();
             }
             self.learn_shard(sender, self.shards.of(master));
         }

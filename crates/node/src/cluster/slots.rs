@@ -370,7 +370,7 @@ impl Cluster {
         self.defer_durable_save_and_state_update();
     }
 
-    fn defer_durable_save_and_state_update(&mut self) {
+    pub(super) fn defer_durable_save_and_state_update(&mut self) {
         self.deferred.save_durably();
         self.deferred.update_state = true;
     }

@@ -258,6 +258,16 @@ fn dv_102_the_demotion_of_another_master_is_synced() {
 }
 
 #[test]
+fn dv_10_a_replica_that_leaves_a_demoted_master_syncs_nodes_conf() {
+    for version in [Version::Valkey81, Version::Valkey90, Version::Valkey91] {
+        let mut replica = Bench::formed_as(3, version);
+        // The epoch is that of the new master, so nothing else needs an fsync.
+        ping(&mut replica, 0, Some(1), 2, SlotSet::empty());
+        assert_eq!(replica.saved(), Some(true), "{version}");
+    }
+}
+
+#[test]
 fn dv_125_a_new_hostname_is_saved() {
     for (version, saved) in
         [(Version::Redis70, None), (Version::Redis74, Some(false)), (Version::Valkey91, Some(false))]

@@ -81,11 +81,20 @@ pub(super) struct Choices<'a> {
     pub heartbeats: BTreeMap<LinkId, (SocketId, usize)>,
     /// An explanation if the model cannot make a choice that the server has made.
     pub impossible: Option<String>,
+    /// Selects one way to assign temporary IDs to the handshakes that one turn starts with one address. No table shows
+    /// which of them came first. Each choice uses up a digit of this number.
+    handshake_order: usize,
+    /// The number of such ways so far.
+    pub handshake_orders: usize,
     made_up_ids: u64,
 }
 
 impl<'a> Choices<'a> {
-    pub(super) fn new(transcript: &'a Transcript, packets: &'a PacketChoices) -> Choices<'a> {
+    pub(super) fn new(
+        transcript: &'a Transcript,
+        packets: &'a PacketChoices,
+        handshake_order: usize,
+    ) -> Choices<'a> {
         Choices {
             transcript,
             packets,
@@ -96,6 +105,8 @@ impl<'a> Choices<'a> {
             bus_addresses: Vec::new(),
             heartbeats: BTreeMap::new(),
             impossible: None,
+            handshake_order,
+            handshake_orders: 1,
             made_up_ids: 0,
         }
     }
@@ -111,6 +122,16 @@ impl<'a> Choices<'a> {
                 self.heartbeats.insert(link, (sockets.remove(position).0, 0));
             }
         }
+    }
+
+    /// One of the temporary IDs that the server has picked for this address in this turn.
+    fn take_handshake_id(&mut self, address: &str) -> Option<NodeId> {
+        let positions: Vec<usize> =
+            (0..self.handshakes.len()).filter(|position| self.handshakes[*position].0 == address).collect();
+        let position = positions[self.handshake_order.checked_rem(positions.len())?];
+        self.handshake_order /= positions.len();
+        self.handshake_orders = self.handshake_orders.saturating_mul(positions.len());
+        Some(self.handshakes.remove(position).1)
     }
 
     /// The server's own line in the first nodes.conf from this turn on.
@@ -141,9 +162,7 @@ impl Chance for Choices<'_> {
             }
             IdPurpose::Secret => self.packets.secret,
             IdPurpose::Handshake(address) => {
-                let address = format!("{}:{}@{}", address.ip_text(), address.port, address.cport);
-                let position = self.handshakes.iter().position(|(shown, _)| *shown == address);
-                position.map(|position| self.handshakes.remove(position).1)
+                self.take_handshake_id(&format!("{}:{}@{}", address.ip_text(), address.port, address.cport))
             }
         };
         shown.unwrap_or_else(|| NodeId::from_random(self.id_bits()))

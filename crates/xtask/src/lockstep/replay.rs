@@ -22,12 +22,13 @@ use super::{Counts, Outcome, Stop};
 
 /// The period of the cluster cron, in ms.
 const CRON_MS: i64 = 100;
+/// A process is replayed with at most this many orders of its simultaneous handshakes.
+const MOST_HANDSHAKE_ORDERS: usize = 24;
 
 /// Compares the model of `behaviour` with one process of a server of this release, up to their first difference.
 pub(super) fn compare(transcript: &Transcript, behaviour: Behaviour, release: Release) -> Outcome {
-    let mut outcome = Outcome { host_name: transcript.host_name.clone(), ..Outcome::default() };
     if transcript.turns.is_empty() {
-        return outcome;
+        return Outcome { host_name: transcript.host_name.clone(), ..Outcome::default() };
     }
     let (mut registry, mut choices, mut sent) = (Registry::new(), PacketChoices::default(), BTreeMap::new());
     for (socket, packets) in &transcript.sent {
@@ -37,16 +38,17 @@ pub(super) fn compare(transcript: &Transcript, behaviour: Behaviour, release: Re
         sent.insert(*socket, messages);
     }
     let server = Server { transcript, sent, behaviour, release };
-    let mut replay = Replay::new(&server, &choices, registry);
-    for (index, turn) in transcript.turns.iter().enumerate() {
-        if let Err(stop) = replay.take_turn_with_any_guess(index) {
-            outcome.at_ms = turn.times_ms[0] - transcript.turns[0].times_ms[0];
-            outcome.stop = Some(stop.with_context(|| replay.describe(index)));
-            break;
-        }
-        replay.counts.turns += 1;
+    let replay_with = |handshake_order| {
+        let choices = Choices::new(transcript, &choices, handshake_order);
+        Replay::new(&server, choices, registry.clone()).take_all_turns()
+    };
+    let differs = |outcome: &Outcome| matches!(outcome.stop, Some(Stop::Differs { .. }));
+    let (first, handshake_orders) = replay_with(0);
+    if !differs(&first) {
+        return first;
     }
-    Outcome { counts: replay.counts, ..outcome }
+    let mut others = (1..handshake_orders.min(MOST_HANDSHAKE_ORDERS)).map(|order| replay_with(order).0);
+    others.find(|outcome| !differs(outcome)).unwrap_or(first)
 }
 
 /// The real side.
@@ -99,7 +101,7 @@ struct Replay<'a> {
 }
 
 impl<'a> Replay<'a> {
-    fn new(server: &'a Server<'a>, packets: &'a PacketChoices, registry: Registry) -> Replay<'a> {
+    fn new(server: &'a Server<'a>, choices: Choices<'a>, registry: Registry) -> Replay<'a> {
         let mut settings = Settings::of_release(server.release);
         let mut reader = ConfigReader::default();
         for line in lines(&server.transcript.configuration) {
@@ -111,7 +113,7 @@ impl<'a> Replay<'a> {
             model: None,
             settings,
             registry,
-            choices: Choices::new(server.transcript, packets),
+            choices,
             links: BTreeMap::new(),
             state: None,
             has_loaded: false,
@@ -124,6 +126,21 @@ impl<'a> Replay<'a> {
             events: Vec::new(),
             counts: Counts::default(),
         }
+    }
+
+    /// Takes the turns up to the first difference. Also returns how many orders of handshakes fit these turns.
+    fn take_all_turns(mut self) -> (Outcome, usize) {
+        let transcript = self.server.transcript;
+        let mut outcome = Outcome { host_name: transcript.host_name.clone(), ..Outcome::default() };
+        for (index, turn) in transcript.turns.iter().enumerate() {
+            if let Err(stop) = self.take_turn_with_any_guess(index) {
+                outcome.at_ms = turn.times_ms[0] - transcript.turns[0].times_ms[0];
+                outcome.stop = Some(stop.with_context(|| self.describe(index)));
+                break;
+            }
+            self.counts.turns += 1;
+        }
+        (Outcome { counts: self.counts, ..outcome }, self.choices.handshake_orders)
     }
 
     /// Takes a turn with the first guess about its cron that gives the server's result.

@@ -8,7 +8,7 @@ use crate::lockstep::transcript::ClientCommand;
 use crate::lockstep::{Stop, text};
 
 /// The beginnings of errors with which a server refuses a command before the cluster protocol sees it.
-const EARLY_REFUSALS: [&str; 10] = [
+const EARLY_REFUSALS: [&str; 11] = [
     "ERR wrong number of arguments",
     "ERR unknown subcommand",
     "ERR unknown command",
@@ -19,6 +19,8 @@ const EARLY_REFUSALS: [&str; 10] = [
     "MASTERDOWN",
     "NOREPLICAS",
     "READONLY",
+    // A SETSLOT that waited for the replicas while its master was demoted.
+    "UNBLOCKED",
 ];
 /// The subcommands of atomic slot migration, which is no part of the protocol that runs alone.
 const SLOT_MIGRATION: [&str; 6] =
