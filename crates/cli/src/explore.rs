@@ -135,6 +135,12 @@ fn prepare(
     if description.method == Method::Guided && description.scenario.draws_everything() {
         return Err(because(SweepError::NothingToMutate));
     }
+    if description.method == Method::Guided {
+        terminal.note(
+            "--guided is deprecated, because it finds no more bugs than plain seeds; `rcsim explore` without a \
+             scenario finds far more",
+        );
+    }
     let folder = arguments.out.as_deref().map(|path| Folder::create(path, &description)).transpose();
     Ok((description, servers, folder.map_err(because)?))
 }

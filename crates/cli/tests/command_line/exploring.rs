@@ -182,6 +182,7 @@ fn a_guided_sweep_is_the_same_with_any_number_of_jobs_and_after_a_break() {
         (explore_text(FAMILIES, &arguments), out)
     };
     let ((told, one), (_, torn)) = (sweep("guided-1", "1"), sweep("guided-3", "3"));
+    assert!(told.stderr.contains("--guided is deprecated"), "{}", told.stderr);
     let but_commands = |out: &Path| -> Vec<(String, String)> {
         contents(out).into_iter().filter(|(name, _)| name != "summary.json").collect()
     };
