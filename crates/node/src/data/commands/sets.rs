@@ -37,7 +37,9 @@ impl Data {
     pub(crate) fn smove_command(&mut self, command: &Command) -> ReplyResult {
         let (source, destination, member) = (word(command, 1), word(command, 2), word(command, 3));
         let limits = self.set_limits();
-        if self.look_up(source).is_none() {
+        let has_source = self.look_up(source).is_some();
+        self.drop_if_expired(destination);
+        if !has_source {
             return Ok(Reply::Integer(0));
         }
         let is_live_key = self.collection::<SetValue>(source)?.is_some_and(|set| set.contains(member));

@@ -195,7 +195,8 @@ impl Data {
             }
         }
         let source = |(key, weight): (&&[u8], &f64)| {
-            let value = &self.keyspace.get(key)?.value;
+            // A replica, a paused master and a master in import mode keep an expired key after its lookup.
+            let value = &self.keyspace.get(key).filter(|entry| !self.counts_as_expired(entry))?.value;
             let plain = SetValue::of(value).map(|set| WeightedSet::Plain(set, *weight));
             plain.or_else(|| Some(WeightedSet::Sorted(SortedSetValue::of(value)?, *weight)))
         };
