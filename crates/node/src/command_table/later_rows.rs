@@ -7,7 +7,7 @@ use rcsim_protocol::Change::{
 };
 
 use crate::command_table::key_places::{COUNTED_PAIRS, KeyPlaces, one};
-use crate::command_table::{Declaration, container, data, not_simulated, server, session, subcommands};
+use crate::command_table::{Declaration, container, data, server, session, subcommands};
 use crate::commands::scan;
 use crate::data::Data;
 
@@ -45,7 +45,13 @@ pub(super) const LATER_COMMANDS: &[(Change, Declaration)] = &[
         data("msetex", -4, "write denyoom movablekeys @string", COUNTED_PAIRS, Data::msetex_command)
             .tips("request_policy:multi_shard response_policy:all_succeeded"),
     ),
-    (TargetsFetchSlots, not_simulated("trimslots", -5, "write @keyspace @dangerous")),
+    (
+        TargetsFetchSlots,
+        server("trimslots", -5, "write @keyspace @dangerous", |node, command, _| {
+            let cluster = &node.cluster;
+            node.data.trimslots_command(command, |slot| cluster.am_master() && !cluster.looks_empty(slot))
+        }),
+    ),
     (
         DisksAreWaitedFor,
         session("waitaof", 4, "blocking @connection", |node, client, command, cx| {

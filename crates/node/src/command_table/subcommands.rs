@@ -3,10 +3,12 @@
 use rcsim_protocol::{Change, Reply};
 
 use crate::command_table::key_places::one_at;
-use crate::command_table::{Declaration, not_simulated, server, session};
+use crate::command_table::{Declaration, server, session};
 use crate::commands::config::config_set;
 use crate::server::clients::SubscriptionKind::{Channel, Shard};
-use crate::server::commands::{acl, client, command_log, config, memory, module, monitoring, pubsub};
+use crate::server::commands::{
+    acl, client, command_log, config, hot_keys, memory, module, monitoring, pubsub,
+};
 use crate::server::scripts;
 use crate::text::wording::help;
 
@@ -119,9 +121,12 @@ pub(super) const LATER: &[(Change, Declaration)] = &[
     ),
     (
         Change::ImportMode,
-        server("client|import-source", 3, "noscript loading stale @connection", |node, command, _| {
-            node.server.client_import_source(command)
-        }),
+        session(
+            "client|import-source",
+            3,
+            "noscript loading stale @connection",
+            |node, client, command, _| node.server.client_import_source(client, command, &node.data),
+        ),
     ),
     (
         Change::ScriptsAreShown,
@@ -323,10 +328,15 @@ pub(super) const COMMANDLOG: &[Declaration] = &[
 ];
 
 pub(super) const HOTKEYS: &[Declaration] = &[
-    not_simulated("hotkeys|get", 2, "admin noscript")
+    server("hotkeys|get", 2, "admin noscript", |node, _, _| Ok(node.server.hotkeys_get(&node.cluster)))
         .tips("nondeterministic_output request_policy:special response_policy:special"),
-    not_simulated("hotkeys|help", 2, "loading stale"),
-    not_simulated("hotkeys|reset", 2, "admin noscript").tips("request_policy:special"),
-    not_simulated("hotkeys|start", -2, "admin noscript").tips("request_policy:special"),
-    not_simulated("hotkeys|stop", 2, "admin noscript").tips("request_policy:special"),
+    server("hotkeys|help", 2, "loading stale", |node, _, _| Ok(help(hot_keys::HELP, node.version()))),
+    server("hotkeys|reset", 2, "admin noscript", |node, _, _| node.server.hotkeys_reset())
+        .tips("request_policy:special"),
+    server("hotkeys|start", -2, "admin noscript", |node, command, _| {
+        node.server.hotkeys_start(command, &node.cluster)
+    })
+    .tips("request_policy:special"),
+    server("hotkeys|stop", 2, "admin noscript", |node, _, _| Ok(node.server.hotkeys_stop()))
+        .tips("request_policy:special"),
 ];

@@ -117,6 +117,7 @@ pub(super) fn finish_suspended_command(
     began_ms: i64,
     cx: &mut Context<'_>,
 ) {
+    node.server.count_resumed_for_hot_keys(connection, &reply, &node.data, cx);
     let reply = if node.server.is_in_exec_or_script() {
         node.set_cached_ms(began_ms);
         node.with_server(|server, parts| server.answer(connection, reply, parts, cx));

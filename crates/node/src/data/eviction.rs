@@ -72,7 +72,13 @@ impl Data {
 
     /// Evicts keys until the data fit into `maxmemory`; returns false if that is impossible (EV-1 … EV-6).
     pub(crate) fn evict_keys(&mut self, cx: &mut Context<'_>) -> bool {
-        let (limit, policy) = (self.settings.maxmemory, self.settings.maxmemory_policy);
+        let limit = self.settings.maxmemory;
+        // DV-131
+        let policy = if self.is_in_import_mode() {
+            MaxmemoryPolicy::NoEviction
+        } else {
+            self.settings.maxmemory_policy
+        };
         if !std::mem::replace(&mut self.eviction.is_limit_told, true) {
             cx.emit(Event::MaxmemoryReached { limit, evicts: policy != MaxmemoryPolicy::NoEviction });
         }

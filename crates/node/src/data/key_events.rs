@@ -2,9 +2,9 @@
 //!
 //! The keyspace records each [`KeyChange`]; the event name also depends on the command. Events come in the same order
 //! as on a real server. As there, a command that reads several keys may record the same miss more than once. Rules:
-//! CM-34.
+//! CM-34, DV-132.
 
-use rcsim_protocol::Command;
+use rcsim_protocol::{Change, Command};
 
 use crate::command_table::CommandTable;
 use crate::data::Data;
@@ -53,6 +53,20 @@ impl Data {
                 let row = CommandTable::of(self.behaviour.version).look_up_name(command);
                 let name = row.map_or("", |row| row.name);
                 self.notices.extend(build_key_notices(name, command, self.keyspace.id(), records));
+            }
+        }
+    }
+
+    /// Records the events for a key whose whole value is about to be replaced by one of the type `new_type` (DV-132).
+    #[inline]
+    pub(in crate::data) fn announce_overwrite(&mut self, key: &[u8], new_type: &str) {
+        if self.keyspace.has_journal()
+            && self.behaviour.has(Change::OverwritesAreAnnounced)
+            && let Some(old_type) = self.keyspace.get(key).map(|entry| entry.value.type_name())
+        {
+            self.keyspace.note(KeyChange::Announced('o', "overwritten"), key);
+            if old_type != new_type {
+                self.keyspace.note(KeyChange::Announced('c', "type_changed"), key);
             }
         }
     }
@@ -112,9 +126,13 @@ fn build_key_notices(
         command.word(*target).unwrap_or_default().into(),
         None,
     );
-    let upkeep = records.into_iter().filter(|(change, _)| is_upkeep(*change));
-    let upkeep = upkeep.map(|(change, key)| build_key_notice(change, database, key, None));
-    upkeep.chain([created]).chain(replaced.iter().map(told)).collect()
+    let notices = |is_wanted: fn(KeyChange) -> bool| {
+        let wanted = records.iter().filter(move |(change, _)| is_wanted(*change));
+        wanted.map(|(change, key)| build_key_notice(*change, database, Bytes::clone(key), None))
+    };
+    // Unlike other commands, these announce an overwrite after their own events (DV-132).
+    let overwrites = notices(|change| matches!(change, KeyChange::Announced('o' | 'c', _)));
+    notices(is_upkeep).chain([created]).chain(replaced.iter().map(told)).chain(overwrites).collect()
 }
 
 /// The command that changed a key.

@@ -3,6 +3,7 @@
 //! | file | what is in it |
 //! |---|---|
 //! | `keyspace`, `eviction` | the keys and their values; eviction under `maxmemory` |
+//! | `import_mode` | the suspension of expiry and eviction while a tool fills a Valkey master |
 //! | `databases` | the selected database; MOVE and COPY between databases |
 //! | `commands` | the commands on keys, and on persistence |
 //! | `replication` | the replication stream, the link to the master, and the attached replicas |
@@ -24,6 +25,7 @@ mod counts;
 pub(crate) mod databases;
 pub mod disk;
 mod eviction;
+mod import_mode;
 pub(crate) mod key_events;
 pub mod keyspace;
 mod limits;
@@ -48,6 +50,7 @@ use crate::input::ConnectionId;
 use commands::access::Execution;
 use counts::DataCounts;
 use eviction::Eviction;
+use import_mode::ImportMode;
 use key_events::KeyNotice;
 use keyspace::Keyspace;
 use migration::Migration;
@@ -75,7 +78,7 @@ pub(crate) trait ReplicaHost: DataHost {
     /// This node's master in the cluster's node table, if it has one.
     fn master(&self) -> Option<NodeIx>;
     /// Counts a replicated command in the command statistics of INFO.
-    fn count_command(&mut self, command: &Command);
+    fn count_command(&mut self, command: &Command, cx: &mut Context<'_>);
     /// Runs a CLUSTER command that the master has replicated (DV-23, DV-50, DV-58).
     fn apply_cluster_command(&mut self, command: &Command, data: &mut Data, cx: &mut Context<'_>);
     /// Opens the slots that the master's snapshot lists as migrating or importing (DV-104).
@@ -98,6 +101,7 @@ pub(crate) struct Data {
     keyspace: Keyspace,
     execution: Execution,
     eviction: Eviction,
+    import_mode: ImportMode,
     replication: Replication,
     persistence: Persistence,
     migration: Migration,
@@ -130,6 +134,7 @@ impl Data {
         let mut keyspace = Keyspace::default();
         keyspace.set_journal_enabled(settings.notify_keyspace_events.is_any());
         Data {
+            import_mode: ImportMode::new(&settings, behaviour.version),
             settings,
             behaviour,
             clock,
@@ -232,6 +237,7 @@ impl Data {
     /// Replaces the settings, after CONFIG SET.
     pub(crate) fn set_settings(&mut self, settings: &Arc<Settings>) {
         self.settings = Arc::clone(settings);
+        self.import_mode.read_setting(settings, self.behaviour.version);
         self.refresh_key_event_recording();
     }
 

@@ -52,8 +52,8 @@ impl ReplicaHost for ReplicaHostParts<'_> {
     }
 
     #[inline]
-    fn count_command(&mut self, command: &Command) {
-        self.server.count_replicated_command(command);
+    fn count_command(&mut self, command: &Command, cx: &mut Context<'_>) {
+        self.server.count_replicated_command(command, cx);
         if self.server.counts_slot_usage() {
             self.cluster.add_slot_usage(self.server.take_slot_usage());
         }

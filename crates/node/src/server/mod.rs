@@ -9,6 +9,7 @@
 //! | `redirect` | MOVED, ASK, TRYAGAIN and CLUSTERDOWN |
 //! | `shutdown` | the state of a shutdown |
 //! | `stats` | the counters of INFO |
+//! | `hot_keys` | the cost of commands by key, for HOTKEYS |
 //! | `key_events` | keyspace notifications |
 //! | `tracking`, `invalidations` | CLIENT TRACKING: the tracking table, and sending invalidations |
 //! | `latency`, `slow_log` | command durations: the latency monitor and the slow log |
@@ -19,6 +20,7 @@
 pub(crate) mod acl;
 pub(crate) mod clients;
 pub(crate) mod commands;
+mod hot_keys;
 mod invalidations;
 mod key_events;
 mod key_writes;
@@ -104,6 +106,8 @@ pub(crate) struct Server {
     /// The virtual time that the current command has taken (DEBUG SLEEP or a script), in µs.
     slept_us: u64,
     slot_traffic: slot_traffic::SlotTraffic,
+    /// The tracking session of HOTKEYS, if there is one.
+    hot_keys: Option<Box<hot_keys::HotKeys>>,
     /// `used_memory_peak`: the highest memory use seen at a cron tick, in bytes.
     peak_memory: u64,
     /// The shutdown in progress, if any.
@@ -143,6 +147,7 @@ impl Server {
             monitored: Vec::new(),
             slept_us: 0,
             slot_traffic: slot_traffic::SlotTraffic::default(),
+            hot_keys: None,
             peak_memory: 0,
             shutdown: None,
             has_pending_sigterm: false,

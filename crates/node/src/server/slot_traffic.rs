@@ -123,7 +123,7 @@ impl Server {
         }
     }
 
-    fn resp_version(&self, connection: ConnectionId) -> RespVersion {
+    pub(super) fn resp_version(&self, connection: ConnectionId) -> RespVersion {
         match self.clients.session(connection).map(|session| session.protocol) {
             Some(3) => RespVersion::Resp3,
             _ => RespVersion::Resp2,

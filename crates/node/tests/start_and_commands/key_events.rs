@@ -1,8 +1,9 @@
 //! Keyspace notifications, compared with what a real server published (CM-34).
 
 use rcsim_node::ConnectionId;
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 
+use super::recorded::assert_replies_stream_and_events;
 use super::support::Bench;
 
 const TRANSCRIPT: &str = include_str!("../../../../tests/data/golden/key_events.txt");
@@ -93,4 +94,9 @@ fn cm_34_the_timer_tells_of_keys_that_expire() {
     node.ask("SET bar 1 PX 10");
     node.tick_after(100);
     assert_eq!(told(&node, subscriber), ["expired bar"]);
+}
+
+#[test]
+fn dv_132_overwrites_are_announced_as_by_the_server() {
+    assert_replies_stream_and_events(include_str!("../data/overwrites-8.6.2.txt"), Version::Redis8);
 }

@@ -17,6 +17,8 @@ mod functions;
 mod golden;
 #[path = "../../../../tests/golden/compare.rs"]
 mod golden_file;
+mod hot_keys;
+mod import_mode;
 mod info;
 mod key_events;
 mod keys;
@@ -47,3 +49,4 @@ mod synced_files;
 mod torn_logs;
 mod tracking;
 mod transactions;
+mod trim_slots;

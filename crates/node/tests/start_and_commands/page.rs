@@ -60,6 +60,10 @@ const DIFFERENCES: &[(&str, &str)] = &[
         "hgetall",
         "HGETALL and all other commands that list a large hash or set return the elements in insertion order, not in hash table order.",
     ),
+    (
+        "hotkeys",
+        "HOTKEYS counts exactly, whereas Redis estimates the top keys. Its CPU figures include only the simulated time of scripts, so other commands never make a key hot by CPU; see [rule DV-133](rules/20-later-versions.md#DV-133).",
+    ),
     ("info", "INFO omits [some fields](#info)."),
     ("keys", "KEYS returns the keys sorted by name, not in hash table order."),
     (
@@ -100,6 +104,10 @@ const DIFFERENCES: &[(&str, &str)] = &[
         "In a simulated Redis 8, SUNSUBSCRIBE checks the slots of its channels, as in the other versions. The real Redis 8.6 does not check them.",
     ),
     (
+        "trimslots",
+        "TRIMSLOTS always deletes the keys at once, and the trim counters of CLUSTER INFO stay 0. Redis deletes the keys step by step if a client uses CLIENT TRACKING.",
+    ),
+    (
         "xread",
         "If one transaction or script adds to several streams that a blocked XREAD or XREADGROUP waits for, rcsim replies with all of these streams. Redis 7.0 replies only with the first.",
     ),
@@ -109,11 +117,6 @@ const DIFFERENCES: &[(&str, &str)] = &[
 /// last one uses them.
 const OTHER_GAPS: &[(&str, Version, &[&str])] = &[
     ("`SCRIPT DEBUG YES` and `SYNC`", Version::Redis70, &["SCRIPT DEBUG YES"]),
-    (
-        "`CLIENT IMPORT-SOURCE ON` with `import-mode yes`",
-        Version::Valkey81,
-        &["CONFIG SET import-mode yes", "CLIENT IMPORT-SOURCE ON"],
-    ),
     ("the vector sets of Redis 8: `VADD` and its family", Version::Redis8, &["VADD k VALUES 1 1 a"]),
     (
         "the modules in the Docker image of Redis 8: `JSON.*`, `FT.*`, `TS.*`, `BF.*`, `CF.*`, `CMS.*`, `TOPK.*`, `TDIGEST.*`",
@@ -203,8 +206,7 @@ fn page() -> String {
     for (name, ..) in OTHER_GAPS {
         let _ = writeln!(text, "* {name}");
     }
-    text + "\nA Redis 8 node accepts the classes `o` and `c` in `notify-keyspace-events`, but sends no `overwritten` and\n\
-            `type_changed` events. Most HELP subcommands return the help text of Redis 7.0, whatever the node's version.\n"
+    text + "\nMost HELP subcommands return the help text of Redis 7.0, whatever the node's version.\n"
 }
 
 #[test]

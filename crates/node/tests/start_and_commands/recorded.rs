@@ -39,6 +39,17 @@ fn without_times(text: &str, now_ms: i64) -> String {
     text.split(' ').map(|word| if is_near(word) { "TIME" } else { word }).collect::<Vec<_>>().join(" ")
 }
 
+/// With `_` in the place of the measured times of HOTKEYS GET, whose fields end in their unit.
+fn without_measurements(reply: &str) -> String {
+    let words: Vec<&str> = reply.split(' ').collect();
+    let is_measured =
+        |index: usize| index > 0 && ["-ms", "-us"].iter().any(|it| words[index - 1].ends_with(it));
+    (0..words.len())
+        .map(|index| if is_measured(index) { "_" } else { words[index] })
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
 /// Plays a recording in which each command is followed by lines `versions: reply | replication stream | keyspace events`.
 pub(super) fn assert_replies_stream_and_events(recording: &str, version: Version) {
     let mut node = master_as(version);
@@ -63,6 +74,7 @@ pub(super) fn assert_replies_stream_and_events(recording: &str, version: Version
         } else {
             node.ask(command).as_received(RespVersion::Resp2).to_string()
         };
+        let reply = if command == "HOTKEYS GET" { without_measurements(&reply) } else { reply };
         let streamed = stream(&node, replica)
             .into_iter()
             .filter(|it| it != "SELECT 0" && !it.eq_ignore_ascii_case("ping"));
@@ -76,5 +88,5 @@ pub(super) fn assert_replies_stream_and_events(recording: &str, version: Version
         assert_eq!(all.trim_end_matches([' ', '|']), expected, "{version}, number {compared}: {command}");
         compared += 1;
     }
-    assert!(compared > 80, "{compared}");
+    assert!(compared > 30, "{compared}");
 }

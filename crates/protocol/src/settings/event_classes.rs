@@ -6,7 +6,7 @@ use super::value::SettingValue;
 
 /// The letters in the order in which CONFIG GET shows them. `A` stands for those before `a`.
 const LETTERS: &[u8] = b"g$lshzxetdanocKEmSTIV";
-/// The letters that all releases have. A simulated node publishes no events of the other classes.
+/// The letters that all releases have. Of the other classes, a simulated node publishes only `o` and `c`.
 const COMMON_LETTERS: &str = "Ag$lshzxetdnKEm";
 /// The classes behind `A`.
 const ALL: u32 = (1 << 10) - 1;

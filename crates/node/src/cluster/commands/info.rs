@@ -85,7 +85,7 @@ impl Cluster {
     }
 
     /// Whether this version hides the keys of a slot, because my shard neither owns nor imports it (DV-120).
-    fn looks_empty(&self, slot: Slot) -> bool {
+    pub(crate) fn looks_empty(&self, slot: Slot) -> bool {
         let is_mine = self.slots.owner(slot).is_some_and(|owner| self.shard_master() == Some(owner));
         self.has(Change::ForeignSlotsLookEmpty) && !is_mine && !self.slots.importing.contains_key(&slot)
     }

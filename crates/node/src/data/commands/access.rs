@@ -148,6 +148,7 @@ impl Data {
             match CommandTable::of(self.behaviour.version).look_up(command).map(|found| found.run) {
                 Ok(CommandHandler::Data(run)) => run,
                 Ok(_) if command.is(0, "function") => Data::replay_function_command,
+                Ok(_) if command.is(0, "trimslots") => Data::replay_trimslots,
                 _ => return,
             };
         self.execution.replayed = true;
@@ -189,6 +190,28 @@ impl Data {
     /// The number of commands that are queued for propagation.
     pub(crate) fn queued_propagation_len(&self) -> usize {
         self.execution.pending.len()
+    }
+
+    /// The sizes of the pieces in which Redis would append the queued commands to the replication stream: a whole
+    /// SELECT, and the headers, arguments and line ends of other commands. Empty if this node produces no stream.
+    pub(crate) fn queued_replication_pieces(&self) -> Vec<u64> {
+        let pending = &self.execution.pending;
+        if pending.is_empty() || self.is_replicating() || self.replication.backlog.is_none() {
+            return Vec::new();
+        }
+        let header = |number: usize| number.to_string().len() as u64 + 3;
+        let brackets = ["MULTI", "EXEC"].map(|name| Command::new([name]));
+        let sent = pending.iter().filter(|(.., reach)| matches!(reach, Reach::All | Reach::Replicas));
+        let mut pieces = Vec::new();
+        for command in sent.map(|(command, ..)| command).chain(brackets.iter().filter(|_| pending.len() > 1))
+        {
+            pieces.push(header(command.len()));
+            pieces.extend(command.words().flat_map(|word| [header(word.len()), word.len() as u64, 2]));
+        }
+        if !pieces.is_empty() && self.is_select_due() {
+            pieces.push(self.keyspace.id().select_command().resp_len());
+        }
+        pieces
     }
 
     /// Restricts the destinations of all queued commands after the first `length`.
@@ -270,12 +293,13 @@ impl Data {
 
     /// Looks up a key that the command did not name, without updating LRU data or statistics.
     pub(in crate::data) fn look_up_untracked(&mut self, key: &[u8]) -> Option<&KeyEntry> {
-        if self.drop_if_expired(key) { None } else { self.keyspace.get(key) }
+        let has_expired = self.keyspace.expiring_len() > 0 && self.expire_if_due(key, true);
+        if has_expired { None } else { self.keyspace.get(key) }
     }
 
     /// Whether a key has expired; a master deletes it.
     pub(in crate::data) fn drop_if_expired(&mut self, key: &[u8]) -> bool {
-        self.keyspace.expiring_len() > 0 && self.expire_if_due(key)
+        self.keyspace.expiring_len() > 0 && self.expire_if_due(key, self.execution.reads)
     }
 
     /// Whether a key exists and has not expired; deletes nothing (RD-4).
@@ -283,16 +307,17 @@ impl Data {
         self.keyspace.get_in(database, key).is_some_and(|entry| !self.counts_as_expired(entry))
     }
 
-    /// Whether an entry counts as expired. Replayed commands never see a key as expired.
+    /// Whether an entry counts as expired. Replayed commands and import sources never see a key as expired.
     pub(crate) fn counts_as_expired(&self, entry: &KeyEntry) -> bool {
-        !self.execution.replayed && entry.is_expired(self.clock.key_ms())
+        !self.execution.replayed && entry.is_expired(self.clock.key_ms()) && !self.serves_import_source()
     }
 
-    fn expire_if_due(&mut self, key: &[u8]) -> bool {
+    /// In import mode, a lookup that only reads leaves the expired key in place (DV-131).
+    fn expire_if_due(&mut self, key: &[u8], is_read: bool) -> bool {
         if !self.keyspace.get(key).is_some_and(|entry| self.counts_as_expired(entry)) {
             return false;
         }
-        if self.may_delete_expired() {
+        if self.may_delete_expired() && !(is_read && self.is_in_import_mode()) {
             self.keyspace.remove_with_reason(KeyChange::Expired, key);
             self.add_dirty(1);
             self.counts.expired_keys += 1;
@@ -304,9 +329,13 @@ impl Data {
         true
     }
 
-    /// Whether setting this expiry time deletes the key immediately: only on a master, and only for a time in the past.
+    /// Whether setting this expiry time deletes the key immediately: only on a master that is not in import mode, and
+    /// only for a time in the past.
     pub(in crate::data) fn expires_immediately(&self, until: i64) -> bool {
-        until <= self.clock.key_ms() && self.replication.link == MasterLink::Off && !self.execution.replayed
+        until <= self.clock.key_ms()
+            && self.replication.link == MasterLink::Off
+            && !self.execution.replayed
+            && !self.is_in_import_mode()
     }
 
     /// Whether this node may delete expired keys: only a master does, and not while its clients are paused (RP-32, MF-9).
@@ -326,7 +355,7 @@ impl Data {
 
     #[inline(never)]
     fn delete_due_keys(&mut self, cx: &mut Context<'_>) {
-        if !self.may_delete_expired() || self.only_expires_on_access {
+        if !self.may_delete_expired() || self.only_expires_on_access || self.is_in_import_mode() {
             return;
         }
         while let Some(key) = self.next_expired_key() {
@@ -375,6 +404,7 @@ impl Data {
             return self.add_dirty(usize::from(was_there));
         }
         self.look_up(key);
+        self.announce_overwrite(key, result.type_name());
         self.keyspace.insert(key, KeyEntry::without_ttl(result));
         self.add_dirty(1);
     }
@@ -390,11 +420,9 @@ impl Data {
 
     /// Returns the old string for a write command that replies with it. The lookup counts as a keyspace hit or miss.
     pub(in crate::data) fn read_old_string(&mut self, key: &[u8]) -> Result<Option<Bytes>, Reply> {
+        let reads = std::mem::replace(&mut self.execution.reads, true);
         let old = self.string_at(key);
-        self.counts.count_lookup(!matches!(old, Ok(None)));
-        if matches!(old, Ok(None)) {
-            self.keyspace.note(KeyChange::Missed, key);
-        }
+        self.execution.reads = reads;
         old
     }
 

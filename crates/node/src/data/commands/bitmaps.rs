@@ -224,6 +224,7 @@ impl Data {
         };
         let result: Vec<u8> = (0..len).map(combined).collect();
         self.look_up(key);
+        self.announce_overwrite(key, "string");
         self.keyspace.insert(key, KeyEntry::without_ttl(Value::String(result.into())));
         self.keyspace.set_string_form(key, StringForm::Edited);
         self.add_dirty(1);

@@ -111,12 +111,12 @@ impl Data {
 
     pub(crate) fn httl_command(&mut self, command: &Command) -> ReplyResult {
         let (now_ms, rounding) = (self.clock.key_ms(), self.ttl_rounding_offset_ms());
-        self.field_expiry_reply(command, |at_ms| (at_ms - now_ms + rounding) / 1000)
+        self.field_expiry_reply(command, |at_ms| ((at_ms - now_ms).max(0) + rounding) / 1000)
     }
 
     pub(crate) fn hpttl_command(&mut self, command: &Command) -> ReplyResult {
         let now_ms = self.clock.key_ms();
-        self.field_expiry_reply(command, |at_ms| at_ms - now_ms)
+        self.field_expiry_reply(command, |at_ms| (at_ms - now_ms).max(0))
     }
 
     pub(crate) fn hexpiretime_command(&mut self, command: &Command) -> ReplyResult {
@@ -134,7 +134,7 @@ impl Data {
     }
 
     fn field_expiry_reply(&mut self, command: &Command, form: impl Fn(i64) -> i64) -> ReplyResult {
-        let (key, now_ms) = (word(command, 1), self.clock.key_ms());
+        let (key, now_ms) = (word(command, 1), self.field_expiry_now_ms());
         let (fields, exists) =
             self.check_arguments_and_key_type(key, parse_fields(command, self.behaviour.version, true))?;
         let hash = self.keyspace.hash(key).filter(|_| exists);

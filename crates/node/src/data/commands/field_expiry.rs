@@ -10,10 +10,10 @@ use crate::data::Data;
 use crate::data::keyspace::{Bytes, KeyChange};
 
 impl Data {
-    /// The current time for checking field TTLs, in Unix ms; `i64::MIN` for replayed commands, so that nothing counts as
-    /// expired.
+    /// The current time for checking field TTLs, in Unix ms; `i64::MIN` for replayed commands and import sources,
+    /// so that nothing counts as expired.
     pub(super) fn field_expiry_now_ms(&self) -> i64 {
-        if self.is_replayed() { i64::MIN } else { self.clock.key_ms() }
+        if self.is_replayed() || self.serves_import_source() { i64::MIN } else { self.clock.key_ms() }
     }
 
     /// The given fields that have expired but are not deleted yet.
@@ -41,13 +41,13 @@ impl Data {
     }
 
     /// Before Valkey overwrites fields: sends `hexpired` if some have expired, and returns these, because they count as
-    /// new.
+    /// new. In import mode, Valkey does neither (DV-131).
     pub(super) fn notify_overwritten_expired_fields<'a>(
         &mut self,
         key: &[u8],
         fields: impl Iterator<Item = &'a [u8]>,
     ) -> Vec<Bytes> {
-        let mut expired = if self.behaviour.has(Change::ExpiredFieldsAreHidden) {
+        let mut expired = if self.behaviour.has(Change::ExpiredFieldsAreHidden) && !self.is_in_import_mode() {
             self.filter_expired_fields(key, fields)
         } else {
             Vec::new()
@@ -92,7 +92,7 @@ impl Data {
     #[inline(never)]
     fn delete_due_fields(&mut self, cx: &mut Context<'_>) {
         let now_ms = self.clock.key_ms();
-        if !self.may_delete_expired() || self.only_expires_on_access {
+        if !self.may_delete_expired() || self.only_expires_on_access || self.is_in_import_mode() {
             return;
         }
         let due = self.keyspace.keys_with_due_fields(now_ms).filter(|key| !self.is_key_being_imported(key));

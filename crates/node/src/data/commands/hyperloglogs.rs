@@ -67,6 +67,9 @@ impl Data {
             all.merge(&self.read_hyperloglog(key)?.unwrap_or_default());
         }
         all.invalidate_cached_count();
+        // In import mode, reading the destination has not deleted it (DV-131).
+        self.end_reading_sources();
+        self.drop_if_expired(word(command, 1));
         self.store_hyperloglog(word(command, 1), all);
         Ok(Reply::ok())
     }

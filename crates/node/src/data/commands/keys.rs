@@ -32,7 +32,10 @@ impl Data {
     pub(crate) fn del_command(&mut self, command: &Command) -> ReplyResult {
         let mut deleted = 0;
         for key in command.words().skip(1) {
-            if self.look_up(key).is_some() {
+            // In import mode, an expired key is deleted and counted like any other (DV-131).
+            let exists =
+                if self.is_in_import_mode() { self.keyspace.get(key) } else { self.look_up(key) }.is_some();
+            if exists {
                 self.keyspace.remove(key);
                 self.add_dirty(1);
                 deleted += 1;
@@ -62,6 +65,7 @@ impl Data {
         }
         let form = self.keyspace.string_form(old);
         self.keyspace.remove(old);
+        self.announce_overwrite(new, entry.value.type_name());
         self.keyspace.insert(new, entry);
         self.keyspace.set_string_form(new, form);
         self.add_dirty(1);
@@ -106,6 +110,7 @@ impl Data {
             return Ok(Reply::Integer(0));
         }
         let form = self.keyspace.string_form(source);
+        self.announce_overwrite(destination, entry.value.type_name());
         self.keyspace.insert(destination, entry);
         self.keyspace.set_string_form(destination, form);
         self.add_dirty(1);

@@ -47,3 +47,4 @@ pub(crate) mod stream_reads;
 mod streams;
 mod strings;
 mod test_data;
+mod trim_slots;

@@ -3,7 +3,7 @@
 //! Rules: RD-11, RP-32. The TTL is propagated as an absolute time. The eviction policy decides whether IDLETIME or FREQ
 //! is applied.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Change, Command, Reply};
 
 use crate::data::keyspace::KeyEntry;
 use crate::data::{Data, rdb};
@@ -60,6 +60,10 @@ impl Data {
         if !options.replace && self.look_up(key).is_some() {
             return Err(Reply::error("BUSYKEY Target key name already exists."));
         }
+        if options.replace && self.behaviour.has(Change::OverwritesAreAnnounced) {
+            // An expired key is not overwritten, but deleted first (DV-132).
+            self.drop_if_expired(key);
+        }
         let time = required_integer(command, 2)?;
         if time < 0 {
             return Err(Reply::err("Invalid TTL value, must be >= 0"));
@@ -69,8 +73,12 @@ impl Data {
         // As in Redis, a huge TTL overflows to a time in the past.
         let until = if relative { self.clock.key_ms().wrapping_add(time) } else { time };
         let expires_at_ms = (time > 0).then_some(until);
+        let is_over = expires_at_ms.is_some_and(|until| self.expires_immediately(until));
+        if !is_over {
+            self.announce_overwrite(key, value.type_name());
+        }
         let replaced = self.keyspace.remove(key).is_some();
-        if expires_at_ms.is_some_and(|until| self.expires_immediately(until)) {
+        if is_over {
             if replaced {
                 self.add_dirty(1);
                 self.propagate_as(&[self.server_delete_command(), key]);

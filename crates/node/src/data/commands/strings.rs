@@ -72,6 +72,7 @@ impl Data {
             }
             return Ok(old.unwrap_or_else(Reply::ok));
         }
+        self.announce_overwrite(key, "string");
         match until.or(kept) {
             None => self.keyspace.insert_string(key, value),
             expires_at_ms => {
@@ -114,6 +115,7 @@ impl Data {
         let (key, value) = (word(command, 1), word(command, 3));
         let entry = KeyEntry { value: Value::String(value.into()), expires_at_ms: Some(until) };
         self.look_up(key);
+        self.announce_overwrite(key, "string");
         self.keyspace.insert(key, entry);
         self.keyspace.note(KeyChange::Expires, key);
         self.add_dirty(1);
@@ -132,7 +134,8 @@ impl Data {
     pub(crate) fn getdel_command(&mut self, command: &Command) -> ReplyResult {
         let key = word(command, 1);
         let old = self.read_old_string(key)?;
-        if old.is_some() {
+        // In import mode, the lookup hides an expired key, which is deleted all the same (DV-131).
+        if old.is_some() || self.is_in_import_mode() && self.keyspace.get(key).is_some() {
             self.keyspace.remove(key);
             self.add_dirty(1);
             self.propagate_as(&[b"DEL", key]);
@@ -220,6 +223,7 @@ impl Data {
         for index in places {
             let (key, value) = (word(command, index), Value::String(word(command, index + 1).into()));
             let kept = self.look_up(key).and_then(|entry| entry.expires_at_ms).filter(|_| options.keep_ttl);
+            self.announce_overwrite(key, "string");
             self.keyspace.insert(key, KeyEntry { value, expires_at_ms: until.or(kept) });
             if until.is_some() && own_propagation {
                 self.keyspace.note(KeyChange::Expires, key);
@@ -247,6 +251,7 @@ impl Data {
     /// Overwrites a key with a string, and clears its TTL.
     fn overwrite_string(&mut self, key: &[u8], value: &[u8]) {
         self.look_up(key);
+        self.announce_overwrite(key, "string");
         self.keyspace.insert(key, KeyEntry::without_ttl(Value::String(value.into())));
         self.add_dirty(1);
     }

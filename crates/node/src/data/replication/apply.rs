@@ -68,7 +68,7 @@ impl Data {
             let Some(usual) = &renamed else { return self.append_to_stream(sent) };
             usual
         };
-        host.count_command(command);
+        host.count_command(command, cx);
         let name = command.name();
         let is = |other: &str| name.len() == other.len() && command.is(0, other);
         if is("replconf") {

@@ -448,6 +448,11 @@ impl Data {
         self.append_to_stream(command);
     }
 
+    /// Whether SELECT must precede the next write to the selected database in the replication stream (RP-3).
+    pub(in crate::data) fn is_select_due(&self) -> bool {
+        self.replication.needs_select || self.keyspace.id() != self.replication.database
+    }
+
     /// The bytes of writes that went to replicas while CLUSTER SLOT-STATS was counting (DV-30).
     pub(crate) fn replicated_bytes(&self) -> u64 {
         self.replication.replicated_bytes

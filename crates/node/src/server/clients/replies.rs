@@ -38,7 +38,8 @@ impl Replies {
         Replies { mode: ReplyMode::On, unfinished: Vec::new() }
     }
 
-    fn are_replies_enabled(&self) -> bool {
+    /// Whether CLIENT REPLY lets the reply to the running command through.
+    pub(crate) fn are_replies_enabled(&self) -> bool {
         matches!(self.mode, ReplyMode::On | ReplyMode::SkipNext)
     }
 

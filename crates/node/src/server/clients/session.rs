@@ -36,6 +36,8 @@ pub(crate) struct Session {
     pub(crate) is_kept: bool,
     /// CLIENT NO-TOUCH is on: reads do not update a key's LRU or LFU data (DV-75).
     pub(crate) leaves_untouched: bool,
+    /// CLIENT IMPORT-SOURCE is on: in import mode, the client sees expired keys (DV-131).
+    pub(crate) is_import_source: bool,
     pub(crate) replies: Replies,
     /// The number of complete replies and messages so far.
     pub(in crate::server) sent_replies: u64,
@@ -166,6 +168,7 @@ impl Session {
             last_command: "NULL",
             is_kept: false,
             leaves_untouched: false,
+            is_import_source: false,
             replies: Replies::new(),
             sent_replies: 0,
             output: OutputBuffer::default(),

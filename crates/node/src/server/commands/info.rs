@@ -53,6 +53,9 @@ const fn optional_section(heading: &'static str, text: fn(&Server, &InfoSources<
 /// The heading of the section `cluster_info`, which only some versions have (DV-118).
 const CLUSTER_INFO: &str = "Cluster Info";
 
+/// The heading of the section that is shown only on request, or while HOTKEYS has a session (DV-133).
+const HOT_KEYS: &str = "Hotkeys";
+
 /// The sections in the order in which they are shown.
 const SECTIONS: &[Section] = &[
     default_section("Server", Server::format_server_section),
@@ -64,6 +67,7 @@ const SECTIONS: &[Section] = &[
     default_section("Stats", |server, sources| server.format_stats_section(sources.data)),
     default_section("Replication", |_, sources| sources.data.format_replication_section()),
     default_section("CPU", |_, _| server::format_cpu_section()),
+    default_section(HOT_KEYS, |server, _| server.format_hot_keys_section()),
     default_section("Modules", |_, _| String::new()),
     optional_section("Commandstats", |server, _| server.format_command_stats_section()),
     default_section("Errorstats", |server, _| server.format_error_stats_section()),
@@ -91,9 +95,12 @@ impl Server {
         let named = |heading: &str| {
             asked(&heading.replace(' ', "_")) || (heading == "Modules" && asked("module_list"))
         };
+        let shows_hot_keys =
+            self.hot_keys.is_some() || named(HOT_KEYS) && self.has(Change::HotKeysAreTracked);
         let shown = SECTIONS
             .iter()
             .filter(|section| section.heading != CLUSTER_INFO || self.has(Change::InfoHasClusterInfo))
+            .filter(|section| section.heading != HOT_KEYS || shows_hot_keys)
             .filter(|section| all || (default && section.is_default) || named(section.heading));
         let sections: Vec<String> = shown
             .map(|section| format!("# {}\r\n{}", section.heading, (section.text)(self, sources)))

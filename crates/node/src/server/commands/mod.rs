@@ -18,6 +18,7 @@ pub(crate) mod config;
 pub(crate) mod connection;
 mod debug;
 mod greeting;
+pub(crate) mod hot_keys;
 pub(crate) mod info;
 pub(crate) mod key_waits;
 mod latency_reports;
@@ -166,6 +167,7 @@ impl Server {
         let session = self.clients.session(connection);
         data.select(session.map_or(DatabaseId::FIRST, |session| session.database));
         let (protocol, is_untouched) = session.map_or((2, false), |it| (it.protocol, it.leaves_untouched));
+        data.set_import_source(session.is_some_and(|it| it.is_import_source));
         data.set_protocol(self.scripts.protocol().unwrap_or(protocol));
         if declaration.flags.any(Flags::KEY_PATTERNS) {
             data.set_may_read_all_keys(session.is_none_or(|it| {
@@ -193,6 +195,7 @@ impl Server {
         let has_failed = reply.is_some_and(Reply::is_error);
         // Commands from the replication stream always touch their keys.
         parts.data.leave_untouched(false);
+        parts.data.set_import_source(false);
         self.notify_key_changes(Some(connection), parts, cx);
         self.track_keys_if_read(connection, declaration, command);
         self.stats.count_call(declaration.name, has_failed);
@@ -200,6 +203,9 @@ impl Server {
         self.record_duration(connection, declaration, command, slept_us);
         if self.has(Change::CommandLogs) {
             self.record_sizes(connection, declaration, command, reply);
+        }
+        if self.hot_keys.is_some() {
+            self.count_call_for_hot_keys(connection, (declaration, command), reply, parts.data, cx);
         }
         self.queue_for_monitors(connection, declaration, command);
         if declaration.flags.any(Flags::ASKING) && !has_failed {
@@ -267,11 +273,12 @@ impl Server {
         }
     }
 
-    /// Counts a command from the master's replication stream in `commandstats` and for its slot.
-    pub(crate) fn count_replicated_command(&mut self, command: &Command) {
+    /// Counts a command from the master's replication stream in `commandstats`, for its slot and for its keys.
+    pub(crate) fn count_replicated_command(&mut self, command: &Command, cx: &mut Context<'_>) {
         if let Ok(declaration) = CommandTable::of(self.version()).look_up_name(command) {
             self.stats.count_call(declaration.name, false);
             self.count_request_for_slot(declaration, command);
+            self.count_replicated_for_hot_keys(declaration, command, cx);
         }
     }
 }

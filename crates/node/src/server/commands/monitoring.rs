@@ -61,6 +61,7 @@ impl Server {
         let (threshold, now_s) = (self.settings.slowlog_log_slower_than, self.clock.cached_s());
         if micros > 0 {
             self.count_duration_for_slot(micros);
+            self.count_duration_for_hot_keys(micros);
             let (ms, limit_ms) = (micros.div_ceil(1000) as i64, self.settings.latency_monitor_threshold);
             self.stats.record_duration(declaration.name, micros);
             if limit_ms > 0 && ms >= limit_ms {

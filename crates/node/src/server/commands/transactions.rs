@@ -147,6 +147,7 @@ impl Server {
         if overtaken {
             return Some(Reply::NullArray);
         }
+        self.begin_exec_for_hot_keys(connection, transaction.queued().len());
         self.begin_array(connection, transaction.queued().len(), cx);
         self.transaction = Some(RunningTransaction { connection, rest: transaction.into_queued() });
         None

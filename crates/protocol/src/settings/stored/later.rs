@@ -28,8 +28,8 @@ stored! {
         "whether the node tries to load snapshots of unknown versions" since - Valkey81;
     "aof-load-corrupt-tail-max-size" = "0", Count(0, I64), AtRunTime, DataPath,
         "how many damaged bytes at the end of the append-only file are dropped at the start" since Redis86 -;
-    "import-mode" = "no", YesNo, AtRunTime, DataPath,
-        "a master neither expires nor evicts keys while a tool fills it" since - Valkey81;
+    "import-mode" = "no", YesNo, AtRunTime, Live,
+        "a master neither expires nor evicts keys while a tool fills it (DV-131)" since - Valkey81;
     "lazyexpire-nested-arbitrary-keys" = "yes", YesNo, AtRunTime, DataPath,
         "SCAN and RANDOMKEY delete expired keys inside transactions too" since Redis86 - (hidden);
     "extended-redis-compatibility" = "no", YesNo, AtRunTime, DataPath,

@@ -150,6 +150,7 @@ impl Server {
             ('r', session.read_only),
             ('e', session.is_kept),
             ('T', session.leaves_untouched),
+            ('I', session.is_import_source),
         ];
         let flags: String = letters.into_iter().filter(|(_, set)| *set).map(|(letter, _)| letter).collect();
         if flags.is_empty() { "N".to_owned() } else { flags }

@@ -27,8 +27,7 @@ use crate::input::ConnectionId;
 use crate::server::Server;
 use crate::server::clients::{PausePurpose, Paused, ReplyMode};
 use crate::text::arguments::{
-    ReplyResult, argument_for_error, not_simulated, parse_deadline, subcommand_syntax_error, syntax_error,
-    word,
+    ReplyResult, argument_for_error, parse_deadline, subcommand_syntax_error, syntax_error, word,
 };
 
 pub(crate) const HELP: &[&str] = &[
@@ -145,16 +144,22 @@ impl Server {
         Some(Reply::ok())
     }
 
-    /// CLIENT IMPORT-SOURCE. Only a server with `import-mode yes` accepts ON.
-    pub(crate) fn client_import_source(&self, command: &Command) -> ReplyResult {
-        match () {
-            () if command.is(2, "off") => Ok(Reply::ok()),
-            () if self.settings.get("import-mode").as_deref() != Some("yes") => {
-                Err(Reply::err("Server is not in import mode"))
-            }
-            () if command.is(2, "on") => Err(not_simulated("CLIENT IMPORT-SOURCE ON")),
-            () => Err(syntax_error()),
+    /// CLIENT IMPORT-SOURCE. Only a server with `import-mode yes` accepts ON (DV-131).
+    pub(crate) fn client_import_source(
+        &mut self,
+        connection: ConnectionId,
+        command: &Command,
+        data: &Data,
+    ) -> Option<Reply> {
+        let (on, off) = (command.is(2, "on"), command.is(2, "off"));
+        if !off && !data.has_import_mode_setting() {
+            return Some(Reply::err("Server is not in import mode"));
         }
+        if !on && !off {
+            return Some(syntax_error());
+        }
+        self.clients.session_mut(connection)?.is_import_source = on;
+        Some(Reply::ok())
     }
 
     pub(crate) fn client_reply(&mut self, connection: ConnectionId, command: &Command) -> Option<Reply> {
