@@ -66,7 +66,7 @@ struct RequestedFailover {
 #[derive(Clone, Default)]
 pub(crate) struct ManualGate {
     asked: LiteMap<Place, RequestedFailover>,
-    /// Masters that gave up their last manual failover.
+    /// Nodes that gave up their last manual failover.
     gave_up: BTreeSet<Place>,
     /// The offset at which an operator last promoted each node, if the node announced that with the PAUSED bit (EL-18).
     promoted_at: LiteMap<Place, Offset>,
@@ -89,14 +89,12 @@ impl Invariant for ManualGate {
         match record.event {
             Event::ManualFailoverRequested { kind: ManualFailoverKind::Default } => {
                 let master = scene.world.node(place).and_then(|node| node.peer(node.me())?.master);
+                // A repeated request can be answered by a PING that the master sent for the first one.
+                let first = self.asked.get(&place).filter(|_| !self.gave_up.contains(&place));
+                let has_own_commands = first.is_some_and(|it| it.master == master && it.has_own_commands);
                 self.asked.insert(
                     place,
-                    RequestedFailover {
-                        master,
-                        announced: None,
-                        has_own_commands: false,
-                        is_outdated: false,
-                    },
+                    RequestedFailover { master, announced: None, has_own_commands, is_outdated: false },
                 );
             }
             Event::ManualFailoverRequested { .. } => _ = self.asked.remove(&place),
