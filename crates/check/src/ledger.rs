@@ -23,6 +23,7 @@ mod real_writes;
 mod refused_imports;
 mod removals;
 mod slot_migrations;
+mod stolen_slots;
 mod unserved;
 
 use std::collections::BTreeMap;
@@ -45,6 +46,7 @@ use key_writes::{KeyWrites, Owner};
 use place_history::PlaceHistories;
 use real_writes::RealWrites;
 use refused_imports::RefusedImports;
+use stolen_slots::StolenSlots;
 use unserved::Unserved;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -57,7 +59,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         MIGRATESLOTS it loses none, whatever happens to the two nodes, if the source learns in time that \
         the migration has ended.",
     rules: &["LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
-    weaknesses: &[known::REFUSED_IMPORT],
+    weaknesses: &[known::REFUSED_IMPORT, known::STALE_MARK],
     cost: Cost::PerChange,
     needs: WriteLedger::NEEDS,
     events: &[
@@ -100,6 +102,7 @@ pub struct WriteLedger {
     has_missed_eviction: bool,
     real: RealWrites,
     refused_imports: RefusedImports,
+    stolen_slots: StolenSlots,
 }
 
 impl WriteLedger {
@@ -129,6 +132,7 @@ impl WriteLedger {
         }
         self.past.note(record, world);
         self.refused_imports.note(record, world);
+        self.stolen_slots.note(record, world);
         if let Some(place) = record.place {
             let me = world.node(place).map(|node| node.me());
             if Claims::may_change(&record.event, me) {
@@ -239,7 +243,10 @@ impl WriteLedger {
         if self.has_missed_eviction || !is_readable(owner) || !open.flatten().is_none_or(is_readable) {
             return;
         }
-        let serving = |place| Owner { place, since_ns: self.past.serves_since(slot, place) };
+        let serving = |place| {
+            let since_ns = self.past.serves_since(slot, place);
+            Owner { place, since_ns, is_by_promotion: self.past.promoted_ns(place) == Some(since_ns) }
+        };
         let present = serving(owner);
         for index in keys {
             let Some((key, held)) = self.keys.get_index_mut(*index) else { continue };
@@ -304,6 +311,7 @@ impl WriteLedger {
         let finding = |cause: LossCause, part: &str| {
             let mut found = losses.iter().filter(|loss| loss.cause == cause);
             let is_refused = found.clone().all(|loss| self.refused_imports.explains(loss));
+            let is_stolen = found.clone().all(|loss| self.stolen_slots.explains(loss));
             let first = found.next()?;
             let count = 1 + found.count();
             let places = first.acknowledged_by.into_iter().chain([first.owner]).collect();
@@ -320,7 +328,9 @@ impl WriteLedger {
                 at_ns: first.noticed_ns,
                 places,
                 text,
-                known_as: is_refused.then_some(known::REFUSED_IMPORT),
+                known_as: is_refused
+                    .then_some(known::REFUSED_IMPORT)
+                    .or(is_stolen.then_some(known::STALE_MARK)),
                 led_by: Vec::new(),
             })
         };

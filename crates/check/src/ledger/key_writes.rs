@@ -124,12 +124,34 @@ pub(super) struct Owner {
     pub(super) place: Place,
     /// Since when it has served the slot without a break.
     pub(super) since_ns: u64,
+    /// Whether it got the slot by a promotion, and not by a migration.
+    pub(super) is_by_promotion: bool,
+}
+
+/// How a write can have reached the data of the present owner, from the least to the most certain.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Origin {
+    /// Another node acknowledged the write after the owner's promotion.
+    ReplacedMaster,
+    /// A node acknowledged the write while the owner could still inherit it.
+    Predecessor,
+    Owner,
 }
 
 impl Owner {
     /// Whether it acknowledged a write since it has served the slot. It may have served it before, with other data.
     fn acknowledged(self, ack: &AcknowledgedWrite) -> bool {
         ack.by == Some(self.place) && ack.at_ns >= self.since_ns
+    }
+
+    fn origin_of(self, ack: &AcknowledgedWrite) -> Origin {
+        if self.acknowledged(ack) {
+            Origin::Owner
+        } else if self.is_by_promotion && ack.at_ns >= self.since_ns {
+            Origin::ReplacedMaster
+        } else {
+            Origin::Predecessor
+        }
     }
 }
 
@@ -303,28 +325,28 @@ impl KeyWrites {
 
     /// Notes which counts of one counter were lost and counted again: the same count was returned twice, or a smaller one
     /// was returned to a client that started after this one was returned. Replies to different clients may overtake each
-    /// other, which proves nothing. Nor does a replaced master that still counts prove anything about the present owner.
+    /// other, which proves nothing. Nor does a replaced master that still counts prove anything about the counts that
+    /// the present owner has returned or inherited.
     fn counted_again(&self, counts: &[usize], owner: Owner, forgotten: &mut [bool]) {
-        let is_owners = |ack: &AcknowledgedWrite| owner.acknowledged(ack);
         let mut by_invocation: Vec<&AcknowledgedWrite> =
             counts.iter().map(|index| &self.acks[*index]).collect();
         by_invocation.sort_by_key(|ack| std::cmp::Reverse(ack.invoked_ns));
         let mut later = by_invocation.into_iter().peekable();
-        let (mut smallest_later, mut smallest_of_owner) = (u64::MAX, u64::MAX);
+        // For each origin, the smallest later count whose origin is at least as certain.
+        let mut smallest_later = [u64::MAX; Origin::Owner as usize + 1];
         let mut told: BTreeMap<u64, usize> = BTreeMap::new();
         for index in counts.iter().copied().rev() {
             let ack = &self.acks[index];
             while let Some(next) = later.next_if(|next| next.invoked_ns > ack.at_ns) {
-                smallest_later = smallest_later.min(next.change.value);
-                if is_owners(next) {
-                    smallest_of_owner = smallest_of_owner.min(next.change.value);
+                for smallest in &mut smallest_later[..=owner.origin_of(next) as usize] {
+                    *smallest = next.change.value.min(*smallest);
                 }
             }
-            let smallest = if is_owners(ack) { smallest_of_owner } else { smallest_later };
-            forgotten[index] |= smallest <= ack.change.value;
+            let origin = owner.origin_of(ack);
+            forgotten[index] |= smallest_later[origin as usize] <= ack.change.value;
             let same = told.get(&ack.change.value).copied();
             match same {
-                Some(same) if !is_owners(ack) || is_owners(&self.acks[same]) => forgotten[index] = true,
+                Some(same) if owner.origin_of(&self.acks[same]) >= origin => forgotten[index] = true,
                 _ => {
                     same.into_iter().for_each(|same| forgotten[same] = true);
                     told.insert(ack.change.value, index);

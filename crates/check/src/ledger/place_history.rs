@@ -116,9 +116,13 @@ impl PlaceHistories {
 
     /// Since when a place has served a slot: since its last promotion, or since the last move of the slot to it began.
     pub(super) fn serves_since(&self, slot: Slot, place: Place) -> u64 {
-        let promoted = self.promotions.iter().rfind(|promotion| promotion.place == place);
         let moved = self.moves.to(slot, place, 0).map(|last| last.begun_ns);
-        promoted.map_or(0, |promotion| promotion.at_ns).max(moved.unwrap_or(0))
+        self.promoted_ns(place).max(moved).unwrap_or(0)
+    }
+
+    /// The time of the last promotion of a place, in ns.
+    pub(super) fn promoted_ns(&self, place: Place) -> Option<u64> {
+        self.promotions.iter().rfind(|promotion| promotion.place == place).map(|promotion| promotion.at_ns)
     }
 
     /// The promotions that replaced `master`, its successor and so on, each with the node that it replaced. Begins with the
@@ -321,10 +325,11 @@ impl PlaceHistory {
         self.gave_up.iter().rfind(|(at, _)| *at <= at_ns).is_some_and(|(_, gave_up)| *gave_up)
     }
 
-    /// Whether it was restarted before `at_ns`, and had not paused its clients again by `until_ns` (W-X-14).
+    /// Whether it was restarted or demoted before `at_ns`, and had not paused its clients again by `until_ns` (W-X-14).
     pub(super) fn had_forgotten_pause(&self, at_ns: u64, until_ns: u64) -> bool {
         let last = self.gave_up.iter().rfind(|(at, _)| *at <= until_ns);
-        last.is_some_and(|(paused_ns, _)| self.started_between(*paused_ns, at_ns).is_some())
+        let mut pause_ends = self.started.iter().chain(&self.demoted);
+        last.is_some_and(|(paused_ns, _)| pause_ends.any(|at| (*paused_ns..=at_ns).contains(at)))
     }
 
     /// Whether a start since this time loaded a snapshot.

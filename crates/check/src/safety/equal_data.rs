@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use litemap::LiteMap;
+use rcsim_observe::reason::DataSource;
 use rcsim_observe::{DataDigest, DataPoint, Event, EventKind, Fact, FindingKind, Observable, Place, Record};
 use rcsim_protocol::settings::DisklessLoad;
 use rcsim_protocol::{Offset, ReplicationId};
@@ -106,8 +107,8 @@ impl Invariant for EqualData {
                     self.on_disk.insert(place, why);
                 }
             }
-            // A snapshot also restores the offset in the stream (RB-4).
-            Event::DataLoaded { keys: 1.., .. } => {
+            // A snapshot also restores the offset in the stream (RB-4), even if it has no keys.
+            Event::DataLoaded { keys: 1.., .. } | Event::DataLoaded { from: DataSource::Snapshot, .. } => {
                 if let Some(why) = self.on_disk.get(&place) {
                     self.strayed.insert(place, why);
                 }

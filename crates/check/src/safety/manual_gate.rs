@@ -44,6 +44,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::SlotMigrationFailed,
         EventKind::NodeRemoved,
         EventKind::Started,
+        EventKind::Reconfigured,
         EventKind::ElectionStarted,
         EventKind::Promoted,
     ],
@@ -100,8 +101,8 @@ impl Invariant for ManualGate {
             Event::ManualFailoverRequested { .. } => _ = self.asked.remove(&place),
             Event::ManualFailoverPaused { .. } => _ = self.gave_up.remove(&place),
             Event::ManualFailoverTimedOut => _ = self.gave_up.insert(place),
-            // A new process knows nothing of the failover that its replica is still in.
-            Event::Started { .. } => {
+            // A restart or a demotion ends the pause, but not the failover that a replica is still in.
+            Event::Started { .. } | Event::Reconfigured { was_master: true, .. } => {
                 let me = scene.facts.identity(place);
                 if self.asked.values().any(|asked| asked.master == me) {
                     self.gave_up.insert(place);
