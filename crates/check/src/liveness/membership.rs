@@ -11,6 +11,7 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
+use crate::facts::time_limits::CRON_NS;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
@@ -203,6 +204,13 @@ impl Membership {
         scene.weakness_at(self.met.iter().find(is_lost)?.0, known::ONE_SIDED)
     }
 
+    /// Whether a node in the table has been reset. It still answers, but no longer introduces its former peers.
+    fn knows_a_reset_node(&self, place: Place, scene: Scene<'_>) -> bool {
+        let Some(view) = scene.running(place) else { return false };
+        let reset = self.forgot.iter().filter(|((at, _), (by_reset, _))| *by_reset && *at != place);
+        reset.filter_map(|((at, _), _)| scene.facts.identity(*at)).any(|node| view.peer(node).is_some())
+    }
+
     /// Reports that `place` lists `listed`, which does not list it.
     fn one_sided(
         &self,
@@ -231,11 +239,20 @@ impl Membership {
                     Some((_, (false, _))) => Some(known::FORGOTTEN),
                     None if is_told_of(other, node.me(), scene) => None,
                     None => self.why_outside(place, node.me(), listed, scene).or_else(|| {
-                        scene.weakness_at(place, known::ONE_SIDED).filter(|_| knows_a_dead_node(other, scene))
+                        let lost_introducer =
+                            knows_a_dead_node(other, scene) || knows_a_dead_node(place, scene);
+                        scene.weakness_at(place, known::ONE_SIDED).filter(|_| lost_introducer)
                     }),
                 }
             }
         };
+        let is_unreachable =
+            node.peer(listed).is_some_and(|seen| !scene.world.has_address(other, seen.address))
+                && !is_told_of(place, listed, scene);
+        let is_cut_off = is_unreachable || self.knows_a_reset_node(other, scene);
+        if known_as.is_none() && is_cut_off && !is_told_of(other, node.me(), scene) {
+            return;
+        }
         let text = format!(
             "{place} knows {other}, but that node does not know it.",
             other = scene.place_name(other),
@@ -290,7 +307,8 @@ fn is_told_of(place: Place, subject: NodeIx, scene: Scene<'_>) -> bool {
 
 impl Handshake {
     fn due_ns(self, facts: &Facts) -> u64 {
-        self.since_ns + facts.timing.handshake() + facts.timing.round_trip_ns
+        // A blocking call that is too short to count as a stall still delays the cron.
+        self.since_ns + facts.timing.handshake() + facts.timing.round_trip_ns + CRON_NS
     }
 }
 
