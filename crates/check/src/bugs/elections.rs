@@ -129,7 +129,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "none in any version of Redis",
         upstream: "redis #1547; valkey #2724",
-        breaks: &["L9", "S8", "S13", "S10"],
+        breaks: &["L1", "L2", "L9", "S8", "S13", "S10"],
         finds: &[],
         shown: Demonstration::By("regressions/EP-01-a-bump-races-with-an-election"),
     },

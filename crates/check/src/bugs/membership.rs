@@ -131,7 +131,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "mitigated in Redis 7.2: the ban is gossiped",
         upstream: "redis #1410, #3948, #2437, #10869; valkey #2788",
-        breaks: &["S16", "L1", "L2", "L10"],
+        breaks: &["S16", "L1", "L2", "L6", "L10"],
         finds: &["HS-04"],
         shown: Demonstration::By("regressions/HS-04-a-forgotten-node-comes-back"),
     },

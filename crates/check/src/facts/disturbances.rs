@@ -133,6 +133,12 @@ impl Disturbances {
         mended_ns + 2 * mended_ns.saturating_sub(self.troubled_since_ns) + SECOND_NS
     }
 
+    /// The start of the faults that can still hold up messages at `now_ns`; `now_ns` if there are none.
+    pub(crate) fn troubled_since_ns(&self, now_ns: u64) -> u64 {
+        let is_troubled = !self.open.is_empty() || self.mended_ns() > 0 && now_ns <= self.retransmitted_ns();
+        if is_troubled { self.troubled_since_ns } else { now_ns }
+    }
+
     /// The last disturbance from outside, in ns.
     pub(crate) fn disturbed_ns(&self) -> u64 {
         self.disturbed_ns

@@ -3,12 +3,12 @@
 //!
 //! Evidence concerns certain slots. It ends when a node claims them again or takes a new epoch.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
-use rcsim_observe::reason::BindCause;
+use rcsim_observe::reason::{BindCause, EpochCause};
 use rcsim_observe::{Event, NodeView, Record, WorldView};
-use rcsim_protocol::{Change, NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Change, Epoch, NodeIx, Slot, SlotSet};
 
 use super::claims::{Claim, Claims};
 use super::slot_bitmap::SlotBitmap;
@@ -30,10 +30,12 @@ pub(crate) struct Slots {
     new_epoch_ns: LiteMap<NodeIx, u64>,
     /// Slots that a master got by a command which did not reach every replica.
     unshared: SlotBitmap,
-    /// Slots that a command gave to a node with the highest epoch that it knew, with their former owner.
-    taken_from: BTreeMap<Slot, NodeIx>,
+    /// Slots that a command gave to a node with the highest epoch that it knew, with that node and their former owner.
+    taken_from: BTreeMap<Slot, (NodeIx, NodeIx)>,
     /// Those of them that the former owner's higher epoch took back, and that no node has claimed since.
     fallen_back: SlotBitmap,
+    /// The config epochs that each node took without an election.
+    unelected: BTreeSet<(NodeIx, Epoch)>,
 }
 
 impl Slots {
@@ -85,7 +87,10 @@ impl Slots {
                 }
             }
             // The new epoch wins against every other claim.
-            Event::ConfigEpochChanged { .. } => {
+            Event::ConfigEpochChanged { cause, epoch } => {
+                if matches!(cause, EpochCause::Bump | EpochCause::Collision) {
+                    self.unelected.extend(me.map(|me| (me, *epoch)));
+                }
                 me.and_then(|me| self.assigned.remove(&me));
                 self.new_epoch_ns.extend(me.map(|me| (me, record.at_ns)));
             }
@@ -122,13 +127,20 @@ impl Slots {
             let node = record.place.and_then(|place| world.node(place));
             self.taken_from.retain(|slot, _| !slots.contains(*slot));
             if node.is_some_and(|node| node.config_epoch() == node.current_epoch()) {
-                self.taken_from.extend(slots.iter().map(|slot| (slot, *from)));
+                self.taken_from.extend(slots.iter().map(|slot| (slot, (*to, *from))));
             }
         } else if me == Some(*from) {
-            let lost =
-                self.taken_from.iter().filter(|(slot, former)| slots.contains(**slot) && *former == to);
-            let back: SlotSet = lost.map(|(slot, _)| *slot).collect();
-            self.taken_from.retain(|slot, _| !slots.contains(*slot));
+            // A node that had the slot in between has given it away too, but its claim was still in flight.
+            let winner = world.place_of(*to).and_then(|place| world.node(place));
+            let is_outdated = |slot: Slot| winner.is_some_and(|winner| winner.owner(slot) == Some(*from));
+            let mut back = SlotSet::empty();
+            self.taken_from.retain(|slot, (taker, former)| {
+                let is_lost = taker == from && slots.contains(*slot);
+                if is_lost && (former == to || is_outdated(*slot)) {
+                    back.insert(*slot);
+                }
+                !is_lost
+            });
             if *cause != BindCause::Command {
                 self.fallen_back.unite(&SlotBitmap::from(&back));
             }
@@ -155,6 +167,11 @@ impl Slots {
     /// since (W-SL-04).
     pub(crate) fn has_fallen_back(&self, slot: Slot) -> bool {
         self.fallen_back.contains(slot)
+    }
+
+    /// Whether a node took this config epoch without an election (W-EP-01).
+    pub(crate) fn is_unelected(&self, node: NodeIx, epoch: Epoch) -> bool {
+        self.unelected.contains(&(node, epoch))
     }
 
     /// Whether a command deleted this slot and no node has claimed it since (W-SL-08).

@@ -15,10 +15,13 @@ use super::slot_bitmap::SlotBitmap;
 /// The damage with which a process started.
 #[derive(Clone)]
 struct Tear {
+    node: NodeIx,
     /// The weakness by which the file was damaged.
     cause: &'static str,
     /// Its own slots that it forgot and has not claimed since.
     forgotten: SlotBitmap,
+    /// The slots that had an owner in the file.
+    assigned: SlotBitmap,
     /// Nodes that own slots in its view although they are not masters there.
     wrong_owners: BTreeSet<NodeIx>,
 }
@@ -36,9 +39,13 @@ impl Tears {
         node: &dyn NodeView,
         before: Option<(&Claim, &'static str)>,
     ) {
-        self.0.remove(&place);
-        let Some((before, cause)) = before.filter(|(before, _)| before.node == node.me()) else { return };
+        // The node saves what it has read, so the damage outlasts further starts.
+        let earlier = self.0.remove(&place).filter(|tear| tear.node == node.me());
+        let Some((before, cause)) = before.filter(|(before, _)| before.node == node.me()) else {
+            return self.0.extend(earlier.map(|tear| (place, tear)));
+        };
         let mut forgotten = before.bits.clone();
+        earlier.into_iter().for_each(|tear| forgotten.unite(&tear.forgotten));
         let own = node.peer(node.me()).map(|myself| SlotBitmap::from(&myself.slots)).unwrap_or_default();
         forgotten.subtract(&own);
         let is_wrong = |peer: &NodeIx| {
@@ -48,7 +55,10 @@ impl Tears {
             })
         };
         let wrong_owners = node.table().into_iter().filter(is_wrong).collect();
-        self.0.insert(place, Tear { cause, forgotten, wrong_owners });
+        let mut assigned = SlotBitmap::default();
+        let peers = node.table().into_iter().filter_map(|peer| node.peer(peer));
+        peers.for_each(|seen| assigned.unite(&SlotBitmap::from(&seen.slots)));
+        self.0.insert(place, Tear { node: node.me(), cause, forgotten, assigned, wrong_owners });
     }
 
     /// Removes slots that the node claims again.
@@ -61,6 +71,19 @@ impl Tears {
     /// The weakness by which the node forgot that it owns this slot, if it did.
     pub(crate) fn forgot(&self, place: Place, slot: Slot) -> Option<&'static str> {
         self.0.get(&place).filter(|tear| tear.forgotten.contains(slot)).map(|tear| tear.cause)
+    }
+
+    /// The weakness by which the node forgot slots that it has not claimed since, if it did.
+    pub(crate) fn forgot_any(&self, place: Place) -> Option<&'static str> {
+        self.0
+            .get(&place)
+            .filter(|tear| tear.forgotten.exceeds(&SlotBitmap::default()))
+            .map(|tear| tear.cause)
+    }
+
+    /// The weakness by which the node's file had no owner for this slot, if it had none.
+    pub(crate) fn lost_owner(&self, place: Place, slot: Slot) -> Option<&'static str> {
+        self.0.get(&place).filter(|tear| !tear.assigned.contains(slot)).map(|tear| tear.cause)
     }
 
     /// The weakness by which the node's file assigned slots to this node, which is not a master there, if it did.

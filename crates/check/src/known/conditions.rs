@@ -102,7 +102,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: EPOCH_WITHOUT_CONSENT,
         happened: "both masters have the same config epoch, one of them took it without an election, and \
-            they cannot reach each other",
+            they cannot reach each other, do not know each other, or one of them has died",
         lasts: Lasts::Until("each has received a message from the other"),
     },
     WeaknessConditions {
@@ -208,15 +208,17 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: VANISHED_MASTER,
-        happened: "the master owned no slots, or none when a command attached the replica, and no process \
-            runs under its node ID; in Valkey only if the replica may not start an election, has not \
+        happened: "the master owned no slots, or had none in the replica's view when a command attached the replica \
+            or a successor claimed them, and no process runs under its node ID; \
+            in Valkey only if the replica may not start an election, has not \
             marked the master FAIL, or has no majority",
         lasts: Lasts::Until("a command names another master"),
     },
     WeaknessConditions {
         name: EMPTIED_MASTER,
         happened: "the master has `cluster-allow-replica-migration no`, and the new owner of its last slots has \
-                   others too or, in Valkey, came from another shard",
+                   others too or, in Valkey, came from another shard; in Valkey also a replica with that setting \
+                   whose master's successor came from another shard",
         lasts: Lasts::Until("a command names a master"),
     },
     WeaknessConditions {
@@ -269,8 +271,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: MASTER_GAVE_UP,
-        happened: "the manual failover had timed out on the master, or the master was restarted or reset, before \
-            the replica continued or received the master's offset",
+        happened: "the manual failover had timed out on the master, or the master was restarted, reset or \
+            demoted, before the replica continued or received the master's offset",
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
@@ -402,7 +404,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: TORN_FILE,
         happened: "the host lost its power while nodes.conf had changes that were not synced, and the node came up \
-                   without its vote, epoch or slots, or with a replica as an owner",
+                   without its vote, epoch or slots, without another master's slots, or with a replica as an owner",
         lasts: Lasts::Until("another claim or a command repairs it"),
     },
     WeaknessConditions {

@@ -37,6 +37,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::LYING_DISK,
         known::CLOCK_JUMP,
         known::GRANT_OUTRANKED,
+        known::EPOCH_WITHOUT_CONSENT,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
@@ -121,15 +122,21 @@ fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: S
         view.peer(owner).is_none_or(|seen| seen.slots.is_empty() && view.owner(slot).is_none())
             && scene.find_running(owner).is_none()
     };
+    let is_silent = |node: NodeIx| scene.find_running(node).is_none();
+    let has_deleted = |node: NodeIx| {
+        scene.facts.slots.was_deleted(slot)
+            && scene.find_running(node).is_some_and(|(_, it)| it.owner(slot).is_none())
+    };
     let Some((_, claim)) = scene.facts.claims.owner_of(slot) else {
-        return owner.is_some_and(is_unknown);
+        return owner.is_some_and(|owner| {
+            is_unknown(owner) || has_deleted(owner) && view.owner(slot).is_some_and(is_silent)
+        });
     };
     let shard_master = view.peer(view.me()).and_then(|myself| myself.master).unwrap_or(view.me());
     // An owner that was replaced is only the true one if its successor has lost the claim.
     let is_replaced = scene.facts.moves.heirs(claim.node).next().is_some();
-    let is_silent = |node: NodeIx| scene.find_running(node).is_none();
-    // The views stopped at different members of a shard that has died one by one.
-    let is_extinct = owner.is_some_and(is_silent)
+    // The views stopped at different members of a shard that have died, or were reset, one by one.
+    let is_extinct = owner.is_some_and(|owner| is_silent(owner) || has_deleted(owner))
         && view.owner(slot).is_none_or(is_silent)
         && scene.facts.moves.heirs(claim.node).all(is_silent);
     (owner == Some(claim.node) && !is_replaced || is_extinct)
@@ -244,6 +251,10 @@ pub(crate) fn explain(
     if by_hand || is_unaccepted || moves.is_outranked(slot) || slots.has_fallen_back(slot) {
         return Some(known::ASSIGNED_BY_HAND);
     }
+    if views.iter().any(|(view, mine, theirs)| mine.zip(*theirs).is_some_and(|it| is_tied(*view, it, scene)))
+    {
+        return Some(known::EPOCH_WITHOUT_CONSENT);
+    }
     // Only a heartbeat of the former owner corrects the view, and clocks that were set back suspend heartbeats (CK-1).
     let misses_heartbeats = |view: &dyn NodeView, former: NodeIx| {
         let places: Vec<_> = place_of(view).into_iter().chain(scene.world.place_of(former)).collect();
@@ -252,6 +263,16 @@ pub(crate) fn explain(
     let is_stale =
         views.iter().any(|(view, mine, _)| mine.is_some_and(|former| misses_heartbeats(*view, former)));
     is_stale.then_some(known::CLOCK_JUMP)
+}
+
+/// Whether a view keeps a dead owner, because its rival has the same epoch and the two can no longer resolve that (EP-6).
+fn is_tied(view: &dyn NodeView, (kept, rival): (NodeIx, NodeIx), scene: Scene<'_>) -> bool {
+    let epoch_of = |node| view.peer(node).map(|seen| seen.config_epoch);
+    let shared = epoch_of(kept).filter(|epoch| Some(*epoch) == epoch_of(rival));
+    scene.find_running(kept).is_none()
+        && shared.is_some_and(|epoch| {
+            [kept, rival].iter().any(|node| scene.facts.slots.is_unelected(*node, epoch))
+        })
 }
 
 /// The slots of each owner in a view.

@@ -77,6 +77,8 @@ const ROUNDING_MS: i64 = 2000;
 struct FailedMaster {
     place: Place,
     since_ns: u64,
+    /// Since when faults may have held up its replication stream, in ns. A replica can take a silent link for up.
+    silent_since_ns: u64,
     /// When a node last added the master or a candidate to its table, in ns. It could neither report nor vote before.
     introduced_ns: u64,
     first_slot: Slot,
@@ -188,6 +190,7 @@ impl FailoverInTime {
         let case = FailedMaster {
             place,
             since_ns: at_ns,
+            silent_since_ns: scene.facts.disturbances.troubled_since_ns(at_ns),
             introduced_ns: 0,
             first_slot,
             candidates: candidates.collect(),
@@ -211,12 +214,12 @@ impl FailoverInTime {
     }
 
     /// Notes that a replica considers its data too old. This is accepted if enough time has passed since its master
-    /// failed, or if it was not connected then.
+    /// failed or was cut off, or if it was not connected then.
     fn data_age(&mut self, place: Place, limit_ms: i64, at_ns: u64, scene: Scene<'_>) {
         let Some(node) = scene.running(place) else { return };
         let Some(master) = node.peer(node.me()).and_then(|myself| myself.master) else { return };
         let Some(case) = self.cases.get_mut(&master) else { return };
-        let passed_ms = (at_ns.saturating_sub(case.since_ns) / 1_000_000) as i64;
+        let passed_ms = (at_ns.saturating_sub(case.silent_since_ns) / 1_000_000) as i64;
         // The age counts from the master's last data, which may be one replication PING before its failure (EL-3).
         let idle_ms = node.settings().repl_ping_replica_period.saturating_mul(1000);
         if !case.candidates.contains(&node.me()) || passed_ms + idle_ms + ROUNDING_MS >= limit_ms {
@@ -255,7 +258,9 @@ impl FailoverInTime {
             ),
             None if case.too_old.keys().any(could_stand) => {
                 let why = "its replicas cannot start an election, because their data is too old".to_owned();
-                (self.collision(master, case, scene).or_else(|| aged(case, scene)), why)
+                let known_as = self.collision(master, case, scene).or_else(|| aged(case, scene));
+                let replicas = scene.places_of(case.too_old.keys().copied());
+                (known_as.or_else(|| self.clock_jump(replicas, scene)), why)
             }
             None => return,
         };
@@ -303,7 +308,12 @@ impl FailoverInTime {
         if let Some(collision) = self.collision(master, case, scene) {
             return Some(collision);
         }
-        let concerned: Vec<Place> = able.iter().map(|(place, _)| *place).chain(owners).collect();
+        self.clock_jump(able.iter().map(|(place, _)| *place).collect(), scene)
+    }
+
+    /// The known weakness by which a clock of these replicas or of a voter has delayed the election.
+    fn clock_jump(&self, replicas: Vec<Place>, scene: Scene<'_>) -> Option<&'static str> {
+        let concerned = [replicas, scene.facts.claims.true_owners()].concat();
         let window_ns = scene.facts.timing.failover(self.cases.len() as u64, 0);
         scene.facts.disturbances.jumped(&concerned, scene.now_ns, window_ns).then_some(known::CLOCK_JUMP)
     }

@@ -244,12 +244,16 @@ fn lost_mark(slot: Slot, mark: SlotMark, at: NodeIx, scene: Scene<'_>) -> Option
     if marks.iter().any(|(it, _)| *it == slot) {
         return None;
     }
-    let known_as = if moves.is_unsynced(slot, at) {
-        Some(known::UNSYNCED_MARKS)
-    } else {
-        unshared.filter(|_| was_replaced || moves.has_fallen(slot, mark, at))
-    };
-    Some(known_as)
+    if moves.is_unsynced(slot, at) {
+        return Some(Some(known::UNSYNCED_MARKS));
+    }
+    let has_fallen = moves.has_fallen(slot, mark, at);
+    // An operator took the last slots of the shard, so no successor could have inherited the mark.
+    let is_dissolved = has_fallen
+        && moves.successors(at).next().is_none()
+        && node.peer(at).is_some_and(|myself| myself.master.is_some());
+    let known_as = unshared.filter(|_| was_replaced || has_fallen);
+    (known_as.is_some() || !is_dissolved).then_some(known_as)
 }
 
 /// Whether other nodes assign the slot to a node that no longer exists, because its process restarted without
@@ -259,10 +263,13 @@ fn was_of_the_vanished(slot: Slot, scene: Scene<'_>) -> bool {
     owners.into_iter().any(|owner| scene.facts.vanished.contains(&owner))
 }
 
-/// The weakness by which a power loss damaged the nodes.conf of the slot's owner, in the view of the others.
+/// The weakness by which a power loss damaged the nodes.conf of the slot's owner. The others still list that
+/// owner, unless it has come back as a replica (PK-14).
 fn forgotten_by_its_owner(slot: Slot, scene: Scene<'_>) -> Option<&'static str> {
     let owners = scene.all_running().filter_map(|(_, node)| scene.world.place_of(node.owner(slot)?));
-    owners.into_iter().find_map(|place| scene.facts.tears.forgot(place, slot))
+    let replicas =
+        scene.facts.places().filter(|place| scene.facts.claims.of(*place).is_some_and(|it| !it.is_master));
+    owners.chain(replicas).find_map(|place| scene.facts.tears.forgot(place, slot))
 }
 
 #[cfg(test)]

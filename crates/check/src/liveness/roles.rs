@@ -19,7 +19,7 @@ use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::once::convergence_bound;
 use crate::liveness::settled::SettledState;
-use crate::safety::cycles::commanded_circle;
+use crate::safety::cycles::cause_of_circle;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L6",
@@ -34,6 +34,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::VANISHED_MASTER,
         known::EMPTIED_MASTER,
         known::BACK_TO_THE_DEAD,
+        known::FORGOTTEN,
+        known::TORN_FILE,
+        known::LYING_DISK,
     ],
     cost: Cost::PerQuietTime,
     needs: &[
@@ -62,6 +65,8 @@ pub(crate) struct Roles {
     sent_back: BTreeSet<Place>,
     /// Replicas that a command attached to a master that had no slots in their view.
     joined_slotless: BTreeSet<Place>,
+    /// Pairs of a replica and its master, from which a claim has taken slots in the replica's view.
+    saw_claim: BTreeSet<(Place, NodeIx)>,
     /// Replicas that a setting or the age of their data keeps from an election.
     may_not_stand: BTreeSet<Place>,
     /// Nodes that have moved to another shard. A node that was down then still has their old shard ID (DV-22).
@@ -109,6 +114,7 @@ impl SettledState for Roles {
             self.may_not_stand.remove(&place);
             self.sent_back.remove(&place);
             self.joined_slotless.remove(&place);
+            self.saw_claim.retain(|(replica, _)| *replica != place);
             if matches!(cause, ReconfigureCause::Command | ReconfigureCause::Migration) {
                 self.moved.extend(scene.facts.identity(place));
             }
@@ -128,6 +134,8 @@ impl SettledState for Roles {
         if is_claim && scene.world.node(place).is_some_and(follows_a_replica) {
             self.left_behind.insert(place);
         }
+        let master = scene.world.node(place).and_then(|node| node.peer(node.me())?.master);
+        self.saw_claim.extend(master.filter(|_| is_claim && from == master).map(|master| (place, master)));
         let Some(me) = scene.facts.identity(place).filter(|me| Some(*me) == from) else { return };
         let is_given =
             cause == BindCause::Command && scene.world.node(place).is_some_and(must_follow_receiver);
@@ -187,6 +195,38 @@ impl Roles {
             || owners.iter().filter(is_voter).count() <= owners.len() / 2
     }
 
+    /// The known weakness by which a replica has not followed the successor of its dead master.
+    fn why_not_followed(
+        &self,
+        place: Place,
+        replica: &dyn NodeView,
+        master: NodeIx,
+        scene: Scene<'_>,
+    ) -> Option<&'static str> {
+        let is_forgotten =
+            |heir| replica.peer(heir).is_none() && scene.facts.unowned.has_forgotten(place, heir);
+        // Only a claim that takes the master's last slot makes a replica follow (SO-14).
+        let had_no_slots = replica.peer(master).is_some_and(|seen| seen.slots.is_empty())
+            && !self.saw_claim.contains(&(place, master));
+        if self.sent_back.contains(&place) {
+            Some(known::BACK_TO_THE_DEAD)
+        } else if self.ignores_successor(replica, master, scene) {
+            Some(known::EMPTIED_MASTER)
+        } else if scene.facts.moves.heirs(master).any(is_forgotten) {
+            Some(known::FORGOTTEN)
+        } else {
+            (had_no_slots && self.is_stranded(place, replica, master, scene))
+                .then_some(known::VANISHED_MASTER)
+        }
+    }
+
+    /// Whether a replica may follow only nodes of its shard, and its master's successor came from another one (DV-22).
+    fn ignores_successor(&self, replica: &dyn NodeView, master: NodeIx, scene: Scene<'_>) -> bool {
+        replica.version().has(Change::ShardsStayTogether)
+            && !replica.settings().cluster_allow_replica_migration
+            && scene.facts.moves.heirs(master).any(|heir| self.moved.contains(&heir))
+    }
+
     fn replica_problem(
         &self,
         place: Place,
@@ -197,13 +237,11 @@ impl Roles {
         let name = scene.name(master);
         if let Some((_, leader)) = scene.find_running(master) {
             let is_replica = leader.peer(master).is_some_and(|itself| itself.flags.any(NodeFlags::SLAVE));
-            let known_as = if commanded_circle(replica.me(), scene) {
-                Some(known::CIRCLE)
-            } else {
+            let known_as = cause_of_circle(replica.me(), scene).or_else(|| {
                 scene
                     .past_weakness_at(place, known::SUB_REPLICA)
                     .filter(|_| !self.left_behind.contains(&place))
-            };
+            });
             return is_replica.then(|| (format!("replicates {name}, which is a replica itself"), known_as));
         }
         let claims = &scene.facts.claims;
@@ -218,7 +256,7 @@ impl Roles {
                     successor.is_some_and(|(successor, _)| scene.running(successor).is_none())
                 });
                 let replaced = !claims.true_owners().contains(&home) && home != place && !is_unheard;
-                let known_as = self.sent_back.contains(&place).then_some(known::BACK_TO_THE_DEAD);
+                let known_as = self.why_not_followed(place, replica, master, scene);
                 replaced.then(|| (format!("replicates {name}, which is dead and was replaced"), known_as))
             }
             _ => {

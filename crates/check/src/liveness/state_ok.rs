@@ -37,6 +37,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::ALL_MOVED,
         known::PING_NOT_REPEATED,
         known::CLOCK_JUMP,
+        known::EPOCH_WITHOUT_CONSENT,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::ClusterState)],
@@ -98,7 +99,9 @@ fn report(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut Fi
 /// The known weakness by which a node does not know the owner of a slot: the one that explains its different view
 /// (L1).
 fn why_not_the_owner(node: &dyn NodeView, slot: Slot, scene: Scene<'_>) -> Option<&'static str> {
-    let (home, claim) = scene.facts.claims.owner_of(slot)?;
+    let claimants = scene.facts.claims.owning().filter(|(_, claim)| claim.slots.contains(slot));
+    let running = claimants.filter(|(place, _)| scene.running(*place).is_some());
+    let (home, claim) = running.max_by_key(|(place, claim)| (claim.epoch, std::cmp::Reverse(*place)))?;
     let (owner, believed) = (Some(claim.node), node.owner(slot));
     convergence::explain(slot, [(node, believed, owner), (scene.running(home)?, owner, believed)], scene)
 }

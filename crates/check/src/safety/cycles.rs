@@ -23,7 +23,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "No node sees running, connected replicas replicate each other in a cycle for longer than \
         one heartbeat round.",
     rules: &["PK-14", "SO-10"],
-    weaknesses: &[known::CIRCLE],
+    weaknesses: &[known::CIRCLE, known::TORN_FILE, known::LYING_DISK],
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::RoleSeen)],
     events: &[EventKind::RoleSeen, EventKind::Reconfigured, EventKind::Promoted, EventKind::Started],
@@ -117,13 +117,13 @@ fn report(place: Place, cycle: &[NodeIx], scene: Scene<'_>, findings: &mut Findi
         place = scene.place_name(place)
     );
     let places = scene.places_of(cycle.iter().copied()).into_iter().chain([place]).collect();
-    let known_as = commanded_circle(cycle[0], scene).then_some(known::CIRCLE);
+    let known_as = cause_of_circle(cycle[0], scene);
     findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
 }
 
-/// Whether a node is part of a real cycle, in which each member follows the next in its own view, and that a command
-/// created (W-RM-04).
-pub(crate) fn commanded_circle(start: NodeIx, scene: Scene<'_>) -> bool {
+/// The known weakness by which a node is part of a real cycle, in which each member follows the next in its own view: a
+/// command created it, or a member lost its promotion with its nodes.conf.
+pub(crate) fn cause_of_circle(start: NodeIx, scene: Scene<'_>) -> Option<&'static str> {
     let mut members = vec![start];
     loop {
         let at = members[members.len() - 1];
@@ -131,10 +131,13 @@ pub(crate) fn commanded_circle(start: NodeIx, scene: Scene<'_>) -> bool {
         match master {
             Some(master) if master == start => break,
             Some(master) if !members.contains(&master) => members.push(master),
-            _ => return false,
+            _ => return None,
         }
     }
-    members.iter().any(|member| scene.facts.commanded.contains(member))
+    if members.iter().any(|member| scene.facts.commanded.contains(member)) {
+        return Some(known::CIRCLE);
+    }
+    scene.places_of(members).into_iter().find_map(|place| scene.facts.tears.forgot_any(place))
 }
 
 fn heard(place: Place, node: NodeIx, scene: Scene<'_>) -> bool {

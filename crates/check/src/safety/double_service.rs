@@ -10,7 +10,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{BindCause, EpochCause, LinkDown, PromotionCause};
-use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Process, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Process, Record};
 use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -95,6 +95,9 @@ pub(crate) struct DoubleService {
     open: LiteMap<(Place, Place), Conflict>,
     /// Masters without contact to a majority, and since when.
     isolated: LiteMap<Place, u64>,
+    /// Masters without contact to a majority of the masters in their own table, and since when. A master with an
+    /// outdated table can keep this majority for longer than the true one (W-X-32).
+    outnumbered: LiteMap<Place, u64>,
     /// For each place, an epoch that was taken without a vote, or under which slots were assigned by command.
     alone: LiteMap<Place, EpochWithoutVote>,
 }
@@ -124,6 +127,7 @@ impl Invariant for DoubleService {
         );
         if whole_world {
             self.find_isolated(scene);
+            self.find_outnumbered(scene);
         }
         if let (Event::LinkDown { peer, why: LinkDown::Broken }, Some(place)) = (&record.event, record.place)
         {
@@ -208,6 +212,13 @@ impl DoubleService {
         self.isolated = now;
     }
 
+    /// Finds the isolated masters that also have no contact to a majority of the masters in their own table.
+    fn find_outnumbered(&mut self, scene: Scene<'_>) {
+        let since_ns = |place: &Place| self.outnumbered.get(place).copied().unwrap_or(scene.now_ns);
+        let outnumbered = self.isolated.keys().filter(|place| !has_own_majority(**place, scene, |_| true));
+        self.outnumbered = outnumbered.map(|place| (*place, since_ns(place))).collect();
+    }
+
     /// Starts, continues and ends conflicts.
     fn find_conflicts(&mut self, scene: Scene<'_>) {
         let mut found = LiteMap::new();
@@ -240,7 +251,7 @@ impl DoubleService {
         if excused.is_some() && excused == epoch(higher) {
             return None;
         }
-        let lonely_ns = *self.isolated.get(&lower)?;
+        let lonely_ns = *self.isolated.get(&lower)?.max(self.outnumbered.get(&lower).unwrap_or(&0));
         let awake_ns = scene.facts.awake_since(lower).max(scene.world.stalled_until_ns(lower));
         // A third node that reaches the lost majority gossips its PONG times, which put the PINGs of the isolated master
         // off (GS-9). But that node also tells the master of its successor.
@@ -302,7 +313,9 @@ fn report(
         let equal = epoch(a) == epoch(b);
         // When the two nodes can communicate, they resolve the collision (EP-6).
         let mended_ns = scene.facts.disturbances.mended_ns();
-        let apart = !scene.connected(a, b) || scene.now_ns <= mended_ns + scene.facts.timing.heartbeats();
+        let apart = !scene.connected(a, b)
+            || are_strangers(a, b, scene)
+            || scene.now_ns <= mended_ns + scene.facts.timing.heartbeats();
         (equal && apart && (made_alone(a) || made_alone(b)))
             .then_some(known::EPOCH_WITHOUT_CONSENT)
             .or(count_other_voters(a, b, alone, scene).then_some(known::TAKEOVER))
@@ -319,14 +332,23 @@ fn report(
 /// Whether a replaced master reaches a majority of the masters in its own table, none of which knows that `successor` has
 /// the slot (W-X-32).
 fn has_outdated_majority(replaced: Place, successor: Place, slot: Slot, scene: Scene<'_>) -> bool {
-    let Some(view) = scene.running(replaced) else { return false };
+    has_own_majority(replaced, scene, |ally| ally.owner(slot) != scene.facts.identity(successor))
+}
+
+/// Whether a node reaches a majority of the masters in its own table, counting only those that pass a test.
+fn has_own_majority(place: Place, scene: Scene<'_>, counts: impl Fn(&dyn NodeView) -> bool) -> bool {
+    let Some(view) = scene.running(place) else { return false };
     let masters = owners(view);
-    let is_unaware_ally = |(master, _): &&(NodeIx, SlotSet)| {
-        scene.find_running(*master).is_some_and(|(place, node)| {
-            scene.connected(replaced, place) && node.owner(slot) != scene.facts.identity(successor)
-        })
+    let is_ally = |(master, _): &&(NodeIx, SlotSet)| {
+        scene.find_running(*master).is_some_and(|(other, node)| scene.connected(place, other) && counts(node))
     };
-    2 * masters.iter().filter(is_unaware_ally).count() > masters.len()
+    2 * masters.iter().filter(is_ally).count() > masters.len()
+}
+
+/// Whether neither node has the other in its table, as after a start without nodes.conf.
+fn are_strangers(a: Place, b: Place, scene: Scene<'_>) -> bool {
+    let views = scene.running(a).zip(scene.running(b));
+    views.is_some_and(|(one, other)| one.peer(other.me()).is_none() && other.peer(one.me()).is_none())
 }
 
 /// Whether a node took over slots without a vote and only one of the two nodes knows it: then they count different

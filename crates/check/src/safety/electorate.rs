@@ -16,16 +16,18 @@ pub(super) fn missing_masters(candidate: Place, scene: Scene<'_>) -> Option<&'st
     let node = scene.world.node(candidate)?;
     let claims = &scene.facts.claims;
     let owners = claims.true_owners();
-    let missing = owners.into_iter().filter_map(|owner| claims.of(owner)).filter(|claim| {
-        let slot = claim.slots.iter().next();
-        slot.is_some_and(|slot| node.owner(slot).is_none())
+    let mut missing = owners.iter().filter_map(|owner| claims.of(*owner)).filter_map(|claim| {
+        let slot = claim.slots.iter().next().filter(|slot| node.owner(*slot).is_none())?;
+        Some((claim.node, slot))
     });
     let why = |owner| scene.facts.unowned.why(candidate, owner, &scene.facts.moves);
-    let unassigned = missing.filter_map(|claim| why(claim.node)).next().map(|why| match why {
+    let unassigned = missing.clone().find_map(|(owner, _)| why(owner)).map(|why| match why {
         UnassignReason::Released => known::RELEASED_SLOTS,
         UnassignReason::Forgotten => known::FORGOTTEN_VOTERS,
     });
     let mut peers = node.table().into_iter().filter_map(|peer| node.peer(peer));
     let is_left_behind = peers.any(|seen| seen.flags.any(NodeFlags::SLAVE) && !seen.slots.is_empty());
-    unassigned.or(scene.weakness_at(candidate, known::SLOTS_STAY_BEHIND).filter(|_| is_left_behind))
+    unassigned
+        .or(scene.weakness_at(candidate, known::SLOTS_STAY_BEHIND).filter(|_| is_left_behind))
+        .or_else(|| missing.find_map(|(_, slot)| scene.facts.tears.lost_owner(candidate, slot)))
 }

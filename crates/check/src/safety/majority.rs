@@ -32,6 +32,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::RELEASED_SLOTS,
         known::SLOTS_STAY_BEHIND,
         known::FORGOTTEN_VOTERS,
+        known::TORN_FILE,
+        known::LYING_DISK,
     ],
     cost: Cost::PerChange,
     needs: &[
