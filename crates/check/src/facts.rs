@@ -237,6 +237,8 @@ impl Facts {
     }
 
     fn note_tear(&mut self, place: Place, world: &dyn WorldView) {
+        self.tears
+            .note_power_loss(place, self.disturbances.was_promoted_since(place, self.awake_since(place)));
         // Only 7.0 overwrites the file in place; later versions replace it as a whole (DV-4).
         if world.disk_lied_until_ns(place) > 0 {
             self.torn.insert(place, known::LYING_DISK);

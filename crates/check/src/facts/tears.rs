@@ -11,6 +11,7 @@ use rcsim_protocol::{NodeFlags, NodeIx, Slot};
 
 use super::claims::Claim;
 use super::slot_bitmap::SlotBitmap;
+use crate::known;
 
 /// The damage with which a process started.
 #[derive(Clone)]
@@ -26,11 +27,21 @@ struct Tear {
     wrong_owners: BTreeSet<NodeIx>,
 }
 
-/// For each place, the damage in the file with which its process started.
+/// The damaged files of all places.
 #[derive(Clone, Default)]
-pub(crate) struct Tears(LiteMap<Place, Tear>);
+pub(crate) struct Tears {
+    /// For each place, the damage in the file with which its process started.
+    by_place: LiteMap<Place, Tear>,
+    /// For each place, whether the last process that lost power with an unsynced file had been promoted.
+    was_promoted: LiteMap<Place, bool>,
+}
 
 impl Tears {
+    /// Notes a power loss with an unsynced nodes.conf.
+    pub(crate) fn note_power_loss(&mut self, place: Place, was_promoted: bool) {
+        self.was_promoted.insert(place, was_promoted);
+    }
+
     /// Compares the view of a started process with `before`, the last claim of the node and the weakness by which its
     /// file may be damaged.
     pub(crate) fn note_start(
@@ -40,9 +51,9 @@ impl Tears {
         before: Option<(&Claim, &'static str)>,
     ) {
         // The node saves what it has read, so the damage outlasts further starts.
-        let earlier = self.0.remove(&place).filter(|tear| tear.node == node.me());
+        let earlier = self.by_place.remove(&place).filter(|tear| tear.node == node.me());
         let Some((before, cause)) = before.filter(|(before, _)| before.node == node.me()) else {
-            return self.0.extend(earlier.map(|tear| (place, tear)));
+            return self.by_place.extend(earlier.map(|tear| (place, tear)));
         };
         let mut forgotten = before.bits.clone();
         earlier.into_iter().for_each(|tear| forgotten.unite(&tear.forgotten));
@@ -58,36 +69,36 @@ impl Tears {
         let mut assigned = SlotBitmap::default();
         let peers = node.table().into_iter().filter_map(|peer| node.peer(peer));
         peers.for_each(|seen| assigned.unite(&SlotBitmap::from(&seen.slots)));
-        self.0.insert(place, Tear { node: node.me(), cause, forgotten, assigned, wrong_owners });
+        self.by_place.insert(place, Tear { node: node.me(), cause, forgotten, assigned, wrong_owners });
     }
 
     /// Removes slots that the node claims again.
     pub(crate) fn note_claim(&mut self, place: Place, claim: &Claim) {
-        if let Some(tear) = self.0.get_mut(&place) {
+        if let Some(tear) = self.by_place.get_mut(&place) {
             tear.forgotten.subtract(&claim.bits);
         }
     }
 
     /// The weakness by which the node forgot that it owns this slot, if it did.
     pub(crate) fn forgot(&self, place: Place, slot: Slot) -> Option<&'static str> {
-        self.0.get(&place).filter(|tear| tear.forgotten.contains(slot)).map(|tear| tear.cause)
+        self.by_place.get(&place).filter(|tear| tear.forgotten.contains(slot)).map(|tear| tear.cause)
     }
 
-    /// The weakness by which the node forgot slots that it has not claimed since, if it did.
-    pub(crate) fn forgot_any(&self, place: Place) -> Option<&'static str> {
-        self.0
-            .get(&place)
-            .filter(|tear| tear.forgotten.exceeds(&SlotBitmap::default()))
-            .map(|tear| tear.cause)
+    /// The weakness by which the node lost a promotion that it had announced, if it did. A process syncs its own
+    /// promotion first (EL-18), but not a promotion that it read from the unsynced file of a killed process.
+    pub(crate) fn lost_promotion(&self, place: Place) -> Option<&'static str> {
+        let tear = self.by_place.get(&place).filter(|tear| tear.forgotten.exceeds(&SlotBitmap::default()))?;
+        (tear.cause == known::LYING_DISK || self.was_promoted.get(&place) == Some(&false))
+            .then_some(tear.cause)
     }
 
     /// The weakness by which the node's file had no owner for this slot, if it had none.
     pub(crate) fn lost_owner(&self, place: Place, slot: Slot) -> Option<&'static str> {
-        self.0.get(&place).filter(|tear| !tear.assigned.contains(slot)).map(|tear| tear.cause)
+        self.by_place.get(&place).filter(|tear| !tear.assigned.contains(slot)).map(|tear| tear.cause)
     }
 
     /// The weakness by which the node's file assigned slots to this node, which is not a master there, if it did.
     pub(crate) fn wrong_owner(&self, place: Place, owner: NodeIx) -> Option<&'static str> {
-        self.0.get(&place).filter(|tear| tear.wrong_owners.contains(&owner)).map(|tear| tear.cause)
+        self.by_place.get(&place).filter(|tear| tear.wrong_owners.contains(&owner)).map(|tear| tear.cause)
     }
 }

@@ -267,9 +267,8 @@ fn was_of_the_vanished(slot: Slot, scene: Scene<'_>) -> bool {
 /// owner, unless it has come back as a replica (PK-14).
 fn forgotten_by_its_owner(slot: Slot, scene: Scene<'_>) -> Option<&'static str> {
     let owners = scene.all_running().filter_map(|(_, node)| scene.world.place_of(node.owner(slot)?));
-    let replicas =
-        scene.facts.places().filter(|place| scene.facts.claims.of(*place).is_some_and(|it| !it.is_master));
-    owners.chain(replicas).find_map(|place| scene.facts.tears.forgot(place, slot))
+    let demoted = scene.facts.places().filter(|place| scene.facts.tears.lost_promotion(*place).is_some());
+    owners.chain(demoted).find_map(|place| scene.facts.tears.forgot(place, slot))
 }
 
 #[cfg(test)]

@@ -137,7 +137,7 @@ pub(crate) fn cause_of_circle(start: NodeIx, scene: Scene<'_>) -> Option<&'stati
     if members.iter().any(|member| scene.facts.commanded.contains(member)) {
         return Some(known::CIRCLE);
     }
-    scene.places_of(members).into_iter().find_map(|place| scene.facts.tears.forgot_any(place))
+    scene.places_of(members).into_iter().find_map(|place| scene.facts.tears.lost_promotion(place))
 }
 
 fn heard(place: Place, node: NodeIx, scene: Scene<'_>) -> bool {
