@@ -9,7 +9,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "mitigated in Redis 7.2.4: the flag stays if the owner merely claims the slot again",
         upstream: "redis #12564, #12344",
-        breaks: &["S8", "S10", "L1", "S12", "S13", "L11"],
+        breaks: &["S6", "S8", "S10", "L1", "S12", "S13", "L11"],
         finds: &["S13", "L11", "L1", "SL-01"],
         shown: Demonstration::By("regressions/SL-01-a-forgotten-mark-lets-an-old-packet-steal-a-slot"),
     },

@@ -7,13 +7,15 @@
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
+use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
+use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::slot_bitmap::SlotBitmap;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
+use crate::known;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S6",
@@ -23,7 +25,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         knows the candidate as a replica, the candidate's master is marked FAIL or the request is forced, \
         and it knows no owner that still claims one of the requested slots with a higher epoch.",
     rules: &["EL-14"],
-    weaknesses: &[],
+    weaknesses: &[known::STALE_MARK],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),
@@ -31,7 +33,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::ElectionStarted),
         Observable::Event(EventKind::VoteGranted),
     ],
-    events: &[EventKind::ElectionStarted, EventKind::VoteGranted],
+    events: &[EventKind::ElectionStarted, EventKind::VoteGranted, EventKind::SlotsMoved],
 };
 
 #[derive(Clone)]
@@ -54,7 +56,12 @@ pub(crate) struct LegalVote {
     requests: LiteMap<NodeIx, (Epoch, RequestContents)>,
     /// The epochs of all elections so far, with their candidates.
     elections: BTreeSet<(NodeIx, Epoch)>,
+    /// Slots that a command last assigned at a place while they had the flag "owner stopped claiming" (W-SL-01).
+    flagged: BTreeSet<(Place, Slot)>,
 }
+
+/// Why a vote was not allowed, and the weakness that explains it.
+type Complaint = (String, Option<&'static str>);
 
 impl Invariant for LegalVote {
     fn description(&self) -> &'static InvariantInfo {
@@ -70,6 +77,12 @@ impl Invariant for LegalVote {
                     self.requests.insert(node.me(), (epoch, request));
                 }
             }
+            Event::SlotsMoved { ref slots, abandoned, cause, .. } => {
+                self.flagged.retain(|(at, slot)| *at != place || !slots.contains(*slot));
+                if abandoned && cause == BindCause::Command {
+                    self.flagged.extend(slots.iter().map(|slot| (place, slot)));
+                }
+            }
             Event::VoteGranted { candidate, master, epoch, forced, master_failed, .. } => {
                 if (master_failed || forced) && is_demoted_after_vote(place, node, scene) {
                     return;
@@ -77,9 +90,10 @@ impl Invariant for LegalVote {
                 let vote = CheckedVote { candidate, master, epoch, forced };
                 let complaint = illegal_voter(node, vote, scene)
                     .or_else(|| self.old_request(vote, scene))
-                    .or_else(|| self.stale_claim(node, vote, scene));
-                if let Some(why) = complaint {
-                    self.report(place, vote, &why, scene, findings);
+                    .map(|why| (why, None))
+                    .or_else(|| self.stale_claim(place, node, vote, scene));
+                if let Some(complaint) = complaint {
+                    self.report(place, vote, complaint, scene, findings);
                 }
             }
             _ => (),
@@ -97,7 +111,13 @@ impl LegalVote {
     }
 
     /// A slot in the request that another node owns and claims with a greater epoch.
-    fn stale_claim(&self, voter: &dyn NodeView, vote: CheckedVote, scene: Scene<'_>) -> Option<String> {
+    fn stale_claim(
+        &self,
+        place: Place,
+        voter: &dyn NodeView,
+        vote: CheckedVote,
+        scene: Scene<'_>,
+    ) -> Option<Complaint> {
         let (epoch, request) = self.requests.get(&vote.candidate)?;
         if *epoch != vote.epoch {
             return None;
@@ -110,14 +130,30 @@ impl LegalVote {
             }
             let claim = scene.facts.claims.of(scene.world.place_of(owner)?)?;
             let still_claimed = claim.node == owner && claim.slots.contains(slot);
-            still_claimed.then(|| {
+            // The voter may have got the command first, and a packet without the claim after it.
+            let is_unheard = owner != voter.me()
+                && scene.facts.moves.was_taken_without_import(slot, owner)
+                && scene.now_ns <= claim.since_ns + scene.facts.timing.heartbeats();
+            let known_as =
+                scene.weakness_at(place, known::STALE_MARK).filter(|_| self.flagged.contains(&(place, slot)));
+            (still_claimed && !is_unheard).then(|| {
                 let (name, theirs, asked) = (scene.name(owner), seen.config_epoch, request.config_epoch);
-                format!("slot {slot} belongs to {name} at epoch {theirs}, above the {asked} of the request")
+                let why = format!(
+                    "slot {slot} belongs to {name} at epoch {theirs}, above the {asked} of the request"
+                );
+                (why, known_as)
             })
         })
     }
 
-    fn report(&self, place: Place, vote: CheckedVote, why: &str, scene: Scene<'_>, findings: &mut Findings) {
+    fn report(
+        &self,
+        place: Place,
+        vote: CheckedVote,
+        (why, known_as): Complaint,
+        scene: Scene<'_>,
+        findings: &mut Findings,
+    ) {
         let candidate = scene.name(vote.candidate);
         let text = format!(
             "{place} voted for {candidate} in epoch {} although {why}.",
@@ -126,7 +162,7 @@ impl LegalVote {
         );
         let mut places = scene.places_of([vote.candidate]);
         places.push(place);
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
     }
 }
 
