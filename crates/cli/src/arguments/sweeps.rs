@@ -144,8 +144,8 @@ pub(crate) struct ExploreArguments {
     /// Swarm testing: each seed uses a random subset of the scenario's random fault types
     #[arg(long, conflicts_with = "resume")]
     pub(crate) swarm: bool,
-    /// Deprecated, because it finds no more than plain seeds: mutates the fault plans that reached new states
-    #[arg(long, hide = true, requires = "out", conflicts_with_all = ["swarm", "shard", "resume"])]
+    /// Deprecated, because it finds no more than plain seeds. Mutates the fault plans that reached new states; needs --out
+    #[arg(long, requires = "out", conflicts_with_all = ["swarm", "shard", "resume"])]
     pub(crate) guided: bool,
     /// Instead of trying seeds, try the possible message orders of one election systematically
     #[arg(long, conflicts_with_all = ["seeds", "swarm", "guided", "shard", "resume"])]
