@@ -179,6 +179,11 @@ impl Slots {
         self.deleted.contains(slot)
     }
 
+    /// Whether a command made an owner delete this slot, and that node has claimed no slot since.
+    pub(crate) fn was_given_up(&self, slot: Slot) -> bool {
+        self.given_up.values().any(|slots| slots.contains(slot))
+    }
+
     /// The slots that commands deleted and that no node has claimed since.
     pub(crate) fn deleted(&self) -> &SlotBitmap {
         &self.deleted

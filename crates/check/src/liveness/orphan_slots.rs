@@ -176,10 +176,11 @@ impl OrphanSlots {
             let successor = scene.facts.identity(home);
             let follows_again =
                 scene.running(home).and_then(|it| it.peer(it.me())?.master) == Some(dead.node);
-            if known_as.is_none()
-                && follows_again
-                && scene.all_running().all(|(_, it)| it.owner(slot) != successor)
-            {
+            let is_unannounced =
+                follows_again && scene.all_running().all(|(_, it)| it.owner(slot) != successor);
+            // The successor has passed the slot on to a node that an operator has reset.
+            let is_deleted = scene.facts.slots.was_deleted(slot) && scene.facts.slots.was_given_up(slot);
+            if known_as.is_none() && (is_unannounced || is_deleted) {
                 return None;
             }
             let text = format!(
