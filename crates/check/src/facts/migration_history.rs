@@ -273,7 +273,12 @@ impl MigrationHistory {
 
     /// Whether a command gave this slot to a node that has never imported it.
     pub(crate) fn was_taken_without_import(&self, slot: Slot, node: NodeIx) -> bool {
-        self.given_to(slot) == Some(node) && !self.ever.contains(&(node, slot, SlotMark::Importing))
+        self.given_to(slot) == Some(node) && !self.has_imported(slot, node)
+    }
+
+    /// Whether a node has ever marked this slot as importing.
+    pub(crate) fn has_imported(&self, slot: Slot, node: NodeIx) -> bool {
+        self.ever.contains(&(node, slot, SlotMark::Importing))
     }
 
     /// The node to which a command last gave this slot.

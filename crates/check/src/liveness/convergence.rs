@@ -197,7 +197,11 @@ pub(crate) fn explain(
         let is_itself_forgotten = place_of(view).is_some_and(|place| unowned.has_forgotten(place, owner));
         view.peer(owner).is_none() && (is_itself_forgotten || why == Some(UnassignReason::Forgotten))
     };
-    if views.iter().any(|(view, _, theirs)| theirs.is_some_and(|owner| is_forgotten(*view, owner))) {
+    let claimant = scene.facts.claims.owner_of(slot).map(|(_, claim)| claim.node);
+    let misses_owner = |view: &dyn NodeView, theirs: Option<NodeIx>| {
+        theirs.into_iter().chain(claimant).any(|owner| is_forgotten(view, owner))
+    };
+    if views.iter().any(|(view, _, theirs)| misses_owner(*view, *theirs)) {
         return Some(known::FORGOTTEN);
     }
     // Each operator told the other's target that its own target owns the slot (CL-28).

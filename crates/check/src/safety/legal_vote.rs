@@ -4,7 +4,7 @@
 //! As in the rule (EL-14.6), slots are ignored if their owner in the voter's table no longer claims them; the checker
 //! asks the owner itself.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
 use rcsim_observe::reason::BindCause;
@@ -56,8 +56,9 @@ pub(crate) struct LegalVote {
     requests: LiteMap<NodeIx, (Epoch, RequestContents)>,
     /// The epochs of all elections so far, with their candidates.
     elections: BTreeSet<(NodeIx, Epoch)>,
-    /// Slots that a command last assigned at a place while they had the flag "owner stopped claiming" (W-SL-01).
-    flagged: BTreeSet<(Place, Slot)>,
+    /// The slots whose owner a command changed last at a place, and whether they had the flag "owner stopped claiming"
+    /// then (W-SL-01).
+    reassigned: BTreeMap<(Place, Slot), bool>,
 }
 
 /// Why a vote was not allowed, and the weakness that explains it.
@@ -77,10 +78,10 @@ impl Invariant for LegalVote {
                     self.requests.insert(node.me(), (epoch, request));
                 }
             }
-            Event::SlotsMoved { ref slots, abandoned, cause, .. } => {
-                self.flagged.retain(|(at, slot)| *at != place || !slots.contains(*slot));
-                if abandoned && cause == BindCause::Command {
-                    self.flagged.extend(slots.iter().map(|slot| (place, slot)));
+            Event::SlotsMoved { ref slots, from, to, abandoned, cause, .. } => {
+                self.reassigned.retain(|(at, slot), _| *at != place || !slots.contains(*slot));
+                if cause == BindCause::Command && from.is_some() && to.is_some() {
+                    self.reassigned.extend(slots.iter().map(|slot| ((place, slot), abandoned)));
                 }
             }
             Event::VoteGranted { candidate, master, epoch, forced, master_failed, .. } => {
@@ -130,12 +131,13 @@ impl LegalVote {
             }
             let claim = scene.facts.claims.of(scene.world.place_of(owner)?)?;
             let still_claimed = claim.node == owner && claim.slots.contains(slot);
+            let was_flagged = self.reassigned.get(&(place, slot)).copied();
             // The voter may have got the command first, and a packet without the claim after it.
             let is_unheard = owner != voter.me()
-                && scene.facts.moves.was_taken_without_import(slot, owner)
+                && was_flagged.is_some()
+                && !scene.facts.moves.has_imported(slot, owner)
                 && scene.now_ns <= claim.since_ns + scene.facts.timing.heartbeats();
-            let known_as =
-                scene.weakness_at(place, known::STALE_MARK).filter(|_| self.flagged.contains(&(place, slot)));
+            let known_as = scene.weakness_at(place, known::STALE_MARK).filter(|_| was_flagged == Some(true));
             (still_claimed && !is_unheard).then(|| {
                 let (name, theirs, asked) = (scene.name(owner), seen.config_epoch, request.config_epoch);
                 let why = format!(
