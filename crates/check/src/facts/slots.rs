@@ -3,7 +3,7 @@
 //!
 //! Evidence concerns certain slots. It ends when a node claims them again or takes a new epoch.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{BindCause, EpochCause};
@@ -34,8 +34,8 @@ pub(crate) struct Slots {
     taken_from: BTreeMap<Slot, (NodeIx, NodeIx)>,
     /// Those of them that the former owner's higher epoch took back, and that no node has claimed since.
     fallen_back: SlotBitmap,
-    /// The config epochs that each node took without an election.
-    unelected: BTreeSet<(NodeIx, Epoch)>,
+    /// The config epochs that each node has taken, and whether it took them without an election.
+    epochs: BTreeMap<(NodeIx, Epoch), bool>,
 }
 
 impl Slots {
@@ -88,9 +88,12 @@ impl Slots {
             }
             // The new epoch wins against every other claim.
             Event::ConfigEpochChanged { cause, epoch } => {
-                if matches!(cause, EpochCause::Bump | EpochCause::Collision) {
-                    self.unelected.extend(me.map(|me| (me, *epoch)));
-                }
+                let is_unelected = matches!(cause, EpochCause::Bump | EpochCause::Collision);
+                self.epochs.extend(me.map(|me| ((me, *epoch), is_unelected)));
+                // A former owner that has given a slot up never claims it at the new epoch.
+                let claim = record.place.and_then(|place| claims.of(place));
+                let claims_it = |slot: Slot| claim.is_some_and(|claim| claim.slots.contains(slot));
+                self.taken_from.retain(|slot, (_, former)| Some(*former) != me || claims_it(*slot));
                 me.and_then(|me| self.assigned.remove(&me));
                 self.new_epoch_ns.extend(me.map(|me| (me, record.at_ns)));
             }
@@ -169,9 +172,10 @@ impl Slots {
         self.fallen_back.contains(slot)
     }
 
-    /// Whether a node took this config epoch without an election (W-EP-01).
-    pub(crate) fn is_unelected(&self, node: NodeIx, epoch: Epoch) -> bool {
-        self.unelected.contains(&(node, epoch))
+    /// Whether two nodes both took this config epoch as a new one, at least one of them without an election (W-EP-01).
+    pub(crate) fn have_raced_for(&self, epoch: Epoch, one: NodeIx, other: NodeIx) -> bool {
+        let both = self.epochs.get(&(one, epoch)).zip(self.epochs.get(&(other, epoch)));
+        both.is_some_and(|(one, other)| *one || *other)
     }
 
     /// Whether a command deleted this slot and no node has claimed it since (W-SL-08).

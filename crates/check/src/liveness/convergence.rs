@@ -274,9 +274,7 @@ fn is_tied(view: &dyn NodeView, (kept, rival): (NodeIx, NodeIx), scene: Scene<'_
     let epoch_of = |node| view.peer(node).map(|seen| seen.config_epoch);
     let shared = epoch_of(kept).filter(|epoch| Some(*epoch) == epoch_of(rival));
     scene.find_running(kept).is_none()
-        && shared.is_some_and(|epoch| {
-            [kept, rival].iter().any(|node| scene.facts.slots.is_unelected(*node, epoch))
-        })
+        && shared.is_some_and(|epoch| scene.facts.slots.have_raced_for(epoch, kept, rival))
 }
 
 /// The slots of each owner in a view.
