@@ -197,7 +197,11 @@ pub(crate) fn explain(
         let is_itself_forgotten = place_of(view).is_some_and(|place| unowned.has_forgotten(place, owner));
         view.peer(owner).is_none() && (is_itself_forgotten || why == Some(UnassignReason::Forgotten))
     };
-    if views.iter().any(|(view, _, theirs)| theirs.is_some_and(|owner| is_forgotten(*view, owner))) {
+    let claimant = scene.facts.claims.owner_of(slot).map(|(_, claim)| claim.node);
+    let misses_owner = |view: &dyn NodeView, theirs: Option<NodeIx>| {
+        theirs.into_iter().chain(claimant).any(|owner| is_forgotten(view, owner))
+    };
+    if views.iter().any(|(view, _, theirs)| misses_owner(*view, *theirs)) {
         return Some(known::FORGOTTEN);
     }
     // Each operator told the other's target that its own target owns the slot (CL-28).
@@ -270,9 +274,7 @@ fn is_tied(view: &dyn NodeView, (kept, rival): (NodeIx, NodeIx), scene: Scene<'_
     let epoch_of = |node| view.peer(node).map(|seen| seen.config_epoch);
     let shared = epoch_of(kept).filter(|epoch| Some(*epoch) == epoch_of(rival));
     scene.find_running(kept).is_none()
-        && shared.is_some_and(|epoch| {
-            [kept, rival].iter().any(|node| scene.facts.slots.is_unelected(*node, epoch))
-        })
+        && shared.is_some_and(|epoch| scene.facts.slots.have_raced_for(epoch, kept, rival))
 }
 
 /// The slots of each owner in a view.
