@@ -229,8 +229,8 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::No,
         cured: "Redis 5.0.10 and 6.0",
         upstream: "redis #7216",
-        breaks: &["S19"],
-        finds: &[],
+        breaks: &["S19", "S25"],
+        finds: &["S25"],
         shown: Demonstration::By("regressions/FD-06-only-a-pong-proves-life"),
     },
     Bug {

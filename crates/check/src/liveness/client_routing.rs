@@ -35,6 +35,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::HANDED_TO_THE_DEAD,
         known::UNSYNCED_MARKS,
         known::GRANT_OUTRANKED,
+        known::TORN_FILE,
+        known::LYING_DISK,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
@@ -81,10 +83,11 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
             names.join(", "),
             place = scene.place_name(*place)
         );
-        let Facts { moves, slots, disturbances, .. } = scene.facts;
+        let Facts { moves, slots, disturbances, tears, .. } = scene.facts;
+        let torn = way.iter().find_map(|node| tears.forgot(scene.world.place_of(*node)?, slot));
         let known_as = if slots.robbed_of(slot).is_some() {
             Some(known::STALE_MARK)
-        } else if let Some(cause) = scene.facts.atomic_moves.why_unclaimed(slot) {
+        } else if let Some(cause) = scene.facts.atomic_moves.why_unclaimed(slot).or(torn) {
             Some(cause)
         } else if moves.was_contested(slot, disturbances.agreed_ns()) {
             Some(known::TWO_MOVES)

@@ -13,6 +13,7 @@ pub(super) const LATER_NOT_SENT: &[(&str, &str)] = &[
     ("cluster|migrateslots", "it needs a second master"),
     ("cluster|migration", "it needs a second master"),
     ("cluster|syncslots", "only a master that moves slots sends it"),
+    ("hotkeys|help", "its text has rcsim's own wording"),
 ];
 
 #[cfg(test)]
