@@ -100,3 +100,15 @@ fn cm_34_the_timer_tells_of_keys_that_expire() {
 fn dv_132_overwrites_are_announced_as_by_the_server() {
     assert_replies_stream_and_events(include_str!("../data/overwrites-8.6.2.txt"), Version::Redis8);
 }
+
+#[test]
+fn cm_34_lcs_announces_a_missing_key_although_the_other_has_the_wrong_type() {
+    let mut node = Bench::formed(0);
+    node.ask("RPUSH bar 1");
+    node.ask("CONFIG SET notify-keyspace-events Km");
+    let subscriber = node.connect(2);
+    node.try_ask_as(subscriber, "PSUBSCRIBE __key*");
+    assert!(node.ask("LCS bar {bar}2").is_error());
+    let messages: Vec<String> = node.replies_to(subscriber).iter().map(ToString::to_string).collect();
+    assert_eq!(messages, ["[pmessage __key* __keyspace@0__:{bar}2 keymiss]"]);
+}

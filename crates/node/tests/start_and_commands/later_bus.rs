@@ -261,9 +261,9 @@ fn dv_102_the_demotion_of_another_master_is_synced() {
 fn dv_10_a_replica_that_leaves_a_demoted_master_syncs_nodes_conf() {
     for version in [Version::Valkey81, Version::Valkey90, Version::Valkey91] {
         let mut replica = Bench::formed_as(3, version);
-        // The epoch is that of the new master, so nothing else needs an fsync.
-        ping(&mut replica, 0, Some(1), 2, SlotSet::empty());
+        ping(&mut replica, 1, Some(2), 7, SlotSet::empty());
         assert_eq!(replica.saved(), Some(true), "{version}");
+        assert_eq!(believed(&mut replica, 3), "myself,slave 2", "{version}");
     }
 }
 

@@ -64,6 +64,10 @@ const DIFFERENCES: &[(&str, &str)] = &[
         "hotkeys",
         "HOTKEYS counts exactly, whereas Redis estimates the top keys. Its CPU figures include only the simulated time of scripts, so other commands never make a key hot by CPU; see [rule DV-133](rules/20-later-versions.md#DV-133).",
     ),
+    (
+        "hpersist",
+        "For a key of another type, rcsim replies with the error WRONGTYPE. Valkey 9.0.3 wraps that error in an array.",
+    ),
     ("info", "INFO omits [some fields](#info)."),
     ("keys", "KEYS returns the keys sorted by name, not in hash table order."),
     (

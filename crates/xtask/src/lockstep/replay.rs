@@ -22,8 +22,8 @@ use super::{Counts, Outcome, Stop};
 
 /// The period of the cluster cron, in ms.
 const CRON_MS: i64 = 100;
-/// A process is replayed with at most this many orders of its simultaneous handshakes.
-const MOST_HANDSHAKE_ORDERS: usize = 24;
+/// A process is replayed with at most this many orders of its simultaneous handshakes: enough for five of them.
+const MOST_HANDSHAKE_ORDERS: usize = 120;
 
 /// Compares the model of `behaviour` with one process of a server of this release, up to their first difference.
 pub(super) fn compare(transcript: &Transcript, behaviour: Behaviour, release: Release) -> Outcome {

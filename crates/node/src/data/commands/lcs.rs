@@ -24,7 +24,9 @@ impl Data {
                 .map(Option::unwrap_or_default)
                 .map_err(|_| Reply::err("The specified keys must contain string values"))
         };
-        let (one, other) = (text(self, 1)?, text(self, 2)?);
+        // Both keys are looked up before either is refused, so a missing key always counts as a miss.
+        let (one, other) = (text(self, 1), text(self, 2));
+        let (one, other) = (one?, other?);
         let (mut tells_len, mut tells_places, mut least, mut with_len, mut index) =
             (false, false, 0, false, 3);
         while index < command.len() {
