@@ -84,10 +84,9 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
             place = scene.place_name(*place)
         );
         let Facts { moves, slots, disturbances, tears, .. } = scene.facts;
-        let torn = way.iter().find_map(|node| tears.forgot(scene.world.place_of(*node)?, slot));
         let known_as = if slots.robbed_of(slot).is_some() {
             Some(known::STALE_MARK)
-        } else if let Some(cause) = scene.facts.atomic_moves.why_unclaimed(slot).or(torn) {
+        } else if let Some(cause) = scene.facts.atomic_moves.why_unclaimed(slot) {
             Some(cause)
         } else if moves.was_contested(slot, disturbances.agreed_ns()) {
             Some(known::TWO_MOVES)
@@ -104,6 +103,7 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
                 || moves.is_outranked(slot)
                 || slots.has_fallen_back(slot))
             .then_some(known::ASSIGNED_BY_HAND)
+            .or_else(|| way.iter().find_map(|node| tears.forgot(scene.world.place_of(*node)?, slot)))
         };
         let places = scene.places_of(way).into_iter().chain([*place]).collect();
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
