@@ -112,3 +112,15 @@ fn cm_34_lcs_announces_a_missing_key_although_the_other_has_the_wrong_type() {
     let messages: Vec<String> = node.replies_to(subscriber).iter().map(ToString::to_string).collect();
     assert_eq!(messages, ["[pmessage __key* __keyspace@0__:{bar}2 keymiss]"]);
 }
+
+#[test]
+fn dv_82_valkey_announces_a_hash_that_is_created_with_expired_fields_as_new() {
+    let mut node = Bench::formed_as(0, Version::Valkey91);
+    node.ask("CONFIG SET notify-keyspace-events KAn");
+    let subscriber = node.connect(2);
+    node.try_ask_as(subscriber, "PSUBSCRIBE __key*");
+    node.ask("HSETEX bar EXAT 1 FIELDS 1 a 1");
+    let messages: Vec<String> = node.replies_to(subscriber).iter().map(ToString::to_string).collect();
+    let events = ["new", "hset", "hexpire", "hexpired", "del"];
+    assert_eq!(messages, events.map(|event| format!("[pmessage __key* __keyspace@0__:bar {event}]")));
+}

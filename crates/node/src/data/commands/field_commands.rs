@@ -315,6 +315,9 @@ impl Data {
 
     /// HSETEX with a time in the past on Valkey: nothing is written, but the keyspace events are still sent.
     fn set_and_expire_in_valkey(&mut self, key: &[u8], exists: bool, fields: &[&[u8]]) {
+        if !exists {
+            self.keyspace.note(KeyChange::Created, key);
+        }
         ["hset", "hexpire"]
             .into_iter()
             .for_each(|event| self.keyspace.note(KeyChange::Announced('h', event), key));
