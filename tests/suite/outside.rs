@@ -36,7 +36,8 @@ fn write(path: PathBuf, text: &str) {
 #[ignore = "builds the library anew, in a crate outside of the workspace"]
 fn the_examples_work_in_a_crate_outside_of_the_workspace() {
     let home = Path::new(env!("CARGO_TARGET_TMPDIR")).join("outside");
-    write(home.join("Cargo.toml"), &manifest());
+    let profile = crate::repository::read("tests/data/library-profile.toml");
+    write(home.join("Cargo.toml"), &format!("{}\n{profile}", manifest()));
     write(home.join("src/lib.rs"), "");
     fs::copy(root().join("Cargo.lock"), home.join("Cargo.lock")).expect("target/ can be written");
     for example in EXAMPLES {
