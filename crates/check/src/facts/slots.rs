@@ -70,20 +70,12 @@ impl Slots {
                     }
                 }
             }
-            Event::SlotsMoved {
-                from: Some(from),
-                to: Some(_),
-                slots,
-                abandoned: true,
-                from_epoch,
-                to_epoch,
-                cause: BindCause::Claim | BindCause::Update,
-                ..
-            } if to_epoch <= from_epoch && keeps_stale_marks(record, world) => {
-                let claim = world.place_of(*from).and_then(|home| claims.of(home));
-                if let Some(claim) = claim.filter(|claim| claim.node == *from && claim.owns_slots()) {
+            Event::SlotsMoved { .. } => {
+                let Some((from, slots)) = moved_by_stale_mark(record, world) else { return };
+                let claim = world.place_of(from).and_then(|home| claims.of(home));
+                if let Some(claim) = claim.filter(|claim| claim.node == from && claim.owns_slots()) {
                     let taken = slots.intersection(&claim.slots);
-                    self.stolen.extend(taken.iter().map(|slot| (slot, *from)));
+                    self.stolen.extend(taken.iter().map(|slot| (slot, from)));
                 }
             }
             // The new epoch wins against every other claim.
@@ -204,10 +196,27 @@ impl Slots {
     }
 }
 
-/// Whether the node of a record runs a version in which the mark of an abandoned slot can be outdated (DV-69).
-fn keeps_stale_marks(record: &Record, world: &dyn WorldView) -> bool {
-    let node = record.place.and_then(|place| world.node(place));
-    node.is_some_and(|node| known::is_in(known::STALE_MARK, node.version()))
+/// The former owner and the slots, if a record moves slots to a claim that is not newer, only because they had the flag
+/// "owner stopped claiming", in a version that keeps that flag for too long (W-SL-01, DV-69).
+pub(crate) fn moved_by_stale_mark<'r>(
+    record: &'r Record,
+    world: &dyn WorldView,
+) -> Option<(NodeIx, &'r SlotSet)> {
+    let Event::SlotsMoved {
+        from: Some(from),
+        to: Some(_),
+        slots,
+        abandoned: true,
+        from_epoch,
+        to_epoch,
+        cause: BindCause::Claim | BindCause::Update,
+        ..
+    } = &record.event
+    else {
+        return None;
+    };
+    let node = world.node(record.place?)?;
+    (to_epoch <= from_epoch && known::is_in(known::STALE_MARK, node.version())).then_some((*from, &slots.0))
 }
 
 /// Whether a master has replicas, and sends SETSLOT to all of them before it executes it (DV-23).

@@ -1,16 +1,17 @@
 //! Tracks slots that a master gave up to an older claim, and whose keys it deleted: the evidence for W-SL-01.
 
-use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, Loss, Place, Record, WorldView};
 use rcsim_protocol::{SlotSet, key_slot};
 
-use crate::known;
+use crate::facts::slots::moved_by_stale_mark;
 
 #[derive(Clone, Debug)]
 struct Theft {
     owner: Place,
     at_ns: u64,
     slots: SlotSet,
+    /// When the owner got one of the slots back, in ns. The theft explains none of its later writes.
+    regained_ns: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -20,23 +21,18 @@ pub(super) struct StolenSlots {
 
 impl StolenSlots {
     pub(super) fn note(&mut self, record: &Record, world: &dyn WorldView) {
-        if let Event::SlotsMoved {
-            from: Some(from),
-            to: Some(_),
-            slots,
-            abandoned: true,
-            from_epoch,
-            to_epoch,
-            cause: BindCause::Claim | BindCause::Update,
-            ..
-        } = &record.event
-            && to_epoch <= from_epoch
-            && let Some(owner) = record.place
-            && world
-                .node(owner)
-                .is_some_and(|it| it.me() == *from && known::is_in(known::STALE_MARK, it.version()))
-        {
-            self.thefts.push(Theft { owner, at_ns: record.at_ns, slots: slots.0.clone() });
+        let (Event::SlotsMoved { to, slots, .. }, Some(owner)) = (&record.event, record.place) else {
+            return;
+        };
+        let Some(me) = world.node(owner).map(|node| node.me()) else { return };
+        if *to == Some(me) {
+            let is_regained =
+                |theft: &&mut Theft| theft.owner == owner && !theft.slots.intersection(&slots.0).is_empty();
+            for theft in self.thefts.iter_mut().filter(is_regained) {
+                theft.regained_ns.get_or_insert(record.at_ns);
+            }
+        } else if let Some((_, slots)) = moved_by_stale_mark(record, world).filter(|(from, _)| *from == me) {
+            self.thefts.push(Theft { owner, at_ns: record.at_ns, slots: slots.clone(), regained_ns: None });
         }
     }
 
@@ -44,9 +40,44 @@ impl StolenSlots {
     pub(super) fn explains(&self, loss: &Loss) -> bool {
         let slot = key_slot(loss.key.as_bytes());
         self.thefts.iter().any(|theft| {
+            let is_late_reply = loss.acknowledged_by == Some(theft.owner)
+                && theft.regained_ns.is_none_or(|at_ns| loss.acknowledged_ns <= at_ns);
             theft.slots.contains(slot)
                 && theft.at_ns <= loss.noticed_ns
-                && (loss.acknowledged_ns <= theft.at_ns || loss.acknowledged_by == Some(theft.owner))
+                && (loss.acknowledged_ns <= theft.at_ns || is_late_reply)
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_observe::LossCause;
+
+    use super::*;
+    use crate::testing::{CheckBench, SECOND, moved};
+
+    #[test]
+    fn a_theft_explains_no_write_that_the_owner_took_after_it_got_the_slot_back() {
+        let (bench, mut stolen) = (CheckBench::new(3, 0), StolenSlots::default());
+        for (at_s, event) in [(2, moved(0, 1, 1, true)), (4, moved(1, 0, 9, false))] {
+            stolen.note(&Record { at_ns: at_s * SECOND, place: Some(Place(0)), event }, &bench.world);
+        }
+        let loss = |acknowledged_s: u64| Loss {
+            client: 0,
+            // A key of slot 0.
+            key: "k7259:0".into(),
+            field: None,
+            command: "SET",
+            value: 1,
+            is_removal: false,
+            acknowledged_by: Some(Place(0)),
+            acknowledged_ns: acknowledged_s * SECOND,
+            replicas: None,
+            owner: Place(0),
+            noticed_ns: 9 * SECOND,
+            cause: LossCause::Unknown,
+            remedies: Vec::new(),
+        };
+        assert_eq!([1, 3, 5].map(|at_s| stolen.explains(&loss(at_s))), [true, true, false]);
     }
 }
