@@ -5,7 +5,7 @@ use rcsim_observe::{DataPoint, Place, WorldView};
 /// The value of `lag` for a replica whose data are not from the stream of its master.
 const OTHER_STREAM: i64 = -1;
 
-/// How far a replica is behind its master.
+/// The replication lag of a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Lag {
     pub(crate) bytes: i64,

@@ -128,7 +128,7 @@ pub(super) struct Owner {
     pub(super) is_by_promotion: bool,
 }
 
-/// How a write can have reached the data of the present owner, from the least to the most certain.
+/// The node that acknowledged a write, in ascending order of the certainty that the present owner has the write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Origin {
     /// Another node acknowledged the write after the owner's promotion.
