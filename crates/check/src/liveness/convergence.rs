@@ -4,17 +4,18 @@
 //! groups. A node learns an owner from that owner, or from an UPDATE that answers its own claim (PK-16). So a node that
 //! does not claim a slot need not know an owner that is silent.
 
+mod causes;
+
 use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable};
 use rcsim_protocol::{NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
-use crate::facts::unowned::UnassignReason;
 use crate::findings::{Findings, Violation};
 use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::settled::SettledState;
+pub(crate) use causes::explain;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L1",
@@ -103,7 +104,7 @@ fn first_difference(
         if mine == theirs || excused == Some((mine, theirs)) {
             return None;
         }
-        let known_as = explain(slot, [(one, mine, theirs), (other, theirs, mine)], scene);
+        let known_as = explain(slot, [one, other], scene);
         if known_as.is_none()
             && (cannot_learn(one, theirs, slot, scene) || cannot_learn(other, mine, slot, scene))
         {
@@ -142,139 +143,6 @@ fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: S
     (owner == Some(claim.node) && !is_replaced || is_extinct)
         && is_silent(claim.node)
         && view.owner(slot) != Some(shard_master)
-}
-
-/// The known weakness behind a difference. Each view comes with the owner that it has and the one that the other view
-/// has.
-pub(crate) fn explain(
-    slot: Slot,
-    views: [(&dyn NodeView, Option<NodeIx>, Option<NodeIx>); 2],
-    scene: Scene<'_>,
-) -> Option<&'static str> {
-    let Facts { moves, slots, tears, unowned, disturbances, .. } = scene.facts;
-    let place_of = |view: &dyn NodeView| scene.world.place_of(view.me());
-    let is_gone = |owner: NodeIx| scene.find_running(owner).is_none();
-    if slots.robbed_of(slot).is_some() {
-        return Some(known::STALE_MARK);
-    }
-    let is_unclaimed = scene.facts.claims.owner_of(slot).is_none();
-    if let Some(cause) = scene.facts.atomic_moves.why_unclaimed(slot).filter(|_| is_unclaimed) {
-        return Some(cause);
-    }
-    // The owner forgot the slot and no node tells it; or the file assigns it to a replica, whose claims are ignored.
-    let tear = |view: &dyn NodeView, mine: Option<NodeIx>, theirs: Option<NodeIx>| match mine {
-        None => tears.forgot(place_of(view)?, slot).filter(|_| theirs == Some(view.me())),
-        Some(owner) => tears.wrong_owner(place_of(view)?, owner),
-    };
-    if let Some(cause) = views.iter().find_map(|(view, mine, theirs)| tear(*view, *mine, *theirs)) {
-        return Some(cause);
-    }
-    // A winner forgot its promotion, so it no longer claims the slot. Only the views that heard it in time know of it.
-    let disowns =
-        |owner: NodeIx| scene.find_running(owner).is_some_and(|(_, it)| it.owner(slot) != Some(owner));
-    let mut owners = views.iter().filter_map(|(_, mine, _)| mine.filter(|owner| disowns(*owner)));
-    if let Some(cause) = owners.find_map(|owner| tears.forgot(scene.world.place_of(owner)?, slot)) {
-        return Some(cause);
-    }
-    // The new owner lost the slot with its unsynced nodes.conf, and the others remember its claim.
-    let forgetful = moves.given_to(slot).filter(|node| disowns(*node) && moves.is_unsynced(slot, *node));
-    if forgetful.is_some() && views.iter().any(|(_, mine, _)| *mine == forgetful) {
-        return Some(known::UNSYNCED_MARKS);
-    }
-    // The successor that would claim the slots is gone, and no other node announces it.
-    let is_released = |view: &dyn NodeView, successor: NodeIx| {
-        let why = place_of(view).and_then(|place| unowned.why(place, successor, moves));
-        is_gone(successor) && why == Some(UnassignReason::Released)
-    };
-    if views.iter().any(|(view, mine, theirs)| {
-        mine.is_none() && theirs.is_some_and(|successor| is_released(*view, successor))
-    }) {
-        return Some(known::RELEASED_SLOTS);
-    }
-    // The view was told to forget the owner, and ignores its packets until gossip adds it again (GS-14).
-    let is_forgotten = |view: &dyn NodeView, owner: NodeIx| {
-        let why = place_of(view).and_then(|place| unowned.why(place, owner, moves));
-        let is_itself_forgotten = place_of(view).is_some_and(|place| unowned.has_forgotten(place, owner));
-        view.peer(owner).is_none() && (is_itself_forgotten || why == Some(UnassignReason::Forgotten))
-    };
-    let claimant = scene.facts.claims.owner_of(slot).map(|(_, claim)| claim.node);
-    let misses_owner = |view: &dyn NodeView, theirs: Option<NodeIx>| {
-        theirs.into_iter().chain(claimant).any(|owner| is_forgotten(view, owner))
-    };
-    if views.iter().any(|(view, _, theirs)| misses_owner(*view, *theirs)) {
-        return Some(known::FORGOTTEN);
-    }
-    // Each operator told the other's target that its own target owns the slot (CL-28).
-    if moves.was_contested(slot, disturbances.agreed_ns()) {
-        return Some(known::TWO_MOVES);
-    }
-    // A node that imports a slot ignores all claims to it, whatever happened to the other end (SO-2.3).
-    let ignores_claims = |view: &dyn NodeView| {
-        known::is_in(known::LOST_MARKS, view.version()) && view.importing().iter().any(|(it, _)| *it == slot)
-    };
-    if views.iter().any(|(view, ..)| ignores_claims(*view)) {
-        return Some(known::LOST_MARKS);
-    }
-    // The slot was assigned to a node whose successor did not know it yet. The nodes that did know keep the dead
-    // owner.
-    let given = moves.given_to_a_replaced(slot).filter(|node| is_gone(*node) && slots.is_unshared(slot));
-    if given.is_some() && views.iter().any(|(_, mine, _)| *mine == given) {
-        return Some(known::HANDED_TO_THE_DEAD);
-    }
-    // Later versions pass the slots of a demoted node on to its successor, which has never heard of this one (DV-8).
-    let is_heir = |owner: NodeIx| {
-        moves.given_to_a_replaced(slot).is_some_and(|given| moves.successors(given).any(|it| it == owner))
-    };
-    if slots.is_unshared(slot)
-        && views.iter().any(|(_, mine, _)| mine.is_some_and(|owner| is_heir(owner) && disowns(owner)))
-    {
-        return Some(known::HANDED_TO_THE_DEAD);
-    }
-    if slots.was_deleted(slot) && views.iter().any(|(_, mine, _)| mine.is_none()) {
-        return Some(known::DELETION_UNDONE);
-    }
-    let by_hand = views.into_iter().any(|(view, mine, theirs)| {
-        // The view keeps an owner that has not given the slot up, because the epoch of the assigned owner is not greater.
-        let (Some(kept), Some(assigned)) = (mine, theirs) else { return false };
-        let epoch = |node| view.peer(node).map(|seen| seen.config_epoch);
-        let claims = |node| {
-            let claim = scene.world.place_of(node).and_then(|place| scene.facts.claims.of(place));
-            claim.is_some_and(|claim| claim.node == node && claim.slots.contains(slot))
-        };
-        // Or the assigned owner is gone, and an UPDATE about it has no newer epoch than the view knows (PK-24).
-        let last_claim = scene.world.place_of(assigned).and_then(|place| scene.facts.claims.of(place));
-        let ignores_updates =
-            is_gone(assigned) && last_claim.is_some_and(|it| Some(it.epoch) <= epoch(assigned));
-        slots.was_assigned(assigned, slot)
-            && (claims(kept) || is_gone(kept))
-            && (epoch(kept) >= epoch(assigned) || ignores_updates)
-    });
-    let named = scene.facts.unaccepted.named_owners(slot);
-    let is_unaccepted = scene.facts.unaccepted.was_given_away(slot)
-        || views.iter().any(|(_, mine, _)| mine.is_some_and(|owner| named.contains(&owner)));
-    if by_hand || is_unaccepted || moves.is_outranked(slot) || slots.has_fallen_back(slot) {
-        return Some(known::ASSIGNED_BY_HAND);
-    }
-    if views.iter().any(|(view, mine, theirs)| mine.zip(*theirs).is_some_and(|it| is_tied(*view, it, scene)))
-    {
-        return Some(known::EPOCH_WITHOUT_CONSENT);
-    }
-    // Only a heartbeat of the former owner corrects the view, and clocks that were set back suspend heartbeats (CK-1).
-    let misses_heartbeats = |view: &dyn NodeView, former: NodeIx| {
-        let places: Vec<_> = place_of(view).into_iter().chain(scene.world.place_of(former)).collect();
-        disowns(former) && disturbances.jumped(&places, scene.now_ns, 0)
-    };
-    let is_stale =
-        views.iter().any(|(view, mine, _)| mine.is_some_and(|former| misses_heartbeats(*view, former)));
-    is_stale.then_some(known::CLOCK_JUMP)
-}
-
-/// Whether a view keeps a dead owner, because its rival has the same epoch and the two can no longer resolve that (EP-6).
-fn is_tied(view: &dyn NodeView, (kept, rival): (NodeIx, NodeIx), scene: Scene<'_>) -> bool {
-    let epoch_of = |node| view.peer(node).map(|seen| seen.config_epoch);
-    let shared = epoch_of(kept).filter(|epoch| Some(*epoch) == epoch_of(rival));
-    scene.find_running(kept).is_none()
-        && shared.is_some_and(|epoch| scene.facts.slots.have_raced_for(epoch, kept, rival))
 }
 
 /// The slots of each owner in a view.

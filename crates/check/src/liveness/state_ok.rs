@@ -101,9 +101,8 @@ fn report(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut Fi
 fn why_not_the_owner(node: &dyn NodeView, slot: Slot, scene: Scene<'_>) -> Option<&'static str> {
     let claimants = scene.facts.claims.owning().filter(|(_, claim)| claim.slots.contains(slot));
     let running = claimants.filter(|(place, _)| scene.running(*place).is_some());
-    let (home, claim) = running.max_by_key(|(place, claim)| (claim.epoch, std::cmp::Reverse(*place)))?;
-    let (owner, believed) = (Some(claim.node), node.owner(slot));
-    convergence::explain(slot, [(node, believed, owner), (scene.running(home)?, owner, believed)], scene)
+    let (home, _) = running.max_by_key(|(place, claim)| (claim.epoch, std::cmp::Reverse(*place)))?;
+    convergence::explain(slot, [node, scene.running(home)?], scene)
 }
 
 /// The known weakness by which a node keeps PFAIL or FAIL on a running master with slots (L5).
