@@ -55,11 +55,15 @@ impl<'a> Side<'a> {
         Side { slot, view, place, mine: view.owner(slot), theirs: rival.owner(slot), scene }
     }
 
-    /// The owner forgot the slot and no node tells it; or the file assigns it to a replica, whose claims are ignored.
+    /// The node's nodes.conf lost the slot's owner, which is the node itself or is gone, so no packet names it again; or
+    /// the file assigns the slot to a replica, whose claims are ignored.
     fn own_file_damage(&self) -> Option<&'static str> {
         let (tears, place) = (&self.scene.facts.tears, self.place?);
         match self.mine {
-            None => tears.forgot(place, self.slot).filter(|_| self.theirs == Some(self.view.me())),
+            None if self.theirs == Some(self.view.me()) => tears.forgot(place, self.slot),
+            None => {
+                tears.lost_owner(place, self.slot).filter(|_| self.theirs.is_some_and(|it| self.is_gone(it)))
+            }
             Some(owner) => tears.wrong_owner(place, owner),
         }
     }
