@@ -141,8 +141,20 @@ fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: S
         && view.owner(slot).is_none_or(is_silent)
         && scene.facts.moves.heirs(claim.node).all(is_silent);
     (owner == Some(claim.node) && !is_replaced || is_extinct)
-        && is_silent(claim.node)
+        && (is_silent(claim.node) || is_out_of_reach(view, claim.node, scene))
         && view.owner(slot) != Some(shard_master)
+}
+
+/// Whether a view has an outdated address for a running node, and that node does not connect to it either (HS-9).
+fn is_out_of_reach(view: &dyn NodeView, node: NodeIx, scene: Scene<'_>) -> bool {
+    let can_dial = |from: &dyn NodeView, to: NodeIx| {
+        let known = from.peer(to).zip(scene.world.place_of(to));
+        known.is_some_and(|(seen, place)| scene.world.has_address(place, seen.address))
+    };
+    node != view.me()
+        && view.peer(node).is_some()
+        && !can_dial(view, node)
+        && scene.find_running(node).is_some_and(|(_, it)| !can_dial(it, view.me()))
 }
 
 /// The slots of each owner in a view.
