@@ -258,7 +258,8 @@ impl FailoverInTime {
             ),
             None if case.too_old.keys().any(could_stand) => {
                 let why = "its replicas cannot start an election, because their data is too old".to_owned();
-                let known_as = self.collision(master, case, scene).or_else(|| aged(case, scene));
+                let known_as =
+                    self.collision(master, case, scene).or_else(|| why_too_old(master, case, scene));
                 let replicas = scene.places_of(case.too_old.keys().copied());
                 (known_as.or_else(|| self.clock_jump(replicas, scene)), why)
             }
@@ -280,19 +281,8 @@ impl FailoverInTime {
         able: &[(Place, &dyn NodeView)],
         scene: Scene<'_>,
     ) -> Option<&'static str> {
-        let epoch_of_master = |view: &dyn NodeView| view.peer(master).map(|seen| seen.config_epoch);
         let owners = scene.facts.claims.true_owners();
-        // Voters that know a greater epoch of the master refuse, and the others are no majority. One voter that
-        // answers with an UPDATE ends that (DV-43).
-        let missed = |candidate: &dyn NodeView| {
-            let voters = owners.iter().filter_map(|owner| scene.running(*owner));
-            let (willing, refusing): (Vec<_>, Vec<_>) =
-                voters.partition(|voter| epoch_of_master(*voter) <= epoch_of_master(candidate));
-            willing.len() <= owners.len() / 2
-                && !refusing.is_empty()
-                && refusing.iter().all(|voter| known::is_in(known::MISSED_EPOCH, voter.version()))
-        };
-        if able.iter().all(|(_, candidate)| missed(*candidate)) {
+        if able.iter().all(|(_, candidate)| has_missed_epoch(*candidate, master, scene)) {
             return Some(known::MISSED_EPOCH);
         }
         // It is never marked FAIL: its address is unset since another node answered there, so no node pings it
@@ -332,12 +322,32 @@ impl FailoverInTime {
     }
 }
 
-/// The age of the data explains a missing failover only for replicas that never had a chance: they were disconnected
-/// when their master failed, as after a restart, or the quiet period was too short.
-fn aged(case: &FailedMaster, scene: Scene<'_>) -> Option<&'static str> {
+/// The known weakness by which no replica was elected before its data became too old. The age itself explains only
+/// replicas that never had a chance: they were disconnected when their master failed, as after a restart, or the quiet
+/// period was too short.
+fn why_too_old(master: NodeIx, case: &FailedMaster, scene: Scene<'_>) -> Option<&'static str> {
     let ranks = case.too_old.len().saturating_sub(1) as u64;
     let had_time = start(case, scene.facts) + scene.facts.timing.first_election(ranks);
-    case.too_old.values().all(|at_ns| *at_ns <= had_time).then_some(known::DATA_TOO_OLD)
+    let mut had_a_chance = case.too_old.iter().filter(|(_, at_ns)| **at_ns > had_time).peekable();
+    if had_a_chance.peek().is_none() {
+        return Some(known::DATA_TOO_OLD);
+    }
+    let was_refused =
+        |node| scene.find_running(node).is_some_and(|(_, it)| has_missed_epoch(it, master, scene));
+    had_a_chance.all(|(node, _)| was_refused(*node)).then_some(known::MISSED_EPOCH)
+}
+
+/// Whether the voters that know a greater epoch of the master refuse a candidate, and the others are no majority. One
+/// voter that answers with an UPDATE ends that (DV-43).
+fn has_missed_epoch(candidate: &dyn NodeView, master: NodeIx, scene: Scene<'_>) -> bool {
+    let epoch_of_master = |view: &dyn NodeView| view.peer(master).map(|seen| seen.config_epoch);
+    let owners = scene.facts.claims.true_owners();
+    let voters = owners.iter().filter_map(|owner| scene.running(*owner));
+    let (willing, refusing): (Vec<_>, Vec<_>) =
+        voters.partition(|voter| epoch_of_master(*voter) <= epoch_of_master(candidate));
+    willing.len() <= owners.len() / 2
+        && !refusing.is_empty()
+        && refusing.iter().all(|voter| known::is_in(known::MISSED_EPOCH, voter.version()))
 }
 
 /// Whether a node is a connected replica of this master that may start an election.
