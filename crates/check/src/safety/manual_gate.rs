@@ -103,8 +103,9 @@ impl Invariant for ManualGate {
             Event::ManualFailoverTimedOut => _ = self.gave_up.insert(place),
             // A restart or a demotion ends the pause, but not the failover that a replica is still in.
             Event::Started { .. } | Event::Reconfigured { was_master: true, .. } => {
-                let me = scene.facts.identity(place);
-                if self.asked.values().any(|asked| asked.master == me) {
+                // The new process may have another ID.
+                let mut masters = self.asked.values().filter_map(|asked| scene.world.place_of(asked.master?));
+                if masters.any(|master| master == place) {
                     self.gave_up.insert(place);
                 }
             }
