@@ -69,6 +69,8 @@ pub(crate) struct MigrationHistory {
     /// Slots that a command gave to a node whose epoch is not greater than that of the owner, and that no node has
     /// claimed since.
     outranked: BTreeSet<Slot>,
+    /// The nodes that took a slot from its owner by a command, without importing it.
+    seized: BTreeSet<(Slot, NodeIx)>,
 }
 
 impl MigrationHistory {
@@ -115,8 +117,7 @@ impl MigrationHistory {
                 let contested = self.contested.iter_mut().filter(|(slot, _)| slots.contains(**slot));
                 contested.for_each(|(_, at_ns)| *at_ns = record.at_ns);
                 if to == me {
-                    self.given.extend(slots.iter().map(|slot| (slot, to)));
-                    self.unsynced.retain(|(slot, at)| *at != me || !slots.contains(*slot));
+                    self.note_given(slots, from, me);
                 } else if from.is_some_and(|from| from != to) && to_epoch <= from_epoch {
                     self.outranked.extend(slots.iter());
                 }
@@ -171,6 +172,15 @@ impl MigrationHistory {
             (*last_ns, *lost) = (at_ns, SlotBitmap::default());
         }
         lost.unite(&slots);
+    }
+
+    fn note_given(&mut self, slots: &SlotSet, from: Option<NodeIx>, to: NodeIx) {
+        self.given.extend(slots.iter().map(|slot| (slot, to)));
+        self.unsynced.retain(|(slot, at)| *at != to || !slots.contains(*slot));
+        if from.is_some_and(|from| from != to) {
+            let seized: Vec<Slot> = slots.iter().filter(|slot| !self.has_imported(*slot, to)).collect();
+            self.seized.extend(seized.into_iter().map(|slot| (slot, to)));
+        }
     }
 
     fn note_contest(&mut self, slot: Slot, at_ns: u64) {
@@ -274,6 +284,14 @@ impl MigrationHistory {
     /// Whether a command gave this slot to a node that has never imported it.
     pub(crate) fn was_taken_without_import(&self, slot: Slot, node: NodeIx) -> bool {
         self.given_to(slot) == Some(node) && !self.has_imported(slot, node)
+    }
+
+    /// Whether a node of another shard than this node's has taken the slot by a command, without importing it.
+    pub(crate) fn was_seized_from(&self, node: NodeIx, slot: Slot) -> bool {
+        let lineage = self.lineage(node);
+        self.seized
+            .range((slot, NodeIx(0))..=(slot, NodeIx(u32::MAX)))
+            .any(|(_, taker)| !lineage.contains(taker))
     }
 
     /// Whether a node has ever marked this slot as importing.

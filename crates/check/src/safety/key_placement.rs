@@ -140,10 +140,10 @@ impl KeyPlacement {
         );
         let places = scene.places_of([owner]).into_iter().chain([place]).collect();
         let known_as = self.explain(place, node, slot, scene);
-        if known_as.is_none()
-            && self.inherited.contains(&(place, slot))
-            && scene.facts.moves.was_taken_without_import(slot, owner)
-        {
+        let moves = &scene.facts.moves;
+        let is_reassigned =
+            moves.was_seized_from(node.me(), slot) || moves.was_taken_without_import(slot, owner);
+        if known_as.is_none() && self.inherited.contains(&(place, slot)) && is_reassigned {
             return;
         }
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
