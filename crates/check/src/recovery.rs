@@ -79,8 +79,10 @@ pub struct Recovery {
     unlogged: BTreeSet<Place>,
     /// Nodes whose append-only file was truncated at a load and has not been rewritten since (AO-15).
     cut: BTreeSet<Place>,
-    /// Nodes that lost power during an fsync, and have loaded no log since. If that was the last fsync of an incremental
-    /// file, the file has lost its end although the next one has begun (W-X-18).
+    /// When each node last completed a rewrite or lost power, in ns. Earlier failed fsyncs have no further effect.
+    settled_ns: LiteMap<Place, u64>,
+    /// Nodes that lost power during an fsync or after a disk fault, and have loaded no log since. If that hit the last
+    /// fsync of an incremental file, the file has lost its end although the next one has begun (W-X-18).
     interrupted: BTreeSet<Place>,
     /// Nodes that have found such a file, and not rewritten it. The failed start truncates the file without an fsync, so
     /// the next power loss can bring the torn end back.
@@ -149,6 +151,7 @@ impl Recovery {
             Event::AofRewritten { .. } => {
                 self.cut.remove(&place);
                 self.torn_behind.remove(&place);
+                self.settled_ns.insert(place, record.at_ns);
                 self.bases.note_rewrite(place);
                 if self.unlogged.remove(&place) {
                     self.begin(place, record.at_ns, world);
@@ -164,8 +167,9 @@ impl Recovery {
                 self.unlogged.remove(&place);
                 self.running_without_log.remove(&place);
                 let power = record.event == Event::PoweredOff;
-                let may_tear = world.fsync_was_interrupted(place) || self.torn_behind.contains(&place);
-                self.interrupted.extend((power && may_tear).then_some(place));
+                if power {
+                    self.note_power_loss(place, record.at_ns, world);
+                }
                 self.histories.entry(place).and_modify(|history| history.end(record.at_ns, power));
             }
             Event::Started { .. } if loads_nothing(place, world) => {
@@ -202,6 +206,15 @@ impl Recovery {
         }
         if let Some(history) = self.histories.get_mut(&place) {
             history.note_settings(place, world);
+        }
+    }
+
+    /// The server ignores a failure of an incremental file's last fsync, so a disk fault acts like an interruption.
+    fn note_power_loss(&mut self, place: Place, at_ns: u64, world: &dyn WorldView) {
+        let settled_ns = self.settled_ns.insert(place, at_ns).unwrap_or(0);
+        let may_have_failed = world.disk_troubled_until_ns(place) > settled_ns;
+        if world.fsync_was_interrupted(place) || may_have_failed || self.torn_behind.contains(&place) {
+            self.interrupted.insert(place);
         }
     }
 

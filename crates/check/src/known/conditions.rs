@@ -293,7 +293,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: TORN_BEHIND,
-        happened: "the host lost its power during an fsync, and the damaged file is not the last one, or a \
+        happened: "the host lost its power during an fsync, or after a disk fault with no complete rewrite since, \
+            and the damaged file is not the last one, or a \
             write that was not synced yet is missing although a later one is there; or a second power loss \
             undid the truncation of that file",
         lasts: Lasts::Moment,
