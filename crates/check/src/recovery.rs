@@ -9,6 +9,7 @@
 //! seconds to catch up.
 
 mod base_versions;
+mod dropped_keys;
 mod write_history;
 
 use std::collections::BTreeSet;
@@ -25,6 +26,7 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::servers::Servers;
 use crate::known;
 use base_versions::BaseVersions;
+use dropped_keys::DroppedKeys;
 use write_history::{LoadResult, ProblemKind, WriteHistory};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -35,7 +37,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         never part of a transaction. With appendfsync always no write is missing; with everysec and a \
         healthy disk, at most the last 2 s. The files are intact.",
     rules: &["AO-2", "AO-5", "AO-6", "AO-10", "AO-13", "AO-15"],
-    weaknesses: &[known::SWALLOWED_LOG, known::TORN_BEHIND, known::CLOCK_JUMP, known::FOREIGN_BASE],
+    weaknesses: &[
+        known::SWALLOWED_LOG,
+        known::TORN_BEHIND,
+        known::CLOCK_JUMP,
+        known::FOREIGN_BASE,
+        known::DROPPED_KEYS,
+    ],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::Keys),
@@ -92,6 +100,7 @@ pub struct Recovery {
     /// Slots with a key that was evicted, or that got a time to live from an operator or a program.
     ending: BTreeSet<Slot>,
     bases: BaseVersions,
+    dropped: DroppedKeys,
     servers: Servers,
     found: Vec<Finding>,
 }
@@ -124,6 +133,7 @@ impl Recovery {
         }
         let Some(place) = record.place else { return };
         self.note_settings(place, world);
+        self.dropped.observe(place, record, world);
         if let Event::Started { .. } = record.event {
             self.bases.note_start(place, world);
             self.servers.note_start(place, world);
@@ -238,6 +248,9 @@ impl Recovery {
                     _ if self.cut.contains(&place) => Some(known::SWALLOWED_LOG),
                     ProblemKind::TooOld if self.set_back.contains(&place) => Some(known::CLOCK_JUMP),
                     ProblemKind::RecentGap if self.interrupted.contains(&place) => Some(known::TORN_BEHIND),
+                    _ if complaint.slots.iter().any(|slot| self.dropped.are_in_file(place, *slot)) => {
+                        Some(known::DROPPED_KEYS)
+                    }
                     _ => None,
                 };
                 let text = format!(
@@ -249,6 +262,7 @@ impl Recovery {
             }
         }
         self.set_back.remove(&place);
+        self.dropped.note_load(place);
         self.interrupted.remove(&place);
         self.begin(place, at_ns, world);
     }

@@ -123,7 +123,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "mitigated in Redis 7.2: only a reset still does it",
         upstream: "",
-        breaks: &["S14", "S10"],
+        breaks: &["S14", "S10", "S17"],
         finds: &["X-12", "S14"],
         shown: Demonstration::By("regressions/X-12-keys-deleted-behind-the-stream"),
     },

@@ -261,7 +261,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: DROPPED_KEYS,
         happened: "the node, or a master that it replaced, deleted keys without replicating that: all \
             keys in a reset or, in Redis 7.0, the keys of lost slots",
-        lasts: Lasts::Until("the next full sync"),
+        lasts: Lasts::Until("the next full sync or, for the append-only file, its rewrite"),
     },
     WeaknessConditions {
         name: LATE_VOTES,

@@ -141,6 +141,7 @@ fn promise(policy: AppendFsync) -> u8 {
 #[derive(Clone, Debug)]
 struct LoggedWrite {
     text: String,
+    slot: Slot,
     invoked_ns: u64,
     told_ns: u64,
 }
@@ -178,6 +179,7 @@ impl LoadResult {
                 let Some((value, there)) = survivors.has(key, kind, outcome, &doubtful) else { return };
                 let write = LoggedWrite {
                     text: format!("{} {key} = {value}", kind.name()),
+                    slot: key_slot(key.as_bytes()),
                     invoked_ns: operation.invoked_ns,
                     told_ns: operation.told_ns,
                 };
@@ -209,7 +211,7 @@ impl LoadResult {
         let mut problems = Vec::new();
         if let Some(torn) = &self.torn {
             let text = format!("with only part of a transaction: {} is missing", torn.text);
-            problems.push(LoadProblem { text, kind: ProblemKind::NoPrefix });
+            problems.push(LoadProblem { text, kind: ProblemKind::NoPrefix, slots: vec![torn.slot] });
         }
         let Some(missing) = &self.missing else { return problems };
         let age_ns = history.awake_after(missing.told_ns);
@@ -219,7 +221,7 @@ impl LoadResult {
             let kind = if is_too_old { ProblemKind::NoPrefix } else { ProblemKind::RecentGap };
             // The kernel does not repeat a failed fsync, so a power loss takes those writes and leaves later ones.
             if is_too_old || !(history.had_disk_error && history.lost_power()) {
-                problems.push(LoadProblem { text, kind });
+                problems.push(LoadProblem { text, kind, slots: vec![missing.slot, present.slot] });
             }
         }
         if is_too_old {
@@ -229,7 +231,7 @@ impl LoadResult {
                  {policy}",
                 missing.text
             );
-            problems.push(LoadProblem { text, kind: ProblemKind::TooOld });
+            problems.push(LoadProblem { text, kind: ProblemKind::TooOld, slots: vec![missing.slot] });
         }
         problems
     }
@@ -239,6 +241,8 @@ pub(super) struct LoadProblem {
     /// The text, such as `without SET a = 1, …`.
     pub(super) text: String,
     pub(super) kind: ProblemKind,
+    /// The slots of the writes that show the problem.
+    pub(super) slots: Vec<Slot>,
 }
 
 #[derive(Clone, Copy)]
