@@ -43,6 +43,8 @@ struct ClientSockets {
     ip: IpAddr,
     /// The open connections, by the client's own number for each.
     connections: LiteMap<u32, ConnId>,
+    /// The host to which the last connection to each address went. The host may have another address by now.
+    peers: LiteMap<SocketAddr, HostIx>,
 }
 
 impl Clients {
@@ -56,7 +58,12 @@ impl Clients {
             clients.hosts.push(ClientHost {
                 client: Client::new(setup::client_setup(index, &spec, &io.scenario, seeds.clone())),
                 random: io.streams.stream("client", &[&spec.name]),
-                sockets: ClientSockets { host, ip: io.addresses.ip(host), connections: LiteMap::new() },
+                sockets: ClientSockets {
+                    host,
+                    ip: io.addresses.ip(host),
+                    connections: LiteMap::new(),
+                    peers: LiteMap::new(),
+                },
                 has_started: false,
                 is_paused: false,
                 inbox: Vec::new(),
@@ -176,6 +183,7 @@ impl ClientEffects for EffectApplier<'_> {
                 let Some(destination) = io.addresses.route_connection(sockets.ip, address) else { return };
                 let conn = io.connect(sockets.host, destination, SocketUse::ClientSide(number), schedule);
                 sockets.connections.insert(number, conn);
+                sockets.peers.insert(address, destination.0);
             }
             ClientEffect::Send { conn: number, command } => {
                 if let Some(&conn) = sockets.connections.get(&number) {
@@ -194,9 +202,8 @@ impl ClientEffects for EffectApplier<'_> {
                 failures.count_unanswered(*client, skipped, schedule.now().0, io)
             }
             ClientEffect::Done { mut operation, answered_by, failure } => {
-                let destination =
-                    answered_by.and_then(|address| io.addresses.route_connection(sockets.ip, address));
-                operation.answered_by = destination.map(|(host, _)| Place(host.0));
+                let host = answered_by.and_then(|address| sockets.peers.get(&address));
+                operation.answered_by = host.map(|host| Place(host.0));
                 if let Some(failure) = failure {
                     let is_unknown = operation.outcome == OperationOutcome::Unknown;
                     let kind =
