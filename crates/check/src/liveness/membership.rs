@@ -204,11 +204,15 @@ impl Membership {
         scene.weakness_at(self.met.iter().find(is_lost)?.0, known::ONE_SIDED)
     }
 
-    /// Whether a node in the table has been reset. It still answers, but no longer introduces its former peers.
-    fn knows_a_reset_node(&self, place: Place, scene: Scene<'_>) -> bool {
+    /// Whether a node in the table at `place` could have introduced `stranger` or one of its peers, but has forgotten that
+    /// node in a reset.
+    fn has_a_reset_introducer(&self, place: Place, stranger: &dyn NodeView, scene: Scene<'_>) -> bool {
         let Some(view) = scene.running(place) else { return false };
-        let reset = self.forgot.iter().filter(|((at, _), (by_reset, _))| *by_reset && *at != place);
-        reset.filter_map(|((at, _), _)| scene.facts.identity(*at)).any(|node| view.peer(node).is_some())
+        let mut by_reset = self.forgot.iter().filter(|((at, _), (by_reset, _))| *by_reset && *at != place);
+        by_reset.any(|((at, gone), _)| {
+            let is_known = scene.facts.identity(*at).is_some_and(|node| view.peer(node).is_some());
+            is_known && stranger.peer(*gone).is_some() && view.peer(*gone).is_none()
+        })
     }
 
     /// Reports that `place` lists `listed`, which does not list it.
@@ -249,7 +253,7 @@ impl Membership {
         let is_unreachable =
             node.peer(listed).is_some_and(|seen| !scene.world.has_address(other, seen.address))
                 && !is_told_of(place, listed, scene);
-        let is_cut_off = is_unreachable || self.knows_a_reset_node(other, scene);
+        let is_cut_off = is_unreachable || self.has_a_reset_introducer(other, node, scene);
         if known_as.is_none() && is_cut_off && !is_told_of(other, node.me(), scene) {
             return;
         }
