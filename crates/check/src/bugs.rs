@@ -80,7 +80,7 @@ pub fn bugs() -> impl Iterator<Item = &'static Bug> {
 }
 
 /// Suspected bugs that were confirmed, with the id under which they are listed now.
-const CONFIRMED: [(&str, &str); 1] = [("H-1", "X-14")];
+const CONFIRMED: [(&str, &str); 2] = [("H-1", "X-14"), ("H-3", "X-37")];
 
 /// The bug with this id, ignoring case and the prefix `W-`.
 pub fn bug(id: &str) -> Option<&'static Bug> {

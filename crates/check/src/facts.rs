@@ -4,6 +4,7 @@ pub(crate) mod atomic_moves;
 pub(crate) mod claims;
 pub(crate) mod counted_votes;
 pub(crate) mod disturbances;
+pub(crate) mod false_updates;
 pub(crate) mod group;
 pub(crate) mod migration_history;
 pub(crate) mod servers;
@@ -28,6 +29,7 @@ use self::atomic_moves::AtomicMoves;
 use self::claims::Claims;
 use self::counted_votes::CountedVotes;
 use self::disturbances::Disturbances;
+use self::false_updates::FalseUpdates;
 use self::migration_history::{MigrationHistory, SilentDeletion};
 use self::servers::Servers;
 use self::setups::Setups;
@@ -56,6 +58,7 @@ pub(crate) struct Facts {
     pub(crate) disturbances: Disturbances,
     pub(crate) claims: Claims,
     pub(crate) counted_votes: CountedVotes,
+    pub(crate) false_updates: FalseUpdates,
     pub(crate) moves: MigrationHistory,
     pub(crate) atomic_moves: AtomicMoves,
     pub(crate) servers: Servers,
@@ -91,6 +94,7 @@ impl Facts {
             disturbances: Disturbances::default(),
             claims: Claims::default(),
             counted_votes: CountedVotes::default(),
+            false_updates: FalseUpdates::default(),
             moves: MigrationHistory::default(),
             atomic_moves: AtomicMoves::default(),
             servers: Servers::default(),
@@ -160,6 +164,7 @@ impl Facts {
         let me = self.identity(place);
         self.moves.observe(record, me);
         me.into_iter().for_each(|me| self.atomic_moves.observe(place, me, record, &self.servers));
+        me.into_iter().for_each(|me| self.false_updates.observe(record, me, &self.claims, world));
         self.note_silent_deletion(place, record, world);
         // The return of a forgotten node is a late effect of CLUSTER FORGET, so the time limits start again.
         if matches!(record.event, Event::NodeAdded { node, .. } if self.unowned.has_forgotten(place, node)) {
@@ -207,6 +212,7 @@ impl Facts {
         self.claims.look_at(place, world);
         let Some(claim) = self.claims.of(place) else { return };
         self.slots.note_claim(claim);
+        self.false_updates.note_claim(claim);
         self.tears.note_claim(place, claim);
         if claim.owns_slots() {
             self.moves.note_claim(&claim.slots);

@@ -149,6 +149,8 @@ pub const GRANT_OUTRANKED: &str = "X-34";
 pub const PAUSED_IMPORT: &str = "X-35";
 /// A Redis target with fewer replicas than `min-replicas-to-write` completes an import without its keys (DV-60).
 pub const REFUSED_IMPORT: &str = "X-36";
+/// An UPDATE pairs a master's new epoch with its old slots, so the new owner of a slot gives it up (PK-9, PK-24).
+pub const FALSE_UPDATE: &str = "X-37";
 
 /// All names, in the order of [`CONDITIONS`].
 pub const NAMES: &[&str] = &names();

@@ -397,6 +397,12 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         lasts: Lasts::Moment,
     },
     WeaknessConditions {
+        name: FALSE_UPDATE,
+        happened: "a master sent a node an UPDATE, a FAIL or a vote, that node sent an UPDATE about the master with \
+            the epoch of that packet, and the slot's owner gave up the slot although the master did not claim it",
+        lasts: Lasts::Until("a command gives the slot to a node"),
+    },
+    WeaknessConditions {
         name: SUB_REPLICA,
         happened: "the replica's master became a replica, and no change of the slot map has reached the replica \
                    since",

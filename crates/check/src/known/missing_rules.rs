@@ -29,6 +29,7 @@ const LOOK_ALIKES: &[(&str, &[Rule])] = &[
     (HANDED_TO_THE_DEAD, &[Rule::ImportIsTold]),
     (RELEASED_SLOTS, &[Rule::PromotionIsTold]),
     (STALE_MARK, &[Rule::UpdatesTellClaims]),
+    (FALSE_UPDATE, &[Rule::UpdatesTellClaims, Rule::DroppedSlotsAreFree]),
     (RUNAWAY_REPLICA, &[Rule::OrphansWait, Rule::SmallestIdMoves, Rule::BarrierIsKept]),
     (ALL_MOVED, &[Rule::AddressesAreFollowed]),
     (UNSAVED_VOTE, OF_THE_FILE),

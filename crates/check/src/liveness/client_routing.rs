@@ -35,6 +35,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::HANDED_TO_THE_DEAD,
         known::UNSYNCED_MARKS,
         known::GRANT_OUTRANKED,
+        known::FALSE_UPDATE,
         known::TORN_FILE,
         known::LYING_DISK,
     ],
@@ -86,6 +87,8 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
         let Facts { moves, slots, disturbances, tears, .. } = scene.facts;
         let known_as = if slots.robbed_of(slot).is_some() {
             Some(known::STALE_MARK)
+        } else if scene.facts.false_updates.took(slot) {
+            Some(known::FALSE_UPDATE)
         } else if let Some(cause) = scene.facts.atomic_moves.why_unclaimed(slot) {
             Some(cause)
         } else if moves.was_contested(slot, disturbances.agreed_ns()) {

@@ -38,6 +38,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::LYING_DISK,
         known::CLOCK_JUMP,
         known::GRANT_OUTRANKED,
+        known::FALSE_UPDATE,
         known::EPOCH_WITHOUT_CONSENT,
     ],
     cost: Cost::PerQuietTime,

@@ -41,6 +41,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::LYING_DISK,
         known::EMPTY_FILE,
         known::GRANT_OUTRANKED,
+        known::FALSE_UPDATE,
     ],
     cost: Cost::PerQuietTime,
     needs: &[
@@ -130,6 +131,8 @@ impl OrphanSlots {
             Some(cause)
         } else if robbed.is_some() {
             Some(known::STALE_MARK)
+        } else if scene.facts.false_updates.took(slot) {
+            Some(known::FALSE_UPDATE)
         } else if was_of_the_vanished(slot, scene) || self.vanished_with_its_owner(slot, scene) {
             Some(known::EMPTY_FILE)
         } else if let Some(cause) = forgotten_by_its_owner(slot, scene) {

@@ -15,10 +15,11 @@ pub(crate) fn explain(
     [one, other]: [&dyn NodeView; 2],
     scene: Scene<'_>,
 ) -> Option<&'static str> {
-    let Facts { moves, slots, claims, atomic_moves, disturbances, .. } = scene.facts;
+    let Facts { moves, slots, claims, atomic_moves, false_updates, disturbances, .. } = scene.facts;
     let sides = [(one, other), (other, one)].map(|(view, rival)| Side::new(slot, view, rival, scene));
     let when = |shows: fn(&Side<'_>) -> bool, weakness| sides.iter().any(shows).then_some(weakness);
     (slots.robbed_of(slot).map(|_| known::STALE_MARK))
+        .or_else(|| false_updates.took(slot).then_some(known::FALSE_UPDATE))
         .or_else(|| atomic_moves.why_unclaimed(slot).filter(|_| claims.owner_of(slot).is_none()))
         .or_else(|| sides.iter().find_map(Side::own_file_damage))
         .or_else(|| sides.iter().find_map(Side::owners_file_damage))
