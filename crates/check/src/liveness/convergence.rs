@@ -129,18 +129,16 @@ fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: S
         scene.facts.slots.was_deleted(slot)
             && scene.find_running(node).is_some_and(|(_, it)| it.owner(slot).is_none())
     };
+    // The views stopped at different owners, which have died or were reset one by one.
+    let has_left = |node: NodeIx| is_silent(node) || has_deleted(node);
+    let have_both_left = owner.is_some_and(has_left) && view.owner(slot).is_none_or(has_left);
     let Some((_, claim)) = scene.facts.claims.owner_of(slot) else {
-        return owner.is_some_and(|owner| {
-            is_unknown(owner) || has_deleted(owner) && view.owner(slot).is_some_and(is_silent)
-        });
+        return have_both_left || owner.is_some_and(is_unknown);
     };
     let shard_master = view.peer(view.me()).and_then(|myself| myself.master).unwrap_or(view.me());
     // An owner that was replaced is only the true one if its successor has lost the claim.
     let is_replaced = scene.facts.moves.heirs(claim.node).next().is_some();
-    // The views stopped at different members of a shard that have died, or were reset, one by one.
-    let is_extinct = owner.is_some_and(|owner| is_silent(owner) || has_deleted(owner))
-        && view.owner(slot).is_none_or(is_silent)
-        && scene.facts.moves.heirs(claim.node).all(is_silent);
+    let is_extinct = have_both_left && scene.facts.moves.heirs(claim.node).all(is_silent);
     (owner == Some(claim.node) && !is_replaced || is_extinct)
         && (is_silent(claim.node) || is_out_of_reach(view, claim.node, scene))
         && view.owner(slot) != Some(shard_master)
