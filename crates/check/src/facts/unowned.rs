@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 
 use rcsim_observe::reason::{BindCause, Departure};
 use rcsim_observe::{Event, Place, Record};
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{NodeIx, Slot, SlotSet};
 
 use super::migration_history::MigrationHistory;
 
 /// Why a view removed all slots from a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum UnassignReason {
     /// The node announced that it is a replica, before its successor claimed the slots (PK-14).
     Released,
@@ -23,6 +23,8 @@ pub(crate) enum UnassignReason {
 #[derive(Clone, Default)]
 pub(crate) struct Unowned {
     why: BTreeMap<(Place, NodeIx), (u64, UnassignReason)>,
+    /// For each view, the slots that it has unassigned for a reason and not assigned since.
+    slots: BTreeMap<(Place, UnassignReason), SlotSet>,
 }
 
 impl Unowned {
@@ -33,10 +35,13 @@ impl Unowned {
         {
             self.why.insert((place, *node), (record.at_ns, UnassignReason::Forgotten));
         }
-        let (Some(place), Event::SlotsMoved { from: Some(from), to: None, cause, .. }) =
-            (record.place, &record.event)
+        let (Some(place), Event::SlotsMoved { from, to, slots, cause, .. }) = (record.place, &record.event)
         else {
             return;
+        };
+        let (Some(from), None) = (from, to) else {
+            let of_view = self.slots.iter_mut().filter(|((view, _), _)| *view == place);
+            return of_view.for_each(|(_, unowned)| *unowned = unowned.without(slots));
         };
         let why = match cause {
             BindCause::OwnerDemoted => UnassignReason::Released,
@@ -44,6 +49,8 @@ impl Unowned {
             _ => return,
         };
         self.why.insert((place, *from), (record.at_ns, why));
+        let unowned = self.slots.entry((place, why)).or_default();
+        *unowned = unowned.union(slots);
     }
 
     /// Whether the view of a place has forgotten this node.
@@ -51,11 +58,19 @@ impl Unowned {
         self.why.get(&(view, node)).is_some_and(|(_, why)| *why == UnassignReason::Forgotten)
     }
 
-    /// Why the slots of this owner, or of a node that it replaced, have no owner in the view of a place.
-    pub(crate) fn why(&self, view: Place, owner: NodeIx, moves: &MigrationHistory) -> Option<UnassignReason> {
+    /// Why the view of a place does not list `owner` for a slot: the reason for which it unassigned that slot, or else
+    /// the slots of the owner or of a node that the owner replaced.
+    pub(crate) fn why(
+        &self,
+        view: Place,
+        slot: Slot,
+        owner: NodeIx,
+        moves: &MigrationHistory,
+    ) -> Option<UnassignReason> {
+        let of_slot = self.slots.iter().find(|((at, _), slots)| *at == view && slots.contains(slot));
         let lineage = moves.lineage(owner);
         let last =
             lineage.into_iter().filter_map(|node| self.why.get(&(view, node))).max_by_key(|(at, _)| *at);
-        last.map(|(_, why)| *why)
+        of_slot.map(|((_, why), _)| *why).or(last.map(|(_, why)| *why))
     }
 }

@@ -20,8 +20,8 @@ pub(super) fn missing_masters(candidate: Place, scene: Scene<'_>) -> Option<&'st
         let slot = claim.slots.iter().next().filter(|slot| node.owner(*slot).is_none())?;
         Some((claim.node, slot))
     });
-    let why = |owner| scene.facts.unowned.why(candidate, owner, &scene.facts.moves);
-    let unassigned = missing.clone().find_map(|(owner, _)| why(owner)).map(|why| match why {
+    let why = |(owner, slot)| scene.facts.unowned.why(candidate, slot, owner, &scene.facts.moves);
+    let unassigned = missing.clone().find_map(why).map(|why| match why {
         UnassignReason::Released => known::RELEASED_SLOTS,
         UnassignReason::Forgotten => known::FORGOTTEN_VOTERS,
     });

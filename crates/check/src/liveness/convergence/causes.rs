@@ -182,6 +182,6 @@ impl<'a> Side<'a> {
     }
 
     fn why_unowned(&self, owner: NodeIx) -> Option<UnassignReason> {
-        self.scene.facts.unowned.why(self.place?, owner, &self.scene.facts.moves)
+        self.scene.facts.unowned.why(self.place?, self.slot, owner, &self.scene.facts.moves)
     }
 }
