@@ -19,12 +19,17 @@ impl ClusterGroup<'_> {
 /// All clusters with at least two running nodes, ordered by their first place. Two nodes are only in contact if one of
 /// them has the present address of the other (HS-9).
 pub(crate) fn groups(scene: Scene<'_>) -> Vec<ClusterGroup<'_>> {
+    groups_where(scene, |one, other| have_contact(one, other, scene))
+}
+
+/// Whether one of two nodes has the present address of the other.
+pub(crate) fn have_contact(one: Place, other: Place, scene: Scene<'_>) -> bool {
     let can_dial = |from: Place, to: Place| {
         let known =
             scene.world.node(from).zip(scene.facts.identity(to)).and_then(|(view, node)| view.peer(node));
         known.is_some_and(|known| scene.world.has_address(to, known.address))
     };
-    groups_where(scene, |one, other| can_dial(one, other) || can_dial(other, one))
+    can_dial(one, other) || can_dial(other, one)
 }
 
 /// The clusters by membership alone, even if their nodes have lost each other's addresses (W-HS-07).

@@ -10,7 +10,7 @@ use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable};
 use rcsim_protocol::{NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::facts::group::{ClusterGroup, groups};
+use crate::facts::group::{ClusterGroup, groups, have_contact};
 use crate::findings::{Findings, Violation};
 use crate::invariant::Scene;
 use crate::known;
@@ -146,14 +146,9 @@ fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: S
 
 /// Whether a view has an outdated address for a running node, and that node does not connect to it either (HS-9).
 fn is_out_of_reach(view: &dyn NodeView, node: NodeIx, scene: Scene<'_>) -> bool {
-    let can_dial = |from: &dyn NodeView, to: NodeIx| {
-        let known = from.peer(to).zip(scene.world.place_of(to));
-        known.is_some_and(|(seen, place)| scene.world.has_address(place, seen.address))
-    };
-    node != view.me()
-        && view.peer(node).is_some()
-        && !can_dial(view, node)
-        && scene.find_running(node).is_some_and(|(_, it)| !can_dial(it, view.me()))
+    let places = scene.world.place_of(view.me()).zip(scene.find_running(node));
+    view.peer(node).is_some()
+        && places.is_some_and(|(one, (other, _))| one != other && !have_contact(one, other, scene))
 }
 
 /// The slots of each owner in a view.

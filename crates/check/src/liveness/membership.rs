@@ -11,6 +11,7 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
+use crate::facts::group::have_contact;
 use crate::facts::time_limits::CRON_NS;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
@@ -253,7 +254,10 @@ impl Membership {
         let is_unreachable =
             node.peer(listed).is_some_and(|seen| !scene.world.has_address(other, seen.address))
                 && !is_told_of(place, listed, scene);
-        let is_cut_off = is_unreachable || self.has_a_reset_introducer(other, node, scene);
+        let has_lost_introducer =
+            introducers(other, node.me(), scene).any(|it| !have_contact(other, it, scene));
+        let is_cut_off =
+            is_unreachable || has_lost_introducer || self.has_a_reset_introducer(other, node, scene);
         if known_as.is_none() && is_cut_off && !is_told_of(other, node.me(), scene) {
             return;
         }
@@ -302,10 +306,15 @@ fn knows_a_dead_node(place: Place, scene: Scene<'_>) -> bool {
 
 /// Whether any node in the table would gossip about another one (GS-14).
 fn is_told_of(place: Place, subject: NodeIx, scene: Scene<'_>) -> bool {
-    let Some(view) = scene.running(place) else { return false };
-    scene.all_running().any(|(other, node)| {
-        let is_teller = other != place && node.me() != subject && view.peer(node.me()).is_some();
-        is_teller && scene.connected(place, other) && node.peer(subject).is_some()
+    introducers(place, subject, scene).any(|other| have_contact(place, other, scene))
+}
+
+/// The running nodes in the table that know another node, whether or not their addresses are right.
+fn introducers(place: Place, subject: NodeIx, scene: Scene<'_>) -> impl Iterator<Item = Place> {
+    scene.all_running().filter_map(move |(other, node)| {
+        let is_known =
+            other != place && node.me() != subject && scene.running(place)?.peer(node.me()).is_some();
+        (is_known && scene.connected(place, other) && node.peer(subject).is_some()).then_some(other)
     })
 }
 
