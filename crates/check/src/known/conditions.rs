@@ -254,8 +254,9 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: STALE_VOTES,
-        happened: "the winner had won the same epoch before",
-        lasts: Lasts::Moment,
+        happened: "the winner had won the same epoch before; for a slot map, it won with votes that it had asked for \
+            under an earlier master, and the dead owner's epoch is not lower",
+        lasts: Lasts::Until("the winner takes a new epoch, or the dead owner returns"),
     },
     WeaknessConditions {
         name: DROPPED_KEYS,

@@ -40,6 +40,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::GRANT_OUTRANKED,
         known::FALSE_UPDATE,
         known::EPOCH_WITHOUT_CONSENT,
+        known::STALE_VOTES,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],

@@ -38,6 +38,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::PING_NOT_REPEATED,
         known::CLOCK_JUMP,
         known::EPOCH_WITHOUT_CONSENT,
+        known::STALE_VOTES,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::ClusterState)],

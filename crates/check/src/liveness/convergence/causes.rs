@@ -34,6 +34,7 @@ pub(crate) fn explain(
         .or_else(|| {
             when(|it| it.rejects_an_assignment() || it.follows_a_failed_assignment(), known::ASSIGNED_BY_HAND)
         })
+        .or_else(|| when(|it| it.rejects_an_outdated_win(), known::STALE_VOTES))
         .or_else(|| when(|it| it.is_tied(), known::EPOCH_WITHOUT_CONSENT))
         .or_else(|| when(|it| it.misses_heartbeats(), known::CLOCK_JUMP))
 }
@@ -145,6 +146,17 @@ impl<'a> Side<'a> {
             || self.mine.is_some_and(|owner| unaccepted.named_owners(self.slot).contains(&owner))
             || moves.is_outranked(self.slot)
             || slots.has_fallen_back(self.slot)
+    }
+
+    /// The view keeps a dead owner, because its successor won with old votes, and so took an epoch that is not higher (EL-21).
+    fn rejects_an_outdated_win(&self) -> bool {
+        let Some((kept, winner)) = self.mine.zip(self.theirs) else { return false };
+        let Some((place, claim)) = self.scene.world.place_of(winner).zip(self.last_claim(winner)) else {
+            return false;
+        };
+        self.is_gone(kept)
+            && self.epoch_of(kept) >= Some(claim.epoch)
+            && self.scene.facts.counted_votes.is_outdated_win(place, claim.epoch)
     }
 
     /// The view keeps a dead owner, because its rival has the same epoch and the two can no longer resolve that (EP-6).
