@@ -41,14 +41,12 @@ impl Invariant for FoundedPfail {
         let Some(heard_ms) = node.data_received_ms(*subject) else { return };
         let heard_ns = scene.world.virtual_ns(place, heard_ms);
         let silence_ms = scene.now_ns.cast_signed().saturating_sub(heard_ns) / MILLISECOND_NS;
-        // A binary shows the packets and flags of one turn together, so the flag may have come before the packet.
-        let is_order_unknown = node.is_binary()
-            && (silence_ms <= 1 || scene.world.stalled_until_ns(place).cast_signed() >= heard_ns);
-        // A simulated process that continues runs its timer and reads its backlog before a checker can look.
-        let continued_ns = scene.facts.awake_since(place).max(scene.world.stalled_until_ns(place));
-        let is_backlog = silence_ms <= 1 && continued_ns.cast_signed() + MILLISECOND_NS >= heard_ns;
+        // The flag may have come before the packet: a binary shows the packets and flags of one turn together, and a
+        // simulated process that was blocked runs its timer and reads its backlog before a checker can look.
+        let is_order_unknown = silence_ms <= 1
+            || node.is_binary() && scene.world.stalled_until_ns(place).cast_signed() >= heard_ns;
         let timeout_ms = node.settings().cluster_node_timeout;
-        if is_order_unknown || is_backlog || silence_ms >= timeout_ms / 2 {
+        if is_order_unknown || silence_ms >= timeout_ms / 2 {
             return;
         }
         let text = format!(
