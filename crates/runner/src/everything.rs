@@ -16,9 +16,11 @@
 //! | [`script`] | the timeline under construction, and the choice of victims |
 //! | [`episodes`] | the table of all episodes, and their sequence |
 //! | [`faults`], [`operations`], [`slot_moves`], [`atomic_moves`], [`races`], [`redirects`] | the episodes |
+//! | [`drills`] | an episode of procedures and faults with known outcomes |
 
 mod atomic_moves;
 mod dice;
+mod drills;
 mod episodes;
 mod faults;
 mod operations;

@@ -2,7 +2,7 @@
 
 use super::script::Script;
 use super::themes::Sequence;
-use super::{atomic_moves, faults, operations, races, redirects, slot_moves};
+use super::{atomic_moves, drills, faults, operations, races, redirects, slot_moves};
 
 /// A kind of episode.
 #[derive(Clone, Copy)]
@@ -84,6 +84,7 @@ pub(super) const RESHARD: Episode = Episode { add: slot_moves::with_redis_cli, c
 pub(super) const REASSIGN: Episode = Episode { add: slot_moves::reassign, causes: SLOT_MOVE };
 pub(super) const DRAIN: Episode = Episode { add: slot_moves::drain, causes: SLOT_MOVE };
 pub(super) const PROBED_MOVE: Episode = Episode { add: redirects::probed_move, causes: SLOT_MOVE };
+pub(super) const DRILLS: Episode = Episode { add: drills::run_drills, causes: FAILOVER };
 pub(super) const ATOMIC_MOVE: Episode = Episode { add: atomic_moves::planned, causes: ATOMIC_SLOT_MOVE };
 pub(super) const DISTURBED_MOVE: Episode = Episode { add: atomic_moves::disturbed, causes: ATOMIC_SLOT_MOVE };
 pub(super) const ORPHANING: Episode = Episode { add: faults::orphaning, causes: FAILOVER };
@@ -95,6 +96,7 @@ pub(super) const DOOMED_SUCCESSOR: Episode = Episode { add: races::doomed_succes
 pub(super) const UNHEARD_FAILOVER: Episode = Episode { add: races::unheard_failover, causes: HANDOVER };
 pub(super) const SPLIT_BRAIN: Episode = Episode { add: races::split_brain, causes: ROLE_CHANGE };
 pub(super) const UNHEARD_MOVE: Episode = Episode { add: races::unheard_slot_move, causes: SLOT_MOVE };
+pub(super) const STALE_CANDIDATE: Episode = Episode { add: races::stale_candidate, causes: HANDOVER };
 pub(super) const INTERRUPTED_SAVE: Episode = Episode { add: races::interrupted_save, causes: RESTART };
 pub(super) const FULL_DISK: Episode = Episode { add: races::restart_after_full_disk, causes: FILES };
 

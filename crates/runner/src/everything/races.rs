@@ -129,6 +129,23 @@ pub(super) fn unheard_slot_move(script: &mut Script<'_, '_>) {
     script.roles.busy_shards[0] = target_shard;
 }
 
+/// A replica hears nothing while its master gives a slot away, and then asks for votes with its outdated claim.
+pub(super) fn stale_candidate(script: &mut Script<'_, '_>) {
+    let (replica, slot, shard) =
+        (script.busy_replica(), script.dice.between(0, 1), script.shard_other_than(0));
+    let (source, target) = (script.master_of(0), script.master_of(shard));
+    let length_ms = script.dice.between(400, 2 * script.setup.timeout_ms);
+    script.add_for(json!({ "cut": { "from": "*", "to": replica } }), length_ms);
+    script.command(&target, &format!("CLUSTER SETSLOT {slot} IMPORTING id-of:{source}"));
+    for node in [&target, &source] {
+        script.wait(20);
+        script.command(node, &format!("CLUSTER SETSLOT {slot} NODE id-of:{target}"));
+    }
+    let delay_ms = script.dice.between(20, length_ms - 200);
+    script.wait(delay_ms);
+    script.command(&replica, "CLUSTER FAILOVER FORCE");
+}
+
 /// A node dies while it saves nodes.conf to a slow disk.
 pub(super) fn interrupted_save(script: &mut Script<'_, '_>) {
     let (node, call) = (script.member(), script.dice.pick(&["write", "fsync"]));

@@ -18,6 +18,11 @@ enum Start {
         event: Option<&'static str>,
         delay_us: u64,
     },
+    /// After a trigger, which is the entry's `when`, and a delay.
+    When {
+        trigger: Value,
+        delay_us: u64,
+    },
 }
 
 /// The roles that the operator believes the nodes have. Faults and refused commands make them wrong.
@@ -77,10 +82,13 @@ impl<'a, 'd> Script<'a, 'd> {
                     entry["when"]["event"] = json!(event);
                 }
             }
+            Start::When { trigger, delay_us } => {
+                (entry["when"], entry["after"]) = (trigger.clone(), json!(format!("{delay_us}us")));
+            }
         }
         action.into_iter().for_each(|(key, value)| entry[key] = value);
         self.entries.push(entry);
-        if matches!(self.next, Start::After { .. }) {
+        if !matches!(self.next, Start::At { .. }) {
             self.next = Start::After { entry: id, event: None, delay_us: 0 };
         }
         self.end_ms = self.end_ms.max(self.now_ms);
@@ -105,6 +113,20 @@ impl<'a, 'd> Script<'a, 'd> {
         }
     }
 
+    /// Checks expectations now, under the same condition as [`Script::expect`].
+    pub(super) fn check(&mut self, expectations: Vec<Value>) {
+        self.add(json!({ "check": if self.setup.is_standard { expectations } else { Vec::new() } }));
+    }
+
+    /// Adds an entry that does nothing, from which a wait can begin.
+    pub(super) fn mark(&mut self) {
+        self.check(Vec::new());
+    }
+
+    pub(super) fn entry_count(&self) -> usize {
+        self.entries.len()
+    }
+
     /// Runs redis-cli at a terminal of its own, so that it does not wait for earlier programs.
     pub(super) fn redis_cli(&mut self, arguments: &str) {
         self.add(json!({ "cli": arguments, "as": format!("op{}", self.entries.len() + 1) }));
@@ -115,7 +137,7 @@ impl<'a, 'd> Script<'a, 'd> {
         self.now_ms += length_ms;
         match &mut self.next {
             Start::At { time_ms } => *time_ms += length_ms,
-            Start::After { delay_us, .. } => *delay_us += 1000 * length_ms,
+            Start::After { delay_us, .. } | Start::When { delay_us, .. } => *delay_us += 1000 * length_ms,
         }
     }
 
@@ -136,6 +158,14 @@ impl<'a, 'd> Script<'a, 'd> {
         let delay_us = if self.dice.one_in(2) { self.dice.on_log_scale(50, 200_000) } else { 0 };
         self.next = Start::After { entry: entry.to_owned(), event: Some(event), delay_us };
         self.now_ms += self.pace_ms();
+    }
+
+    /// Starts the next entry when a trigger fires after the last entry, or at the latest `limit_ms` after that entry.
+    pub(super) fn start_when(&mut self, mut trigger: Value, limit_ms: u64) {
+        let Some(last) = self.entries.last() else { return };
+        (trigger["since"], trigger["within"]) = (json!([last["id"]]), json!(ms(limit_ms)));
+        self.next = Start::When { trigger, delay_us: 0 };
+        self.now_ms += limit_ms;
     }
 
     /// The time in which the part of the server that is tested reacts, in ms.

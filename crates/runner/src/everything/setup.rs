@@ -46,6 +46,10 @@ pub(super) struct Setup {
     pub(super) is_formed: bool,
     /// Whether the user has chosen neither settings nor a mix of versions, which might rightly make a command fail.
     pub(super) is_standard: bool,
+    /// The version of all nodes, unless `versions` has some.
+    pub(super) version: Version,
+    /// The drawn settings, by name.
+    settings: Value,
     /// A replica that follows the master of another shard than its name suggests, and that master.
     moved_replica: Option<(String, String)>,
     /// The first replicas of the shard that owns the busy slots.
@@ -78,6 +82,8 @@ impl Setup {
             timeout_ms: given_timeout.and_then(|(_, value)| value.parse().ok()).unwrap_or(drawn_timeout_ms),
             is_formed: theme.sequence != Sequence::Overlapping || !dice.one_in(12),
             is_standard: template.cluster.settings.is_empty() && versions.is_empty(),
+            version: template.cluster.version,
+            settings: Value::Null,
             moved_replica: None,
             busy_replicas: Vec::new(),
             clients: (1..=dice.pick(theme.clients)).map(|number| format!("c{number}")).collect(),
@@ -105,7 +111,17 @@ impl Setup {
             // MIGRATE to an older version fails, and an operator who goes on then loses keys.
             scenario["expect"] = json!([{ "lost-acknowledged-writes": 0 }, { "linearizable": true }]);
         }
+        (theme.adapt)(&mut scenario, dice);
+        setup.settings = scenario["cluster"]["settings"].clone();
         (setup, scenario)
+    }
+
+    pub(super) fn has_aof(&self) -> bool {
+        self.settings["appendonly"] == "yes"
+    }
+
+    pub(super) fn requires_full_coverage(&self) -> bool {
+        self.settings["cluster-require-full-coverage"] != "no"
     }
 
     /// The number of masters and replicas.

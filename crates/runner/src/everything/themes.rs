@@ -1,6 +1,10 @@
 //! The themes of drawn scenarios. A theme keeps a scenario to one part of the server, so that its episodes meet, and
 //! spends nothing on clients or waiting times that this part does not need.
 
+use serde_json::Value;
+
+use super::dice::Dice;
+use super::drills;
 use super::episodes::*;
 
 /// The range from which one scenario is drawn. A repeated value in a list is more likely.
@@ -32,6 +36,8 @@ pub(super) struct Theme {
     pub(super) rates: &'static [u64],
     /// The disks are slow once in so many scenarios.
     pub(super) slow_disk_rarity: u32,
+    /// Changes the drawn scenario, before it gets its timeline.
+    pub(super) adapt: fn(&mut Value, &mut Dice<'_>),
 }
 
 /// The way in which episodes follow each other.
@@ -95,6 +101,7 @@ const FAILOVERS: Theme = Theme {
     ],
     rates: &[10, 3, 5, 20],
     slow_disk_rarity: 3,
+    adapt: |_, _| (),
 };
 
 const EPOCHS: Theme = Theme {
@@ -260,6 +267,16 @@ const IDLE_HANDOVER: Theme = Theme {
     ..REDIRECTS
 };
 
+const KNOWN_OUTCOMES: Theme = Theme {
+    name: "drills",
+    shapes: &[(3, 1), (3, 1), (3, 2)],
+    timeouts_ms: &[2000, 1000],
+    aof_rarity: 2,
+    episodes: &[DRILLS],
+    adapt: drills::adapt,
+    ..REDIRECTS
+};
+
 const SPARE_REPLICAS: Theme = Theme {
     name: "spare replicas",
     most_episodes: 2,
@@ -310,6 +327,8 @@ const RACES: Theme = Theme {
     ],
     ..FAILOVERS
 };
+
+const STALE_CLAIMS: Theme = Theme { name: "stale claims", episodes: &[STALE_CANDIDATE], ..RACES };
 
 const MIXED: Theme = Theme {
     name: "all kinds of trouble",
@@ -385,7 +404,8 @@ pub(super) const THEMES: &[(usize, &Theme)] = &[
     (3, &FAILOVERS),
     (3, &EPOCHS),
     (2, &REPLICATION),
-    (8, &PERSISTENCE),
+    (5, &PERSISTENCE),
+    (3, &KNOWN_OUTCOMES),
     (4, &SLOTS),
     (2, &MEMBERSHIP),
     (1, &MAINTENANCE),
@@ -394,5 +414,7 @@ pub(super) const THEMES: &[(usize, &Theme)] = &[
     (1, &IDLE_HANDOVER),
     (3, &SPARE_REPLICAS),
     (1, &GROWTH),
-    (10, &RACES),
+    (7, &RACES),
+    (1, &STALE_CLAIMS),
+    (2, &KNOWN_OUTCOMES),
 ];
