@@ -54,7 +54,8 @@ pub struct InvariantInfo {
 }
 
 /// Invariants that one node keeps or breaks alone, or two nodes with the same data.
-const ABOUT_SINGLE_NODES: [&str; 10] = ["S1", "S2", "S3", "S5", "S6", "S7", "S14", "S15", "S17", "S21"];
+const ABOUT_SINGLE_NODES: [&str; 12] =
+    ["S1", "S2", "S3", "S5", "S6", "S7", "S14", "S15", "S17", "S21", "S26", "S27"];
 
 impl InvariantInfo {
     /// Whether it can only be judged if all members of the cluster are simulated.
@@ -63,7 +64,7 @@ impl InvariantInfo {
     }
 }
 
-static ALL: [InvariantInfo; 37] = [
+static ALL: [InvariantInfo; 39] = [
     safety::one_vote::DESCRIPTION,
     safety::durable_vote::DESCRIPTION,
     safety::elected_epoch::DESCRIPTION,
@@ -89,6 +90,8 @@ static ALL: [InvariantInfo; 37] = [
     safety::replica_migration::DESCRIPTION,
     safety::election_order::DESCRIPTION,
     safety::founded_pfail::DESCRIPTION,
+    safety::saved_changes::DESCRIPTION,
+    safety::successor_epoch::DESCRIPTION,
     liveness::convergence::DESCRIPTION,
     liveness::state_ok::DESCRIPTION,
     liveness::detection::DESCRIPTION,

@@ -201,6 +201,8 @@ fn all() -> Vec<Box<dyn Invariant>> {
         Box::<safety::replica_migration::ReplicaMigration>::default(),
         Box::<safety::election_order::ElectionOrder>::default(),
         Box::new(safety::founded_pfail::FoundedPfail),
+        Box::<safety::saved_changes::SavedChanges>::default(),
+        Box::<safety::successor_epoch::SuccessorEpoch>::default(),
         Box::<WhenSettled<liveness::convergence::Convergence>>::default(),
         Box::<WhenSettled<liveness::state_ok::StateOk>>::default(),
         Box::<liveness::detection::Detection>::default(),

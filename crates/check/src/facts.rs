@@ -17,6 +17,7 @@ pub(crate) mod trail;
 pub(crate) mod unaccepted;
 pub(crate) mod unowned;
 pub(crate) mod unsaved_votes;
+pub(crate) mod unsynced_promotions;
 
 use std::collections::BTreeSet;
 
@@ -40,6 +41,7 @@ use self::trail::Trail;
 use self::unaccepted::Unaccepted;
 use self::unowned::Unowned;
 use self::unsaved_votes::UnsavedVotes;
+use self::unsynced_promotions::UnsyncedPromotions;
 use crate::blind_spots::BlindSpots;
 use crate::known;
 
@@ -69,6 +71,7 @@ pub(crate) struct Facts {
     pub(crate) unowned: Unowned,
     pub(crate) trail: Trail,
     pub(crate) unsaved_votes: UnsavedVotes,
+    pub(crate) unsynced_promotions: UnsyncedPromotions,
     /// For each place, the node whose process runs there or ran there last.
     identities: Vec<Option<NodeIx>>,
     /// For each place, when its process started or continued, in ns.
@@ -105,6 +108,7 @@ impl Facts {
             unowned: Unowned::default(),
             trail: Trail::default(),
             unsaved_votes: UnsavedVotes::default(),
+            unsynced_promotions: UnsyncedPromotions::default(),
             identities: Vec::new(),
             awake_since: Vec::new(),
             silent: LiteMap::new(),
@@ -150,6 +154,7 @@ impl Facts {
         self.note_process(place, record, world);
         self.counted_votes.observe(place, record);
         self.unsaved_votes.observe(place, record);
+        self.unsynced_promotions.observe(place, &record.event, &self.servers);
         // The process that created the new ID may have died before it was up.
         if let Event::Started { node, fresh } = record.event
             && (fresh || world.disk_emptied(place) > 0)
@@ -250,6 +255,8 @@ impl Facts {
             self.torn.insert(place, known::LYING_DISK);
         } else if self.servers.has(place, known::TORN_FILE) {
             self.torn.insert(place, known::TORN_FILE);
+        } else if self.unsynced_promotions.contains(place) {
+            self.torn.insert(place, known::UNSYNCED_PROMOTION);
         }
     }
 

@@ -151,6 +151,8 @@ pub const PAUSED_IMPORT: &str = "X-35";
 pub const REFUSED_IMPORT: &str = "X-36";
 /// An UPDATE pairs a master's new epoch with its old slots, so the new owner of a slot gives it up (PK-9, PK-24).
 pub const FALSE_UPDATE: &str = "X-37";
+/// Valkey saves a promotion without an fsync if another change has asked for a plain save (DV-123, BS-4).
+pub const UNSYNCED_PROMOTION: &str = "X-38";
 
 /// All names, in the order of [`CONDITIONS`].
 pub const NAMES: &[&str] = &names();

@@ -23,4 +23,6 @@ pub(crate) mod one_vote;
 pub(crate) mod replica_migration;
 pub(crate) mod restartability;
 pub(crate) mod sane_successor;
+pub(crate) mod saved_changes;
 pub(crate) mod service_gate;
+pub(crate) mod successor_epoch;

@@ -368,6 +368,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/X-37-an-update-pairs-a-new-epoch-with-old-slots"),
     },
     Bug {
+        id: "X-38",
+        title: "Valkey saves a promotion without an fsync, and a power loss undoes it",
+        presence: Presence::Later,
+        cured: "none is known: after such a power loss, send CLUSTER FAILOVER TAKEOVER to the node",
+        upstream: "",
+        breaks: &["S26", "L1", "L6", "L11"],
+        finds: &["X-38", "L11"],
+        shown: Demonstration::By("regressions/X-38-a-promotion-is-saved-without-fsync"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

@@ -50,6 +50,7 @@ impl Bug {
             "X-30" => only_if(version.has(Change::SetslotReplicatesFirst)),
             "X-31" | "X-34" | "X-35" => only_if(version.has(Change::SlotsMoveWhole)),
             "X-36" => only_if(version.has(Change::TargetsFetchSlots)),
+            "X-38" => only_if(version.has(Change::SavesWaitForTurnEnd)),
             "X-33" => fixed_by(Change::RolesAreAnnounced),
             _ => self.presence,
         }

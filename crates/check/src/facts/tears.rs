@@ -1,4 +1,4 @@
-//! Detects what a node forgot because a power loss tore its nodes.conf: the evidence for W-X-6 and W-X-27.
+//! Detects what a node forgot because a power loss tore its nodes.conf: the evidence for W-X-6, W-X-27 and W-X-38.
 //!
 //! The damage is visible when the process starts: the node no longer knows some of its own slots, or the file assigns
 //! slots to a node that is not a master. Later changes have other causes.
@@ -84,11 +84,11 @@ impl Tears {
         self.by_place.get(&place).filter(|tear| tear.forgotten.contains(slot)).map(|tear| tear.cause)
     }
 
-    /// The weakness by which the node lost a promotion that it had announced, if it did. A process syncs its own
-    /// promotion first (EL-18), but not a promotion that it read from the unsynced file of a killed process.
+    /// The weakness by which the node lost a promotion that it had announced, if it did. A process that tears its file
+    /// syncs its own promotion first (EL-18), but not a promotion that it read from the unsynced file of a killed process.
     pub(crate) fn lost_promotion(&self, place: Place) -> Option<&'static str> {
         let tear = self.by_place.get(&place).filter(|tear| tear.forgotten.exceeds(&SlotBitmap::default()))?;
-        (tear.cause == known::LYING_DISK || self.was_promoted.get(&place) == Some(&false))
+        (tear.cause != known::TORN_FILE || self.was_promoted.get(&place) == Some(&false))
             .then_some(tear.cause)
     }
 

@@ -404,6 +404,11 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         lasts: Lasts::Until("a command gives the slot to a node"),
     },
     WeaknessConditions {
+        name: UNSYNCED_PROMOTION,
+        happened: "the winner of an election wrote nodes.conf without an fsync, and has not synced it since",
+        lasts: Lasts::Until("the node that lost its promotion claims the slots again"),
+    },
+    WeaknessConditions {
         name: SUB_REPLICA,
         happened: "the replica's master became a replica, and no change of the slot map has reached the replica \
                    since",

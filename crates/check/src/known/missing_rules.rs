@@ -30,6 +30,7 @@ const LOOK_ALIKES: &[(&str, &[Rule])] = &[
     (RELEASED_SLOTS, &[Rule::PromotionIsTold]),
     (STALE_MARK, &[Rule::UpdatesTellClaims]),
     (FALSE_UPDATE, &[Rule::UpdatesTellClaims, Rule::DroppedSlotsAreFree]),
+    (UNSYNCED_PROMOTION, &[Rule::PromotionIsDurable, Rule::ConfigIsSynced]),
     (RUNAWAY_REPLICA, &[Rule::OrphansWait, Rule::SmallestIdMoves, Rule::BarrierIsKept]),
     (ALL_MOVED, &[Rule::AddressesAreFollowed]),
     (UNSAVED_VOTE, OF_THE_FILE),

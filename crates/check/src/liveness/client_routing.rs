@@ -38,6 +38,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::FALSE_UPDATE,
         known::TORN_FILE,
         known::LYING_DISK,
+        known::UNSYNCED_PROMOTION,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],

@@ -36,6 +36,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::UNSYNCED_MARKS,
         known::TORN_FILE,
         known::LYING_DISK,
+        known::UNSYNCED_PROMOTION,
         known::CLOCK_JUMP,
         known::GRANT_OUTRANKED,
         known::FALSE_UPDATE,

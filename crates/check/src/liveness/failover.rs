@@ -202,11 +202,17 @@ impl FailoverInTime {
 
     /// Checks that a replica which considers its data too old has not been in sync more recently than it allows.
     fn judge_refusal(&self, place: Place, limit_ms: i64, scene: Scene<'_>, findings: &mut Findings) {
-        let age_ms = self.link_ages.greatest_age_ms(place, scene);
-        let Some(age_ms) = age_ms.filter(|age_ms| age_ms + ROUNDING_MS < limit_ms) else { return };
+        let has_no_limit =
+            scene.world.node(place).is_some_and(|node| node.settings().cluster_replica_validity_factor == 0);
+        let objection = match self.link_ages.greatest_age_ms(place, scene) {
+            _ if has_no_limit => "cluster-replica-validity-factor 0 allows any age".to_owned(),
+            Some(age_ms) if age_ms + ROUNDING_MS < limit_ms => {
+                format!("it was in sync with its master {age_ms} ms ago")
+            }
+            _ => return,
+        };
         let text = format!(
-            "{} starts no election because it takes its data for older than {limit_ms} ms, but it was in sync \
-             with its master {age_ms} ms ago.",
+            "{} starts no election because it takes its data for older than {limit_ms} ms, but {objection}.",
             scene.place_name(place)
         );
         findings

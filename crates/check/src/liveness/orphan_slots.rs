@@ -39,6 +39,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::ASSIGNED_BY_HAND,
         known::TORN_FILE,
         known::LYING_DISK,
+        known::UNSYNCED_PROMOTION,
         known::EMPTY_FILE,
         known::GRANT_OUTRANKED,
         known::FALSE_UPDATE,

@@ -37,6 +37,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::FORGOTTEN,
         known::TORN_FILE,
         known::LYING_DISK,
+        known::UNSYNCED_PROMOTION,
     ],
     cost: Cost::PerQuietTime,
     needs: &[

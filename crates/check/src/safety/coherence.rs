@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use rcsim_observe::{
     Event, EventKind, Fact, FindingKind, MovedSlots, NodeView, Observable, PeerView, Place, Record,
 };
-use rcsim_protocol::{NodeFlags, NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Change, NodeFlags, NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::findings::{Findings, Violation};
@@ -21,7 +21,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S7",
     name: "table coherence",
     kind: FindingKind::Safety,
-    sentence: "On every node, the slot map agrees with the slots listed for each node, and only masters own slots.",
+    sentence: "On every node, the slot map agrees with the slots listed for each node, and only masters own slots. \
+        A master that becomes a replica closes its open slots, in versions where they do not belong to the shard.",
     rules: &["ND-5", "PK-14"],
     weaknesses: &[known::SLOTS_STAY_BEHIND, known::TORN_FILE, known::LYING_DISK],
     cost: Cost::PerChange,
@@ -51,6 +52,9 @@ impl Invariant for Coherence {
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         self.note_role(place, &record.event, scene);
+        if let Event::Reconfigured { was_master: true, .. } = record.event {
+            judge_open_slots(place, node, scene, findings);
+        }
         let none = MovedSlots(SlotSet::empty());
         let (concerned, slots) = match record.event {
             Event::SlotsMoved { from, to, ref slots, .. } => ([from, to], slots),
@@ -112,6 +116,20 @@ impl Coherence {
         let known_as =
             scene.facts.tears.wrong_owner(place, *owner).or(stays_behind.then_some(known::SLOTS_STAY_BEHIND));
         findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+    }
+}
+
+/// A master closes its open slots when it becomes a replica, unless they belong to the shard (DV-12).
+fn judge_open_slots(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut Findings) {
+    let is_replica = node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::SLAVE));
+    if !is_replica || node.version().has(Change::OpenSlotsFollowShards) {
+        return;
+    }
+    if let Some((slot, _)) = node.migrating().into_iter().chain(node.importing()).next() {
+        let name = scene.place_name(place);
+        let text = format!("{name} became a replica, but still marks slot {slot} as migrating or importing.");
+        findings
+            .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None });
     }
 }
 

@@ -17,7 +17,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "no downgrade",
     kind: FindingKind::Safety,
     sentence: "A cluster bus message moves a slot to a new owner only if the slot had no owner, the old \
-        owner's latest packet did not claim it, or the new owner has a higher epoch. The source of an \
+        owner's latest packet did not claim it, or the new owner has a higher epoch. The node records that epoch. The source of an \
         atomic migration in Valkey accepts the claim of the target at any epoch.",
     rules: &["SO-2", "SO-3", "SO-4", "EP-5", "IV-3", "DV-58"],
     weaknesses: &[known::STALE_MARK],
@@ -51,6 +51,7 @@ impl Invariant for Downgrade {
             return;
         };
         let Some(place) = record.place else { return };
+        judge_recorded_epoch(place, to, to_epoch, scene, findings);
         if to_epoch > from_epoch || (abandoned && !still_claims(from, slots, scene)) {
             return;
         }
@@ -71,6 +72,29 @@ impl Invariant for Downgrade {
         let known_as = scene.weakness_at(place, known::STALE_MARK).filter(|_| abandoned);
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
     }
+}
+
+/// A node that forgets the epoch of a claim would give the slots to the next older claim.
+fn judge_recorded_epoch(
+    place: Place,
+    owner: NodeIx,
+    claimed: Epoch,
+    scene: Scene<'_>,
+    findings: &mut Findings,
+) {
+    let seen = scene.world.node(place).and_then(|node| node.peer(owner));
+    let Some(recorded) = seen.map(|seen| seen.config_epoch).filter(|recorded| *recorded < claimed) else {
+        return;
+    };
+    if scene.facts.servers.has(place, known::LOWERED_EPOCH) {
+        return;
+    }
+    let text = format!(
+        "{} gave slots to {} because of a claim at epoch {claimed}, but keeps {recorded} as that node's config epoch.",
+        scene.place_name(place),
+        scene.name(owner)
+    );
+    findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None });
 }
 
 /// Whether an old message has lowered the owner's epoch in a binary's table (W-EP-09). The event has the epoch from before

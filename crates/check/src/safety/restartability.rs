@@ -5,6 +5,8 @@
 //! weakness after a power loss with unsynced changes, because the file is overwritten in place (W-NC-12, W-X-6,
 //! W-NC-02), and after Valkey has met Redis 8 (W-X-24). After an emptied disk or RESET HARD the comparison starts again.
 
+mod saved_views;
+
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
@@ -16,13 +18,15 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
+use saved_views::SavedViews;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S15",
     name: "restartability",
     kind: FindingKind::Safety,
     sentence: "After a crash at any moment, nodes.conf can be loaded, has the same node ID, and has \
-        epochs at least as high as every vote that the node gave and every election that it won.",
+        epochs at least as high as every vote that the node gave and every election that it won. \
+        If only the process died, the node gets back the role, slot owners and open slots that it saved.",
     rules: &["NC-4", "NC-5", "NC-7", "NC-9", "LP-4"],
     weaknesses: &[
         known::UNREADABLE_FILE,
@@ -44,6 +48,14 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ConfigEpochChanged,
         EventKind::VoteSent,
         EventKind::IdentityChanged,
+        EventKind::SlotsMoved,
+        EventKind::SlotClosed,
+        EventKind::RoleSeen,
+        EventKind::Promoted,
+        EventKind::Reconfigured,
+        EventKind::NodeRemoved,
+        EventKind::Paused,
+        EventKind::Crashed,
         EventKind::PoweredOff,
         EventKind::Started,
         EventKind::Exited,
@@ -77,6 +89,7 @@ pub(crate) struct Restartability {
     is_secret_sent: bool,
     /// Hosts whose nodes.conf may have that secret as an address (DV-83).
     may_have_secret: BTreeSet<Place>,
+    saved_views: SavedViews,
 }
 
 impl Invariant for Restartability {
@@ -99,6 +112,10 @@ impl Invariant for Restartability {
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
         let Some(place) = record.place else { return };
         self.follow_secret(place, &record.event, scene);
+        if let Some(what) = self.saved_views.observe(place, &record.event, scene) {
+            let text = format!("{} restarted and has forgotten {what}.", scene.place_name(place));
+            report(place, text, None, scene, findings);
+        }
         match record.event {
             Event::VoteSent { epoch } => {
                 let promise = self.promises.entry(place).or_default();

@@ -92,6 +92,8 @@ fn evidence(id: &str) -> Option<Evidence> {
         "S23" => Last(&[&[K::Reconfigured], &[K::Fail, K::FailReceived]]),
         "S24" => Last(&[&[K::ElectionStarted], &[K::ElectionScheduled]]),
         "S25" => Last(&[&[K::Pfail]]),
+        "S26" => Last(&[&[K::ConfigSaved]]),
+        "S27" => Last(&[&[K::Promoted, K::ConfigEpochChanged]]),
         "L1" | "L11" | "L12" => OF_SLOTS,
         "L2" => Last(&[&[K::StateFail, K::StateHeld], &[K::SlotsMoved]]),
         "L3" => {

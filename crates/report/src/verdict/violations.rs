@@ -36,6 +36,8 @@ pub fn violation_in_words(id: &str) -> Option<&'static str> {
         "S23" => "a replica migrated to another master when it should have stayed",
         "S24" => "a replica did not let a replica with more data go first",
         "S25" => "a node suspected a node that it had just heard from",
+        "S26" => "a node did not save a change in nodes.conf",
+        "S27" => "a promoted replica took the wrong config epoch",
         "L1" => "the nodes did not agree on the slot owners in time",
         "L2" => "a node did not return to cluster_state:ok in time",
         "L3" => "a dead node was not detected in time",

@@ -1,0 +1,141 @@
+//! Compares the view of a restarted node with the view that it last saved in nodes.conf.
+//!
+//! A node may add to its view at the start: it claims or imports the slots of keys that it finds (BT-7). So only losses
+//! are reported.
+
+use litemap::LiteMap;
+use rcsim_observe::{Event, NodeView, Place};
+use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot, SlotSet};
+
+use crate::invariant::Scene;
+
+/// The parts of a view that every change saves.
+#[derive(Clone)]
+struct SavedView {
+    me: NodeIx,
+    at_ns: u64,
+    /// How often the disk had been emptied.
+    emptied: u32,
+    is_master: bool,
+    /// The masters with slots.
+    owners: Vec<(NodeIx, Epoch, SlotSet)>,
+    open_slots: Vec<(Slot, NodeIx)>,
+}
+
+/// The last saved view of each place, unless the save may be incomplete.
+#[derive(Clone, Default)]
+pub(super) struct SavedViews {
+    views: LiteMap<Place, SavedView>,
+}
+
+impl SavedViews {
+    /// Handles an event; at a start, returns what the node has lost, in words that follow "has forgotten".
+    pub(super) fn observe(&mut self, place: Place, event: &Event, scene: Scene<'_>) -> Option<String> {
+        let node = scene.world.node(place);
+        match event {
+            // A server binary may have read packets before it shows its start.
+            Event::ConfigSaved { .. } => {
+                let node = node.filter(|node| !node.is_binary());
+                self.views.extend(node.map(|node| (place, SavedView::of(place, node, scene))))
+            }
+            Event::Paused | Event::Crashed if self.views.get(&place)?.is_complete(place, scene) => (),
+            Event::Paused | Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
+                _ = self.views.remove(&place)
+            }
+            Event::Started { .. } => {
+                let (saved, node) = (self.views.remove(&place)?, node?);
+                let is_comparable = saved.me == node.me()
+                    && saved.emptied == scene.world.disk_emptied(place)
+                    && !node.is_binary();
+                return is_comparable.then(|| saved.lost_in(node, scene)).flatten();
+            }
+            // The save of a later change may reach the file before its event.
+            Event::SlotsMoved { .. }
+            | Event::SlotClosed { .. }
+            | Event::RoleSeen { .. }
+            | Event::Promoted { .. }
+            | Event::Reconfigured { .. }
+            | Event::ConfigEpochChanged { .. }
+            | Event::NodeRemoved { .. } => _ = self.views.remove(&place),
+            _ => (),
+        }
+        None
+    }
+}
+
+impl SavedView {
+    fn of(place: Place, node: &dyn NodeView, scene: Scene<'_>) -> SavedView {
+        let owner = |peer| {
+            let seen =
+                node.peer(peer).filter(|seen| seen.flags.any(NodeFlags::MASTER) && !seen.slots.is_empty())?;
+            Some((peer, seen.config_epoch, seen.slots))
+        };
+        SavedView {
+            me: node.me(),
+            at_ns: scene.now_ns,
+            emptied: scene.world.disk_emptied(place),
+            is_master: super::is_master(node),
+            owners: node.table().into_iter().filter_map(owner).collect(),
+            open_slots: open_slots(node),
+        }
+    }
+
+    /// Whether the process has had the time to save all changes of that iteration, which the view already includes.
+    fn is_complete(&self, place: Place, scene: Scene<'_>) -> bool {
+        let (world, timing) = (scene.world, scene.facts.timing);
+        let free_ns = self.at_ns.max(world.stalled_until_ns(place)).max(world.disk_troubled_until_ns(place));
+        free_ns + 3 * timing.cron_ns + timing.round_trip_ns < scene.now_ns
+    }
+
+    fn lost_in(&self, node: &dyn NodeView, scene: Scene<'_>) -> Option<String> {
+        if self.is_master != super::is_master(node) {
+            return Some(format!("that it is a {}", if self.is_master { "master" } else { "replica" }));
+        }
+        let still_open = open_slots(node);
+        if let Some((slot, _)) =
+            self.open_slots.iter().find(|open| self.is_master && !still_open.contains(open))
+        {
+            return Some(format!("that slot {slot} is migrating or importing"));
+        }
+        self.owners.iter().find_map(|(owner, epoch, slots)| match node.stray_slot(slots, *owner) {
+            Some(slot) => Some(format!("that {} owns slot {slot}", scene.name(*owner))),
+            None => (node.peer(*owner)?.config_epoch < *epoch)
+                .then(|| format!("that {} has the config epoch {epoch}", scene.name(*owner))),
+        })
+    }
+}
+
+fn open_slots(node: &dyn NodeView) -> Vec<(Slot, NodeIx)> {
+    [node.migrating(), node.importing()].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{CheckBench, FakeNode, SECOND, node};
+
+    /// The violations of S15 if the first node saves, dies after a delay, and starts with a changed view.
+    fn violations(delay_ns: u64, change: impl FnOnce(&mut FakeNode)) -> usize {
+        let mut bench = CheckBench::new(3, 1);
+        bench.world.places[0].node.migrating.insert(Slot::FIRST, node(1));
+        bench.event(0, Event::ConfigSaved { fsync: false });
+        bench.advance(delay_ns);
+        bench.crash(0);
+        change(&mut bench.world.places[0].node);
+        bench.restart(0);
+        bench.broken("S15")
+    }
+
+    #[test]
+    fn nc_3_a_restart_restores_the_saved_slots_marks_and_epochs() {
+        assert_eq!(violations(SECOND, |_| ()), 0);
+        assert_eq!(violations(SECOND, |view| view.migrating.clear()), 1);
+        assert_eq!(violations(SECOND, |view| view.move_slots(1, 2, Epoch(9))), 1);
+        assert_eq!(violations(SECOND, |view| view.set_epoch(node(1), Epoch::ZERO)), 1);
+    }
+
+    #[test]
+    fn a_save_right_before_a_crash_may_be_incomplete() {
+        assert_eq!(violations(1000, |view| view.migrating.clear()), 0);
+    }
+}

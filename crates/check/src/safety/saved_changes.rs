@@ -1,0 +1,269 @@
+//! S26: a node saves every change of roles, slots and config epochs in nodes.conf.
+//!
+//! Redis saves at the end of the iteration of its event loop, or of the next one. A missing save does harm only if the
+//! process dies before another change is saved, so few runs would show it by its effects. The checker needs no deadline:
+//! it looks at an unsaved change when the node has its next event, and at the end of the run.
+
+use litemap::LiteMap;
+use rcsim_observe::reason::{
+    AddressSource, BindCause, CloseCause, Departure, EpochCause, OpenCause, PromotionCause, ReconfigureCause,
+};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
+use rcsim_protocol::NodeFlags;
+
+use crate::catalogue::{Cost, InvariantInfo};
+use crate::findings::{Findings, Violation};
+use crate::invariant::{Invariant, Scene};
+use crate::known;
+
+pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
+    id: "S26",
+    name: "changes are saved",
+    kind: FindingKind::Safety,
+    sentence: "A node saves nodes.conf within 3 cron periods after a change of roles, slot owners, open slots, \
+        members or its config epoch. It fsyncs the file after a failover, and after it has taken a new epoch.",
+    rules: &["BS-4", "BS-6"],
+    weaknesses: &[known::UNSYNCED_PROMOTION],
+    cost: Cost::PerEvent,
+    needs: &[Observable::Event(EventKind::ConfigSaved)],
+    events: &[
+        EventKind::ConfigSaved,
+        EventKind::Promoted,
+        EventKind::Reconfigured,
+        EventKind::RoleSeen,
+        EventKind::SlotsMoved,
+        EventKind::SlotOpened,
+        EventKind::SlotClosed,
+        EventKind::ConfigEpochChanged,
+        EventKind::HandshakeCompleted,
+        EventKind::NodeRemoved,
+        EventKind::AddressChanged,
+        EventKind::ReplicationUp,
+        EventKind::SyncAborted,
+        EventKind::DataLoaded,
+        EventKind::Crashed,
+        EventKind::PoweredOff,
+        EventKind::Exited,
+    ],
+};
+
+/// The kinds of saves; one with an fsync counts for both.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Save {
+    Write,
+    Fsync,
+}
+
+/// The oldest change that waits for a save.
+#[derive(Clone, Copy)]
+struct UnsavedChange {
+    /// The change, in words that follow "after".
+    what: &'static str,
+    at_ns: u64,
+    known_as: Option<&'static str>,
+}
+
+/// The changes that each node has not saved yet.
+#[derive(Clone, Default)]
+pub(crate) struct SavedChanges {
+    unsaved: LiteMap<(Place, Save), UnsavedChange>,
+    saved_ns: LiteMap<(Place, Save), u64>,
+    /// When each node may last have been loading data, in ns. It saves nothing meanwhile (LP-9).
+    loaded_ns: LiteMap<Place, u64>,
+}
+
+impl Invariant for SavedChanges {
+    fn description(&self) -> &'static InvariantInfo {
+        &DESCRIPTION
+    }
+
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+        let Some(place) = record.place else { return };
+        match record.event {
+            Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
+                return self.unsaved.retain(|(at, _), _| *at != place);
+            }
+            Event::ReplicationUp { .. } | Event::SyncAborted { .. } | Event::DataLoaded { .. } => {
+                self.loaded_ns.insert(place, record.at_ns);
+                return;
+            }
+            _ => self.judge_place(place, scene, findings),
+        }
+        if let Event::ConfigSaved { fsync } = record.event {
+            for save in [Save::Write, Save::Fsync].into_iter().filter(|save| fsync || *save == Save::Write) {
+                self.unsaved.remove(&(place, save));
+                self.saved_ns.insert((place, save), record.at_ns);
+            }
+            if let Some(change) = self.unsaved.get_mut(&(place, Save::Fsync)) {
+                change.known_as =
+                    scene.facts.unsynced_promotions.contains(place).then_some(known::UNSYNCED_PROMOTION);
+            }
+        } else if let Some((save, what)) = required_save(&record.event)
+            && !is_replicated_mark(record, scene)
+            && !self.may_have_saved_first(place, save, scene)
+        {
+            self.unsaved.entry((place, save)).or_insert(UnsavedChange {
+                what,
+                at_ns: record.at_ns,
+                known_as: None,
+            });
+        }
+    }
+
+    fn finish(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+        scene.facts.places().for_each(|place| self.judge_place(place, scene, findings));
+    }
+}
+
+impl SavedChanges {
+    /// A server binary shows the changes of an iteration only at its end, and so after the save that has them.
+    fn may_have_saved_first(&self, place: Place, save: Save, scene: Scene<'_>) -> bool {
+        let step_ns = scene.facts.timing.cron_ns + scene.facts.timing.round_trip_ns;
+        let is_this_iteration =
+            |saved_ns: &u64| scene.world.stalled_until_ns(place).max(*saved_ns) + step_ns >= scene.now_ns;
+        scene.world.node(place).is_some_and(|node| node.is_binary())
+            && self.saved_ns.get(&(place, save)).is_some_and(is_this_iteration)
+    }
+
+    fn judge_place(&mut self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
+        for save in [Save::Write, Save::Fsync] {
+            let Some(change) = self.unsaved.get(&(place, save)).copied() else { continue };
+            if !self.is_overdue(place, change, scene) {
+                continue;
+            }
+            self.unsaved.remove(&(place, save));
+            let text = format!(
+                "{} did not {} nodes.conf after {} at {} ms.",
+                scene.place_name(place),
+                if save == Save::Fsync { "fsync" } else { "save" },
+                change.what,
+                change.at_ns / 1_000_000
+            );
+            findings.report(
+                scene,
+                Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: change.known_as },
+            );
+        }
+    }
+
+    /// Whether the process has run freely for several iterations since a change.
+    fn is_overdue(&self, place: Place, change: UnsavedChange, scene: Scene<'_>) -> bool {
+        let (world, timing) = (scene.world, scene.facts.timing);
+        let hindered_ns = [
+            world.stalled_until_ns(place),
+            world.disk_troubled_until_ns(place),
+            scene.facts.awake_since(place),
+        ];
+        let free_ns =
+            hindered_ns.into_iter().chain(self.loaded_ns.get(&place).copied()).fold(change.at_ns, u64::max);
+        free_ns + 3 * timing.cron_ns + timing.round_trip_ns < scene.now_ns
+            && scene.running(place).is_some_and(|node| !node.is_loading())
+    }
+}
+
+/// A replica that gets open slots with the snapshot of its master does not save them (DV-12).
+fn is_replicated_mark(record: &Record, scene: Scene<'_>) -> bool {
+    let myself = scene.node_of(record).and_then(|(_, node)| node.peer(node.me()));
+    matches!(record.event, Event::SlotOpened { .. })
+        && myself.is_some_and(|it| it.flags.any(NodeFlags::SLAVE))
+}
+
+/// The save that every server version makes after this event, and the change in words (BS-6).
+fn required_save(event: &Event) -> Option<(Save, &'static str)> {
+    Some(match *event {
+        Event::Promoted {
+            cause: PromotionCause::Election | PromotionCause::ManualFailover | PromotionCause::Takeover,
+            ..
+        } => (Save::Fsync, "its promotion"),
+        Event::ConfigEpochChanged { cause: EpochCause::Bump | EpochCause::Collision, .. } => {
+            (Save::Fsync, "it took a new config epoch")
+        }
+        Event::SlotsMoved { cause: BindCause::Claim | BindCause::Update, .. } => {
+            (Save::Fsync, "it learned of a new slot owner")
+        }
+        Event::ConfigEpochChanged { cause: EpochCause::Command, .. } => {
+            (Save::Write, "it got a config epoch")
+        }
+        Event::SlotsMoved { cause: BindCause::Command, .. } => {
+            (Save::Write, "a command changed a slot owner")
+        }
+        Event::Reconfigured { cause: ReconfigureCause::SlotsTaken | ReconfigureCause::Command, .. } => {
+            (Save::Write, "it got a new master")
+        }
+        Event::RoleSeen { .. } => (Save::Write, "it learned of another node's new role"),
+        Event::SlotOpened { cause: OpenCause::Command, .. }
+        | Event::SlotClosed {
+            cause: CloseCause::Stable | CloseCause::Given | CloseCause::Assigned, ..
+        } => (Save::Write, "CLUSTER SETSLOT"),
+        Event::HandshakeCompleted { .. } => (Save::Write, "a handshake"),
+        Event::NodeRemoved { why: Departure::Forget | Departure::Reset, .. } => {
+            (Save::Write, "it removed a node")
+        }
+        Event::AddressChanged { source: AddressSource::Packet, .. } => {
+            (Save::Write, "a node's address changed")
+        }
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{CheckBench, SECOND, promoted, role_seen};
+
+    fn violations(steps: impl FnOnce(&mut CheckBench)) -> usize {
+        let mut bench = CheckBench::new(3, 1);
+        bench.advance(SECOND);
+        steps(&mut bench);
+        bench.advance(5 * SECOND);
+        bench.finish();
+        bench.broken("S26")
+    }
+
+    #[test]
+    fn bs_6_a_change_needs_a_save_soon_after_it() {
+        let saved_after = |delay_ns| {
+            violations(|bench| {
+                bench.event(1, role_seen(3, None));
+                bench.advance(delay_ns);
+                bench.event(1, Event::ConfigSaved { fsync: false });
+            })
+        };
+        assert_eq!((saved_after(SECOND / 10), saved_after(2 * SECOND)), (0, 1));
+        assert_eq!(violations(|bench| bench.event(1, role_seen(3, None))), 1);
+    }
+
+    #[test]
+    fn bs_6_a_promotion_needs_an_fsync() {
+        for (fsync, expected) in [(true, 0), (false, 1)] {
+            let found = violations(|bench| {
+                bench.event(3, promoted(PromotionCause::Takeover, 0, 9));
+                bench.event(3, Event::ConfigSaved { fsync });
+            });
+            assert_eq!(found, expected);
+        }
+    }
+
+    #[test]
+    fn a_process_that_cannot_run_need_not_save() {
+        for end in [Event::Crashed, Event::Paused] {
+            let found = violations(|bench| {
+                bench.event(1, role_seen(3, None));
+                bench.event(1, end);
+            });
+            assert_eq!(found, 0);
+        }
+    }
+
+    #[test]
+    fn only_a_binary_may_show_a_change_after_its_save() {
+        for (is_binary, expected) in [(true, 0), (false, 1)] {
+            let found = violations(|bench| {
+                bench.world.places[1].node.is_binary = is_binary;
+                bench.event(1, Event::ConfigSaved { fsync: false });
+                bench.event(1, role_seen(3, None));
+            });
+            assert_eq!(found, expected);
+        }
+    }
+}
