@@ -246,7 +246,8 @@ impl SlotMigrationHistory {
         let Some(node) = world.node(source) else { return };
         let comes_back = |(slot, moves): &(&Slot, &Vec<SlotMigration>)| {
             let last = moves.last().filter(|it| it.source == Some(source) && !it.is_whole);
-            last.is_some_and(|it| it.came_to_its_end) && node.owner(**slot) == Some(node.me())
+            last.is_some_and(|it| it.ended_ns.is_some() && !it.was_given_up)
+                && node.owner(**slot) == Some(node.me())
         };
         self.seized.extend(self.by_slot.iter().filter(comes_back).map(|(slot, _)| *slot));
     }
