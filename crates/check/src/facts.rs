@@ -215,7 +215,7 @@ impl Facts {
         self.false_updates.note_claim(claim);
         self.tears.note_claim(place, claim);
         if claim.owns_slots() {
-            self.moves.note_claim(&claim.slots);
+            self.moves.note_claim(&claim.added);
         }
     }
 

@@ -18,6 +18,8 @@ pub(crate) struct Claim {
     pub(crate) epoch: Epoch,
     pub(crate) slots: SlotSet,
     pub(crate) bits: SlotBitmap,
+    /// The slots that it did not claim at this epoch when its claim was read before.
+    pub(crate) added: SlotSet,
     /// Since when it has claimed exactly these slots, in ns.
     pub(crate) since_ns: u64,
 }
@@ -59,7 +61,14 @@ impl Claims {
         let Some(node) = world.node(place) else { return };
         let Some(myself) = node.peer(node.me()) else { return };
         let is_master = myself.flags.any(NodeFlags::MASTER);
+        let is_same_epoch =
+            |it: &&Claim| (it.node, it.is_master, it.epoch) == (node.me(), is_master, myself.config_epoch);
+        let added = match self.of(place).filter(is_same_epoch) {
+            Some(before) => myself.slots.without(&before.slots),
+            None => myself.slots.clone(),
+        };
         let mut claim = Claim {
+            added,
             node: node.me(),
             is_master,
             epoch: myself.config_epoch,

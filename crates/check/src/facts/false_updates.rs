@@ -52,7 +52,7 @@ impl FalseUpdates {
     /// Notes that the slots of a claim have an owner.
     pub(crate) fn note_claim(&mut self, claim: &Claim) {
         if claim.owns_slots() && !self.lost.is_empty() {
-            self.lost = self.lost.without(&claim.slots);
+            self.lost = self.lost.without(&claim.added);
         }
     }
 

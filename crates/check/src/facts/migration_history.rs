@@ -260,7 +260,7 @@ impl MigrationHistory {
         lineage
     }
 
-    /// Notes that a node claims these slots, which ends their outranked state.
+    /// Notes that a node has begun to claim these slots, which ends their outranked state. An old claim does not.
     pub(crate) fn note_claim(&mut self, slots: &SlotSet) {
         self.outranked.retain(|slot| !slots.contains(*slot));
     }

@@ -147,7 +147,7 @@ impl Slots {
         if claim.owns_slots() {
             self.given_up.remove(&claim.node);
             self.deleted.subtract(&claim.bits);
-            self.fallen_back.subtract(&claim.bits);
+            self.fallen_back.subtract(&SlotBitmap::from(&claim.added));
             self.stolen.retain(|slot, from| *from == claim.node || !claim.slots.contains(*slot));
         }
     }
