@@ -59,7 +59,7 @@ struct RequestedFailover {
     /// The master has propagated commands of its own since the request, so a higher offset does not prove a write: the
     /// deletion of a lost slot's keys (DV-105), or in Redis the state of an atomic slot migration.
     has_own_commands: bool,
-    /// The announcement arrived after the master had given up, so it is a late packet of an earlier attempt.
+    /// The master has given up the pause that it announced, even if it has paused again for another request.
     is_outdated: bool,
 }
 
@@ -100,17 +100,17 @@ impl Invariant for ManualGate {
             }
             Event::ManualFailoverRequested { .. } => _ = self.asked.remove(&place),
             Event::ManualFailoverPaused { .. } => _ = self.gave_up.remove(&place),
-            Event::ManualFailoverTimedOut => _ = self.gave_up.insert(place),
+            Event::ManualFailoverTimedOut => self.note_give_up(place, scene),
             // A restart or a demotion ends the pause, but not the failover that a replica is still in.
             Event::Started { .. } | Event::Reconfigured { was_master: true, .. } => {
                 // The new process may have another ID.
                 let mut masters = self.asked.values().filter_map(|asked| scene.world.place_of(asked.master?));
                 if masters.any(|master| master == place) {
-                    self.gave_up.insert(place);
+                    self.note_give_up(place, scene);
                 }
             }
             // CLUSTER RESET ends the pause (CM-22).
-            Event::NodeRemoved { why: Departure::Reset, .. } => _ = self.gave_up.insert(place),
+            Event::NodeRemoved { why: Departure::Reset, .. } => self.note_give_up(place, scene),
             Event::KeysDropped { .. } if has(Change::LostKeysArePropagated) => {
                 self.note_own_commands(place, scene);
             }
@@ -132,6 +132,13 @@ impl Invariant for ManualGate {
 }
 
 impl ManualGate {
+    fn note_give_up(&mut self, master: Place, scene: Scene<'_>) {
+        self.gave_up.insert(master);
+        for (_, asked) in self.asked.iter_mut().filter(|(_, asked)| asked.announced.is_some()) {
+            asked.is_outdated |= asked.master.and_then(|node| scene.world.place_of(node)) == Some(master);
+        }
+    }
+
     fn note_announcement(&mut self, replica: Place, offset: Offset, scene: Scene<'_>) {
         let Some(asked) = self.asked.get_mut(&replica) else { return };
         let master = asked.master.and_then(|master| scene.world.place_of(master));
