@@ -98,6 +98,8 @@ pub(crate) struct DoubleService {
     /// Masters without contact to a majority of the masters in their own table, and since when. A master with an
     /// outdated table can keep this majority for longer than the true one (W-X-32).
     outnumbered: LiteMap<Place, u64>,
+    /// When each master last got such a majority back, in ns.
+    reinforced_ns: LiteMap<Place, u64>,
     /// For each place, an epoch that was taken without a vote, or under which slots were assigned by command.
     alone: LiteMap<Place, EpochWithoutVote>,
 }
@@ -216,7 +218,13 @@ impl DoubleService {
     fn find_outnumbered(&mut self, scene: Scene<'_>) {
         let since_ns = |place: &Place| self.outnumbered.get(place).copied().unwrap_or(scene.now_ns);
         let outnumbered = self.isolated.keys().filter(|place| !has_own_majority(**place, scene, |_| true));
-        self.outnumbered = outnumbered.map(|place| (*place, since_ns(place))).collect();
+        let now: LiteMap<Place, u64> = outnumbered.map(|place| (*place, since_ns(place))).collect();
+        let reinforced = self
+            .outnumbered
+            .keys()
+            .filter(|place| self.isolated.contains_key(place) && !now.contains_key(place));
+        self.reinforced_ns.extend(reinforced.map(|place| (*place, scene.now_ns)));
+        self.outnumbered = now;
     }
 
     /// Starts, continues and ends conflicts.
@@ -263,6 +271,9 @@ impl DoubleService {
                 .any(|(it, _)| [lower, higher, owner].into_iter().all(|end| scene.connected(it, end)))
         });
         let told_ns = if is_relayed { since_ns + timing.heartbeats() } else { 0 };
+        // A master that has got its own majority back may serve until one of those masters tells it of its successor.
+        let reinforced_ns = self.reinforced_ns.get(&lower).filter(|_| !self.outnumbered.contains_key(&lower));
+        let told_ns = told_ns.max(reinforced_ns.map_or(0, |at_ns| at_ns + timing.heartbeats()));
         // A node that starts takes that moment for the time of every last PONG, and gossips it too.
         let allies = scene.all_running().filter(|(it, _)| scene.connected(*it, lower));
         let starts = allies.map(|(it, _)| scene.facts.awake_since(it));
