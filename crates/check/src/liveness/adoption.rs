@@ -40,7 +40,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::Promoted, EventKind::Reconfigured],
 };
 
-/// Masters with these flags do not count as orphaned (CR-6).
+/// The cron skips masters with these flags when it counts replicas (CR-6). The migration skips only failed ones (RM-4).
 const PASSED_OVER: NodeFlags = NodeFlags(NodeFlags::FAIL.0 | NodeFlags::NOADDR.0 | NodeFlags::HANDSHAKE.0);
 const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
 
@@ -218,10 +218,11 @@ impl MigrationView {
         let alive = |master| replicas(master).filter(|(_, peer)| !peer.flags.any(NodeFlags::FAIL)).count();
         let masters: Vec<(NodeIx, &PeerView, usize)> = peers
             .iter()
-            .filter(|(_, peer)| peer.flags.any(NodeFlags::MASTER) && !peer.flags.any(PASSED_OVER))
+            .filter(|(_, peer)| peer.flags.any(NodeFlags::MASTER) && !peer.flags.any(NodeFlags::FAIL))
             .map(|(master, peer)| (*master, peer, alive(*master)))
             .collect();
-        let most = masters.iter().map(|(_, _, alive)| *alive).max().unwrap_or(0);
+        let counted = || masters.iter().filter(|(_, peer, _)| !peer.flags.any(PASSED_OVER));
+        let most = counted().map(|(_, _, alive)| *alive).max().unwrap_or(0);
         let is_deserted = |(master, peer, alive): &&(NodeIx, &PeerView, usize)| {
             *alive == 0 && !peer.slots.is_empty() && is_target(*master)
         };
@@ -230,7 +231,7 @@ impl MigrationView {
         Some(MigrationView {
             target: masters.iter().find(is_deserted).map(|(master, ..)| *master),
             candidates: candidates.collect(),
-            is_rich: most >= 2 && alive(my_master) == most,
+            is_rich: most >= 2 && counted().any(|(master, _, alive)| (*master, *alive) == (my_master, most)),
             working: replicas(my_master).filter(|(_, peer)| !peer.flags.any(SILENT)).count() as i64,
         })
     }
