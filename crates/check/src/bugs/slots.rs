@@ -29,7 +29,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "mitigated in Redis 7.4: only if the demoted master follows a node of another shard, or an unknown one",
         upstream: "redis #13018, #13055, #10489",
-        breaks: &["L1", "S3", "S4", "S6", "S8"],
+        breaks: &["L1", "S3", "S4", "S6", "S8", "S12"],
         finds: &[],
         shown: Demonstration::By("regressions/SL-03-slots-without-an-owner-after-a-failover"),
     },

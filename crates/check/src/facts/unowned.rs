@@ -58,6 +58,14 @@ impl Unowned {
         self.why.get(&(view, node)).is_some_and(|(_, why)| *why == UnassignReason::Forgotten)
     }
 
+    /// Why the view of a place has unassigned a slot, if it has not assigned it since.
+    pub(crate) fn why_unassigned(&self, view: Place, slot: Slot) -> Option<UnassignReason> {
+        self.slots
+            .iter()
+            .find(|((at, _), slots)| *at == view && slots.contains(slot))
+            .map(|((_, why), _)| *why)
+    }
+
     /// Why the view of a place does not list `owner` for a slot: the reason for which it unassigned that slot, or else
     /// the slots of the owner or of a node that the owner replaced.
     pub(crate) fn why(
@@ -67,10 +75,9 @@ impl Unowned {
         owner: NodeIx,
         moves: &MigrationHistory,
     ) -> Option<UnassignReason> {
-        let of_slot = self.slots.iter().find(|((at, _), slots)| *at == view && slots.contains(slot));
         let lineage = moves.lineage(owner);
         let last =
             lineage.into_iter().filter_map(|node| self.why.get(&(view, node))).max_by_key(|(at, _)| *at);
-        of_slot.map(|((_, why), _)| *why).or(last.map(|(_, why)| *why))
+        self.why_unassigned(view, slot).or(last.map(|(_, why)| *why))
     }
 }

@@ -14,6 +14,7 @@ use rcsim_protocol::{NodeFlags, NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::group::groups;
+use crate::facts::unowned::UnassignReason;
 use crate::findings::{Findings, Violation};
 use crate::invariant::Scene;
 use crate::known;
@@ -34,6 +35,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::ASYNCHRONOUS,
         known::DROPPED_KEYS,
         known::UNSYNCED_SUCCESSOR,
+        known::RELEASED_SLOTS,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::Keys)],
@@ -50,6 +52,8 @@ pub(crate) struct KeyPlacement {
     foreign: LiteMap<Place, (&'static str, BTreeSet<Slot>)>,
     /// The slots of other masters of which a replica had keys at its promotion.
     inherited: BTreeSet<(Place, Slot)>,
+    /// Those of them that the replica had released at its last promotion, and so did not take over (PK-14).
+    released: BTreeSet<(Place, Slot)>,
 }
 
 impl SettledState for KeyPlacement {
@@ -75,13 +79,7 @@ impl SettledState for KeyPlacement {
                 }
             }
             Event::Promoted { .. } => {
-                if let Some(node) = scene.world.node(place) {
-                    let strays = node
-                        .slots_with_keys()
-                        .into_iter()
-                        .filter(|slot| node.owner(*slot) != Some(node.me()));
-                    self.inherited.extend(strays.map(|slot| (place, slot)));
-                }
+                self.note_inheritance(place, scene);
                 let Some(weakness) = self.newcomers.remove(&place) else { return };
                 let slots = scene.world.node(place).map(NodeView::slots_with_keys);
                 self.foreign.insert(place, (weakness, slots.into_iter().flatten().collect()));
@@ -123,6 +121,17 @@ fn is_paused(node: &dyn NodeView) -> bool {
 }
 
 impl KeyPlacement {
+    fn note_inheritance(&mut self, place: Place, scene: Scene<'_>) {
+        let Some(node) = scene.world.node(place) else { return };
+        self.released.retain(|(at, _)| *at != place);
+        for slot in node.slots_with_keys().into_iter().filter(|slot| node.owner(*slot) != Some(node.me())) {
+            self.inherited.insert((place, slot));
+            if scene.facts.unowned.why_unassigned(place, slot) == Some(UnassignReason::Released) {
+                self.released.insert((place, slot));
+            }
+        }
+    }
+
     fn report(
         &self,
         place: Place,
@@ -168,6 +177,8 @@ impl KeyPlacement {
         } else if moves.inherits_departure(me, slot) {
             // Its keys were migrated away, and the promoted replica had not received all deletions.
             Some(known::ASYNCHRONOUS)
+        } else if self.released.contains(&(place, slot)) {
+            Some(known::RELEASED_SLOTS)
         } else {
             moves.inherits_dropped_keys(me, slot).then_some(known::DROPPED_KEYS)
         }
