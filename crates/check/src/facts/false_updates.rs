@@ -71,3 +71,45 @@ impl FalseUpdates {
         self.passed_on.extend(claimed.map(|claimed| ((master, epoch, receiver), claimed.clone())));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use rcsim_observe::Place;
+
+    use super::*;
+    use crate::testing::{FakeWorld, moved_slots, node};
+
+    #[test]
+    fn pk_27_an_update_is_only_explained_if_a_packet_without_slots_told_the_epoch() {
+        let world = FakeWorld::new(3, 0);
+        let mut claims = Claims::default();
+        (0..3).for_each(|place| claims.look_at(Place(place), &world));
+        let epoch = claims.of(Place(0)).expect("a master").epoch;
+        let update =
+            |to: u32, about: u32| Event::StaleClaim { sender: node(to), owner: node(about), answered: true };
+        let loss = Event::SlotsMoved {
+            from: Some(node(1)),
+            to: Some(node(0)),
+            slots: moved_slots([6000]),
+            count: 1,
+            first: 6000,
+            from_epoch: Epoch::ZERO,
+            to_epoch: epoch,
+            abandoned: false,
+            cause: BindCause::Update,
+        };
+        let chain = [(0, update(2, 1)), (2, update(1, 0)), (1, loss)];
+        for (events, expected) in [(&chain[..], true), (&chain[1..], false)] {
+            let mut updates = FalseUpdates::default();
+            for (place, event) in events.iter().cloned() {
+                updates.observe(
+                    &Record { at_ns: 0, place: Some(Place(place)), event },
+                    node(place),
+                    &claims,
+                    &world,
+                );
+            }
+            assert_eq!(updates.took(Slot::new(6000).expect("a slot")), expected);
+        }
+    }
+}
