@@ -61,8 +61,8 @@ pub(crate) struct Membership {
     handshakes: BTreeMap<(Place, NodeIx), Handshake>,
     /// Pairs of nodes that had a MEET.
     met: BTreeSet<(Place, NodeIx)>,
-    /// Pairs in which a node added the sender of a MEET.
-    met_by: BTreeSet<(Place, NodeIx)>,
+    /// Pairs in which a node added the node at the address of a MEET's sender, and when it got that MEET, in ns.
+    met_by: BTreeMap<(Place, NodeIx), u64>,
     /// Places at which a CLUSTER MEET timed out.
     gave_up: BTreeSet<Place>,
     /// Pairs in which one node forgot the other, with the time, and whether it was by a reset.
@@ -88,9 +88,10 @@ impl Invariant for Membership {
             }
             Event::HandshakeCompleted { temporary, node } => {
                 let ended = self.handshakes.remove(&(place, temporary));
-                if let Some(handshake) = ended {
-                    let pairs = if handshake.by_meet { &mut self.met } else { &mut self.met_by };
-                    pairs.insert((place, node));
+                match ended {
+                    Some(Handshake { by_meet: true, .. }) => _ = self.met.insert((place, node)),
+                    Some(Handshake { since_ns, .. }) => _ = self.met_by.insert((place, node), since_ns),
+                    None => (),
                 }
                 self.forgot.remove(&(place, node));
                 self.note_mutual(place, node, scene);
@@ -216,6 +217,19 @@ impl Membership {
         })
     }
 
+    /// Whether a node has added the sender of a MEET, which had given that MEET up or has been restarted since.
+    fn has_outlived_its_meet(
+        &self,
+        (place, me): (Place, NodeIx),
+        (other, sender): (Place, NodeIx),
+        scene: Scene<'_>,
+    ) -> bool {
+        self.met_by.get(&(place, sender)).is_some_and(|met_ns| {
+            self.gave_up.contains(&other)
+                || scene.facts.awake_since(other) > *met_ns && !is_told_of(other, me, scene)
+        })
+    }
+
     /// Reports that `place` lists `listed`, which does not list it.
     fn one_sided(
         &self,
@@ -232,8 +246,7 @@ impl Membership {
                 (is_banned || !is_told_of(other, node.me(), scene)).then_some(known::FORGOTTEN)
             }
             None if self.met.contains(&(place, listed)) => scene.weakness_at(place, known::ONE_SIDED),
-            // The MEET was read only after its sender had given up.
-            None if self.met_by.contains(&(place, listed)) && self.gave_up.contains(&other) => {
+            None if self.has_outlived_its_meet((place, node.me()), (other, listed), scene) => {
                 scene.weakness_at(place, known::ONE_SIDED)
             }
             None => {
