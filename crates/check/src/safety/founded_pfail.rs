@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn fd_2_a_packet_proves_life() {
-        assert_eq!([0, 900, 2001].map(|silence_ms| violations(silence_ms, |_| ())), [1, 1, 0]);
+        assert_eq!([0, 2, 900, 2001].map(|silence_ms| violations(silence_ms, |_| ())), [0, 1, 1, 0]);
     }
 
     #[test]
