@@ -130,6 +130,7 @@ impl SlotMigrationHistory {
             // A new process does not know that the old one has offered slots, and serves them.
             Event::Started { .. } => {
                 self.disturb(place);
+                self.note_comebacks(place, world);
                 let own = self.offered.iter().filter(|(source, _)| *source == place);
                 self.taken_back.extend(own.map(|offer| (*offer, record.at_ns)));
                 self.offered.retain(|(source, _)| *source != place);
@@ -241,7 +242,8 @@ impl SlotMigrationHistory {
         moves.any(|it| it.target == target && it.ended_ns.is_none() && it.source.is_some_and(is_owner))
     }
 
-    /// Notes the slots that a source has not given up after their migration, and now claims with a new epoch.
+    /// Notes the slots that a source has not given up after their migration, and now claims with a new epoch or
+    /// after a restart.
     fn note_comebacks(&mut self, source: Place, world: &dyn WorldView) {
         let Some(node) = world.node(source) else { return };
         let comes_back = |(slot, moves): &(&Slot, &Vec<SlotMigration>)| {
