@@ -39,6 +39,9 @@ impl PlaceHistories {
     ) -> (LossCause, Vec<&'static str>) {
         let owner = found.owner;
         let early = || self.may_have_expired(found.missed.ends_ns, world.now_ns());
+        // At the offset of the replaced master, the owner has executed every write that this master has.
+        let offset = |place: Place| world.node(place).map(|node| node.offset());
+        let has_all_writes = || ack.by.is_some_and(|by| by != owner && offset(by) == offset(owner));
         let cause = match self.cause_of_any_moment(ack, owner, found.slot, world) {
             _ if found.is_stranded => self.half_moved(found.slot),
             cause
@@ -54,7 +57,11 @@ impl PlaceHistories {
             LossCause::Unknown | LossCause::CleanMigration if found.missed.is_overwritten => {
                 LossCause::LateWrite
             }
-            LossCause::ManualFailover if found.missed.is_overwritten && ack.was_found => LossCause::LateWrite,
+            LossCause::ManualFailover
+                if found.missed.is_overwritten && (ack.was_found || has_all_writes()) =>
+            {
+                LossCause::LateWrite
+            }
             LossCause::Unknown | LossCause::CleanMigration | LossCause::ManualFailover if early() => {
                 LossCause::ExpiredEarly
             }
