@@ -141,7 +141,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: ONE_SIDED,
         happened: "one node sent MEET to the other, which never added it; or the MEET was read only \
-            after the handshake had timed out; or a node that could have introduced the two has died",
+            after the handshake had timed out; or its sender was restarted and lost it; or a node that could have introduced the two has died",
         lasts: Lasts::Until("the next MEET, or gossip from a third node"),
     },
     WeaknessConditions {
@@ -230,8 +230,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: RELEASED_SLOTS,
         happened: "a node unassigned all slots of a master that became a replica, and the successor's \
-            claim has not arrived; this explains an election during that time, and a lasting slot map if \
-            the successor is gone",
+            claim has not arrived; this explains an election during that time, the keys of a replica that \
+            is promoted during that time, and a lasting slot map if the successor is gone",
         lasts: Lasts::Until("the successor claims the slots"),
     },
     WeaknessConditions {
