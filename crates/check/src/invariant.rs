@@ -93,6 +93,20 @@ impl<'a> Scene<'a> {
         a == b || (self.world.reaches(a, b) && self.world.reaches(b, a))
     }
 
+    /// Whether the process at a place runs, and has had several iterations of its event loop since a time: it was not
+    /// paused, stalled or held up by its disk, and is not loading data now.
+    pub(crate) fn has_run_freely(self, place: Place, since_ns: u64) -> bool {
+        self.has_had_iterations(place, since_ns.max(self.facts.awake_since(place)))
+            && self.running(place).is_some_and(|node| !node.is_loading())
+    }
+
+    /// Whether neither a stall nor its disk has kept a process from several iterations since a time.
+    pub(crate) fn has_had_iterations(self, place: Place, since_ns: u64) -> bool {
+        let hindered_ns = self.world.stalled_until_ns(place).max(self.world.disk_troubled_until_ns(place));
+        since_ns.max(hindered_ns) + 3 * self.facts.timing.cron_ns + self.facts.timing.round_trip_ns
+            < self.now_ns
+    }
+
     /// The clock of a place, in ns since the start of the run.
     pub(crate) fn local_ns(self, place: Place) -> i64 {
         self.now_ns.cast_signed().saturating_add(self.world.clock_error_ns(place))

@@ -128,7 +128,8 @@ impl SavedChanges {
     fn judge_place(&mut self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
         for save in [Save::Write, Save::Fsync] {
             let Some(change) = self.unsaved.get(&(place, save)).copied() else { continue };
-            if !self.is_overdue(place, change, scene) {
+            let loaded_ns = self.loaded_ns.get(&place).copied().unwrap_or(0);
+            if !scene.has_run_freely(place, change.at_ns.max(loaded_ns)) {
                 continue;
             }
             self.unsaved.remove(&(place, save));
@@ -144,20 +145,6 @@ impl SavedChanges {
                 Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: change.known_as },
             );
         }
-    }
-
-    /// Whether the process has run freely for several iterations since a change.
-    fn is_overdue(&self, place: Place, change: UnsavedChange, scene: Scene<'_>) -> bool {
-        let (world, timing) = (scene.world, scene.facts.timing);
-        let hindered_ns = [
-            world.stalled_until_ns(place),
-            world.disk_troubled_until_ns(place),
-            scene.facts.awake_since(place),
-        ];
-        let free_ns =
-            hindered_ns.into_iter().chain(self.loaded_ns.get(&place).copied()).fold(change.at_ns, u64::max);
-        free_ns + 3 * timing.cron_ns + timing.round_trip_ns < scene.now_ns
-            && scene.running(place).is_some_and(|node| !node.is_loading())
     }
 }
 

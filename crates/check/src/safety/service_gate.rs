@@ -5,6 +5,8 @@
 //! judged across a jump of that clock. A node evaluates its state only in clusterCron, so the end of a minority is known
 //! only for a node that was neither stopped nor stalled then.
 
+mod stale_state;
+
 use litemap::LiteMap;
 use rcsim_observe::reason::StateCause;
 use rcsim_observe::{
@@ -16,14 +18,17 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::time_limits::SECOND_NS;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
+use stale_state::StaleStates;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S22",
     name: "no service while down",
     kind: FindingKind::Safety,
     sentence: "A node that sees the cluster as down acknowledges no write. A master sees the cluster as down \
-        for 2 s after its start, and for the node timeout (0.5 to 5 s) after it has rejoined the majority.",
-    rules: &["RD-6", "ST-2", "ST-7"],
+        for 2 s after its start, and for the node timeout (0.5 to 5 s) after it has rejoined the majority. \
+        A node sees the cluster as down within 3 cron periods after it has lost the majority, or has flagged a slot owner \
+        as FAIL while it requires full coverage.",
+    rules: &["RD-6", "ST-2", "ST-3", "ST-4", "ST-7"],
     weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
@@ -44,6 +49,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::SlotsMoved,
         EventKind::RoleSeen,
         EventKind::NodeRemoved,
+        EventKind::Pfail,
+        EventKind::Fail,
+        EventKind::FailReceived,
     ],
 };
 
@@ -68,6 +76,7 @@ enum Hold {
 pub(crate) struct ServiceGate {
     down_since_ns: LiteMap<Place, u64>,
     holds: LiteMap<Place, Hold>,
+    stale_states: StaleStates,
 }
 
 impl Invariant for ServiceGate {
@@ -77,7 +86,11 @@ impl Invariant for ServiceGate {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
+        if let Some(what) = self.stale_states.observe(place, &record.event, scene) {
+            report(place, &what, scene, findings);
+        }
         match record.event {
+            Event::Pfail { .. } | Event::Fail { .. } | Event::FailReceived { .. } => (),
             Event::Started { .. } => {
                 self.down_since_ns.remove(&place);
                 self.holds.remove(&place);
@@ -109,6 +122,14 @@ impl Invariant for ServiceGate {
                 self.holds.remove(&place);
             }
             _ => self.end_minority(place, scene),
+        }
+    }
+
+    fn finish(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+        for place in scene.facts.places() {
+            if let Some(what) = self.stale_states.judge(place, scene) {
+                report(place, &what, scene, findings);
+            }
         }
     }
 

@@ -38,7 +38,12 @@ impl SavedViews {
                 let node = node.filter(|node| !node.is_binary());
                 self.views.extend(node.map(|node| (place, SavedView::of(place, node, scene))))
             }
-            Event::Paused | Event::Crashed if self.views.get(&place)?.is_complete(place, scene) => (),
+            // The view is that after the whole iteration, so it may have changes that only the next one saves.
+            Event::Paused | Event::Crashed
+                if scene.has_had_iterations(place, self.views.get(&place)?.at_ns) =>
+            {
+                ()
+            }
             Event::Paused | Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
                 _ = self.views.remove(&place)
             }
@@ -78,13 +83,6 @@ impl SavedView {
             owners: node.table().into_iter().filter_map(owner).collect(),
             open_slots: open_slots(node),
         }
-    }
-
-    /// Whether the process has had the time to save all changes of that iteration, which the view already includes.
-    fn is_complete(&self, place: Place, scene: Scene<'_>) -> bool {
-        let (world, timing) = (scene.world, scene.facts.timing);
-        let free_ns = self.at_ns.max(world.stalled_until_ns(place)).max(world.disk_troubled_until_ns(place));
-        free_ns + 3 * timing.cron_ns + timing.round_trip_ns < scene.now_ns
     }
 
     fn lost_in(&self, node: &dyn NodeView, scene: Scene<'_>) -> Option<String> {

@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use super::model::Model;
+use super::restarts::resync_shard;
 use super::{Outage, demand, settle, wait_until};
 use crate::everything::script::Script;
 
@@ -58,6 +59,11 @@ pub(super) fn lose_shard(script: &mut Script<'_, '_>, model: &mut Model) {
         return;
     };
     let nodes = model.shards[shard].nodes();
+    if script.dice.one_in(2) {
+        resync_shard(script, model, shard);
+        settle(script);
+        model.write(script);
+    }
     wait_for_earlier_elections(script, model);
     // After a full sync, the file has the data only when its rewrite has ended (AO-14).
     script.wait(2000);

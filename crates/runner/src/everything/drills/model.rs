@@ -133,22 +133,26 @@ impl Model {
         let counter = key(slot, "counter");
         demand(script, self.owner(slot), &format!("TTL {counter}"), json!({ "at-least": 1 }));
         let others: Vec<String> = self.nodes().into_iter().filter(|node| node != self.owner(slot)).collect();
-        let (line, node) = (script.dice.pick(&["GET", "INCR"]), script.dice.pick(&others));
-        demand(script, &node, &format!("{line} {counter}"), json!({ "error": format!("MOVED {slot} ") }));
-        self.verify_replica(script, slot);
+        let (command, node) = (script.dice.pick(&["GET", "INCR"]), script.dice.pick(&others));
+        demand(script, &node, &format!("{command} {counter}"), json!({ "error": format!("MOVED {slot} ") }));
+        for replica in &self.shards[self.slots[0].shard].replicas {
+            self.verify_replica(script, replica, "GET", 0);
+        }
+        if let Some((_, replica)) = self.draw_replica(script) {
+            self.verify_replica(script, &replica, command, slot);
+        }
     }
 
     /// A replica serves a READONLY client the keys of its own master, and nothing else (RD-10).
-    fn verify_replica(&self, script: &mut Script<'_, '_>, slot: usize) {
-        let Some((shard, replica)) = self.draw_replica(script) else { return };
-        let command = script.dice.pick(&["GET", "GET", "GET", "INCR"]);
-        let reply = match self.slots[slot].shard == shard && command == "GET" {
+    fn verify_replica(&self, script: &mut Script<'_, '_>, replica: &str, command: &str, slot: usize) {
+        let has_slot = self.shards[self.slots[slot].shard].replicas.iter().any(|node| node == replica);
+        let reply = match has_slot && command == "GET" {
             true => self.slots[slot].count.to_string(),
             false => format!("MOVED {slot} "),
         };
         demand_in_session(
             script,
-            &replica,
+            replica,
             &["READONLY", &format!("{command} {}", key(slot, "counter"))],
             &reply,
         );

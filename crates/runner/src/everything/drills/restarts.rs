@@ -56,7 +56,12 @@ pub(super) fn interrupt_shard(script: &mut Script<'_, '_>, model: &mut Model) {
 
 /// The replicas of a shard start one after the other, and need full syncs while their master takes writes.
 pub(super) fn resync_replicas(script: &mut Script<'_, '_>, model: &mut Model) {
-    let Some((shard, _)) = model.draw_replica(script) else { return };
+    if let Some((shard, _)) = model.draw_replica(script) {
+        resync_shard(script, model, shard);
+    }
+}
+
+pub(super) fn resync_shard(script: &mut Script<'_, '_>, model: &mut Model, shard: usize) {
     let replicas = model.shards[shard].replicas.clone();
     script.add(json!({ "crash": replicas }));
     script.wait(REPLY_MS);
