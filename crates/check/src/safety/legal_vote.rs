@@ -57,7 +57,7 @@ pub(crate) struct LegalVote {
     /// The epochs of all elections so far, with their candidates.
     elections: BTreeSet<(NodeIx, Epoch)>,
     /// The slots whose owner a command changed last at a place, and whether they had the flag "owner stopped claiming"
-    /// then (W-SL-01).
+    /// then, or may get it from an older packet of the new owner (W-SL-01).
     reassigned: BTreeMap<(Place, Slot), bool>,
 }
 
@@ -80,8 +80,9 @@ impl Invariant for LegalVote {
             }
             Event::SlotsMoved { ref slots, from, to, abandoned, cause, .. } => {
                 self.reassigned.retain(|(at, slot), _| *at != place || !slots.contains(*slot));
-                if cause == BindCause::Command && from.is_some() && to.is_some() {
-                    self.reassigned.extend(slots.iter().map(|slot| ((place, slot), abandoned)));
+                if let (BindCause::Command, Some(_), Some(to)) = (cause, from, to) {
+                    let is_flagged = abandoned || to != node.me() && has_older_packets_in_flight(to, scene);
+                    self.reassigned.extend(slots.iter().map(|slot| ((place, slot), is_flagged)));
                 }
             }
             Event::VoteGranted { candidate, master, epoch, forced, master_failed, .. } => {
@@ -166,6 +167,14 @@ impl LegalVote {
         places.push(place);
         findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
     }
+}
+
+/// Whether a node changed its claim so recently that a packet with its former claim may still arrive.
+fn has_older_packets_in_flight(owner: NodeIx, scene: Scene<'_>) -> bool {
+    let claim = scene.world.place_of(owner).and_then(|place| scene.facts.claims.of(place));
+    claim.is_some_and(|claim| {
+        claim.since_ns > 0 && scene.now_ns <= claim.since_ns + scene.facts.timing.round_trip_ns
+    })
 }
 
 /// Whether a server binary voted as a master with slots, and lost them later in the same iteration of its event loop. Its

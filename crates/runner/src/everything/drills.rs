@@ -29,11 +29,13 @@ const DRILLS: &[Drill] = &[
     failovers::hand_over_at_second_attempt,
     failovers::lose_master,
     failovers::lose_master,
+    failovers::lose_master,
     failovers::lose_shard,
     restarts::interrupt_replica,
     restarts::restart_master,
     restarts::interrupt_shard,
     restarts::shut_down_master,
+    restarts::disconnect_replicas,
     restarts::resync_replicas,
     restarts::reuse_address,
     topology::move_slot,
@@ -51,6 +53,8 @@ const SETTINGS: &[(&str, &[&str])] = &[
     ("cluster-replica-validity-factor", &["10", "10", "0"]),
     ("min-replicas-to-write", &["0"]),
     ("repl-backlog-size", &["16384"]),
+    ("repl-backlog-ttl", &["3600", "1"]),
+    ("repl-diskless-load", &["disabled", "disabled", "swapdb"]),
     ("repl-diskless-sync", &["yes", "no"]),
 ];
 
@@ -94,6 +98,8 @@ fn settle(script: &mut Script<'_, '_>) {
         wait_until(script, json!({ "states": SETTLED }));
     }
     script.check(SETTLED.iter().map(|state| json!({ "state": state })).collect());
+    // After a diskless sync, the replication stream starts only with the replica's next ACK (RP-20).
+    script.wait(1200);
 }
 
 /// Delays the next entry until a trigger fires, but no longer than a correct cluster can need.
@@ -107,6 +113,10 @@ fn demand(script: &mut Script<'_, '_>, node: &str, line: &str, reply: Value) {
     script.command(node, line);
     script.expect("reply", reply);
     script.wait(REPLY_MS);
+}
+
+fn configure(script: &mut Script<'_, '_>, node: &str, setting: &str, value: &str) {
+    demand(script, node, &format!("CONFIG SET {setting} {value}"), json!("OK"));
 }
 
 /// Sends commands on one connection. The last reply, as redis-cli prints it, must begin with `last_reply`.

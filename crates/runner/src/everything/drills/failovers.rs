@@ -4,15 +4,25 @@ use serde_json::json;
 
 use super::model::Model;
 use super::restarts::resync_shard;
-use super::{Outage, demand, settle, wait_until};
+use super::{Outage, configure, demand, settle, wait_until};
 use crate::everything::script::Script;
 
-/// A manual failover of any kind.
+const NO_FAILOVER: &str = "cluster-replica-no-failover";
+const VALIDITY_FACTOR: &str = "cluster-replica-validity-factor";
+
+/// A manual failover of any kind, which no setting for automatic failovers may prevent.
 pub(super) fn hand_over(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some((shard, replica)) = model.draw_replica(script) else { return };
     let option = script.dice.pick(&["", " FORCE", " TAKEOVER"]);
+    let is_forbidden = script.dice.one_in(2);
+    if is_forbidden {
+        configure(script, &replica, NO_FAILOVER, "yes");
+    }
     wait_for_earlier_elections(script, model);
     promote(script, model, shard, &replica, option);
+    if is_forbidden {
+        configure(script, &replica, NO_FAILOVER, "no");
+    }
 }
 
 /// A manual failover gets no votes and times out. The master must serve again, and the next attempt must succeed.
@@ -34,23 +44,47 @@ pub(super) fn lose_master(script: &mut Script<'_, '_>, model: &mut Model) {
     let (master, outage) = (model.shards[shard].master.clone(), Outage::draw(script));
     let rivals: Vec<String> =
         model.shards[shard].replicas.iter().filter(|it| **it != replica).cloned().collect();
-    let forbid_failover = |script: &mut Script<'_, '_>, value: &str| {
-        for rival in &rivals {
-            demand(script, rival, &format!("CONFIG SET cluster-replica-no-failover {value}"), json!("OK"));
-        }
-    };
-    forbid_failover(script, "yes");
     wait_for_earlier_elections(script, model);
+    if !rivals.is_empty() && model.slots[0].shard == shard && script.dice.one_in(2) {
+        // The rivals miss some writes, and the replica with the most data must win (EL-10).
+        script.add(json!({ "partition": [[master], rivals] }));
+        model.write(script);
+    } else {
+        rivals.iter().for_each(|rival| configure(script, rival, NO_FAILOVER, "yes"));
+        hinder_failover(script, &replica);
+    }
     outage.begin(script, &master);
     wait_for_promotion(script, model, shard, &replica);
     script.wait(script.setup.timeout_ms + 500);
     model.write(script);
     if outage == Outage::Partition {
         script.check(vec![json!({ "state": "cluster-fail", "node": master })]);
+    } else {
+        script.add(json!({ "heal": true }));
     }
     outage.end(script, &master);
     settle(script);
-    forbid_failover(script, "no");
+    rivals.iter().for_each(|rival| configure(script, rival, NO_FAILOVER, "no"));
+    configure(script, &replica, VALIDITY_FACTOR, "10");
+}
+
+/// Sometimes brings a failover close to a limit that it must still meet.
+fn hinder_failover(script: &mut Script<'_, '_>, replica: &str) {
+    match script.dice.between(0, 2) {
+        // An idle master's replica has old data, but the limit allows for the period of its PINGs (EL-5).
+        1 => {
+            configure(script, replica, VALIDITY_FACTOR, "4");
+            let idle_ms = script.dice.between(0, 10_000);
+            script.wait(idle_ms);
+        }
+        // Without FAIL messages each node counts the reports itself, and the first election may come too early.
+        2 => {
+            configure(script, replica, VALIDITY_FACTOR, "0");
+            let deaf = script.dice.pick(&[replica, "all"]);
+            script.add(json!({ "network": { "between": ["*", deaf], "drop": "fail", "one-way": true } }));
+        }
+        _ => (),
+    }
 }
 
 /// All nodes of a shard die. A replica comes back first, and takes over with the data of its append-only file.

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::model::{Model, key};
-use super::{Outage, REPLY_MS, demand, wait_until};
+use super::{Outage, REPLY_MS, configure, demand, wait_until};
 use crate::everything::dice::ms;
 use crate::everything::script::Script;
 
@@ -52,6 +52,22 @@ pub(super) fn interrupt_shard(script: &mut Script<'_, '_>, model: &mut Model) {
     wait_until(script, json!({ "states": ["cluster-ok"] }));
     script.wait(2 * script.setup.timeout_ms + 2000 * script.setup.members());
     script.add(json!({ "restart": nodes }));
+}
+
+/// A master loses the connections of all its replicas, takes writes, and gets the replicas back one after the other.
+pub(super) fn disconnect_replicas(script: &mut Script<'_, '_>, model: &mut Model) {
+    let (master, length_ms) = (model.owner(0).to_owned(), script.dice.between(500, 4000));
+    let mut longest_ms = length_ms;
+    for replica in &model.shards[model.slots[0].shard].replicas {
+        longest_ms += script.dice.between(300, 2500);
+        script.add_for(
+            json!({ "network": { "between": [master, replica], "refuse": true, "reset": true } }),
+            longest_ms,
+        );
+    }
+    script.wait(length_ms);
+    model.write(script);
+    script.wait(longest_ms - length_ms);
 }
 
 /// The replicas of a shard start one after the other, and need full syncs while their master takes writes.
@@ -110,7 +126,9 @@ pub(super) fn shut_down_master(script: &mut Script<'_, '_>, model: &mut Model) {
 
 /// Kills and restarts a master, and waits until it serves again.
 pub(super) fn restart_at_once(script: &mut Script<'_, '_>, master: &str) {
-    script.add_for(json!({ "crash": master }), 10);
+    Outage::Crash.begin(script, master);
+    script.wait(10);
+    Outage::Crash.end(script, master);
     wait_until(script, json!({ "event": "state-ok", "node": master }));
     script.mark();
 }
@@ -159,9 +177,9 @@ fn save_and_write_on(script: &mut Script<'_, '_>, model: &Model) {
 /// The owner of slot 0 has no replica at present, and must refuse writes while it requires one.
 fn refuse_unreplicated_write(script: &mut Script<'_, '_>, model: &Model) {
     let master = model.owner(0);
-    demand(script, master, "CONFIG SET min-replicas-to-write 1", json!("OK"));
+    configure(script, master, "min-replicas-to-write", "1");
     demand(script, master, &format!("INCR {}", key(0, "counter")), json!({ "error": "NOREPLICAS" }));
-    demand(script, master, "CONFIG SET min-replicas-to-write 0", json!("OK"));
+    configure(script, master, "min-replicas-to-write", "0");
 }
 
 /// Writes more than `repl-backlog-size` to the owner of slot 0, and leaves no key behind.

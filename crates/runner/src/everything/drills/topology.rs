@@ -109,6 +109,10 @@ pub(super) fn rejoin(script: &mut Script<'_, '_>, model: &mut Model) {
     demand(script, &node, "CLUSTER RESET HARD", json!("OK"));
     let member = script.dice.pick(&members);
     let (from, to) = script.dice.pick(&[(&node, &member), (&member, &node)]);
+    if script.dice.one_in(2) {
+        // A handshake outlasts refused connections for at least a second (HS-8).
+        script.add_for(json!({ "network": { "between": [from, to], "refuse": true } }), 400);
+    }
     demand(script, from, &format!("CLUSTER MEET ip-of:{to} port-of:{to}"), json!("OK"));
     script.wait(1000);
     script.mark();
