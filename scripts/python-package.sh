@@ -31,6 +31,7 @@ mypy ../../scripts/redis-suite
 mypy ../../scripts/bugs-of-binaries.py
 mypy ../../scripts/doctor_trial.py
 mypy ../../scripts/reader_cost.py
+mypy ../../scripts/planted-bugs.py
 
 rm -f "$root"/target/wheels/rcsim-*
 maturin build --profile "$profile" --locked --out "$root/target/wheels"

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::Verdict;
+use rcsim_observe::{FindingKind, Verdict};
 use rcsim_protocol::{Rule, Version};
 use rcsim_runner::{Keep, Options, plan, run, run_blind};
 use rcsim_scenario::{ActionKind, Colour, Scenario};
@@ -160,5 +160,44 @@ fn the_first_seeds_notice_missing_safeguards_of_suspicion_and_adoption_without_b
             findings.iter().any(|finding| finding.id == invariant && finding.known_as.is_none())
         });
         assert!(is_noticed, "{rule}");
+    }
+}
+
+fn drill_seeds(scenario: &Scenario, count: usize) -> Vec<u64> {
+    (1..).filter(|seed| plan(scenario, *seed).name.ends_with("drills")).take(count).collect()
+}
+
+#[test]
+fn every_version_passes_the_drills() {
+    for (version, ..) in Version::ALL {
+        let scenario = template(&format!(r#"{{ "version": "{}" }}"#, version.name()));
+        let failed = on_threads(2, &drill_seeds(&scenario, 30), |seed| {
+            (run(&scenario, &options(*seed)).verdict != Verdict::Passed).then_some(*seed)
+        });
+        assert_eq!(Vec::from_iter(failed.into_iter().flatten()), [0; 0], "{version:?}");
+    }
+}
+
+/// A drill that never reached its end would compare nothing, and pass.
+#[test]
+fn drills_run_to_their_last_entry() {
+    let scenario = template("{}");
+    for seed in drill_seeds(&scenario, 30) {
+        let mut drawn = plan(&scenario, seed);
+        drawn.timeline.last_mut().expect("it has entries").must_fire = true;
+        assert_eq!(run(&drawn, &options(seed)).verdict, Verdict::Passed, "{seed}");
+    }
+}
+
+#[test]
+fn drills_notice_wrong_outcomes() {
+    let seeds = drill_seeds(&template("{}"), 60);
+    for rule in ["addresses-are-followed", "emptied-master-follows"] {
+        let scenario = template(&format!(r#"{{ "without": ["{rule}"] }}"#));
+        let misses_an_expectation = |seed: &u64| {
+            let findings = run_blind(&scenario, &options(*seed), &|| true).findings;
+            findings.iter().any(|finding| finding.kind == FindingKind::Expectation)
+        };
+        assert!(seeds.iter().any(misses_an_expectation), "{rule}");
     }
 }

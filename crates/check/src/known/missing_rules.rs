@@ -27,7 +27,7 @@ const LOOK_ALIKES: &[(&str, &[Rule])] = &[
     (RANK_ONLY_DELAYS, &[Rule::RankDelays]),
     (ASSIGNED_BY_HAND, &[Rule::ImportTakesEpoch]),
     (HANDED_TO_THE_DEAD, &[Rule::ImportIsTold]),
-    (RELEASED_SLOTS, &[Rule::PromotionIsTold]),
+    (RELEASED_SLOTS, &[Rule::PromotionIsTold, Rule::PromotionIsDurable]),
     (STALE_MARK, &[Rule::UpdatesTellClaims]),
     (FALSE_UPDATE, &[Rule::UpdatesTellClaims, Rule::DroppedSlotsAreFree]),
     (UNSYNCED_PROMOTION, &[Rule::PromotionIsDurable, Rule::ConfigIsSynced]),

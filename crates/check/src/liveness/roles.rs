@@ -236,9 +236,11 @@ impl Roles {
         scene: Scene<'_>,
     ) -> Option<RoleProblem> {
         let name = scene.name(master);
-        if let Some((_, leader)) = scene.find_running(master) {
+        if let Some((home, leader)) = scene.find_running(master) {
             let is_replica = leader.peer(master).is_some_and(|itself| itself.flags.any(NodeFlags::SLAVE));
-            let known_as = cause_of_circle(replica.me(), scene).or_else(|| {
+            let has_lost_promotion =
+                || scene.facts.tears.lost_promotion(home).filter(|_| !self.left_behind.contains(&place));
+            let known_as = cause_of_circle(replica.me(), scene).or_else(has_lost_promotion).or_else(|| {
                 scene
                     .past_weakness_at(place, known::SUB_REPLICA)
                     .filter(|_| !self.left_behind.contains(&place))

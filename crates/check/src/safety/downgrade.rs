@@ -124,9 +124,25 @@ mod tests {
     use super::*;
     use crate::testing::{CheckBench, SECOND, moved, node};
 
+    /// A cluster in which the second node has recorded this config epoch for the first replica.
+    fn bench_with_epoch(version: Version, epoch: u64) -> CheckBench {
+        let mut bench = CheckBench::of_version(3, 1, version);
+        bench.world.places[1].node.set_epoch(node(3), Epoch(epoch));
+        bench
+    }
+
+    #[test]
+    fn pk_24_the_epoch_of_an_accepted_claim_is_recorded() {
+        for (recorded, broken) in [(5, 0), (4, 1)] {
+            let mut bench = bench_with_epoch(Version::default(), recorded);
+            bench.event(1, moved(0, 3, 5, false));
+            assert_eq!(bench.broken("S8"), broken, "{recorded}");
+        }
+    }
+
     #[test]
     fn ep_5_the_greater_epoch_wins_and_an_equal_one_does_not() {
-        let mut bench = CheckBench::new(3, 1);
+        let mut bench = bench_with_epoch(Version::default(), 5);
         bench.event(1, moved(0, 3, 5, false));
         assert_eq!(bench.broken("S8"), 0);
         bench.event(1, moved(0, 3, 1, false));
@@ -138,7 +154,7 @@ mod tests {
         for (version, epoch, broken) in
             [(Version::Redis8, 0, 0), (Version::Redis8, 1, 1), (Version::Valkey91, 0, 1)]
         {
-            let mut bench = CheckBench::of_version(3, 1, version);
+            let mut bench = bench_with_epoch(version, 1);
             bench.run_binary(1).set_epoch(node(0), Epoch(epoch));
             bench.event(1, moved(0, 3, 1, false));
             assert_eq!(bench.broken("S8"), broken, "{version:?} {epoch}");
@@ -147,7 +163,7 @@ mod tests {
 
     #[test]
     fn so_3_an_abandoned_slot_is_anybodys_unless_the_mark_is_a_leftover() {
-        let mut bench = CheckBench::new(3, 1);
+        let mut bench = bench_with_epoch(Version::default(), 1);
         bench.advance(SECOND);
         bench.event(1, moved(0, 3, 1, true));
         assert_eq!(bench.broken("S8"), 0);

@@ -26,6 +26,8 @@ struct SavedView {
 #[derive(Clone, Default)]
 pub(super) struct SavedViews {
     views: LiteMap<Place, SavedView>,
+    /// The same for processes that were killed. The next process may save before it reports its start.
+    left_behind: LiteMap<Place, SavedView>,
 }
 
 impl SavedViews {
@@ -38,17 +40,18 @@ impl SavedViews {
                 let node = node.filter(|node| !node.is_binary());
                 self.views.extend(node.map(|node| (place, SavedView::of(place, node, scene))))
             }
-            // The view is that after the whole iteration, so it may have changes that only the next one saves.
-            Event::Paused | Event::Crashed
-                if scene.has_had_iterations(place, self.views.get(&place)?.at_ns) =>
-            {
-                ()
+            Event::Paused => self.drop_incomplete(place, scene),
+            Event::Crashed => {
+                self.drop_incomplete(place, scene);
+                self.left_behind.remove(&place);
+                self.left_behind.extend(self.views.remove(&place).map(|saved| (place, saved)));
             }
-            Event::Paused | Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
-                _ = self.views.remove(&place)
+            Event::PoweredOff | Event::Exited { .. } => {
+                self.views.remove(&place);
+                self.left_behind.remove(&place);
             }
             Event::Started { .. } => {
-                let (saved, node) = (self.views.remove(&place)?, node?);
+                let (saved, node) = (self.left_behind.remove(&place)?, node?);
                 let is_comparable = saved.me == node.me()
                     && saved.emptied == scene.world.disk_emptied(place)
                     && !node.is_binary();
@@ -65,6 +68,11 @@ impl SavedViews {
             _ => (),
         }
         None
+    }
+
+    /// A view is that after the whole iteration, so it may have changes that only the next iteration saves.
+    fn drop_incomplete(&mut self, place: Place, scene: Scene<'_>) {
+        self.views.retain(|at, saved| *at != place || scene.has_had_iterations(place, saved.at_ns));
     }
 }
 
