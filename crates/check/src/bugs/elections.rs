@@ -100,7 +100,7 @@ pub(super) const ALL: &[Bug] = &[
         cured: "Redis 3.0",
         upstream: "redis commit 36e34a656",
         breaks: &["S4", "S9", "S6"],
-        finds: &["S19", "S4", "S3", "S9"],
+        finds: &["S19", "S22", "S4", "S3", "S9"],
         shown: Demonstration::By("regressions/EL-12-half-of-the-masters-are-a-majority"),
     },
     Bug {
