@@ -52,7 +52,7 @@ pub(crate) struct KeyPlacement {
     foreign: LiteMap<Place, (&'static str, BTreeSet<Slot>)>,
     /// The slots of other masters of which a replica had keys at its promotion.
     inherited: BTreeSet<(Place, Slot)>,
-    /// Those of them that the replica had released at its last promotion, and so did not take over (PK-14).
+    /// The inherited slots that the replica had released at its last promotion, and so did not take over (PK-14).
     released: BTreeSet<(Place, Slot)>,
 }
 

@@ -14,7 +14,7 @@ use crate::invariant::Scene;
 struct SavedView {
     me: NodeIx,
     at_ns: u64,
-    /// How often the disk had been emptied.
+    /// The number of times that the disk had been emptied.
     emptied: u32,
     is_master: bool,
     /// The masters with slots.
