@@ -247,7 +247,10 @@ impl Data {
     #[inline(never)]
     fn replicate_getack(&mut self) {
         self.replication.asks_for_acks = false;
-        self.append_to_stream(Command::new(["REPLCONF", "GETACK", "*"]));
+        // The pause may have ended with a demotion, and a replica adds nothing to the stream (RP-5).
+        if !self.is_replicating() {
+            self.append_to_stream(Command::new(["REPLCONF", "GETACK", "*"]));
+        }
     }
 
     /// Runs REPLCONF, SYNC or PSYNC for a client with this IP address. Returns `None` if no reply is due now.
