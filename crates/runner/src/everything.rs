@@ -13,12 +13,14 @@
 //! | [`dice`] | random values of the usual forms |
 //! | [`themes`] | the ranges from which scenarios are drawn |
 //! | [`setup`] | nodes, settings, devices and clients |
+//! | [`busy_slots`] | the slots that clients write to, and the slots of each master |
 //! | [`script`] | the timeline under construction, and the choice of victims |
 //! | [`episodes`] | the table of all episodes, and their sequence |
 //! | [`faults`], [`operations`], [`slot_moves`], [`atomic_moves`], [`races`], [`redirects`] | the episodes |
 //! | [`drills`] | an episode of procedures and faults with known outcomes |
 
 mod atomic_moves;
+mod busy_slots;
 mod dice;
 mod drills;
 mod episodes;

@@ -63,6 +63,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ElectionStarted,
         EventKind::VoteDenied,
         EventKind::ReplicationUp,
+        EventKind::ReplicationDown,
         EventKind::Reconfigured,
         EventKind::ClockJumped,
         EventKind::NodeAdded,
@@ -202,12 +203,13 @@ impl FailoverInTime {
 
     /// Checks that a replica which considers its data too old has not been in sync more recently than it allows.
     fn judge_refusal(&self, place: Place, limit_ms: i64, scene: Scene<'_>, findings: &mut Findings) {
-        let has_no_limit =
-            scene.world.node(place).is_some_and(|node| node.settings().cluster_replica_validity_factor == 0);
+        let Some(settings) = scene.world.node(place).map(NodeView::settings) else { return };
+        let has_no_limit = settings.cluster_replica_validity_factor == 0;
         let objection = match self.link_ages.greatest_age_ms(place, scene) {
             _ if has_no_limit => "cluster-replica-validity-factor 0 allows any age".to_owned(),
-            Some(age_ms) if age_ms + ROUNDING_MS < limit_ms => {
-                format!("it was in sync with its master {age_ms} ms ago")
+            // The time that detecting the failure takes does not count (EL-3).
+            Some(age_ms) if age_ms - settings.cluster_node_timeout + ROUNDING_MS < limit_ms => {
+                format!("its replication link was up {age_ms} ms ago, and one node timeout does not count")
             }
             _ => return,
         };
@@ -368,7 +370,7 @@ fn follows(node: &dyn NodeView, master: NodeIx) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::PromotionCause;
+    use rcsim_observe::reason::{PromotionCause, ReplicationDown};
     use rcsim_protocol::Epoch;
 
     use super::*;
@@ -517,11 +519,21 @@ mod tests {
 
     #[test]
     fn el_5_data_cannot_be_older_than_the_last_sync() {
-        for (passed_s, broken) in [(10, 1), (59, 0)] {
+        for (passed_s, broken) in [(10, 1), (62, 1), (64, 0)] {
             let mut bench = CheckBench::new(3, 3);
             bench.advance(passed_s * SECOND);
             bench.event(3, data_age(60_000));
             assert_eq!(bench.broken("L4"), broken, "{passed_s}");
         }
+    }
+
+    #[test]
+    fn el_3_the_age_counts_from_the_loss_of_the_link() {
+        let mut bench = CheckBench::new(3, 3);
+        bench.advance(100 * SECOND);
+        bench.event(3, Event::ReplicationDown { why: ReplicationDown::Lost });
+        bench.advance(110 * SECOND);
+        bench.event(3, data_age(60_000));
+        assert_eq!(bench.broken("L4"), 1);
     }
 }

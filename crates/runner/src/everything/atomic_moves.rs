@@ -47,12 +47,17 @@ impl AtomicMove {
     }
 
     fn start(&self, script: &mut Script<'_, '_>) {
-        let AtomicMove { first, last, target, .. } = self;
+        let ([first, last], target) =
+            ([self.first, self.last].map(|it| script.setup.busy.number(it)), &self.target);
+        let ranges = match last - first {
+            0 | 1 => format!("{first} {last}"),
+            _ => format!("{first} {first} {last} {last}"),
+        };
         if script.setup.atomic_dialect == Some(Dialect::Valkey) {
-            let line = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {first} {last} NODE id-of:{target}");
+            let line = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {ranges} NODE id-of:{target}");
             script.command(&format!("master-of:{first}"), &line);
         } else {
-            script.command(target, &format!("CLUSTER MIGRATION IMPORT {first} {last}"));
+            script.command(target, &format!("CLUSTER MIGRATION IMPORT {ranges}"));
         }
     }
 

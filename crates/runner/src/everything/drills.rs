@@ -4,16 +4,26 @@
 //! so it notices a server that breaks no invariant and still does the wrong thing. A model follows the roles, the
 //! owners of the busy slots and their keys. After each drill the cluster must settle, and then agree with the model.
 //!
+//! A drill uses only commands and their replies, so it works with server binaries too.
+//!
 //! | Module | Contents |
 //! |---|---|
-//! | [`model`] | the expected cluster, and its comparison with the real one |
-//! | [`failovers`], [`restarts`], [`topology`], [`mistakes`] | the drills |
+//! | [`model`], [`comparison`] | the expected cluster, and its comparison with the real one |
+//! | [`steps`] | commands, waits and outages that many drills use |
+//! | all others | the drills |
 
+mod comparison;
+mod detection;
 mod failovers;
+mod manual_failovers;
+mod membership;
 mod mistakes;
 mod model;
+mod persistence;
+mod replication;
 mod restarts;
-mod topology;
+mod slots;
+mod steps;
 
 use serde_json::{Value, json};
 
@@ -21,30 +31,88 @@ use super::dice::Dice;
 use super::script::Script;
 use model::Model;
 
-/// A drill adds its entries, and updates the model. It adds nothing if the cluster lacks what it needs.
-type Drill = fn(&mut Script<'_, '_>, &mut Model);
+/// A drill: its weight, the name that the IDs of its entries end with, and the function that adds these entries and
+/// updates the model. The function adds nothing if the cluster lacks what the drill needs.
+type Drill = (usize, (&'static str, fn(&mut Script<'_, '_>, &mut Model)));
 
-const DRILLS: &[Drill] = &[
-    failovers::hand_over,
-    failovers::hand_over_at_second_attempt,
-    failovers::lose_master,
-    failovers::lose_master,
-    failovers::lose_master,
-    failovers::lose_shard,
-    restarts::interrupt_replica,
-    restarts::restart_master,
-    restarts::interrupt_shard,
-    restarts::shut_down_master,
-    restarts::disconnect_replicas,
-    restarts::resync_replicas,
-    restarts::reuse_address,
-    topology::move_slot,
-    topology::move_slot,
-    topology::cancel_slot_move,
-    topology::change_master,
-    topology::rejoin,
-    topology::reassign_empty_slot,
-    mistakes::make_mistakes,
+/// Makes a list of drills from their weights and functions.
+macro_rules! drills {
+    ($($weight:literal $module:ident::$function:ident,)+) => {
+        &[$(($weight, (stringify!($function), $module::$function)),)+]
+    };
+}
+
+// Each list also has a few drills of other subjects, because a wrong state often shows only after a restart or a failover.
+
+pub(super) const FAILOVER: &[Drill] = drills![
+    8 failovers::lose_master,
+    2 failovers::refuse_old_replica,
+    1 failovers::lose_majority,
+    2 failovers::lose_two_masters,
+    1 failovers::lose_shard,
+    2 manual_failovers::hand_over,
+    2 manual_failovers::hand_over_to_lagging_replica,
+    2 manual_failovers::hand_over_at_second_attempt,
+    1 manual_failovers::take_over,
+    1 detection::pause_briefly,
+    1 detection::cut_master_from_minority,
+    1 detection::lose_reporter,
+    1 detection::isolate_shard,
+    1 restarts::interrupt_shard,
+    1 restarts::restart_cluster,
+    1 replication::interrupt_replica,
+    1 slots::move_slot,
+    1 membership::change_master,
+];
+
+pub(super) const SLOT: &[Drill] = drills![
+    8 slots::move_slot,
+    2 slots::cancel_slot_move,
+    2 slots::seize_slots,
+    2 slots::reassign_empty_slot,
+    4 slots::add_master,
+    2 mistakes::make_mistakes,
+    2 restarts::restart_cluster,
+    1 persistence::restart_master,
+    1 manual_failovers::hand_over,
+    1 failovers::lose_master,
+];
+
+pub(super) const MEMBERSHIP: &[Drill] = drills![
+    5 membership::rejoin,
+    3 membership::change_master,
+    2 membership::reuse_address,
+    2 membership::change_port,
+    1 membership::announce_hostname,
+    1 membership::publish,
+    2 slots::add_master,
+    1 mistakes::make_mistakes,
+    2 restarts::restart_cluster,
+    1 restarts::shut_down_master,
+    1 replication::interrupt_replica,
+    2 failovers::lose_master,
+];
+
+pub(super) const DATA: &[Drill] = drills![
+    3 replication::interrupt_replica,
+    2 replication::disconnect_replicas,
+    2 replication::resync_replicas,
+    2 replication::resume_replication,
+    2 replication::interrupt_full_sync,
+    1 replication::time_out_link,
+    1 replication::require_good_replicas,
+    1 replication::expire_key,
+    1 replication::flush,
+    3 persistence::restart_master,
+    3 persistence::cut_power,
+    2 persistence::interrupt_rewrite,
+    2 persistence::fill_disk,
+    2 persistence::switch_persistence_on,
+    1 restarts::shut_down_master,
+    1 restarts::restart_cluster,
+    2 manual_failovers::hand_over,
+    1 manual_failovers::hand_over_to_lagging_replica,
+    3 manual_failovers::take_over,
 ];
 
 /// Settings whose usual values would make an outcome uncertain or a drill idle, and their values here.
@@ -69,97 +137,26 @@ pub(super) fn adapt(scenario: &mut Value, dice: &mut Dice<'_>) {
     scenario["process"] = json!({ "save-per-key": "100ms" });
 }
 
-pub(super) fn run_drills(script: &mut Script<'_, '_>) {
+/// Adds a few of these drills.
+pub(super) fn run(script: &mut Script<'_, '_>, drills: &[Drill]) {
     let mut model = Model::fill(script);
-    for _ in 0..script.dice.between(1, 4) {
+    for _ in 0..script.dice.between(2, 5) {
+        let (name, drill) = script.dice.pick_weighted(drills);
+        script.label = Some(name);
         if script.dice.one_in(2) {
             model.write_expiring_key(script);
         }
-        let (drill, before) = (script.dice.pick(DRILLS), script.entry_count());
+        let before = script.entry_count();
         drill(script, &mut model);
         if script.entry_count() > before {
-            settle(script);
-            model.verify(script);
+            steps::settle(script);
+            comparison::compare(script, &model);
             model.write(script);
         }
     }
+    script.label = Some("compare_views");
+    comparison::compare_views(script, &model);
+    script.label = None;
     // The run is long enough for every wait to reach its limit. Dead nodes cost nothing for the rest of that time.
     script.add(json!({ "crash": "all" }));
-}
-
-const SETTLED: [&str; 4] = ["converged", "cluster-ok", "replicas-attached", "epochs-distinct"];
-
-/// Delays the next entry until the cluster is healthy. It can look healthy for a moment before the nodes have noticed
-/// a change, so the wait is repeated.
-fn settle(script: &mut Script<'_, '_>) {
-    for pause_ms in [300, 1000] {
-        script.wait(pause_ms);
-        script.mark();
-        wait_until(script, json!({ "states": SETTLED }));
-    }
-    script.check(SETTLED.iter().map(|state| json!({ "state": state })).collect());
-    // After a diskless sync, the replication stream starts only with the replica's next ACK (RP-20).
-    script.wait(1200);
-}
-
-/// Delays the next entry until a trigger fires, but no longer than a correct cluster can need.
-fn wait_until(script: &mut Script<'_, '_>, trigger: Value) {
-    let limit_ms = 20_000 + 10 * script.setup.timeout_ms + 2000 * script.setup.members();
-    script.start_when(trigger, limit_ms);
-}
-
-/// Sends a command that must get this reply, and waits for it.
-fn demand(script: &mut Script<'_, '_>, node: &str, line: &str, reply: Value) {
-    script.command(node, line);
-    script.expect("reply", reply);
-    script.wait(REPLY_MS);
-}
-
-fn configure(script: &mut Script<'_, '_>, node: &str, setting: &str, value: &str) {
-    demand(script, node, &format!("CONFIG SET {setting} {value}"), json!("OK"));
-}
-
-/// Sends commands on one connection. The last reply, as redis-cli prints it, must begin with `last_reply`.
-fn demand_in_session(script: &mut Script<'_, '_>, node: &str, lines: &[&str], last_reply: &str) {
-    let session = format!("printf '{}\\n' | redis-cli -h {node}", lines.join("\\n"));
-    script.add(json!({ "sh": format!("echo \"last reply: $({session} | grep . | tail -n 1)\"") }));
-    script.expect("prints", json!([format!("last reply: {last_reply}")]));
-    script.wait(3 * REPLY_MS);
-}
-
-/// The time that a healthy node gets for a reply, including an fsync and a round trip to its replicas.
-const REPLY_MS: u64 = 60;
-
-/// A way in which a node is absent for a while.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Outage {
-    Crash,
-    Shutdown,
-    Pause,
-    Partition,
-}
-
-impl Outage {
-    fn draw(script: &mut Script<'_, '_>) -> Outage {
-        script.dice.pick(&[Outage::Crash, Outage::Shutdown, Outage::Pause, Outage::Partition])
-    }
-
-    fn begin(self, script: &mut Script<'_, '_>, node: &str) {
-        script.add(match self {
-            Outage::Crash => json!({ "crash": node }),
-            Outage::Shutdown => json!({ "stop": node }),
-            Outage::Pause => json!({ "pause": node }),
-            Outage::Partition => json!({ "partition": [[node], ["*"]] }),
-        });
-    }
-
-    /// A new process may get another address.
-    fn end(self, script: &mut Script<'_, '_>, node: &str) {
-        let address = script.dice.pick(&["same", "same", "new"]);
-        script.add(match self {
-            Outage::Crash | Outage::Shutdown => json!({ "restart": node, "address": address }),
-            Outage::Pause => json!({ "resume": node }),
-            Outage::Partition => json!({ "heal": true }),
-        });
-    }
 }

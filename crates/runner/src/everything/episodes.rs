@@ -84,7 +84,14 @@ pub(super) const RESHARD: Episode = Episode { add: slot_moves::with_redis_cli, c
 pub(super) const REASSIGN: Episode = Episode { add: slot_moves::reassign, causes: SLOT_MOVE };
 pub(super) const DRAIN: Episode = Episode { add: slot_moves::drain, causes: SLOT_MOVE };
 pub(super) const PROBED_MOVE: Episode = Episode { add: redirects::probed_move, causes: SLOT_MOVE };
-pub(super) const DRILLS: Episode = Episode { add: drills::run_drills, causes: FAILOVER };
+pub(super) const FAILOVER_DRILLS: Episode =
+    Episode { add: |script| drills::run(script, drills::FAILOVER), causes: &[] };
+pub(super) const SLOT_DRILLS: Episode =
+    Episode { add: |script| drills::run(script, drills::SLOT), causes: &[] };
+pub(super) const MEMBERSHIP_DRILLS: Episode =
+    Episode { add: |script| drills::run(script, drills::MEMBERSHIP), causes: &[] };
+pub(super) const DATA_DRILLS: Episode =
+    Episode { add: |script| drills::run(script, drills::DATA), causes: &[] };
 pub(super) const ATOMIC_MOVE: Episode = Episode { add: atomic_moves::planned, causes: ATOMIC_SLOT_MOVE };
 pub(super) const DISTURBED_MOVE: Episode = Episode { add: atomic_moves::disturbed, causes: ATOMIC_SLOT_MOVE };
 pub(super) const ORPHANING: Episode = Episode { add: faults::orphaning, causes: FAILOVER };

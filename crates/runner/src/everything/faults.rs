@@ -169,14 +169,15 @@ pub(super) fn slow_loop(script: &mut Script<'_, '_>) {
 /// The busy master loses power for a moment: under load, or when its clients have fallen silent, so that no later write
 /// makes up for a missing fsync. It may be rewriting its append-only file, or have just done so.
 pub(super) fn power_cut(script: &mut Script<'_, '_>) {
+    let master = script.setup.busy.master();
     if script.dice.one_in(3) {
         let slow = json!({ "slow": ms(script.dice.on_log_scale(50, 400)) });
-        script.add_for(json!({ "disk": { "node": "master-of:0", "fsync": slow } }), 1500);
+        script.add_for(json!({ "disk": { "node": master, "fsync": slow } }), 1500);
         script.wait(200);
     }
     let rewrites = !script.dice.one_in(3);
     if rewrites {
-        script.command("master-of:0", "BGREWRITEAOF");
+        script.command(&master, "BGREWRITEAOF");
     }
     if !script.setup.clients.is_empty() && script.dice.one_in(3) {
         if rewrites {
@@ -189,7 +190,7 @@ pub(super) fn power_cut(script: &mut Script<'_, '_>) {
         let delay_ms = script.dice.on_log_scale(20, 1300);
         script.wait(delay_ms);
     }
-    script.add_for(json!({ "power-off": "master-of:0" }), 10);
+    script.add_for(json!({ "power-off": master }), 10);
     // A master serves again two seconds after its start (ST-2).
     script.wait(3000);
 }

@@ -5,7 +5,6 @@ use serde_json::json;
 
 use super::dice::ms;
 use super::script::Script;
-use super::setup::BUSY_PREFIXES;
 
 /// Makes a cluster of bare nodes, and waits for its first syncs.
 pub(super) fn create_cluster(script: &mut Script<'_, '_>) {
@@ -63,7 +62,7 @@ pub(super) fn forced_failover(script: &mut Script<'_, '_>) {
 fn present_replica(script: &mut Script<'_, '_>) -> String {
     match script.dice.between(0, 5) {
         _ if script.setup.replicas == 0 => script.member(),
-        0..=2 => "one-of:replicas-of:master-of:0".to_owned(),
+        0..=2 => format!("one-of:replicas-of:{}", script.setup.busy.master()),
         3 => "replicas".to_owned(),
         _ => script.replica(),
     }
@@ -118,7 +117,7 @@ pub(super) fn add_first_replicas(script: &mut Script<'_, '_>) {
         script.command(node, &format!("CLUSTER REPLICATE id-of:{}", script.master_of(shard)));
         if node == last_before_death {
             script.wait(2500);
-            script.add(json!({ "crash": "master-of:0" }));
+            script.add(json!({ "crash": script.setup.busy.master() }));
             let delay_ms = script.setup.timeout_ms + script.length_ms();
             script.wait(delay_ms);
         }
@@ -174,7 +173,7 @@ pub(super) fn rollout(script: &mut Script<'_, '_>) {
 /// A client that knows nothing about slots writes to some node.
 pub(super) fn careless_write(script: &mut Script<'_, '_>) {
     let (node, number) = (script.victim(), script.dice.between(0, 9));
-    let (busy, other) = (format!("{{{}:0}}:careless", BUSY_PREFIXES[0]), format!("careless:{number}"));
+    let (busy, other) = (script.setup.busy.key(0, "careless"), format!("careless:{number}"));
     let lines = [format!("SET {other} 1"), format!("SET {busy} 1"), format!("MSET {busy} 1 {other} 1")];
     let line = script.dice.pick(&lines);
     script.command(&node, &line);

@@ -5,18 +5,15 @@ use serde_json::json;
 
 use super::dice::ms;
 use super::script::Script;
-use super::setup::BUSY_PREFIXES;
-
-const MASTER: &str = "master-of:0";
 
 /// A replica misses the last writes of its master, which then dies.
 pub(super) fn lagging_replica(script: &mut Script<'_, '_>) {
-    let replica = script.busy_replica();
-    script.add_for(json!({ "cut": { "from": MASTER, "to": replica } }), 50);
-    write(script, MASTER, "late");
+    let (master, replica) = (script.setup.busy.master(), script.busy_replica());
+    script.add_for(json!({ "cut": { "from": master, "to": replica } }), 50);
+    write(script, &master, "late");
     script.wait(40);
     let length_ms = 3 * script.setup.timeout_ms + script.length_ms();
-    script.add_for(json!({ "power-off": MASTER }), length_ms);
+    script.add_for(json!({ "power-off": master }), length_ms);
 }
 
 /// The votes of a forced failover are so late that they arrive during the replica's next attempt.
@@ -34,7 +31,7 @@ pub(super) fn late_votes(script: &mut Script<'_, '_>) {
 pub(super) fn frozen_voter(script: &mut Script<'_, '_>) {
     let (replica, shard) = (script.busy_replica(), script.shard_other_than(0));
     let voter = script.master_of(shard);
-    script.add(json!({ "crash": MASTER }));
+    script.add(json!({ "crash": script.setup.busy.master() }));
     script.add(json!({ "pause": voter }));
     script.command(&replica, "CLUSTER FAILOVER FORCE");
     script.wait((4 * script.setup.timeout_ms).max(4000) + 500);
@@ -118,11 +115,7 @@ pub(super) fn unheard_slot_move(script: &mut Script<'_, '_>) {
     let (witness, latency_ms) = (script.peer_of(&target), script.dice.on_log_scale(500, 4000));
     let fault = json!({ "between": [target, witness], "latency": ms(latency_ms), "one-way": true });
     script.add_for(json!({ "network": fault }), latency_ms);
-    script.command(&target, &format!("CLUSTER SETSLOT 0 IMPORTING id-of:{source}"));
-    for node in [&target, &source] {
-        script.wait(20);
-        script.command(node, &format!("CLUSTER SETSLOT 0 NODE id-of:{target}"));
-    }
+    hand_over_without_keys(script, 0, &source, &target);
     let delay_ms = script.dice.between(20, latency_ms);
     script.wait(delay_ms);
     script.command(&source, "CLUSTER BUMPEPOCH");
@@ -132,18 +125,24 @@ pub(super) fn unheard_slot_move(script: &mut Script<'_, '_>) {
 /// A replica hears nothing while its master gives a slot away, and then asks for votes with its outdated claim.
 pub(super) fn stale_candidate(script: &mut Script<'_, '_>) {
     let (replica, slot, shard) =
-        (script.busy_replica(), script.dice.between(0, 1), script.shard_other_than(0));
+        (script.busy_replica(), script.dice.pick(&[0, 1]), script.shard_other_than(0));
     let (source, target) = (script.master_of(0), script.master_of(shard));
     let length_ms = script.dice.between(400, 2 * script.setup.timeout_ms);
     script.add_for(json!({ "cut": { "from": "*", "to": replica } }), length_ms);
-    script.command(&target, &format!("CLUSTER SETSLOT {slot} IMPORTING id-of:{source}"));
-    for node in [&target, &source] {
-        script.wait(20);
-        script.command(node, &format!("CLUSTER SETSLOT {slot} NODE id-of:{target}"));
-    }
+    hand_over_without_keys(script, slot, &source, &target);
     let delay_ms = script.dice.between(20, length_ms - 200);
     script.wait(delay_ms);
     script.command(&replica, "CLUSTER FAILOVER FORCE");
+}
+
+/// Gives the busy slot with this index to another master, and migrates no keys.
+fn hand_over_without_keys(script: &mut Script<'_, '_>, slot: usize, source: &str, target: &str) {
+    let number = script.setup.busy.number(slot);
+    script.command(target, &format!("CLUSTER SETSLOT {number} IMPORTING id-of:{source}"));
+    for node in [target, source] {
+        script.wait(20);
+        script.command(node, &format!("CLUSTER SETSLOT {number} NODE id-of:{target}"));
+    }
 }
 
 /// A node dies while it saves nodes.conf to a slow disk.
@@ -159,16 +158,16 @@ pub(super) fn interrupted_save(script: &mut Script<'_, '_>) {
 
 /// The disk of the busy master is full for a while; then the master restarts, and loads what it has written.
 pub(super) fn restart_after_full_disk(script: &mut Script<'_, '_>) {
-    let length_ms = script.dice.on_log_scale(100, 1000);
-    script.add_for(json!({ "disk": { "node": MASTER, "full": true } }), length_ms);
+    let (master, length_ms) = (script.setup.busy.master(), script.dice.on_log_scale(100, 1000));
+    script.add_for(json!({ "disk": { "node": master, "full": true } }), length_ms);
     let delay_ms = length_ms + script.dice.between(1000, 5000);
     script.wait(delay_ms);
-    script.add_for(json!({ "crash": MASTER }), 10);
+    script.add_for(json!({ "crash": master }), 10);
     script.wait(2000);
 }
 
 /// Sends a write to a node, whether or not the scenario has clients.
 fn write(script: &mut Script<'_, '_>, node: &str, name: &str) {
-    script.command(node, &format!("SET {{{}:0}}:{name} 1", BUSY_PREFIXES[0]));
+    script.command(node, &format!("SET {} 1", script.setup.busy.key(0, name)));
     script.wait(5);
 }

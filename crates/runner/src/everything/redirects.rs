@@ -6,8 +6,8 @@
 
 use serde_json::json;
 
+use super::busy_slots::BusySlots;
 use super::script::Script;
-use super::setup::BUSY_PREFIXES;
 
 const KEY_COUNT: usize = 3;
 
@@ -36,8 +36,9 @@ enum Expected {
     Error(&'static str),
 }
 
-/// The model of slot 0.
+/// The model of the first busy slot.
 struct SlotModel {
+    busy: BusySlots,
     stage: Stage,
     /// The master that has each key.
     holders: [Option<Role>; KEY_COUNT],
@@ -49,7 +50,8 @@ pub(super) fn probed_move(script: &mut Script<'_, '_>) {
     let target = script.shard_other_than(0);
     let bystander = if target == 1 { 2 } else { 1 };
     let names = [0, target, bystander].map(|shard| script.master_of(shard));
-    let mut slot = SlotModel { stage: Stage::Stable, holders: [None; KEY_COUNT], names };
+    let mut slot =
+        SlotModel { busy: script.setup.busy, stage: Stage::Stable, holders: [None; KEY_COUNT], names };
     for key in 0..script.dice.between(1, KEY_COUNT as u64) {
         slot.write(script, Role::Source, &[key as usize], false);
     }
@@ -86,7 +88,7 @@ impl SlotModel {
                 0..=4 => self.read(script, role, keys, asking),
                 5 | 6 => self.write(script, role, keys, asking),
                 7 => {
-                    let line = format!("EXISTS {} {{{}:0}}:other", key_name(first), BUSY_PREFIXES[1]);
+                    let line = format!("EXISTS {} {}", self.key_name(first), self.busy.key(1, "other"));
                     self.send(script, role, &line, Expected::Error("CROSSSLOT"));
                 }
                 8 => self.migrate(script, first, Role::Bystander),
@@ -124,7 +126,8 @@ impl SlotModel {
 
     /// After ASKING the command is sent twice, because ASKING counts only for the first.
     fn read(&self, script: &mut Script<'_, '_>, role: Role, keys: &[usize], asking: bool) {
-        let line = keys.iter().fold("EXISTS".to_owned(), |line, key| format!("{line} {}", key_name(*key)));
+        let line =
+            keys.iter().fold("EXISTS".to_owned(), |line, key| format!("{line} {}", self.key_name(*key)));
         let expected = |asking| {
             self.refusal(role, keys, asking).map_or(Expected::Count(self.count(role, keys)), Expected::Error)
         };
@@ -137,7 +140,8 @@ impl SlotModel {
     fn write(&mut self, script: &mut Script<'_, '_>, role: Role, keys: &[usize], asking: bool) {
         // A client sends ASKING only if the source has redirected it.
         let asking = asking && self.refusal(Role::Source, keys, false) == Some("ASK");
-        let line = keys.iter().fold("MSET".to_owned(), |line, key| format!("{line} {} 1", key_name(*key)));
+        let line =
+            keys.iter().fold("MSET".to_owned(), |line, key| format!("{line} {} 1", self.key_name(*key)));
         let refusal = self.refusal(role, keys, asking);
         let expected = refusal.map_or(Expected::Ok, Expected::Error);
         match asking {
@@ -155,7 +159,7 @@ impl SlotModel {
             return;
         }
         let name = &self.names[to as usize];
-        let line = format!("MIGRATE ip-of:{name} port-of:{name} {} 0 1000", key_name(key));
+        let line = format!("MIGRATE ip-of:{name} port-of:{name} {} 0 1000", self.key_name(key));
         if to == Role::Target {
             self.send(script, Role::Source, &line, Expected::Ok);
             self.holders[key] = Some(to);
@@ -173,7 +177,8 @@ impl SlotModel {
         other: Role,
         expected: Expected,
     ) {
-        let line = format!("CLUSTER SETSLOT 0 {action} id-of:{}", self.names[other as usize]);
+        let line =
+            format!("CLUSTER SETSLOT {} {action} id-of:{}", self.busy.number(0), self.names[other as usize]);
         self.send(script, role, &line, expected);
     }
 
@@ -201,8 +206,8 @@ impl SlotModel {
         // Typing a line takes a second.
         script.wait(1000 * lines.len() as u64 + 1100);
     }
-}
 
-fn key_name(key: usize) -> String {
-    format!("{{{}:0}}:probe-{key}", BUSY_PREFIXES[0])
+    fn key_name(&self, key: usize) -> String {
+        self.busy.key(0, format_args!("probe-{key}"))
+    }
 }

@@ -44,8 +44,12 @@ pub(super) struct Script<'a, 'd> {
     next: Start,
     /// An estimate of the time of the next entry, in ms; the time of an event is not known before the run.
     now_ms: u64,
+    /// The earliest possible time of the last entry, in ms.
+    earliest_ms: u64,
     /// An estimate of the end of all entries so far, in ms.
     end_ms: u64,
+    /// The last word of the next IDs, instead of the name of the action.
+    pub(super) label: Option<&'static str>,
 }
 
 impl<'a, 'd> Script<'a, 'd> {
@@ -62,15 +66,17 @@ impl<'a, 'd> Script<'a, 'd> {
             entries: Vec::new(),
             next: Start::At { time_ms: 0 },
             now_ms: 0,
+            earliest_ms: 0,
             end_ms: 0,
+            label: None,
         }
     }
 
     /// Adds an entry. Unless the start is changed, the next entry follows it at once.
     pub(super) fn add(&mut self, action: Value) {
         let Value::Object(action) = action else { panic!("an action is an object, not {action}") };
-        let word = action.keys().next().expect("an action has a key");
-        let id = format!("{ID_PREFIX}{}-{word}", self.entries.len() + 1);
+        let word = self.label.unwrap_or_else(|| action.keys().next().expect("an action has a key"));
+        let id = format!("{ID_PREFIX}{}-{word}", self.entries.len() + 1).replace('_', "-");
         // A random entry may have no effect, so the scenario does not demand one.
         let mut entry = json!({ "id": id, "must-fire": false });
         match &self.next {
@@ -86,6 +92,12 @@ impl<'a, 'd> Script<'a, 'd> {
                 (entry["when"], entry["after"]) = (trigger.clone(), json!(format!("{delay_us}us")));
             }
         }
+        self.earliest_ms = match self.next {
+            Start::At { time_ms } => time_ms,
+            Start::After { delay_us, .. } | Start::When { delay_us, .. } => {
+                self.earliest_ms + delay_us / 1000
+            }
+        };
         action.into_iter().for_each(|(key, value)| entry[key] = value);
         self.entries.push(entry);
         if !matches!(self.next, Start::At { .. }) {
@@ -121,6 +133,11 @@ impl<'a, 'd> Script<'a, 'd> {
     /// Adds an entry that does nothing, from which a wait can begin.
     pub(super) fn mark(&mut self) {
         self.check(Vec::new());
+    }
+
+    /// The earliest and the latest time of the last entry, in ms, if every wait has a limit.
+    pub(super) fn time_bounds_ms(&self) -> (u64, u64) {
+        (self.earliest_ms, self.now_ms)
     }
 
     pub(super) fn entry_count(&self) -> usize {
@@ -190,7 +207,7 @@ impl<'a, 'd> Script<'a, 'd> {
             return "it".to_owned();
         }
         match self.dice.between(0, 5) {
-            0 | 1 => "master-of:0".to_owned(),
+            0 | 1 => self.setup.busy.master(),
             2 => self.master(),
             3 if self.setup.replicas == 0 => self.setup.name(0, 0),
             3 => self.replica(),
@@ -248,10 +265,9 @@ impl<'a, 'd> Script<'a, 'd> {
     /// Returns the timeline and the end of the run, which leaves the cluster the time that the invariants allow.
     pub(super) fn finish(mut self) -> (Vec<Value>, String) {
         let timeout_ms = self.setup.timeout_ms;
-        let heartbeats_ms = (timeout_ms / 2).max(1000) + 2000 * (self.setup.members() + self.setup.extra);
         // Safety needs no long wait, and most runs do without it.
         let recovery_ms = if self.dice.one_in(self.setup.theme.recovery_rarity) {
-            3 * heartbeats_ms + 4 * timeout_ms
+            3 * self.setup.heartbeat_round_ms() + 4 * timeout_ms
         } else {
             1
         };

@@ -5,12 +5,9 @@ use rcsim_scenario::Scenario;
 use serde_json::{Map, Value, json};
 
 use super::atomic_moves::Dialect;
+use super::busy_slots::BusySlots;
 use super::dice::{Dice, ms};
 use super::themes::{ATOMIC_THEMES, Sequence, THEMES, Theme};
-
-/// Key prefixes whose first hash tag is in slot 0 and in slot 1. `n1` owns these slots at first, and `redis-cli
-/// --cluster reshard` moves a master's lowest slots.
-pub(super) const BUSY_PREFIXES: [&str; 2] = ["k7259", "k12060"];
 
 /// Settings, how rarely each is changed (once in so many scenarios), and its values.
 const SETTINGS: &[(&str, u32, &[&str])] = &[
@@ -52,6 +49,7 @@ pub(super) struct Setup {
     settings: Value,
     /// A replica that follows the master of another shard than its name suggests, and that master.
     moved_replica: Option<(String, String)>,
+    pub(super) busy: BusySlots,
     /// The first replicas of the shard that owns the busy slots.
     pub(super) busy_replicas: Vec<String>,
     pub(super) clients: Vec<String>,
@@ -85,12 +83,16 @@ impl Setup {
             version: template.cluster.version,
             settings: Value::Null,
             moved_replica: None,
+            busy: BusySlots::USUAL,
             busy_replicas: Vec::new(),
             clients: (1..=dice.pick(theme.clients)).map(|number| format!("c{number}")).collect(),
             keys: dice.pick(&[2, 4, 8]),
             versions,
             atomic_dialect,
         };
+        if setup.is_formed {
+            setup.busy = BusySlots::draw(dice, setup.is_irregular() && masters > 1);
+        }
         setup.draw_replicas(dice);
         let mut scenario = json!({
             "name": theme.name,
@@ -120,6 +122,10 @@ impl Setup {
         self.settings["appendonly"] == "yes"
     }
 
+    pub(super) fn allows_replica_migration(&self) -> bool {
+        self.settings["cluster-allow-replica-migration"] != "no"
+    }
+
     pub(super) fn requires_full_coverage(&self) -> bool {
         self.settings["cluster-require-full-coverage"] != "no"
     }
@@ -127,6 +133,11 @@ impl Setup {
     /// The number of masters and replicas.
     pub(super) fn members(&self) -> u64 {
         self.masters * (1 + self.replicas)
+    }
+
+    /// The time in which every node gets a direct heartbeat from every other, in ms.
+    pub(super) fn heartbeat_round_ms(&self) -> u64 {
+        (self.timeout_ms / 2).max(1000) + 2000 * (self.members() + self.extra)
     }
 
     /// The name of a node by its first role: position 0 of a shard is its master.
@@ -178,14 +189,8 @@ impl Setup {
     fn draw_nodes(&self, dice: &mut Dice<'_>) -> Vec<Value> {
         let mut nodes: Vec<Value> =
             (1..=self.members()).map(|it| json!({ "name": format!("n{it}") })).collect();
-        if self.is_irregular() && self.masters > 1 && dice.one_in(3) {
-            // With only the two busy slots, n1 can be emptied in a moment.
-            nodes[0]["slots"] = json!("0-1");
-            let share = 16382 / (self.masters - 1);
-            for shard in 1..self.masters {
-                let last = if shard + 1 == self.masters { 16383 } else { 1 + shard * share };
-                nodes[shard as usize]["slots"] = json!(format!("{}-{last}", 2 + (shard - 1) * share));
-            }
+        for (node, slots) in nodes.iter_mut().zip(self.busy.shares(self.masters)) {
+            node["slots"] = json!(slots);
         }
         if let Some((replica, master)) = &self.moved_replica {
             nodes
@@ -219,7 +224,7 @@ impl Setup {
             client["keys"] = json!(4 * self.keys);
             client["group"] = json!(2);
         } else {
-            client["prefix"] = json!(BUSY_PREFIXES[index]);
+            client["prefix"] = json!(self.busy.prefix(index));
             client["group"] = json!(self.keys);
         }
         // The first client tends to stay with its master in a partition, and the second with the majority.

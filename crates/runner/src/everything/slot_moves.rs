@@ -1,10 +1,11 @@
 //! Episodes in which the busy slots get another owner.
 
 use super::script::Script;
-use super::setup::BUSY_PREFIXES;
+use super::setup::Setup;
 
 /// A busy slot, its owner and the master that is to get it.
 struct Move {
+    /// The index of the busy slot.
     slot: usize,
     source: String,
     target: String,
@@ -25,10 +26,9 @@ impl Move {
     }
 
     /// The commands of the move, each with its node. The keys move in two halves.
-    fn steps(&self, key_count: u64) -> [(&str, String); 6] {
-        let Move { slot, source, target, .. } = self;
-        let keys: Vec<String> =
-            (0..key_count).map(|key| format!("{{{}:0}}:{key}", BUSY_PREFIXES[*slot])).collect();
+    fn steps(&self, setup: &Setup) -> [(&str, String); 6] {
+        let (slot, Move { source, target, .. }) = (setup.busy.number(self.slot), self);
+        let keys: Vec<String> = (0..setup.keys).map(|key| setup.busy.key(self.slot, key)).collect();
         // The two spaces enclose the empty key name that KEYS requires.
         let migrate = |keys: &[String]| {
             format!("MIGRATE ip-of:{target} port-of:{target}  0 1000 KEYS {}", keys.join(" "))
@@ -38,13 +38,13 @@ impl Move {
             (source, format!("CLUSTER SETSLOT {slot} MIGRATING id-of:{target}")),
             (source, migrate(&keys[..keys.len() / 2])),
             (source, migrate(&keys)),
-            (target, self.assignment()),
-            (source, self.assignment()),
+            (target, self.assignment(setup)),
+            (source, self.assignment(setup)),
         ]
     }
 
-    fn assignment(&self) -> String {
-        format!("CLUSTER SETSLOT {} NODE id-of:{}", self.slot, self.target)
+    fn assignment(&self, setup: &Setup) -> String {
+        format!("CLUSTER SETSLOT {} NODE id-of:{}", setup.busy.number(self.slot), self.target)
     }
 
     fn note_done(&self, script: &mut Script<'_, '_>) {
@@ -65,7 +65,7 @@ pub(super) fn by_hand(script: &mut Script<'_, '_>) {
 
 fn move_in_steps(script: &mut Script<'_, '_>, skipped: Option<usize>) {
     let planned = Move::draw(script);
-    for (index, (node, line)) in planned.steps(script.setup.keys).iter().enumerate() {
+    for (index, (node, line)) in planned.steps(script.setup).iter().enumerate() {
         if Some(index) != skipped {
             let pause_ms = script.dice.on_log_scale(20, 1000);
             script.wait(pause_ms);
@@ -85,7 +85,9 @@ pub(super) fn with_redis_cli(script: &mut Script<'_, '_>) {
         "--cluster reshard {source}:6379 --cluster-from {{id-of:{source}}} --cluster-to {{id-of:{target}}} \
          --cluster-slots 2 --cluster-yes"
     ));
-    script.roles.busy_shards = [planned.target_shard; 2];
+    if script.setup.busy.are_lowest_of_owner() {
+        script.roles.busy_shards = [planned.target_shard; 2];
+    }
 }
 
 /// An operator gives both busy slots to another master, and tells their owner first.
@@ -94,7 +96,7 @@ pub(super) fn drain(script: &mut Script<'_, '_>) {
     for slot in [0, 1] {
         let planned =
             Move { slot, source: planned.source.clone(), target: planned.target.clone(), ..planned };
-        let [import, _, _, migrate, to_target, to_source] = planned.steps(script.setup.keys);
+        let [import, _, _, migrate, to_target, to_source] = planned.steps(script.setup);
         for (node, line) in [import, migrate, to_source, to_target] {
             script.command(node, &line);
             script.wait(20);
@@ -107,9 +109,9 @@ pub(super) fn drain(script: &mut Script<'_, '_>) {
 pub(super) fn reassign(script: &mut Script<'_, '_>) {
     let planned = Move::draw(script);
     if script.dice.one_in(3) {
-        return script.command(&planned.source, &planned.assignment());
+        return script.command(&planned.source, &planned.assignment(script.setup));
     }
-    script.command(&planned.target, &planned.assignment());
+    script.command(&planned.target, &planned.assignment(script.setup));
     script.command(&planned.target, "CLUSTER BUMPEPOCH");
     planned.note_done(script);
 }

@@ -267,14 +267,33 @@ const IDLE_HANDOVER: Theme = Theme {
     ..REDIRECTS
 };
 
-const KNOWN_OUTCOMES: Theme = Theme {
-    name: "drills",
-    shapes: &[(3, 1), (3, 1), (3, 2)],
-    timeouts_ms: &[2000, 1000],
+const DRILLED_FAILOVERS: Theme = Theme {
+    name: "failover drills",
+    shapes: &[(3, 1), (3, 1), (3, 1), (3, 1), (3, 1), (3, 2), (3, 2), (3, 2), (5, 1)],
+    timeouts_ms: &[2000, 1000, 2000, 1000, 5000],
     aof_rarity: 2,
-    episodes: &[DRILLS],
+    episodes: &[FAILOVER_DRILLS],
     adapt: drills::adapt,
     ..REDIRECTS
+};
+
+const DRILLED_SLOTS: Theme = Theme {
+    name: "slot drills",
+    shapes: &[(3, 0), (3, 1)],
+    extra: &[0, 1],
+    episodes: &[SLOT_DRILLS],
+    ..DRILLED_FAILOVERS
+};
+
+const DRILLED_MEMBERSHIP: Theme =
+    Theme { name: "membership drills", shapes: &[(3, 1)], episodes: &[MEMBERSHIP_DRILLS], ..DRILLED_SLOTS };
+
+/// A single shard is cheap, and has no automatic failover that could get in the way.
+const DRILLED_DATA: Theme = Theme {
+    name: "replication and persistence drills",
+    shapes: &[(1, 1), (1, 2)],
+    episodes: &[DATA_DRILLS],
+    ..DRILLED_FAILOVERS
 };
 
 const SPARE_REPLICAS: Theme = Theme {
@@ -405,7 +424,10 @@ pub(super) const THEMES: &[(usize, &Theme)] = &[
     (3, &EPOCHS),
     (2, &REPLICATION),
     (5, &PERSISTENCE),
-    (3, &KNOWN_OUTCOMES),
+    (6, &DRILLED_FAILOVERS),
+    (3, &DRILLED_SLOTS),
+    (2, &DRILLED_MEMBERSHIP),
+    (7, &DRILLED_DATA),
     (4, &SLOTS),
     (2, &MEMBERSHIP),
     (1, &MAINTENANCE),
@@ -416,5 +438,4 @@ pub(super) const THEMES: &[(usize, &Theme)] = &[
     (1, &GROWTH),
     (7, &RACES),
     (1, &STALE_CLAIMS),
-    (2, &KNOWN_OUTCOMES),
 ];

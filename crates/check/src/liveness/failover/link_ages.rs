@@ -1,11 +1,11 @@
-//! Bounds the age of each replica's data by the time since its replication link came up.
+//! Bounds the age of each replica's data by the time since its replication link came up or went down.
 
 use litemap::LiteMap;
 use rcsim_observe::{Event, Place};
 
 use crate::invariant::Scene;
 
-/// When each replica's link to its present master last came up, in ns of the replica's clock.
+/// The last time at which each replica's link to its present master was certainly up, in ns of the replica's clock.
 #[derive(Clone, Default)]
 pub(super) struct LinkAges {
     up_ns: LiteMap<Place, i64>,
@@ -20,6 +20,10 @@ impl LinkAges {
     pub(super) fn observe(&mut self, place: Place, event: &Event, scene: Scene<'_>) {
         match event {
             Event::ReplicationUp { .. } => _ = self.up_ns.insert(place, scene.local_ns(place)),
+            // After a pause or a stall, the server notes an earlier time from its cached clock.
+            Event::ReplicationDown { .. } if scene.has_run_freely(place, 0) => {
+                self.up_ns.get_mut(&place).into_iter().for_each(|up_ns| *up_ns = scene.local_ns(place));
+            }
             Event::Started { .. }
             | Event::Promoted { .. }
             | Event::Reconfigured { .. }

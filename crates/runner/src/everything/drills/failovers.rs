@@ -1,57 +1,37 @@
-//! Drills in which a replica replaces its master.
+//! Drills in which a master is lost.
 
 use serde_json::json;
 
+use super::manual_failovers::promote;
 use super::model::Model;
-use super::restarts::resync_shard;
-use super::{Outage, configure, demand, settle, wait_until};
+use super::replication::resync_shard;
+use super::steps::{
+    Outage, allow_failovers, configure, demand_error, heal, save_keys, separate, settle, slow_down_network,
+    wait_between, wait_until,
+};
+use crate::everything::dice::ms;
 use crate::everything::script::Script;
 
-const NO_FAILOVER: &str = "cluster-replica-no-failover";
 const VALIDITY_FACTOR: &str = "cluster-replica-validity-factor";
-
-/// A manual failover of any kind, which no setting for automatic failovers may prevent.
-pub(super) fn hand_over(script: &mut Script<'_, '_>, model: &mut Model) {
-    let Some((shard, replica)) = model.draw_replica(script) else { return };
-    let option = script.dice.pick(&["", " FORCE", " TAKEOVER"]);
-    let is_forbidden = script.dice.one_in(2);
-    if is_forbidden {
-        configure(script, &replica, NO_FAILOVER, "yes");
-    }
-    wait_for_earlier_elections(script, model);
-    promote(script, model, shard, &replica, option);
-    if is_forbidden {
-        configure(script, &replica, NO_FAILOVER, "no");
-    }
-}
-
-/// A manual failover gets no votes and times out. The master must serve again, and the next attempt must succeed.
-pub(super) fn hand_over_at_second_attempt(script: &mut Script<'_, '_>, model: &mut Model) {
-    let Some((shard, replica)) = model.draw_replica(script) else { return };
-    wait_for_earlier_elections(script, model);
-    let lost = script.dice.pick(&["auth-req", "auth-ack", "mfstart"]);
-    script.add_for(json!({ "network": { "between": [replica, "*"], "drop": lost } }), 5500);
-    demand(script, &replica, "CLUSTER FAILOVER", json!("OK"));
-    script.wait(5500);
-    model.write(script);
-    wait_for_earlier_elections(script, model);
-    promote(script, model, shard, &replica, "");
-}
 
 /// A master is absent until a replica has replaced it, and then comes back.
 pub(super) fn lose_master(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some((shard, replica)) = model.draw_replica(script) else { return };
     let (master, outage) = (model.shards[shard].master.clone(), Outage::draw(script));
-    let rivals: Vec<String> =
-        model.shards[shard].replicas.iter().filter(|it| **it != replica).cloned().collect();
+    let (rivals, is_busy) = (model.shards[shard].replicas_except(&replica), model.slots[0].shard == shard);
     wait_for_earlier_elections(script, model);
-    if !rivals.is_empty() && model.slots[0].shard == shard && script.dice.one_in(2) {
+    if is_busy && !rivals.is_empty() && script.dice.one_in(2) {
         // The rivals miss some writes, and the replica with the most data must win (EL-10).
-        script.add(json!({ "partition": [[master], rivals] }));
+        separate(script, &master, &rivals);
         model.write(script);
+    } else if is_busy && outage != Outage::Shutdown && script.dice.one_in(4) {
+        // The winner misses a write, which all other nodes of the shard must then give up (RP-28).
+        allow_failovers(script, &rivals, false);
+        separate(script, &master, &[&replica]);
+        model.write_doomed_key(script);
     } else {
-        rivals.iter().for_each(|rival| configure(script, rival, NO_FAILOVER, "yes"));
-        hinder_failover(script, &replica);
+        allow_failovers(script, &rivals, false);
+        hinder_failover(script, model, &replica);
     }
     outage.begin(script, &master);
     wait_for_promotion(script, model, shard, &replica);
@@ -59,32 +39,144 @@ pub(super) fn lose_master(script: &mut Script<'_, '_>, model: &mut Model) {
     model.write(script);
     if outage == Outage::Partition {
         script.check(vec![json!({ "state": "cluster-fail", "node": master })]);
-    } else {
-        script.add(json!({ "heal": true }));
     }
-    outage.end(script, &master);
+    heal(script);
+    bring_back_old_master(script, outage, &master, &replica);
     settle(script);
-    rivals.iter().for_each(|rival| configure(script, rival, NO_FAILOVER, "no"));
+    allow_failovers(script, &rivals, true);
     configure(script, &replica, VALIDITY_FACTOR, "10");
 }
 
-/// Sometimes brings a failover close to a limit that it must still meet.
-fn hinder_failover(script: &mut Script<'_, '_>, replica: &str) {
-    match script.dice.between(0, 2) {
+/// Brings a failover close to a limit that it must still meet, or leaves it alone.
+fn hinder_failover(script: &mut Script<'_, '_>, model: &Model, replica: &str) {
+    let (timeout_ms, hindrance) = (script.setup.timeout_ms, script.dice.between(0, 6));
+    if hindrance > 1 {
+        configure(script, replica, VALIDITY_FACTOR, "0");
+    }
+    let to_replica = ["*", replica];
+    match hindrance {
         // An idle master's replica has old data, but the limit allows for the period of its PINGs (EL-5).
         1 => {
             configure(script, replica, VALIDITY_FACTOR, "4");
-            let idle_ms = script.dice.between(0, 10_000);
-            script.wait(idle_ms);
+            wait_between(script, 0, 10_000);
         }
         // Without FAIL messages each node counts the reports itself, and the first election may come too early.
         2 => {
-            configure(script, replica, VALIDITY_FACTOR, "0");
             let deaf = script.dice.pick(&[replica, "all"]);
             script.add(json!({ "network": { "between": ["*", deaf], "drop": "fail", "one-way": true } }));
         }
+        // The first election fails, and the replica must try again (EL-24).
+        3 => {
+            let count = model.nodes().len() - 1;
+            script.add(json!({ "network": { "between": to_replica, "drop": "auth-req", "count": count } }));
+        }
+        // The votes are as late as they can be without their links being closed (EL-1, CR-6.2).
+        4 => {
+            let latency = ms(9 * timeout_ms / 20);
+            script.add(
+                json!({ "network": { "between": to_replica, "messages": "auth-ack", "latency": latency } }),
+            );
+        }
+        5 => slow_down_network(script),
         _ => (),
     }
+}
+
+/// Ends the outage of a replaced master. Sometimes only an UPDATE message can tell it of its successor (PK-16.2).
+fn bring_back_old_master(script: &mut Script<'_, '_>, outage: Outage, master: &str, successor: &str) {
+    if outage != Outage::Partition {
+        outage.end(script, master);
+    }
+    if script.dice.one_in(3) {
+        separate(script, master, &[successor]);
+        wait_until(script, json!({ "event": "reconfigured", "node": master }));
+        script.check(vec![json!({ "role": { "node": master, "is": "replica", "of": successor } })]);
+        heal(script);
+    }
+}
+
+/// The only candidate has lost its replication link long ago, or has restarted since. It must not take over by itself
+/// (EL-4, EL-5), but an operator may force it to.
+pub(super) fn refuse_old_replica(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some((shard, replica)) = model.draw_replica(script) else { return };
+    let (master, timeout_ms) = (model.shards[shard].master.clone(), script.setup.timeout_ms);
+    let rivals = model.shards[shard].replicas_except(&replica);
+    wait_for_earlier_elections(script, model);
+    allow_failovers(script, &rivals, false);
+    let restarts = script.dice.one_in(3);
+    if restarts {
+        save_keys(script, std::slice::from_ref(&replica));
+        script.add(json!({ "pause": master }));
+        script.add_for(json!({ "crash": replica }), 10);
+        script.wait(500);
+        configure(script, &replica, VALIDITY_FACTOR, "10");
+    } else {
+        configure(script, &replica, VALIDITY_FACTOR, "1");
+        script.add(json!({ "network": { "between": [master, replica], "refuse": true, "reset": true } }));
+        // The limit is the ping period of at most 10 s and a node timeout. Ages count in whole seconds.
+        script.wait(12_000 + timeout_ms);
+        script.add(json!({ "pause": master }));
+    }
+    wait_until(script, json!({ "states": ["cluster-fail"], "node": replica }));
+    script.wait(2 * timeout_ms + 3000);
+    script.check(vec![json!({ "role": { "node": replica, "is": "replica" } })]);
+    if script.dice.one_in(2) {
+        demand_error(script, &replica, "CLUSTER FAILOVER", "ERR Master is down");
+        promote(script, model, shard, &replica, " FORCE");
+    } else {
+        // Once it has synced again, the replica could replace a master that is still flagged FAIL.
+        allow_failovers(script, std::slice::from_ref(&replica), false);
+    }
+    heal(script);
+    script.add(json!({ "resume": master }));
+    settle(script);
+    allow_failovers(script, &[&rivals[..], std::slice::from_ref(&replica)].concat(), true);
+    configure(script, &replica, VALIDITY_FACTOR, "10");
+}
+
+/// Most masters are lost, so nobody can be elected. An operator replaces them with TAKEOVER.
+pub(super) fn lose_majority(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some(lost) = draw_lost_shards(script, model, script.setup.masters / 2 + 1) else { return };
+    let masters: Vec<String> = lost.iter().map(|(shard, _)| model.shards[*shard].master.clone()).collect();
+    script.add(json!({ "pause": masters }));
+    script.wait(3 * script.setup.timeout_ms + 3000);
+    let replicas = lost.iter().map(|(_, replica)| json!({ "role": { "node": replica, "is": "replica" } }));
+    script.check(replicas.chain([json!({ "state": "cluster-fail" })]).collect());
+    // After the first takeover there is a majority again.
+    allow_failovers(script, &model.replicas(), false);
+    let forbidden = model.replicas();
+    for (shard, replica) in &lost {
+        promote(script, model, *shard, replica, " TAKEOVER");
+        script.wait(100);
+    }
+    script.add(json!({ "resume": masters }));
+    settle(script);
+    allow_failovers(script, &forbidden, true);
+}
+
+/// Two of five masters die together. Their replicas compete for the votes, but both must win in the end (EL-17).
+pub(super) fn lose_two_masters(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some(lost) = draw_lost_shards(script, model, 2).filter(|_| script.setup.masters >= 5) else { return };
+    let masters: Vec<String> = lost.iter().map(|(shard, _)| model.shards[*shard].master.clone()).collect();
+    let rivals: Vec<String> =
+        lost.iter().flat_map(|(shard, replica)| model.shards[*shard].replicas_except(replica)).collect();
+    wait_for_earlier_elections(script, model);
+    allow_failovers(script, &rivals, false);
+    lost.iter().for_each(|(_, replica)| configure(script, replica, VALIDITY_FACTOR, "0"));
+    script.add(json!({ "crash": masters }));
+    wait_until(script, json!({ "states": ["slots-covered"] }));
+    lost.iter().for_each(|(shard, replica)| model.shards[*shard].promote(replica));
+    script.wait(100);
+    script.add(json!({ "restart": masters }));
+    settle(script);
+    allow_failovers(script, &rivals, true);
+}
+
+/// This many shards, each with one of its replicas; `None` if one of them has no replica.
+fn draw_lost_shards(script: &mut Script<'_, '_>, model: &Model, count: u64) -> Option<Vec<(usize, String)>> {
+    let (first, masters) = (model.draw_shard(script), script.setup.masters as usize);
+    let shards = (first..first + count as usize).map(|shard| shard % masters);
+    shards.map(|shard| Some((shard, model.shards[shard].draw_replica(script)?))).collect()
 }
 
 /// All nodes of a shard die. A replica comes back first, and takes over with the data of its append-only file.
@@ -99,8 +191,7 @@ pub(super) fn lose_shard(script: &mut Script<'_, '_>, model: &mut Model) {
         model.write(script);
     }
     wait_for_earlier_elections(script, model);
-    // After a full sync, the file has the data only when its rewrite has ended (AO-14).
-    script.wait(2000);
+    save_keys(script, &nodes);
     script.add(json!({ "crash": nodes }));
     script.wait(10);
     script.add(json!({ "restart": replica }));
@@ -113,20 +204,12 @@ pub(super) fn lose_shard(script: &mut Script<'_, '_>, model: &mut Model) {
     }
 }
 
-/// Sends CLUSTER FAILOVER with an option, which is empty or begins with a space, and waits for the promotion.
-pub(super) fn promote(
+pub(super) fn wait_for_promotion(
     script: &mut Script<'_, '_>,
     model: &mut Model,
     shard: usize,
     replica: &str,
-    option: &str,
 ) {
-    script.command(replica, &format!("CLUSTER FAILOVER{option}"));
-    script.expect("reply", json!("OK"));
-    wait_for_promotion(script, model, shard, replica);
-}
-
-fn wait_for_promotion(script: &mut Script<'_, '_>, model: &mut Model, shard: usize, replica: &str) {
     wait_until(script, json!({ "event": "promoted", "node": replica }));
     script.check(vec![json!({ "role": { "node": replica, "is": "master" } })]);
     model.shards[shard].promote(replica);

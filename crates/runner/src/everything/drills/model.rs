@@ -1,23 +1,33 @@
-//! The cluster as it must be after the drills so far, and the entries that compare the real cluster with it.
+//! The cluster as it must be after the drills so far, and the writes that change its keys.
 
 use serde_json::{Value, json};
 
-use super::{REPLY_MS, demand, demand_in_session};
+use super::steps::{REPLY_MS, demand, demand_in_session, demand_ok};
 use crate::everything::script::Script;
-use crate::everything::setup::BUSY_PREFIXES;
 
 /// The first value of the counters. All later values have as many digits, so none is a prefix of another.
 const FIRST_COUNT: u64 = 1000;
 
-/// The expected roles, slot owners and keys.
-pub(super) struct Model {
+/// The TTL of the counters, in seconds.
+const COUNTER_LIFE_S: u64 = 1_000_000;
+
+/// A slot that has no keys, and a key name in that slot.
+pub(super) const EMPTY_SLOT: (u16, &str) = (2, "spare53081");
+
+/// A key in slot 3, which stays with the first shard.
+const EXPIRING_KEY: &str = "brief7092";
+
+/// The expected roles, slot owners and keys. A `slot` argument is the index of a busy slot.
+pub(in crate::everything) struct Model {
+    /// The first shards, and at times a new one that owns at most one busy slot.
     pub(super) shards: Vec<Shard>,
-    /// Slots 0 and 1.
     pub(super) slots: [BusySlot; 2],
-    /// The shard that owns slot 2, which has no keys.
+    /// The shard that owns [`EMPTY_SLOT`].
     pub(super) empty_slot_shard: usize,
     /// Whether any replica has asked for votes.
     pub(super) has_had_election: bool,
+    /// An empty node that is not a member yet.
+    pub(super) newcomer: Option<String>,
 }
 
 pub(super) struct Shard {
@@ -27,10 +37,13 @@ pub(super) struct Shard {
 
 /// A slot with two keys: a counter with a TTL, which shows a lost or repeated write, and a flag, which is set and
 /// deleted in turn.
+#[derive(Clone, Copy, Default)]
 pub(super) struct BusySlot {
     pub(super) shard: usize,
     pub(super) count: u64,
     has_flag: bool,
+    /// The earliest time at which the counter got its TTL, in ms.
+    ttl_start_ms: u64,
 }
 
 impl Model {
@@ -43,16 +56,26 @@ impl Model {
         };
         let mut model = Model {
             shards: (0..setup.masters).map(shard).collect(),
-            slots: [(); 2].map(|()| BusySlot { shard: 0, count: FIRST_COUNT, has_flag: false }),
+            slots: [BusySlot::default(); 2],
             empty_slot_shard: 0,
             has_had_election: false,
+            newcomer: (setup.extra > 0).then(|| "e1".to_owned()),
         };
-        for slot in 0..model.slots.len() {
-            let line = format!("SET {} {FIRST_COUNT} EX 1000000", key(slot, "counter"));
-            demand(script, model.owner(slot), &line, json!("OK"));
-        }
+        (0..model.slots.len()).for_each(|slot| model.refill(script, slot));
         model.write(script);
         model
+    }
+
+    /// Gives a slot that has no keys its counter.
+    pub(super) fn refill(&mut self, script: &mut Script<'_, '_>, slot: usize) {
+        let (counter, shard) = (counter(script, slot), self.slots[slot].shard);
+        let line = script.dice.pick(&[
+            format!("SET {counter} {FIRST_COUNT} EX {COUNTER_LIFE_S} NX"),
+            format!("SETEX {counter} {COUNTER_LIFE_S} {FIRST_COUNT}"),
+        ]);
+        demand_ok(script, self.owner(slot), &line);
+        self.slots[slot] =
+            BusySlot { shard, count: FIRST_COUNT, has_flag: false, ttl_start_ms: script.time_bounds_ms().0 };
     }
 
     /// The master that owns a busy slot.
@@ -60,12 +83,18 @@ impl Model {
         &self.shards[self.slots[slot].shard].master
     }
 
+    /// The shard that owns the first busy slot.
+    pub(super) fn busy_shard(&self) -> &Shard {
+        &self.shards[self.slots[0].shard]
+    }
+
     /// A shard, mostly one that owns a busy slot.
     pub(super) fn draw_shard(&self, script: &mut Script<'_, '_>) -> usize {
-        let any = script.dice.pick(&Vec::from_iter(0..self.shards.len()));
+        let any = script.dice.between(0, script.setup.masters - 1) as usize;
         script.dice.pick(&[self.slots[0].shard, self.slots[0].shard, self.slots[1].shard, any])
     }
 
+    /// One of the first shards, but not this one.
     pub(super) fn draw_other_shard(&self, script: &mut Script<'_, '_>, shard: usize) -> usize {
         script.shard_other_than(shard as u64) as usize
     }
@@ -73,12 +102,24 @@ impl Model {
     /// A shard as from [`Model::draw_shard`] with one of its replicas; `None` if it has no replica.
     pub(super) fn draw_replica(&self, script: &mut Script<'_, '_>) -> Option<(usize, String)> {
         let shard = self.draw_shard(script);
-        let replicas = &self.shards[shard].replicas;
-        (!replicas.is_empty()).then(|| (shard, script.dice.pick(replicas)))
+        Some((shard, self.shards[shard].draw_replica(script)?))
     }
 
     pub(super) fn nodes(&self) -> Vec<String> {
         self.shards.iter().flat_map(Shard::nodes).collect()
+    }
+
+    pub(super) fn nodes_except(&self, node: &str) -> Vec<String> {
+        self.nodes().into_iter().filter(|other| other != node).collect()
+    }
+
+    pub(super) fn replicas(&self) -> Vec<String> {
+        self.shards.iter().flat_map(|shard| shard.replicas.clone()).collect()
+    }
+
+    /// The number of keys that the nodes of a shard have.
+    pub(super) fn key_count(&self, shard: usize) -> u64 {
+        self.slots.iter().filter(|slot| slot.shard == shard).map(BusySlot::key_count).sum()
     }
 
     /// Changes the keys of both busy slots.
@@ -87,81 +128,85 @@ impl Model {
             self.increment(script, slot);
         }
         let slot = script.dice.pick(&[0, 1]);
-        let (flag, owner) = (key(slot, "flag"), self.owner(slot));
+        if script.dice.one_in(4) {
+            let line = format!("EXPIRE {} {COUNTER_LIFE_S}", counter(script, slot));
+            demand(script, self.owner(slot), &line, json!("1"));
+            self.slots[slot].ttl_start_ms = script.time_bounds_ms().0;
+        }
+        let (flag, owner) = (script.setup.busy.key(slot, "flag"), self.owner(slot));
         match self.slots[slot].has_flag {
             true => demand(script, owner, &format!("DEL {flag}"), json!("1")),
-            false => demand(script, owner, &format!("SET {flag} up"), json!("OK")),
+            false => demand_ok(script, owner, &format!("SET {flag} up")),
         }
         self.slots[slot].has_flag ^= true;
     }
 
     pub(super) fn increment(&mut self, script: &mut Script<'_, '_>, slot: usize) {
         self.slots[slot].count += 1;
-        let (line, count) = (format!("INCR {}", key(slot, "counter")), self.slots[slot].count);
-        demand(script, self.owner(slot), &line, json!(count.to_string()));
+        let line = format!("INCR {}", counter(script, slot));
+        demand(script, self.owner(slot), &line, self.slots[slot].value());
+    }
+
+    /// Reads the counter of a slot at its owner.
+    pub(super) fn read(&self, script: &mut Script<'_, '_>, slot: usize) {
+        demand(script, self.owner(slot), &format!("GET {}", counter(script, slot)), self.slots[slot].value());
+    }
+
+    /// Demands that the owner of the first busy slot refuses a write with this error.
+    pub(super) fn fail_to_write(&self, script: &mut Script<'_, '_>, error: &str) {
+        demand(script, self.owner(0), &format!("INCR {}", counter(script, 0)), json!({ "error": error }));
+    }
+
+    /// Writes a key into the first busy slot that the model does not count, because the drill must lose it.
+    pub(super) fn write_doomed_key(&self, script: &mut Script<'_, '_>) {
+        demand_ok(script, self.owner(0), &format!("SET {} 1", script.setup.busy.key(0, "doomed")));
     }
 
     /// Writes a key that is gone on all nodes before the cluster has settled.
     pub(super) fn write_expiring_key(&self, script: &mut Script<'_, '_>) {
-        // The key `b` is in slot 3300, which stays with the first shard.
         let life_ms = script.dice.between(REPLY_MS, 600);
-        demand(script, &self.shards[0].master, &format!("SET b 1 PX {life_ms}"), json!("OK"));
+        demand_ok(script, &self.shards[0].master, &format!("SET {EXPIRING_KEY} 1 PX {life_ms}"));
     }
 
-    /// Increments the counter of slot 0, and demands that WAIT then counts exactly this many replicas.
+    /// Increments the counter of the first busy slot, and demands that WAIT then counts exactly this many replicas.
     pub(super) fn increment_and_wait(&mut self, script: &mut Script<'_, '_>, replica_count: usize) {
         self.slots[0].count += 1;
-        let lines = [&*format!("INCR {}", key(0, "counter")), "WAIT 9 100"];
+        let lines = [&*format!("INCR {}", counter(script, 0)), "WAIT 9 100"];
         demand_in_session(script, self.owner(0), &lines, &replica_count.to_string());
         script.wait(200);
     }
+}
 
-    /// Compares a settled cluster with the model.
-    pub(super) fn verify(&self, script: &mut Script<'_, '_>) {
-        let shards = self.slots.iter().map(|slot| slot.shard).chain([self.empty_slot_shard]);
-        let owners = shards.enumerate().map(|(slot, shard)| {
-            json!({ "owner": { "slots": slot.to_string(), "is": self.shards[shard].master } })
-        });
-        script.check(self.shards.iter().flat_map(Shard::roles).chain(owners).collect());
-        for (index, shard) in self.shards.iter().enumerate() {
-            let owned = self.slots.iter().filter(|slot| slot.shard == index);
-            let key_count: u64 = owned.map(|slot| 1 + u64::from(slot.has_flag)).sum();
-            script.add(json!({ "command": { "node": shard.nodes(), "argv": ["DBSIZE"] } }));
-            script.expect("reply", json!(key_count.to_string()));
-        }
-        let slot = script.dice.pick(&[0, 1]);
-        let counter = key(slot, "counter");
-        demand(script, self.owner(slot), &format!("TTL {counter}"), json!({ "at-least": 1 }));
-        let others: Vec<String> = self.nodes().into_iter().filter(|node| node != self.owner(slot)).collect();
-        let (command, node) = (script.dice.pick(&["GET", "INCR"]), script.dice.pick(&others));
-        demand(script, &node, &format!("{command} {counter}"), json!({ "error": format!("MOVED {slot} ") }));
-        for replica in &self.shards[self.slots[0].shard].replicas {
-            self.verify_replica(script, replica, "GET", 0);
-        }
-        if let Some((_, replica)) = self.draw_replica(script) {
-            self.verify_replica(script, &replica, command, slot);
-        }
+impl BusySlot {
+    pub(super) fn key_count(&self) -> u64 {
+        1 + u64::from(self.has_flag)
     }
 
-    /// A replica serves a READONLY client the keys of its own master, and nothing else (RD-10).
-    fn verify_replica(&self, script: &mut Script<'_, '_>, replica: &str, command: &str, slot: usize) {
-        let has_slot = self.shards[self.slots[slot].shard].replicas.iter().any(|node| node == replica);
-        let reply = match has_slot && command == "GET" {
-            true => self.slots[slot].count.to_string(),
-            false => format!("MOVED {slot} "),
-        };
-        demand_in_session(
-            script,
-            replica,
-            &["READONLY", &format!("{command} {}", key(slot, "counter"))],
-            &reply,
-        );
+    /// The counter, as an expected reply.
+    pub(super) fn value(&self) -> Value {
+        json!(self.count.to_string())
+    }
+
+    /// The least and the greatest TTL that the counter can have at the time of the last entry, in seconds.
+    pub(super) fn ttl_bounds_s(&self, script: &Script<'_, '_>) -> [u64; 2] {
+        let (earliest_ms, latest_ms) = script.time_bounds_ms();
+        // Both earliest times are sums of the same fixed waits, so their difference has certainly passed.
+        let passed_s = [latest_ms, earliest_ms].map(|now_ms| (now_ms - self.ttl_start_ms) / 1000);
+        [COUNTER_LIFE_S.saturating_sub(passed_s[0] + 2), COUNTER_LIFE_S.saturating_sub(passed_s[1]) + 1]
     }
 }
 
 impl Shard {
     pub(super) fn nodes(&self) -> Vec<String> {
         [std::slice::from_ref(&self.master), &self.replicas].concat()
+    }
+
+    pub(super) fn draw_replica(&self, script: &mut Script<'_, '_>) -> Option<String> {
+        (!self.replicas.is_empty()).then(|| script.dice.pick(&self.replicas))
+    }
+
+    pub(super) fn replicas_except(&self, replica: &str) -> Vec<String> {
+        self.replicas.iter().filter(|other| *other != replica).cloned().collect()
     }
 
     /// Swaps the roles of the master and one of its replicas.
@@ -172,13 +217,13 @@ impl Shard {
     }
 
     /// The role of each node, as expectations.
-    fn roles(&self) -> impl Iterator<Item = Value> {
+    pub(super) fn roles(&self) -> impl Iterator<Item = Value> {
         let replica = |node| json!({ "role": { "node": node, "is": "replica", "of": self.master } });
         self.replicas.iter().map(replica).chain([json!({ "role": { "node": self.master, "is": "master" } })])
     }
 }
 
-/// The name of a key in a busy slot.
-pub(super) fn key(slot: usize, name: &str) -> String {
-    format!("{{{}:0}}:{name}", BUSY_PREFIXES[slot])
+/// The name of the counter in a busy slot.
+pub(super) fn counter(script: &Script<'_, '_>, slot: usize) -> String {
+    script.setup.busy.key(slot, "counter")
 }

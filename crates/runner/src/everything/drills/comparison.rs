@@ -1,0 +1,88 @@
+//! The entries that compare a settled cluster with the model.
+
+use serde_json::json;
+
+use super::model::{EMPTY_SLOT, Model, Shard, counter};
+use super::steps::{REPLY_MS, demand, demand_error, demand_in_session, demand_of_all, demand_output};
+use crate::everything::script::Script;
+
+/// Compares roles, slot owners and keys.
+pub(super) fn compare(script: &mut Script<'_, '_>, model: &Model) {
+    let busy_slots = [0, 1].map(|slot| (script.setup.busy.number(slot), model.slots[slot].shard));
+    let owners = busy_slots.into_iter().chain([(EMPTY_SLOT.0, model.empty_slot_shard)]).map(
+        |(slot, shard)| json!({ "owner": { "slots": slot.to_string(), "is": model.shards[shard].master } }),
+    );
+    script.check(model.shards.iter().flat_map(Shard::roles).chain(owners).collect());
+    for (index, shard) in model.shards.iter().enumerate() {
+        demand_of_all(script, &shard.nodes(), "DBSIZE", json!(model.key_count(index).to_string()));
+    }
+    let slot = script.dice.pick(&[0, 1]);
+    let (number, expected) = (script.setup.busy.number(slot), &model.slots[slot]);
+    let line = format!("CLUSTER COUNTKEYSINSLOT {number}");
+    demand_of_all(
+        script,
+        &model.shards[expected.shard].nodes(),
+        &line,
+        json!(expected.key_count().to_string()),
+    );
+    let (key, bounds) = (counter(script, slot), expected.ttl_bounds_s(script));
+    demand(script, model.owner(slot), &format!("TTL {key}"), json!({ "between": bounds }));
+    let (command, node) =
+        (script.dice.pick(&["GET", "INCR"]), script.dice.pick(&model.nodes_except(model.owner(slot))));
+    demand_error(script, &node, &format!("{command} {key}"), &format!("MOVED {number} "));
+    for replica in &model.busy_shard().replicas {
+        compare_replica(script, model, replica, "GET", 0);
+    }
+    match script.dice.between(0, 2) {
+        0 => {
+            demand_output(
+                script,
+                &format!("redis-cli -c -h {node} GET '{key}' | tail -n 1"),
+                &expected.count.to_string(),
+            );
+            script.wait(2 * REPLY_MS);
+        }
+        _ => {
+            if let Some((_, replica)) = model.draw_replica(script) {
+                compare_replica(script, model, &replica, command, slot);
+            }
+        }
+    }
+}
+
+/// A replica serves a READONLY client the keys of its own master, and nothing else (RD-10).
+fn compare_replica(script: &mut Script<'_, '_>, model: &Model, replica: &str, command: &str, slot: usize) {
+    let has_slot = model.shards[model.slots[slot].shard].replicas.iter().any(|node| node == replica);
+    let reply = match has_slot && command == "GET" {
+        true => model.slots[slot].count.to_string(),
+        false => format!("MOVED {} ", script.setup.busy.number(slot)),
+    };
+    demand_in_session(
+        script,
+        replica,
+        &["READONLY", &format!("{command} {}", counter(script, slot))],
+        &reply,
+    );
+}
+
+/// After a heartbeat round, all nodes must have the same table: addresses, flags, masters, epochs, links and slots.
+pub(super) fn compare_views(script: &mut Script<'_, '_>, model: &Model) {
+    let nodes = model.nodes();
+    script.wait(script.setup.heartbeat_round_ms());
+    let sizes = format!("cluster_known_nodes:{}\r\ncluster_size:{}\r\n", nodes.len(), script.setup.masters);
+    demand_of_all(script, &nodes, "CLUSTER INFO", json!({ "contains": sizes }));
+    let (shard, observer) = (model.draw_shard(script), script.dice.pick(&nodes));
+    let Shard { master, replicas } = &model.shards[shard];
+    // A node does not notice that its own address has changed (HS-10), so its own line is compared without the address.
+    let command = format!(
+        "tables=$(for node in {}; do redis-cli -h $node CLUSTER NODES; done | grep .); \
+         echo $(echo \"$tables\" | cut -d ' ' -f 1,3,4,7- | sed s/myself,// | sort -u | wc -l) different lines, \
+         $(echo \"$tables\" | grep -v myself | cut -d ' ' -f 1,2 | sort -u | wc -l) different addresses, \
+         $(redis-cli -h {observer} CLUSTER REPLICAS $(redis-cli -h {master} CLUSTER MYID) | grep -c slave) replicas of {master}",
+        nodes.join(" ")
+    );
+    let (count, replica_count) = (nodes.len(), replicas.len());
+    let output = format!("{count} different lines, {count} different addresses, {replica_count} replicas of");
+    demand_output(script, &command, &output);
+    script.wait(REPLY_MS * (count as u64 + 2));
+}

@@ -1,0 +1,92 @@
+//! Drills in which nodes suspect a master, but no replica may replace it.
+
+use serde_json::json;
+
+use super::model::{Model, counter};
+use super::steps::{
+    allow_failovers, configure, demand, demand_error, demand_of_all, heal, separate, settle, wait_until,
+};
+use crate::everything::script::Script;
+
+/// A master is paused for less than the node timeout, and nobody may suspect it (CR-6.6).
+pub(super) fn pause_briefly(script: &mut Script<'_, '_>, model: &mut Model) {
+    let (master, length_ms) = (model.owner(0), script.setup.timeout_ms.saturating_sub(100));
+    script.add_for(json!({ "pause": master }), length_ms + 1);
+    script.wait(length_ms);
+    let healthy = json!({ "contains": "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\n" });
+    demand_of_all(script, &model.nodes_except(master), "CLUSTER INFO", healthy);
+}
+
+/// One other master, and perhaps all replicas, cannot reach a master. That is no majority (FD-6), whatever other
+/// masters reported earlier.
+pub(super) fn cut_master_from_minority(script: &mut Script<'_, '_>, model: &mut Model) {
+    let (master, timeout_ms) = (model.owner(0).to_owned(), script.setup.timeout_ms);
+    for _ in 0..script.dice.between(1, 2) {
+        // Earlier failure reports expire before this master is suspected.
+        script.wait(timeout_ms + 1000);
+        let other = &model.shards[model.draw_other_shard(script, model.slots[0].shard)].master;
+        let replicas = if script.dice.one_in(2) { model.replicas() } else { Vec::new() };
+        separate(script, &master, &[&replicas[..], std::slice::from_ref(other)].concat());
+        let length_ms = 3 * timeout_ms + 2000;
+        script.wait(length_ms);
+        demand_of_all(
+            script,
+            &model.nodes(),
+            "CLUSTER INFO",
+            json!({ "contains": "cluster_slots_fail:0\r\n" }),
+        );
+        model.write(script);
+        heal(script);
+        // The replication links look healthy while TCP waits for its next retransmission.
+        script.wait(length_ms + 2000);
+        settle(script);
+    }
+}
+
+/// A master reports another one, and falls silent itself. Its report must expire (FD-4), and its replicas must obey
+/// `cluster-replica-no-failover`.
+pub(super) fn lose_reporter(script: &mut Script<'_, '_>, model: &mut Model) {
+    let first = model.draw_shard(script);
+    let [suspect, reporter, witness] =
+        [0, 1, 2].map(|step| &*model.shards[(first + step) % script.setup.masters as usize].master);
+    let (count_reports, timeout_ms) =
+        (format!("CLUSTER COUNT-FAILURE-REPORTS id-of:{suspect}"), script.setup.timeout_ms);
+    script.wait(2 * timeout_ms);
+    allow_failovers(script, &model.replicas(), false);
+    separate(script, suspect, &[reporter]);
+    wait_until(script, json!({ "event": "failure-report", "node": witness, "about": suspect }));
+    demand(script, witness, &count_reports, json!("1"));
+    script.add(json!({ "pause": reporter }));
+    script.wait(2 * timeout_ms + 1100);
+    demand(script, witness, &count_reports, json!("0"));
+    script.wait(timeout_ms + 2000);
+    heal(script);
+    script.add(json!({ "resume": reporter }));
+    settle(script);
+    allow_failovers(script, &model.replicas(), true);
+}
+
+/// A whole shard is cut off. Its master must stop serving (ST-5, RD-6), and its replicas must not take over.
+pub(super) fn isolate_shard(script: &mut Script<'_, '_>, model: &mut Model) {
+    let (shard, timeout_ms, allows_reads) =
+        (model.busy_shard(), script.setup.timeout_ms, script.dice.one_in(2));
+    configure(
+        script,
+        &shard.master,
+        "cluster-allow-reads-when-down",
+        if allows_reads { "yes" } else { "no" },
+    );
+    script.add(json!({ "partition": [shard.nodes(), ["*"]] }));
+    script.wait(3 * timeout_ms / 2 + 500);
+    model.fail_to_write(script, "CLUSTERDOWN");
+    match allows_reads {
+        true => model.read(script, 0),
+        false => demand_error(script, &shard.master, &format!("GET {}", counter(script, 0)), "CLUSTERDOWN"),
+    }
+    script.wait(timeout_ms + 2000);
+    // A FAIL message that the partition has held up could start an election.
+    allow_failovers(script, &shard.replicas, false);
+    heal(script);
+    settle(script);
+    allow_failovers(script, &shard.replicas, true);
+}

@@ -1,0 +1,135 @@
+//! Drills in which a master restarts at once, and must find its keys on its disk.
+
+use serde_json::json;
+
+use super::model::{Model, counter};
+use super::steps::{
+    REPLY_MS, SNAPSHOT_MS, configure, demand_ok, restart_at_once, save_keys, wait_between, wait_for_service,
+};
+use crate::everything::script::Script;
+
+/// A master is back before it is replaced, with the data that it has saved.
+pub(super) fn restart_master(script: &mut Script<'_, '_>, model: &mut Model) {
+    let (master, replicas) = (model.owner(0).to_owned(), model.busy_shard().replicas.clone());
+    if script.setup.has_aof() {
+        rewrite_during_writes(script, model);
+    } else {
+        // The write after the snapshot reaches the replicas, but the restart must undo it there too.
+        save_keys(script, std::slice::from_ref(&master));
+        model.write_doomed_key(script);
+    }
+    let pauses_replicas = !replicas.is_empty() && script.dice.one_in(2);
+    if pauses_replicas {
+        script.add(json!({ "pause": replicas }));
+    }
+    restart_at_once(script, &master);
+    model.write(script);
+    model.write(script);
+    if pauses_replicas {
+        script.add(json!({ "resume": replicas }));
+    }
+}
+
+/// Starts a rewrite of the append-only file in the same iteration of the event loop as a write.
+fn rewrite_during_writes(script: &mut Script<'_, '_>, model: &mut Model) {
+    let master = model.owner(0).to_owned();
+    script.add_for(json!({ "slow": { "node": master, "loop": "40ms" } }), 200);
+    script.command(&master, "PING");
+    script.wait(20);
+    script.command(&master, &format!("INCR {}", counter(script, 0)));
+    script.command(&master, "BGREWRITEAOF");
+    model.slots[0].count += 1;
+    script.wait(400);
+    model.write(script);
+    wait_between(script, 0, 500);
+}
+
+/// A master loses power when all its writes must be durable (AO-10, AO-13, RB-2).
+pub(super) fn cut_power(script: &mut Script<'_, '_>, model: &mut Model) {
+    let master = model.owner(0).to_owned();
+    // Otherwise the power loss could undo or damage nodes.conf (W-MI-09, W-X-6).
+    demand_ok(script, &master, "CLUSTER SAVECONFIG");
+    if script.setup.has_aof() {
+        let policy = script.dice.pick(&["always", "everysec"]);
+        configure(script, &master, "appendfsync", policy);
+        if script.dice.one_in(2) {
+            script.command(&master, "BGREWRITEAOF");
+            wait_between(script, 0, 500);
+        }
+        model.write(script);
+        script.wait(if policy == "always" { 0 } else { 2200 });
+    } else {
+        save_keys(script, std::slice::from_ref(&master));
+    }
+    script.add_for(json!({ "power-off": master }), 10);
+    wait_for_service(script, &master);
+}
+
+/// A master dies while it rewrites its append-only file or saves a snapshot, perhaps twice. Its old files must still load.
+pub(super) fn interrupt_rewrite(script: &mut Script<'_, '_>, model: &mut Model) {
+    let master = model.owner(0).to_owned();
+    for _ in 0..script.dice.between(1, 2) {
+        if script.setup.has_aof() {
+            script.command(&master, "BGREWRITEAOF");
+            script.wait(10);
+            model.increment(script, 0);
+        } else {
+            save_keys(script, std::slice::from_ref(&master));
+            model.write_doomed_key(script);
+            script.command(&master, "BGSAVE");
+        }
+        wait_between(script, 10, 100);
+        restart_at_once(script, &master);
+        model.write(script);
+    }
+}
+
+/// The disk of a master is full for a while. The master must not go on as if its writes were saved (AO-5, AO-11, RB-3).
+pub(super) fn fill_disk(script: &mut Script<'_, '_>, model: &mut Model) {
+    let master = model.owner(0).to_owned();
+    let policy = script.dice.pick(&["everysec", "always"]);
+    configure(script, &master, "appendfsync", policy);
+    script.wait(2 * SNAPSHOT_MS);
+    script.add_for(json!({ "disk": { "node": master, "full": true } }), SNAPSHOT_MS + 4 * REPLY_MS);
+    if !script.setup.has_aof() {
+        script.command(&master, "BGSAVE");
+    } else if policy == "everysec" {
+        // The first write stays in the buffer until the disk has room again.
+        model.increment(script, 0);
+    } else {
+        script.redis_cli(&format!("-h {master} INCR '{}'", counter(script, 0)));
+        script.expect("exit", json!(1));
+        script.wait(SNAPSHOT_MS + 5 * REPLY_MS);
+        script.add(json!({ "restart": master }));
+        return wait_for_service(script, &master);
+    }
+    script.wait(SNAPSHOT_MS);
+    model.fail_to_write(script, "MISCONF");
+    model.read(script, 0);
+    script.wait(4 * REPLY_MS);
+    save_keys(script, std::slice::from_ref(&master));
+    model.write(script);
+    if script.setup.has_aof() {
+        restart_at_once(script, &master);
+    }
+}
+
+/// An operator switches on the append-only file or a save point while clients write, and the master dies later (AO-14, RB-1).
+pub(super) fn switch_persistence_on(script: &mut Script<'_, '_>, model: &mut Model) {
+    let master = model.owner(0).to_owned();
+    if script.setup.has_aof() {
+        configure(script, &master, "appendonly", "no");
+        model.write(script);
+        configure(script, &master, "appendonly", "yes");
+    } else {
+        script.add(json!({ "command": { "node": master, "argv": ["CONFIG", "SET", "save", "1 1"] } }));
+        model.increment(script, 0);
+        wait_between(script, 0, 2000);
+    }
+    model.write(script);
+    script.wait(2500 + 2 * SNAPSHOT_MS);
+    if script.setup.has_aof() {
+        model.write(script);
+    }
+    restart_at_once(script, &master);
+}

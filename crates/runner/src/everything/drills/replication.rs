@@ -1,0 +1,213 @@
+//! Drills in which a replica loses its master for a while, and must get the same keys again.
+
+use serde_json::json;
+
+use super::model::Model;
+use super::steps::{
+    Outage, REPLY_MS, SNAPSHOT_MS, configure, demand, demand_error, demand_in_session, demand_info,
+    demand_of_all, demand_ok, heal, separate, settle, slow_down_network, wait_between, wait_for_service,
+    wait_until,
+};
+use crate::everything::script::Script;
+
+/// More bytes than the backlog holds, however the server rounds its size.
+const OVERFLOW_BYTES: u64 = 60_000;
+
+/// A `repl-timeout` in seconds, and the time in ms after which it has certainly ended a silent link (RP-12).
+const SHORT_TIMEOUT: (&str, u64) = ("3", 5300);
+
+/// A replica misses a few writes, or about as many as the backlog holds, or more.
+pub(super) fn interrupt_replica(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some((shard, replica)) = model.draw_replica(script) else { return };
+    let (outage, length_ms) = (Outage::draw(script), script.dice.between(1000, 3 * script.setup.timeout_ms));
+    outage.begin(script, &replica);
+    if model.shards[shard].replicas.len() == 1 && script.dice.one_in(2) {
+        script.command(&model.shards[shard].master, "CLIENT KILL TYPE replica");
+    }
+    script.wait(length_ms);
+    model.write(script);
+    if model.slots[0].shard == shard {
+        model.increment_and_wait(script, model.shards[shard].replicas.len() - 1);
+    }
+    if !script.dice.one_in(3) {
+        let bytes = script.dice.on_log_scale(8000, OVERFLOW_BYTES);
+        fill_backlog(script, model, bytes);
+    }
+    outage.end(script, &replica);
+    if outage == Outage::Partition {
+        // The link looks healthy while TCP waits for its next retransmission.
+        script.wait(length_ms + 2000);
+    } else if script.dice.one_in(3) {
+        slow_down_network(script);
+        settle(script);
+        heal(script);
+    }
+}
+
+/// A master loses the connections of all its replicas, takes writes, and gets the replicas back one after the other.
+pub(super) fn disconnect_replicas(script: &mut Script<'_, '_>, model: &mut Model) {
+    let (master, length_ms) = (model.owner(0).to_owned(), script.dice.between(500, 4000));
+    let mut longest_ms = length_ms;
+    for replica in &model.busy_shard().replicas {
+        longest_ms += script.dice.between(300, 2500);
+        script.add_for(
+            json!({ "network": { "between": [master, replica], "refuse": true, "reset": true } }),
+            longest_ms,
+        );
+    }
+    script.wait(length_ms);
+    model.write(script);
+    script.wait(longest_ms - length_ms);
+}
+
+/// A replication link is closed, or one end restarts from its snapshot. A partial resync must be enough (RP-17, RB-4).
+pub(super) fn resume_replication(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some(replica) = model.busy_shard().draw_replica(script) else { return };
+    let master = model.owner(0).to_owned();
+    configure(script, &master, "repl-backlog-ttl", "3600");
+    demand_ok(script, &master, "CONFIG RESETSTAT");
+    // The append-only file has no replication offset (AO-17).
+    match script.dice.between(0, if script.setup.has_aof() { 1 } else { 3 }) {
+        0 => demand(script, &replica, "CLIENT KILL TYPE master", json!("1")),
+        1 => demand(script, &master, "CLIENT KILL TYPE replica", json!({ "at-least": 1 })),
+        2 => {
+            script.add_for(json!({ "stop": replica }), 500);
+            script.wait(SNAPSHOT_MS);
+        }
+        _ => {
+            script.add_for(json!({ "stop": master }), 10);
+            wait_for_service(script, &master);
+        }
+    }
+    model.write(script);
+    settle(script);
+    demand_info(script, &master, "stats", "sync_full:0");
+}
+
+/// The replicas of a shard start one after the other, and need full syncs while their master takes writes.
+pub(super) fn resync_replicas(script: &mut Script<'_, '_>, model: &mut Model) {
+    if let Some((shard, _)) = model.draw_replica(script) {
+        resync_shard(script, model, shard);
+    }
+}
+
+pub(super) fn resync_shard(script: &mut Script<'_, '_>, model: &mut Model, shard: usize) {
+    let replicas = model.shards[shard].replicas.clone();
+    script.add(json!({ "crash": replicas }));
+    script.wait(REPLY_MS);
+    if model.slots[0].shard == shard && script.dice.one_in(2) {
+        configure(script, model.owner(0), "min-replicas-to-write", "1");
+        model.fail_to_write(script, "NOREPLICAS");
+        configure(script, model.owner(0), "min-replicas-to-write", "0");
+    }
+    model.write(script);
+    fill_backlog(script, model, OVERFLOW_BYTES);
+    for replica in replicas {
+        script.add(json!({ "restart": replica }));
+        wait_between(script, 0, 150);
+        model.increment(script, 0);
+    }
+    model.write(script);
+}
+
+/// A full sync is broken off while the master takes writes. A replica must not wait for ever for a silent master.
+pub(super) fn interrupt_full_sync(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some(replica) = model.busy_shard().draw_replica(script) else { return };
+    let master = model.owner(0).to_owned();
+    script.add(json!({ "crash": replica }));
+    model.write(script);
+    fill_backlog(script, model, OVERFLOW_BYTES);
+    script.add(json!({ "restart": replica }));
+    wait_until(script, json!({ "event": "full-resync", "node": master }));
+    script.wait(10);
+    model.increment(script, 0);
+    match script.dice.between(0, 3) {
+        0 => script.add_for(json!({ "crash": replica }), 10),
+        1 => script.add_for(json!({ "network": { "between": [master, replica], "reset": true } }), 10),
+        2 => script.command(&master, "CLIENT KILL TYPE replica"),
+        _ => {
+            separate(script, &master, &[&replica]);
+            configure(script, &replica, "repl-timeout", SHORT_TIMEOUT.0);
+            script.wait(SHORT_TIMEOUT.1);
+            demand_info(script, &replica, "replication", "master_sync_in_progress:0");
+            configure(script, &replica, "repl-timeout", "60");
+            heal(script);
+        }
+    }
+    model.write(script);
+}
+
+/// Both ends must keep an idle replication link, and give up a silent one (RP-12, RP-22).
+pub(super) fn time_out_link(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some(replica) = model.busy_shard().draw_replica(script) else { return };
+    let (master, rivals) = (model.owner(0).to_owned(), model.busy_shard().replicas.len() - 1);
+    let ends = [master.clone(), replica.clone()];
+    configure(script, &master, "repl-ping-replica-period", "1");
+    model.write(script);
+    demand_ok(script, &master, "CONFIG RESETSTAT");
+    demand_of_all(script, &ends, &format!("CONFIG SET repl-timeout {}", SHORT_TIMEOUT.0), json!("OK"));
+    script.wait(SHORT_TIMEOUT.1);
+    demand_info(script, &master, "stats", "sync_full:0\r\nsync_partial_ok:0");
+    separate(script, &master, &[&replica]);
+    script.wait(SHORT_TIMEOUT.1);
+    demand_info(script, &master, "replication", &format!("connected_slaves:{rivals}"));
+    configure(script, &replica, "replica-serve-stale-data", "no");
+    demand_error(script, &replica, "DBSIZE", "MASTERDOWN");
+    configure(script, &replica, "replica-serve-stale-data", "yes");
+    demand_of_all(script, &ends, "CONFIG SET repl-timeout 60", json!("OK"));
+    model.write(script);
+    heal(script);
+}
+
+/// A master that requires all its replicas must refuse writes exactly while one of them lags (RP-23).
+pub(super) fn require_good_replicas(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some(replica) = model.busy_shard().draw_replica(script) else { return };
+    let (master, count) = (model.owner(0).to_owned(), model.busy_shard().replicas.len());
+    demand_ok(script, &master, &format!("CONFIG SET min-replicas-to-write {count} min-replicas-max-lag 3"));
+    script.add(json!({ "pause": replica }));
+    script.wait(1000);
+    model.increment(script, 0);
+    script.wait(4300);
+    model.fail_to_write(script, "NOREPLICAS");
+    model.read(script, 0);
+    script.add(json!({ "resume": replica }));
+    script.wait(2300);
+    model.increment_and_wait(script, count);
+    configure(script, &master, "min-replicas-to-write", "0");
+}
+
+/// A replica must hide an expired key, but leave its deletion to the master (RP-32).
+pub(super) fn expire_key(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some(replica) = model.busy_shard().draw_replica(script) else { return };
+    let (master, key) = (model.owner(0), script.setup.busy.key(0, "brief"));
+    demand_ok(script, master, &format!("SET {key} 1 PX 150"));
+    script.add_for(json!({ "pause": master }), 600);
+    script.wait(300);
+    demand_in_session(script, &replica, &["READONLY", &format!("EXISTS {key}")], "0");
+    let line = format!("CLUSTER COUNTKEYSINSLOT {}", script.setup.busy.number(0));
+    demand(script, &replica, &line, json!((model.slots[0].key_count() + 1).to_string()));
+    script.wait(300);
+}
+
+/// A master deletes all its keys, which a replica may not do by itself (RD-21).
+pub(super) fn flush(script: &mut Script<'_, '_>, model: &mut Model) {
+    let line = script.dice.pick(&["FLUSHALL", "FLUSHALL ASYNC", "FLUSHDB"]);
+    demand_of_all(script, &model.busy_shard().replicas, line, json!({ "error": "READONLY" }));
+    model.write_doomed_key(script);
+    demand_ok(script, model.owner(0), line);
+    for slot in 0..model.slots.len() {
+        if model.slots[slot].shard == model.slots[0].shard {
+            model.refill(script, slot);
+        }
+    }
+}
+
+/// Writes about this many bytes to the owner of the first busy slot, and leaves no key behind.
+fn fill_backlog(script: &mut Script<'_, '_>, model: &Model, bytes: u64) {
+    let source = "for i = 1, 3 do redis.call('SET', KEYS[1], string.rep('x', ARGV[1])) end \
+                  return redis.call('DEL', KEYS[1])";
+    let argv = ["EVAL", source, "1", &script.setup.busy.key(0, "large"), &(bytes / 3).to_string()];
+    script.add(json!({ "command": { "node": model.owner(0), "argv": argv } }));
+    script.expect("reply", json!("1"));
+    script.wait(REPLY_MS);
+}

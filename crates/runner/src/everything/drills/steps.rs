@@ -1,0 +1,173 @@
+//! Commands, waits and outages that many drills use.
+
+use serde_json::{Value, json};
+
+use crate::everything::dice::ms;
+use crate::everything::script::Script;
+
+/// The time that a healthy node gets for a reply, including an fsync and a round trip to its replicas.
+pub(super) const REPLY_MS: u64 = 60;
+
+/// The time in which a node writes a snapshot of the few keys of the drills.
+pub(super) const SNAPSHOT_MS: u64 = 900;
+
+const SETTLED: [&str; 4] = ["converged", "cluster-ok", "replicas-attached", "epochs-distinct"];
+
+/// Delays the next entry until the cluster is healthy. It can look healthy for a moment before the nodes have noticed
+/// a change, so the wait is repeated.
+pub(super) fn settle(script: &mut Script<'_, '_>) {
+    for pause_ms in [300, 1000] {
+        script.wait(pause_ms);
+        script.mark();
+        wait_until(script, json!({ "states": SETTLED }));
+    }
+    script.check(SETTLED.iter().map(|state| json!({ "state": state })).collect());
+    // After a diskless sync, the replication stream starts only with the replica's next ACK (RP-20).
+    script.wait(1200);
+}
+
+/// Delays the next entry until a trigger fires, but no longer than a correct cluster can need.
+pub(super) fn wait_until(script: &mut Script<'_, '_>, trigger: Value) {
+    let limit_ms = 20_000 + 10 * script.setup.timeout_ms + 2000 * script.setup.members();
+    script.start_when(trigger, limit_ms);
+}
+
+/// Delays the next entry by a random time between these bounds, in ms.
+pub(super) fn wait_between(script: &mut Script<'_, '_>, least_ms: u64, most_ms: u64) {
+    let length_ms = script.dice.between(least_ms, most_ms);
+    script.wait(length_ms);
+}
+
+/// Sends a command that must get this reply, and waits for it.
+pub(super) fn demand(script: &mut Script<'_, '_>, node: &str, line: &str, reply: Value) {
+    script.command(node, line);
+    script.expect("reply", reply);
+    script.wait(REPLY_MS);
+}
+
+/// Like [`demand`], for several nodes at the same time.
+pub(super) fn demand_of_all(script: &mut Script<'_, '_>, nodes: &[String], line: &str, reply: Value) {
+    if !nodes.is_empty() {
+        script.add(json!({ "command": { "node": nodes, "argv": Vec::from_iter(line.split(' ')) } }));
+        script.expect("reply", reply);
+        script.wait(REPLY_MS);
+    }
+}
+
+pub(super) fn demand_ok(script: &mut Script<'_, '_>, node: &str, line: &str) {
+    demand(script, node, line, json!("OK"));
+}
+
+/// Demands an error that begins with this text.
+pub(super) fn demand_error(script: &mut Script<'_, '_>, node: &str, line: &str, error: &str) {
+    demand(script, node, line, json!({ "error": error }));
+}
+
+/// Demands that a section of INFO has this `name:value` line.
+pub(super) fn demand_info(script: &mut Script<'_, '_>, node: &str, section: &str, field: &str) {
+    demand(script, node, &format!("INFO {section}"), json!({ "contains": format!("\n{field}\r\n") }));
+}
+
+/// Sends commands on one connection. The last reply, as redis-cli prints it, must begin with `last_reply`.
+pub(super) fn demand_in_session(script: &mut Script<'_, '_>, node: &str, lines: &[&str], last_reply: &str) {
+    let session = format!("printf '{}\\n' | redis-cli -h {node} | grep . | tail -n 1", lines.join("\\n"));
+    demand_output(script, &session, last_reply);
+    script.wait(REPLY_MS * lines.len() as u64);
+}
+
+/// Starts a shell command, whose output must begin with this text.
+pub(super) fn demand_output(script: &mut Script<'_, '_>, command: &str, output: &str) {
+    script.add(json!({ "sh": format!("echo \"output: $({command})\"") }));
+    script.expect("prints", json!([format!("output: {output}")]));
+}
+
+/// Sends a command that blocks or is postponed. It must end with an error that begins with this text.
+pub(super) fn demand_late_error(script: &mut Script<'_, '_>, node: &str, arguments: &str, error: &str) {
+    script.redis_cli(&format!("-h {node} {arguments}"));
+    script.expect("prints", json!([error]));
+    script.wait(REPLY_MS);
+}
+
+pub(super) fn configure(script: &mut Script<'_, '_>, node: &str, setting: &str, value: &str) {
+    script.add(json!({ "command": { "node": node, "argv": ["CONFIG", "SET", setting, value] } }));
+    script.expect("reply", json!("OK"));
+    script.wait(REPLY_MS);
+}
+
+/// Allows or forbids automatic failovers of these replicas.
+pub(super) fn allow_failovers(script: &mut Script<'_, '_>, replicas: &[String], is_allowed: bool) {
+    let line = format!("CONFIG SET cluster-replica-no-failover {}", if is_allowed { "no" } else { "yes" });
+    demand_of_all(script, replicas, &line, json!("OK"));
+}
+
+/// Cuts one node off from some others until the next heal.
+pub(super) fn separate(script: &mut Script<'_, '_>, node: &str, others: &[impl AsRef<str>]) {
+    script.add(json!({ "partition": [[node], Vec::from_iter(others.iter().map(AsRef::as_ref))] }));
+}
+
+pub(super) fn heal(script: &mut Script<'_, '_>) {
+    script.add(json!({ "heal": true }));
+}
+
+/// Makes all links between the nodes slow until the next heal, but leaves them fast enough for the node timeout.
+pub(super) fn slow_down_network(script: &mut Script<'_, '_>) {
+    let latency_ms = script.dice.between(script.setup.timeout_ms / 16, script.setup.timeout_ms / 8);
+    script.add(json!({ "network": { "between": ["all", "*"], "latency": ms(latency_ms), "messages": ["ping", "pong", "fail", "auth-req", "auth-ack", "update", "replication"] } }));
+}
+
+/// Makes sure that these nodes have their present keys after a crash.
+pub(super) fn save_keys(script: &mut Script<'_, '_>, nodes: &[String]) {
+    if !script.setup.has_aof() {
+        demand_of_all(script, nodes, "BGSAVE", json!({ "starts-with": "Background saving" }));
+    }
+    // After a full sync, the append-only file has the data only when its rewrite has ended (AO-14).
+    script.wait(2 * SNAPSHOT_MS);
+}
+
+/// Kills and restarts a master, and waits until it serves again.
+pub(super) fn restart_at_once(script: &mut Script<'_, '_>, master: &str) {
+    Outage::Crash.begin(script, master);
+    script.wait(10);
+    Outage::Crash.end(script, master);
+    wait_for_service(script, master);
+}
+
+/// Waits until a restarted master serves again.
+pub(super) fn wait_for_service(script: &mut Script<'_, '_>, master: &str) {
+    wait_until(script, json!({ "event": "state-ok", "node": master }));
+    script.mark();
+}
+
+/// A way in which a node is absent for a while.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Outage {
+    Crash,
+    Shutdown,
+    Pause,
+    Partition,
+}
+
+impl Outage {
+    pub(super) fn draw(script: &mut Script<'_, '_>) -> Outage {
+        script.dice.pick(&[Outage::Crash, Outage::Shutdown, Outage::Pause, Outage::Partition])
+    }
+
+    pub(super) fn begin(self, script: &mut Script<'_, '_>, node: &str) {
+        script.add(match self {
+            Outage::Crash => json!({ "crash": node }),
+            Outage::Shutdown => json!({ "stop": node }),
+            Outage::Pause => json!({ "pause": node }),
+            Outage::Partition => json!({ "partition": [[node], ["*"]] }),
+        });
+    }
+
+    /// A new process may get another address.
+    pub(super) fn end(self, script: &mut Script<'_, '_>, node: &str) {
+        let address = script.dice.pick(&["same", "same", "new"]);
+        script.add(match self {
+            Outage::Crash | Outage::Shutdown => json!({ "restart": node, "address": address }),
+            Outage::Pause => json!({ "resume": node }),
+            Outage::Partition => json!({ "heal": true }),
+        });
+    }
+}
