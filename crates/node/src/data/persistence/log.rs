@@ -110,10 +110,11 @@ impl Data {
     /// postponed.
     pub(crate) fn flush_aof(&mut self, force: bool, cx: &mut Context<'_>) {
         let (now_s, policy) = (self.clock.cached_s(), self.settings.appendfsync);
-        // The turn flushes again when the file has its new name.
-        let is_renaming = self.is_renaming_open_aof();
+        // The turn flushes again when the file has its new name, or when the next file is open. A rewrite deletes the
+        // present file, and its base lacks the writes since its start.
+        let is_changing_files = self.is_renaming_open_aof() || !force && self.is_opening_next_aof();
         let log = &mut self.persistence.log;
-        if log.in_flight.is_some() || is_renaming {
+        if log.in_flight.is_some() || is_changing_files {
             return;
         }
         if log.buffer.is_empty() {

@@ -169,6 +169,11 @@ impl Data {
         self.send_blocking_disk_request(DiskJob::AofInstall, steps, cx);
     }
 
+    /// Whether a rewrite has taken its base, but the new incremental file is not open yet.
+    pub(super) fn is_opening_next_aof(&self) -> bool {
+        matches!(self.persistence.child, Some(Child::Opens { .. }))
+    }
+
     /// Whether the first rewrite is giving the open incremental file its final name. Disk requests name their files, so
     /// none may use that file meanwhile.
     pub(super) fn is_renaming_open_aof(&self) -> bool {
