@@ -41,6 +41,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::StateOk,
         EventKind::StateFail,
         EventKind::Started,
+        EventKind::DataLoaded,
         EventKind::Paused,
         EventKind::ClockJumped,
         EventKind::Reconfigured,
@@ -63,7 +64,7 @@ const REJOIN_MS: (i64, i64) = (500, 5000);
 /// The reason why a master must not see the cluster as up yet. Times are in ns of the master's clock.
 #[derive(Clone, Copy)]
 enum Hold {
-    /// It started at this time.
+    /// It started, or had loaded its data, at this time.
     Boot(i64),
     /// It reaches no majority, and nothing in its node table has improved since.
     Minority,
@@ -97,6 +98,12 @@ impl Invariant for ServiceGate {
                 // The first save of nodes.conf may have delayed this event.
                 if is_master(node) && !node.state_ok() && !was_just_stalled(place, scene) {
                     self.holds.insert(place, Hold::Boot(scene.local_ns(place)));
+                }
+            }
+            // The delay begins when the data is loaded. On a server binary, that event may be late.
+            Event::DataLoaded { .. } => {
+                if let Some(Hold::Boot(since_ns)) = self.holds.get_mut(&place).filter(|_| !node.is_binary()) {
+                    *since_ns = scene.local_ns(place);
                 }
             }
             Event::StateFail { cause } => {

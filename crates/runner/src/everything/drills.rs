@@ -15,11 +15,13 @@
 mod comparison;
 mod detection;
 mod failovers;
+mod full_syncs;
 mod manual_failovers;
 mod membership;
 mod mistakes;
 mod model;
 mod persistence;
+mod replica_migration;
 mod replication;
 mod restarts;
 mod slots;
@@ -54,21 +56,33 @@ pub(super) const FAILOVER: &[Drill] = drills![
     2 manual_failovers::hand_over_to_lagging_replica,
     2 manual_failovers::hand_over_at_second_attempt,
     1 manual_failovers::take_over,
-    1 detection::pause_briefly,
-    1 detection::cut_master_from_minority,
-    1 detection::lose_reporter,
-    1 detection::isolate_shard,
-    1 restarts::interrupt_shard,
+    2 failovers::cut_master_from_voters,
     1 restarts::restart_cluster,
     1 replication::interrupt_replica,
     1 slots::move_slot,
     1 membership::change_master,
 ];
 
+pub(super) const DETECTION: &[Drill] = drills![
+    1 detection::pause_briefly,
+    2 detection::cut_master_from_minority,
+    2 detection::lose_reporter,
+    3 detection::isolate_shard,
+    3 restarts::interrupt_shard,
+    1 restarts::restart_cluster,
+];
+
+pub(super) const REPLICA_MIGRATION: &[Drill] = drills![
+    4 replica_migration::orphan_master,
+    1 membership::change_master,
+    1 failovers::lose_master,
+];
+
 pub(super) const SLOT: &[Drill] = drills![
     8 slots::move_slot,
     2 slots::cancel_slot_move,
     2 slots::seize_slots,
+    2 slots::claim_with_old_epoch,
     2 slots::reassign_empty_slot,
     4 slots::add_master,
     2 mistakes::make_mistakes,
@@ -83,6 +97,7 @@ pub(super) const MEMBERSHIP: &[Drill] = drills![
     3 membership::change_master,
     2 membership::reuse_address,
     2 membership::change_port,
+    2 membership::move_cluster,
     1 membership::announce_hostname,
     1 membership::publish,
     2 slots::add_master,
@@ -96,9 +111,11 @@ pub(super) const MEMBERSHIP: &[Drill] = drills![
 pub(super) const DATA: &[Drill] = drills![
     3 replication::interrupt_replica,
     2 replication::disconnect_replicas,
-    2 replication::resync_replicas,
+    2 full_syncs::resync_replicas,
     2 replication::resume_replication,
-    2 replication::interrupt_full_sync,
+    2 full_syncs::interrupt_full_sync,
+    2 full_syncs::sync_slowly,
+    2 replication::wait_for_replica,
     1 replication::time_out_link,
     1 replication::require_good_replicas,
     1 replication::expire_key,
@@ -108,22 +125,26 @@ pub(super) const DATA: &[Drill] = drills![
     2 persistence::interrupt_rewrite,
     2 persistence::fill_disk,
     2 persistence::switch_persistence_on,
+    1 persistence::fail_fsync,
     1 restarts::shut_down_master,
+    1 restarts::cancel_shutdown,
     1 restarts::restart_cluster,
     2 manual_failovers::hand_over,
-    1 manual_failovers::hand_over_to_lagging_replica,
+    2 manual_failovers::hand_over_to_lagging_replica,
     3 manual_failovers::take_over,
 ];
 
 /// Settings whose usual values would make an outcome uncertain or a drill idle, and their values here.
 const SETTINGS: &[(&str, &[&str])] = &[
     ("cluster-migration-barrier", &["9"]),
+    ("cluster-port", &["0", "0", "7777"]),
     ("cluster-replica-validity-factor", &["10", "10", "0"]),
     ("min-replicas-to-write", &["0"]),
     ("repl-backlog-size", &["16384"]),
     ("repl-backlog-ttl", &["3600", "1"]),
     ("repl-diskless-load", &["disabled", "disabled", "swapdb"]),
     ("repl-diskless-sync", &["yes", "no"]),
+    ("repl-timeout", &["60"]),
 ];
 
 /// Adapts a drawn cluster to the drills.
@@ -140,8 +161,13 @@ pub(super) fn adapt(scenario: &mut Value, dice: &mut Dice<'_>) {
 /// Adds a few of these drills.
 pub(super) fn run(script: &mut Script<'_, '_>, drills: &[Drill]) {
     let mut model = Model::fill(script);
+    let mut next = script.dice.pick_weighted(drills);
     for _ in 0..script.dice.between(2, 5) {
-        let (name, drill) = script.dice.pick_weighted(drills);
+        let (name, drill) = next;
+        // A repeated drill meets whatever its first run has left behind.
+        if !script.dice.one_in(4) {
+            next = script.dice.pick_weighted(drills);
+        }
         script.label = Some(name);
         if script.dice.one_in(2) {
             model.write_expiring_key(script);

@@ -86,6 +86,10 @@ pub(super) const DRAIN: Episode = Episode { add: slot_moves::drain, causes: SLOT
 pub(super) const PROBED_MOVE: Episode = Episode { add: redirects::probed_move, causes: SLOT_MOVE };
 pub(super) const FAILOVER_DRILLS: Episode =
     Episode { add: |script| drills::run(script, drills::FAILOVER), causes: &[] };
+pub(super) const DETECTION_DRILLS: Episode =
+    Episode { add: |script| drills::run(script, drills::DETECTION), causes: &[] };
+pub(super) const REPLICA_DRILLS: Episode =
+    Episode { add: |script| drills::run(script, drills::REPLICA_MIGRATION), causes: &[] };
 pub(super) const SLOT_DRILLS: Episode =
     Episode { add: |script| drills::run(script, drills::SLOT), causes: &[] };
 pub(super) const MEMBERSHIP_DRILLS: Episode =

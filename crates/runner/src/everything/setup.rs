@@ -126,6 +126,11 @@ impl Setup {
         self.settings["cluster-allow-replica-migration"] != "no"
     }
 
+    /// The setting `cluster-port`; 0 means the client port plus 10000.
+    pub(super) fn cluster_port(&self) -> &str {
+        self.settings["cluster-port"].as_str().unwrap_or("0")
+    }
+
     pub(super) fn requires_full_coverage(&self) -> bool {
         self.settings["cluster-require-full-coverage"] != "no"
     }
@@ -245,6 +250,9 @@ impl Setup {
         }
         if dice.one_in(self.theme.slow_disk_rarity + 1) {
             scenario["process"] = json!({ "save-per-key": ms(dice.on_log_scale(16, 1000)) });
+        }
+        if dice.one_in(6) {
+            scenario["process"]["load-per-key"] = json!(ms(dice.on_log_scale(2, 100)));
         }
         if dice.one_in(self.theme.slow_disk_rarity) {
             scenario["disk"] = json!({ "fsync": { "uniform": ["1ms", ms(dice.on_log_scale(4, 64))] } });

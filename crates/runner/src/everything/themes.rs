@@ -277,6 +277,22 @@ const DRILLED_FAILOVERS: Theme = Theme {
     ..REDIRECTS
 };
 
+const DRILLED_DETECTION: Theme = Theme {
+    name: "failure detection drills",
+    shapes: &[(3, 0), (3, 1), (5, 0)],
+    timeouts_ms: &[2000, 1000, 15_000],
+    episodes: &[DETECTION_DRILLS],
+    ..DRILLED_FAILOVERS
+};
+
+const DRILLED_REPLICAS: Theme = Theme {
+    name: "replica migration drills",
+    shapes: &[(3, 2)],
+    timeouts_ms: &[2000],
+    episodes: &[REPLICA_DRILLS],
+    ..DRILLED_FAILOVERS
+};
+
 const DRILLED_SLOTS: Theme = Theme {
     name: "slot drills",
     shapes: &[(3, 0), (3, 1)],
@@ -425,9 +441,11 @@ pub(super) const THEMES: &[(usize, &Theme)] = &[
     (2, &REPLICATION),
     (5, &PERSISTENCE),
     (6, &DRILLED_FAILOVERS),
-    (3, &DRILLED_SLOTS),
+    (2, &DRILLED_DETECTION),
+    (1, &DRILLED_REPLICAS),
+    (4, &DRILLED_SLOTS),
     (2, &DRILLED_MEMBERSHIP),
-    (7, &DRILLED_DATA),
+    (9, &DRILLED_DATA),
     (4, &SLOTS),
     (2, &MEMBERSHIP),
     (1, &MAINTENANCE),

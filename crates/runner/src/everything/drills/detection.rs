@@ -76,7 +76,13 @@ pub(super) fn isolate_shard(script: &mut Script<'_, '_>, model: &mut Model) {
         "cluster-allow-reads-when-down",
         if allows_reads { "yes" } else { "no" },
     );
-    script.add(json!({ "partition": [shard.nodes(), ["*"]] }));
+    let others: Vec<String> =
+        model.nodes().into_iter().filter(|node| !shard.nodes().contains(node)).collect();
+    let is_refused = script.dice.one_in(2);
+    script.add(match is_refused {
+        true => json!({ "network": { "between": [shard.nodes(), others], "refuse": true, "reset": true } }),
+        false => json!({ "partition": [shard.nodes(), others] }),
+    });
     script.wait(3 * timeout_ms / 2 + 500);
     model.fail_to_write(script, "CLUSTERDOWN");
     match allows_reads {
@@ -87,6 +93,12 @@ pub(super) fn isolate_shard(script: &mut Script<'_, '_>, model: &mut Model) {
     // A FAIL message that the partition has held up could start an election.
     allow_failovers(script, &shard.replicas, false);
     heal(script);
+    if is_refused {
+        // The links are back at once, so only the rejoin delay remains (ST-7).
+        script.wait(timeout_ms.clamp(500, 5000) + timeout_ms / 10 + 500);
+        model.read(script, 0);
+        script.check(vec![json!({ "state": "cluster-ok", "node": shard.master })]);
+    }
     settle(script);
     allow_failovers(script, &shard.replicas, true);
 }

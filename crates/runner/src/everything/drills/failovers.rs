@@ -2,12 +2,12 @@
 
 use serde_json::json;
 
+use super::full_syncs::resync_shard;
 use super::manual_failovers::promote;
 use super::model::Model;
-use super::replication::resync_shard;
 use super::steps::{
-    Outage, allow_failovers, configure, demand_error, heal, save_keys, separate, settle, slow_down_network,
-    wait_between, wait_until,
+    Outage, REPLY_MS, allow_failovers, configure, demand_error, heal, save_keys, separate, settle,
+    slow_down_network, wait_between, wait_until,
 };
 use crate::everything::dice::ms;
 use crate::everything::script::Script;
@@ -93,6 +93,22 @@ fn bring_back_old_master(script: &mut Script<'_, '_>, outage: Outage, master: &s
         script.check(vec![json!({ "role": { "node": master, "is": "replica", "of": successor } })]);
         heal(script);
     }
+}
+
+/// A master reaches its replicas, but no other master. A replica must trust the FAIL message, and take over (PK-19).
+pub(super) fn cut_master_from_voters(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some((shard, replica)) = model.draw_replica(script) else { return };
+    let (master, rivals) =
+        (model.shards[shard].master.clone(), model.shards[shard].replicas_except(&replica));
+    wait_for_earlier_elections(script, model);
+    allow_failovers(script, &rivals, false);
+    let voters: Vec<&str> = model.shards.iter().map(|it| &*it.master).filter(|it| *it != master).collect();
+    separate(script, &master, &voters);
+    wait_for_promotion(script, model, shard, &replica);
+    script.wait(REPLY_MS);
+    heal(script);
+    settle(script);
+    allow_failovers(script, &rivals, true);
 }
 
 /// The only candidate has lost its replication link long ago, or has restarted since. It must not take over by itself

@@ -6,7 +6,8 @@ use serde_json::json;
 use super::failovers::{wait_for_earlier_elections, wait_for_promotion};
 use super::model::{Model, counter};
 use super::steps::{
-    REPLY_MS, allow_failovers, demand_info, demand_late_error, demand_ok, heal, separate, settle,
+    REPLY_MS, allow_failovers, demand_info, demand_late_error, demand_ok, demand_output, heal, separate,
+    settle,
 };
 use crate::everything::dice::ms;
 use crate::everything::script::Script;
@@ -31,7 +32,15 @@ pub(super) fn hand_over(script: &mut Script<'_, '_>, model: &mut Model) {
         // All votes arrive in one iteration of the event loop.
         script.add_for(json!({ "slow": { "node": replica, "loop": "5ms" } }), 300);
     }
+    let old_master = model.shards[shard].master.clone();
     promote(script, model, shard, &replica, option);
+    if model.slots[0].shard == shard {
+        // The demotion ends the write pause (MF-12).
+        script.wait(REPLY_MS);
+        // A late packet of the winner can make its slots unassigned for a moment (W-EP-05).
+        let write = format!("timeout 1 redis-cli -h {old_master} INCR '{}'", counter(script, 0));
+        demand_output(script, &format!("{write} | grep -c -E 'MOVED|not served'"), "1");
+    }
     settle(script);
     if option.is_empty() {
         // No node is ahead of the winner, so none needs a full sync (RP-28).
@@ -62,7 +71,8 @@ pub(super) fn hand_over_to_lagging_replica(script: &mut Script<'_, '_>, model: &
     if script.dice.one_in(2) {
         script.command(&master, "WAIT 9 10");
     }
-    demand_late_error(script, &master, &format!("INCR '{}'", counter(script, 0)), "MOVED");
+    let write = script.dice.pick(&["INCR", r#"EVAL 'return redis.call("INCR", KEYS[1])' 1"#]);
+    demand_late_error(script, &master, &format!("{write} '{}'", counter(script, 0)), "MOVED");
     wait_for_promotion(script, model, shard, &replica);
 }
 

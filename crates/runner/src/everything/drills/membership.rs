@@ -5,8 +5,8 @@ use serde_json::json;
 
 use super::model::{Model, counter};
 use super::steps::{
-    REPLY_MS, configure, demand, demand_error, demand_of_all, demand_ok, demand_output, heal, save_keys,
-    settle, wait_until,
+    REPLY_MS, allow_failovers, configure, demand, demand_error, demand_of_all, demand_ok, demand_output,
+    heal, save_keys, settle, wait_until,
 };
 use crate::everything::dice::ms;
 use crate::everything::script::Script;
@@ -72,10 +72,40 @@ pub(super) fn meet(script: &mut Script<'_, '_>, members: &[String], node: &str) 
         1 => script.add(json!({ "network": { "between": [from, to], "latency": ms(timeout_ms / 6) } })),
         _ => (),
     }
-    demand_ok(script, from, &format!("CLUSTER MEET ip-of:{to} port-of:{to}"));
+    introduce(script, from, to);
     script.wait(2 * timeout_ms);
     heal(script);
     wait_until(script, json!({ "states": ["converged"] }));
+}
+
+fn introduce(script: &mut Script<'_, '_>, from: &str, to: &str) {
+    let line = match script.setup.cluster_port() {
+        "0" => format!("CLUSTER MEET ip-of:{to} port-of:{to}"),
+        bus_port => format!("CLUSTER MEET ip-of:{to} port-of:{to} {bus_port}"),
+    };
+    demand_ok(script, from, &line);
+}
+
+/// All nodes restart at new addresses, and cannot find each other until an operator introduces them (HS-6, GS-10).
+pub(super) fn move_cluster(script: &mut Script<'_, '_>, model: &mut Model) {
+    let nodes = model.nodes();
+    save_keys(script, &nodes);
+    script.add(json!({ "crash": nodes }));
+    script.wait(10);
+    script.add(json!({ "restart": nodes, "address": "new" }));
+    script.wait(300);
+    // The masters are suspected until all nodes have their addresses.
+    allow_failovers(script, &model.replicas(), false);
+    // A replica that learns its master's address from gossip does not move its replication link.
+    for shard in &model.shards {
+        shard.replicas.iter().for_each(|replica| introduce(script, replica, &shard.master));
+    }
+    let first = script.dice.pick(&nodes);
+    model.nodes_except(&first).iter().for_each(|node| introduce(script, &first, node));
+    // Gossip replaces an address only after the old one has been silent for a node timeout.
+    script.wait(3 * script.setup.timeout_ms + script.setup.heartbeat_round_ms());
+    settle(script);
+    allow_failovers(script, &model.replicas(), true);
 }
 
 pub(super) fn replicate(script: &mut Script<'_, '_>, model: &mut Model, node: String, shard: usize) {
@@ -86,12 +116,10 @@ pub(super) fn replicate(script: &mut Script<'_, '_>, model: &mut Model, node: St
 
 /// A replica takes the address of another one, which comes back later at a new address.
 pub(super) fn reuse_address(script: &mut Script<'_, '_>, model: &mut Model) {
-    let (Some((_, one)), Some((_, other))) = (model.draw_replica(script), model.draw_replica(script)) else {
-        return;
-    };
-    if one == other {
-        return;
-    }
+    let mut replicas = model.replicas();
+    let one = script.dice.pick(&replicas);
+    replicas.retain(|replica| *replica != one);
+    let other = script.dice.pick(&replicas);
     script.add(json!({ "crash": [one, other] }));
     script.wait(10);
     let length_ms = script.dice.between(500, 3 * script.setup.timeout_ms);
@@ -106,7 +134,9 @@ pub(super) fn reuse_address(script: &mut Script<'_, '_>, model: &mut Model) {
 /// A master restarts with another client port or bus port, and then with its old one. All nodes must follow (HS-9).
 pub(super) fn change_port(script: &mut Script<'_, '_>, model: &mut Model) {
     let master = model.owner(0).to_owned();
-    let (setting, ports) = script.dice.pick(&[("port", [7000, 6379]), ("cluster-port", [17000, 0])]);
+    let (setting, ports) = script
+        .dice
+        .pick(&[("port", ["7000", "6379"]), ("cluster-port", ["17000", script.setup.cluster_port()])]);
     for port in ports {
         save_keys(script, std::slice::from_ref(&master));
         script.add(json!({ "crash": master }));

@@ -30,13 +30,14 @@ pub(in crate::everything) struct Model {
     pub(super) newcomer: Option<String>,
 }
 
+#[derive(Clone)]
 pub(super) struct Shard {
     pub(super) master: String,
     pub(super) replicas: Vec<String>,
 }
 
-/// A slot with two keys: a counter with a TTL, which shows a lost or repeated write, and a flag, which is set and
-/// deleted in turn.
+/// A slot with two keys: a counter with a TTL, which shows a lost or repeated write, and a flag, which is created and
+/// removed in turn.
 #[derive(Clone, Copy, Default)]
 pub(super) struct BusySlot {
     pub(super) shard: usize,
@@ -129,15 +130,15 @@ impl Model {
         }
         let slot = script.dice.pick(&[0, 1]);
         if script.dice.one_in(4) {
-            let line = format!("EXPIRE {} {COUNTER_LIFE_S}", counter(script, slot));
-            demand(script, self.owner(slot), &line, json!("1"));
-            self.slots[slot].ttl_start_ms = script.time_bounds_ms().0;
+            self.renew_ttl(script, slot);
         }
         let (flag, owner) = (script.setup.busy.key(slot, "flag"), self.owner(slot));
-        match self.slots[slot].has_flag {
-            true => demand(script, owner, &format!("DEL {flag}"), json!("1")),
-            false => demand_ok(script, owner, &format!("SET {flag} up")),
-        }
+        let deletion =
+            script.dice.pick(&[format!("DEL {flag}"), format!("UNLINK {flag}"), format!("PEXPIRE {flag} 5")]);
+        let line = if self.slots[slot].has_flag { deletion } else { format!("INCR {flag}") };
+        demand(script, owner, &line, json!("1"));
+        // The next cron run finds the expired key.
+        script.wait(if line.starts_with("PEXPIRE") { 150 } else { 0 });
         self.slots[slot].has_flag ^= true;
     }
 
@@ -145,6 +146,12 @@ impl Model {
         self.slots[slot].count += 1;
         let line = format!("INCR {}", counter(script, slot));
         demand(script, self.owner(slot), &line, self.slots[slot].value());
+    }
+
+    pub(super) fn renew_ttl(&mut self, script: &mut Script<'_, '_>, slot: usize) {
+        let line = format!("EXPIRE {} {COUNTER_LIFE_S}", counter(script, slot));
+        demand(script, self.owner(slot), &line, json!("1"));
+        self.slots[slot].ttl_start_ms = script.time_bounds_ms().0;
     }
 
     /// Reads the counter of a slot at its owner.
@@ -169,11 +176,17 @@ impl Model {
     }
 
     /// Increments the counter of the first busy slot, and demands that WAIT then counts exactly this many replicas.
-    pub(super) fn increment_and_wait(&mut self, script: &mut Script<'_, '_>, replica_count: usize) {
+    pub(super) fn increment_and_wait(
+        &mut self,
+        script: &mut Script<'_, '_>,
+        replica_count: usize,
+        timeout_ms: u64,
+    ) {
         self.slots[0].count += 1;
-        let lines = [&*format!("INCR {}", counter(script, 0)), "WAIT 9 100"];
-        demand_in_session(script, self.owner(0), &lines, &replica_count.to_string());
-        script.wait(200);
+        let needed = script.dice.pick(&[self.busy_shard().replicas.len(), 9]);
+        let lines = [format!("INCR {}", counter(script, 0)), format!("WAIT {needed} {timeout_ms}")];
+        demand_in_session(script, self.owner(0), &[&lines[0], &lines[1]], &replica_count.to_string());
+        script.wait(timeout_ms + 100);
     }
 }
 

@@ -4,7 +4,8 @@ use serde_json::json;
 
 use super::model::{Model, counter};
 use super::steps::{
-    REPLY_MS, SNAPSHOT_MS, configure, demand_ok, restart_at_once, save_keys, wait_between, wait_for_service,
+    REPLY_MS, SNAPSHOT_MS, configure, demand_ok, restart_at_once, save_keys, settle, wait_between,
+    wait_for_service,
 };
 use crate::everything::script::Script;
 
@@ -36,8 +37,12 @@ fn rewrite_during_writes(script: &mut Script<'_, '_>, model: &mut Model) {
     script.add_for(json!({ "slow": { "node": master, "loop": "40ms" } }), 200);
     script.command(&master, "PING");
     script.wait(20);
-    script.command(&master, &format!("INCR {}", counter(script, 0)));
-    script.command(&master, "BGREWRITEAOF");
+    let mut lines = [format!("INCR {}", counter(script, 0)), "BGREWRITEAOF".to_owned()];
+    lines.rotate_left(script.dice.pick(&[0, 1]));
+    for line in lines {
+        script.command(&master, &line);
+        script.wait(2);
+    }
     model.slots[0].count += 1;
     script.wait(400);
     model.write(script);
@@ -81,6 +86,7 @@ pub(super) fn interrupt_rewrite(script: &mut Script<'_, '_>, model: &mut Model) 
         wait_between(script, 10, 100);
         restart_at_once(script, &master);
         model.write(script);
+        settle(script);
     }
 }
 
@@ -114,12 +120,36 @@ pub(super) fn fill_disk(script: &mut Script<'_, '_>, model: &mut Model) {
     }
 }
 
+/// Background fsyncs fail for a while. The master must refuse writes meanwhile, and take them again afterwards (AO-11).
+pub(super) fn fail_fsync(script: &mut Script<'_, '_>, model: &mut Model) {
+    if !script.setup.has_aof() {
+        return;
+    }
+    let master = model.owner(0).to_owned();
+    configure(script, &master, "appendfsync", "everysec");
+    script.wait(2 * SNAPSHOT_MS);
+    // Clients cannot write while the error lasts, but the deletion of this key causes another fsync.
+    demand_ok(script, &master, &format!("SET {} 1 PX 4000", script.setup.busy.key(0, "brief")));
+    script.add_for(json!({ "disk": { "node": master, "fsync": "fail" } }), 2500);
+    script.command(&master, &format!("SET {} 1 XX KEEPTTL", script.setup.busy.key(0, "brief")));
+    script.wait(2300);
+    model.fail_to_write(script, "MISCONF");
+    script.wait(4000);
+}
+
 /// An operator switches on the append-only file or a save point while clients write, and the master dies later (AO-14, RB-1).
 pub(super) fn switch_persistence_on(script: &mut Script<'_, '_>, model: &mut Model) {
     let master = model.owner(0).to_owned();
     if script.setup.has_aof() {
         configure(script, &master, "appendonly", "no");
         model.write(script);
+        if script.dice.one_in(2) {
+            // The first rewrite fails, and must be repeated. After three failures the master would wait a minute (AO-12).
+            configure(script, &master, "appendfsync", "everysec");
+            configure(script, &master, "appendonly", "yes");
+            script.add_for(json!({ "disk": { "node": master, "full": true } }), 200);
+            script.wait(2 * SNAPSHOT_MS);
+        }
         configure(script, &master, "appendonly", "yes");
     } else {
         script.add(json!({ "command": { "node": master, "argv": ["CONFIG", "SET", "save", "1 1"] } }));

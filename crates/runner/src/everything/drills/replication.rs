@@ -2,19 +2,18 @@
 
 use serde_json::json;
 
-use super::model::Model;
+use super::model::{Model, counter};
 use super::steps::{
     Outage, REPLY_MS, SNAPSHOT_MS, configure, demand, demand_error, demand_in_session, demand_info,
-    demand_of_all, demand_ok, heal, separate, settle, slow_down_network, wait_between, wait_for_service,
-    wait_until,
+    demand_of_all, demand_ok, heal, separate, settle, slow_down_network, wait_for_service,
 };
 use crate::everything::script::Script;
 
 /// More bytes than the backlog holds, however the server rounds its size.
-const OVERFLOW_BYTES: u64 = 60_000;
+pub(super) const OVERFLOW_BYTES: u64 = 60_000;
 
 /// A `repl-timeout` in seconds, and the time in ms after which it has certainly ended a silent link (RP-12).
-const SHORT_TIMEOUT: (&str, u64) = ("3", 5300);
+pub(super) const SHORT_TIMEOUT: (&str, u64) = ("3", 5300);
 
 /// A replica misses a few writes, or about as many as the backlog holds, or more.
 pub(super) fn interrupt_replica(script: &mut Script<'_, '_>, model: &mut Model) {
@@ -25,10 +24,10 @@ pub(super) fn interrupt_replica(script: &mut Script<'_, '_>, model: &mut Model) 
         script.command(&model.shards[shard].master, "CLIENT KILL TYPE replica");
     }
     script.wait(length_ms);
-    model.write(script);
     if model.slots[0].shard == shard {
-        model.increment_and_wait(script, model.shards[shard].replicas.len() - 1);
+        model.increment_and_wait(script, model.shards[shard].replicas.len() - 1, 100);
     }
+    model.write(script);
     if !script.dice.one_in(3) {
         let bytes = script.dice.on_log_scale(8000, OVERFLOW_BYTES);
         fill_backlog(script, model, bytes);
@@ -71,7 +70,11 @@ pub(super) fn resume_replication(script: &mut Script<'_, '_>, model: &mut Model)
         0 => demand(script, &replica, "CLIENT KILL TYPE master", json!("1")),
         1 => demand(script, &master, "CLIENT KILL TYPE replica", json!({ "at-least": 1 })),
         2 => {
+            // By its snapshot, the counter expires while the replica is down. Only the master may delete it (RP-32).
+            demand(script, &master, &format!("PEXPIRE {} 300", counter(script, 0)), json!("1"));
             script.add_for(json!({ "stop": replica }), 500);
+            script.wait(REPLY_MS);
+            model.renew_ttl(script, 0);
             script.wait(SNAPSHOT_MS);
         }
         _ => {
@@ -84,57 +87,21 @@ pub(super) fn resume_replication(script: &mut Script<'_, '_>, model: &mut Model)
     demand_info(script, &master, "stats", "sync_full:0");
 }
 
-/// The replicas of a shard start one after the other, and need full syncs while their master takes writes.
-pub(super) fn resync_replicas(script: &mut Script<'_, '_>, model: &mut Model) {
-    if let Some((shard, _)) = model.draw_replica(script) {
-        resync_shard(script, model, shard);
-    }
-}
-
-pub(super) fn resync_shard(script: &mut Script<'_, '_>, model: &mut Model, shard: usize) {
-    let replicas = model.shards[shard].replicas.clone();
-    script.add(json!({ "crash": replicas }));
-    script.wait(REPLY_MS);
-    if model.slots[0].shard == shard && script.dice.one_in(2) {
-        configure(script, model.owner(0), "min-replicas-to-write", "1");
-        model.fail_to_write(script, "NOREPLICAS");
-        configure(script, model.owner(0), "min-replicas-to-write", "0");
-    }
-    model.write(script);
-    fill_backlog(script, model, OVERFLOW_BYTES);
-    for replica in replicas {
-        script.add(json!({ "restart": replica }));
-        wait_between(script, 0, 150);
-        model.increment(script, 0);
-    }
-    model.write(script);
-}
-
-/// A full sync is broken off while the master takes writes. A replica must not wait for ever for a silent master.
-pub(super) fn interrupt_full_sync(script: &mut Script<'_, '_>, model: &mut Model) {
+/// A replica connects again while a client waits for it. WAIT may count it only once it has the write (RP-24).
+pub(super) fn wait_for_replica(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(replica) = model.busy_shard().draw_replica(script) else { return };
-    let master = model.owner(0).to_owned();
-    script.add(json!({ "crash": replica }));
-    model.write(script);
-    fill_backlog(script, model, OVERFLOW_BYTES);
-    script.add(json!({ "restart": replica }));
-    wait_until(script, json!({ "event": "full-resync", "node": master }));
-    script.wait(10);
-    model.increment(script, 0);
-    match script.dice.between(0, 3) {
-        0 => script.add_for(json!({ "crash": replica }), 10),
-        1 => script.add_for(json!({ "network": { "between": [master, replica], "reset": true } }), 10),
-        2 => script.command(&master, "CLIENT KILL TYPE replica"),
-        _ => {
-            separate(script, &master, &[&replica]);
-            configure(script, &replica, "repl-timeout", SHORT_TIMEOUT.0);
-            script.wait(SHORT_TIMEOUT.1);
-            demand_info(script, &replica, "replication", "master_sync_in_progress:0");
-            configure(script, &replica, "repl-timeout", "60");
-            heal(script);
-        }
+    let (master, is_late) = (model.owner(0).to_owned(), script.dice.one_in(2));
+    let count = model.busy_shard().replicas.len();
+    configure(script, &master, "repl-backlog-ttl", "3600");
+    script
+        .add_for(json!({ "network": { "between": [master, replica], "refuse": true, "reset": true } }), 300);
+    if is_late {
+        let fault = json!({ "between": [master, replica], "messages": "replication", "latency": "3s" });
+        script.add_for(json!({ "network": fault }), 2000);
     }
-    model.write(script);
+    script.wait(10);
+    model.increment_and_wait(script, count - usize::from(is_late), 2800);
+    script.wait(2500);
 }
 
 /// Both ends must keep an idle replication link, and give up a silent one (RP-12, RP-22).
@@ -172,7 +139,7 @@ pub(super) fn require_good_replicas(script: &mut Script<'_, '_>, model: &mut Mod
     model.read(script, 0);
     script.add(json!({ "resume": replica }));
     script.wait(2300);
-    model.increment_and_wait(script, count);
+    model.increment_and_wait(script, count, 100);
     configure(script, &master, "min-replicas-to-write", "0");
 }
 
@@ -203,7 +170,7 @@ pub(super) fn flush(script: &mut Script<'_, '_>, model: &mut Model) {
 }
 
 /// Writes about this many bytes to the owner of the first busy slot, and leaves no key behind.
-fn fill_backlog(script: &mut Script<'_, '_>, model: &Model, bytes: u64) {
+pub(super) fn fill_backlog(script: &mut Script<'_, '_>, model: &Model, bytes: u64) {
     let source = "for i = 1, 3 do redis.call('SET', KEYS[1], string.rep('x', ARGV[1])) end \
                   return redis.call('DEL', KEYS[1])";
     let argv = ["EVAL", source, "1", &script.setup.busy.key(0, "large"), &(bytes / 3).to_string()];

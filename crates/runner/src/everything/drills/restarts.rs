@@ -3,7 +3,10 @@
 use serde_json::json;
 
 use super::model::Model;
-use super::steps::{SNAPSHOT_MS, demand, heal, save_keys, separate, wait_for_service, wait_until};
+use super::steps::{
+    REPLY_MS, SNAPSHOT_MS, demand, demand_late_error, demand_ok, heal, save_keys, separate, wait_for_service,
+    wait_until,
+};
 use crate::everything::script::Script;
 
 /// A shard without keys is down until all others have flagged it. They stop serving only if they require full coverage.
@@ -65,4 +68,15 @@ pub(super) fn shut_down_master(script: &mut Script<'_, '_>, model: &mut Model) {
     wait_until(script, json!({ "event": "started", "node": master }));
     script.mark();
     wait_for_service(script, &master);
+}
+
+/// An operator cancels a shutdown that waits for a replica. The master must take writes again (RB-7).
+pub(super) fn cancel_shutdown(script: &mut Script<'_, '_>, model: &mut Model) {
+    let Some(replica) = model.busy_shard().draw_replica(script) else { return };
+    let master = model.owner(0).to_owned();
+    script.add_for(json!({ "pause": replica }), 10 * REPLY_MS);
+    model.increment(script, 0);
+    demand_late_error(script, &master, "SHUTDOWN", "ERR Errors trying to SHUTDOWN");
+    demand_ok(script, &master, "SHUTDOWN ABORT");
+    model.write(script);
 }

@@ -14,6 +14,8 @@ use super::steps::{
 };
 use crate::everything::script::Script;
 
+const MIGRATE_TIMEOUT_MS: u64 = 200;
+
 /// A busy slot that is marked as migrating and importing.
 struct OpenSlot {
     /// The index of the busy slot.
@@ -37,7 +39,11 @@ impl OpenSlot {
     fn migration(&self, script: &Script<'_, '_>, options: &str, names: &[&str]) -> String {
         let keys: Vec<String> = names.iter().map(|name| script.setup.busy.key(self.slot, name)).collect();
         // The two spaces enclose the empty key name that KEYS requires.
-        format!("MIGRATE ip-of:{0} port-of:{0}  0 1000{options} KEYS {1}", self.target, keys.join(" "))
+        format!(
+            "MIGRATE ip-of:{0} port-of:{0}  0 {MIGRATE_TIMEOUT_MS}{options} KEYS {1}",
+            self.target,
+            keys.join(" ")
+        )
     }
 
     fn migrate_all(&self, script: &mut Script<'_, '_>, options: &str) {
@@ -52,23 +58,29 @@ impl OpenSlot {
         model.slots[self.slot].shard = self.target_shard;
     }
 
-    /// A first attempt to migrate the counter leaves it on the source (MG-5, MG-8). Returns the options for the next one.
-    fn fail_to_migrate(&self, script: &mut Script<'_, '_>, model: &mut Model) -> &'static str {
+    /// A first attempt to migrate the counter leaves it on the source (MG-5, MG-8). The target may have a copy.
+    fn fail_to_migrate(&self, script: &mut Script<'_, '_>, model: &mut Model) {
         let (source, plain) = (&self.source, self.migration(script, "", &["counter"]));
         demand(script, source, &self.migration(script, "", &["missing"]), json!("NOKEY"));
-        let options = if script.dice.one_in(2) {
-            demand_ok(script, source, &self.migration(script, " COPY", &["counter"]));
-            demand_error(script, source, &plain, "ERR Target instance replied with error: BUSYKEY");
-            " REPLACE"
-        } else {
-            let fault = json!({ "between": [source, self.target], "refuse": true, "reset": true });
-            script.add_for(json!({ "network": fault }), 100);
-            script.wait(10);
-            demand_error(script, source, &plain, "IOERR");
-            ""
-        };
+        match script.dice.between(0, 2) {
+            0 => {
+                demand_ok(script, source, &self.migration(script, " COPY", &["counter"]));
+                let both = self.migration(script, "", &["counter", "flag"]);
+                demand_error(script, source, &both, "ERR Target instance replied with error: BUSYKEY");
+            }
+            1 => {
+                let fault = json!({ "between": [source, self.target], "refuse": true, "reset": true });
+                script.add_for(json!({ "network": fault }), 100);
+                script.wait(10);
+                demand_error(script, source, &plain, "IOERR");
+            }
+            _ => {
+                script.add_for(json!({ "pause": self.target }), 3 * MIGRATE_TIMEOUT_MS / 2);
+                demand_error(script, source, &plain, "IOERR");
+                script.wait(2 * MIGRATE_TIMEOUT_MS);
+            }
+        }
         model.increment(script, self.slot);
-        options
     }
 
     /// The counter has moved, and only a client that asks may use it on the target (RD-8, RD-9, RD-13, RD-14).
@@ -107,8 +119,11 @@ pub(super) fn move_slot(script: &mut Script<'_, '_>, model: &mut Model) {
     }
     let target_shard = model.draw_other_shard(script, model.slots[slot].shard);
     let open = OpenSlot::open(script, model, slot, target_shard);
-    let options = if script.dice.one_in(2) { open.fail_to_migrate(script, model) } else { "" };
-    open.migrate_all(script, options);
+    let fails_first = script.dice.one_in(2);
+    if fails_first {
+        open.fail_to_migrate(script, model);
+    }
+    open.migrate_all(script, if fails_first { " REPLACE" } else { "" });
     let (source, target) = (&*open.source, &*open.target);
     if restarts {
         let end = script.dice.pick(&[source, target]);
@@ -125,7 +140,12 @@ pub(super) fn move_slot(script: &mut Script<'_, '_>, model: &mut Model) {
         heal(script);
         open.assign(script, model, &[source]);
     } else {
-        open.assign(script, model, &[target, source]);
+        // Like redis-cli, an operator may tell the other masters too.
+        let masters: Vec<String> = model.shards.iter().map(|shard| shard.master.clone()).collect();
+        let others = masters.iter().map(|it| &**it).filter(|it| ![source, target].contains(it));
+        let told: Vec<&str> =
+            [target, source].into_iter().chain(others.filter(|_| script.dice.one_in(2))).collect();
+        open.assign(script, model, &told);
     }
 }
 
@@ -174,6 +194,16 @@ pub(super) fn seize_slots(script: &mut Script<'_, '_>, model: &mut Model) {
     }
 }
 
+/// A master assigns itself a slot whose owner has a higher epoch. Nobody may follow it, and it must yield (EP-5, MIG-8).
+pub(super) fn claim_with_old_epoch(script: &mut Script<'_, '_>, model: &mut Model) {
+    let slot = script.dice.pick(&[0, 1]);
+    let claimant = &model.shards[model.draw_other_shard(script, model.slots[slot].shard)].master;
+    script.command(model.owner(slot), "CLUSTER BUMPEPOCH");
+    script.wait(script.setup.heartbeat_round_ms());
+    let line = format!("CLUSTER SETSLOT {} NODE id-of:{claimant}", script.setup.busy.number(slot));
+    demand_ok(script, claimant, &line);
+}
+
 /// All nodes delete a slot, its owner first, and another master adds it. Meanwhile nobody serves the slot (RD-2, ST-3).
 pub(super) fn reassign_empty_slot(script: &mut Script<'_, '_>, model: &mut Model) {
     let (owner, (slot, key)) = (model.shards[model.empty_slot_shard].master.clone(), EMPTY_SLOT);
@@ -189,15 +219,23 @@ pub(super) fn reassign_empty_slot(script: &mut Script<'_, '_>, model: &mut Model
     demand_ok(script, &model.shards[model.empty_slot_shard].master, &format!("CLUSTER ADD{arguments}"));
 }
 
-/// An empty master joins, and has no say in a failover. It gets a slot, gives it away again, and ends as a replica.
+/// An empty master joins, and must not disturb a failover or a slot move, or be missed. It gets a slot, gives it away again, and ends as a replica.
 pub(super) fn add_master(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(newcomer) = model.newcomer.take() else { return };
     meet(script, &model.nodes(), &newcomer);
     model.shards.push(Shard { master: newcomer.clone(), replicas: Vec::new() });
     settle(script);
-    if script.dice.one_in(2) {
-        lose_master(script, model);
+    match script.dice.between(0, 3) {
+        0 => lose_master(script, model),
+        1 => move_slot(script, model),
+        2 => {
+            let length_ms = 3 * script.setup.timeout_ms + 2000;
+            script.add_for(json!({ "crash": newcomer }), length_ms);
+            script.wait(length_ms);
+        }
+        _ => (),
     }
+    settle(script);
     let slot = script.dice.pick(&[0, 1]);
     let open = OpenSlot::open(script, model, slot, model.shards.len() - 1);
     open.migrate_all(script, "");
