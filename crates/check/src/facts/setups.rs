@@ -84,7 +84,7 @@ impl Setups {
         }
         let before = match node.zip(setup) {
             Some((node, setup)) => {
-                timing.admit(node.settings(), setup.drift_ppm);
+                timing.admit(node.settings(), node.version(), setup.drift_ppm);
                 self.nodes.insert(place, setup)
             }
             None => self.nodes.remove(&place),

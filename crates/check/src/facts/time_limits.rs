@@ -2,12 +2,14 @@
 //!
 //! Each length is the longest that any node has had so far, in virtual time: a slow clock stretches its timeouts.
 
-use rcsim_protocol::Settings;
+use rcsim_protocol::{Change, Settings, Version};
 
 /// The shortest period of clusterCron, in ns. A low `hz` makes it longer (LP-8).
 pub(crate) const CRON_NS: u64 = 100_000_000;
 pub(crate) const SECOND_NS: u64 = 1_000_000_000;
 const MS_NS: u64 = 1_000_000;
+/// Connection attempts per node timeout, in versions that limit them (DV-52).
+const DIALS_PER_TIMEOUT: i64 = 20;
 /// Longer timeouts count as about two weeks, so that sums and multiples of them do not overflow.
 const LONGEST_NS: i128 = 1 << 50;
 
@@ -45,7 +47,7 @@ impl TimeLimits {
     }
 
     /// Includes the settings of another node, whose clock has this drift.
-    pub(crate) fn admit(&mut self, settings: &Settings, drift_ppm: i32) {
+    pub(crate) fn admit(&mut self, settings: &Settings, version: Version, drift_ppm: i32) {
         let speed_ppm = (1_000_000 + i128::from(drift_ppm.min(0))).max(1);
         let ns = |ms: i64| {
             let stretched = i128::from(ms) * i128::from(MS_NS) * 1_000_000 / speed_ppm;
@@ -55,7 +57,10 @@ impl TimeLimits {
         self.manual_failover_ns = self.manual_failover_ns.max(ns(settings.cluster_manual_failover_timeout));
         self.ban_ns = self.ban_ns.max(ns(settings.cluster_blacklist_ttl.saturating_mul(1_000)));
         self.node_timeout_ns = self.node_timeout_ns.max(ns(settings.cluster_node_timeout));
-        self.ping_interval_ns = self.ping_interval_ns.max(ns(settings.ping_interval()));
+        // A node that refuses connections can be pinged only during a connection attempt (CR-12, DV-52).
+        let is_paced = version.has(Change::ReconnectsArePaced);
+        let dial_pause_ms = if is_paced { settings.cluster_node_timeout / DIALS_PER_TIMEOUT } else { 0 };
+        self.ping_interval_ns = self.ping_interval_ns.max(ns(settings.ping_interval()) + ns(dial_pause_ms));
         self.cron_ns = self.cron_ns.max(SECOND_NS / u64::from(settings.hz).max(1));
     }
 
@@ -125,7 +130,7 @@ mod tests {
     #[test]
     fn bounds_of_six_nodes_with_five_seconds() {
         let mut timing = TimeLimits { nodes: 6, ..TimeLimits::new(0) };
-        timing.admit(&Settings { cluster_node_timeout: 5000, ..Settings::default() }, 0);
+        timing.admit(&Settings { cluster_node_timeout: 5000, ..Settings::default() }, Version::default(), 0);
         let ms = |ns: u64| ns / MS_NS;
         assert_eq!(ms(timing.heartbeats()), 2500 + 100 + 10_000);
         assert_eq!(ms(timing.suspicion()), 7800);

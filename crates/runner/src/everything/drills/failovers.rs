@@ -1,5 +1,6 @@
 //! Drills in which a master is lost.
 
+use rcsim_protocol::Change;
 use serde_json::json;
 
 use super::full_syncs::resync_shard;
@@ -20,7 +21,9 @@ pub(super) fn lose_master(script: &mut Script<'_, '_>, model: &mut Model) {
     let (master, outage) = (model.shards[shard].master.clone(), Outage::draw(script));
     let (rivals, is_busy) = (model.shards[shard].replicas_except(&replica), model.slots[0].shard == shard);
     wait_for_earlier_elections(script, model);
-    if is_busy && !rivals.is_empty() && script.dice.one_in(2) {
+    // In some versions a rank delays an election by less than one cron period (W-X-21).
+    let has_ranks = !rivals.is_empty() && !script.setup.version.has(Change::DelaysFollowTimeout);
+    if is_busy && has_ranks && script.dice.one_in(2) {
         // The rivals miss some writes, and the replica with the most data must win (EL-10).
         separate(script, &master, &rivals);
         model.write(script);

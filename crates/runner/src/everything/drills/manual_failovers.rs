@@ -39,7 +39,7 @@ pub(super) fn hand_over(script: &mut Script<'_, '_>, model: &mut Model) {
         script.wait(REPLY_MS);
         // A late packet of the winner can make its slots unassigned for a moment (W-EP-05).
         let write = format!("timeout 1 redis-cli -h {old_master} INCR '{}'", counter(script, 0));
-        demand_output(script, &format!("{write} | grep -c -E 'MOVED|not served'"), "1");
+        demand_output(script, &format!("{write} | grep -c -E 'MOVED|CLUSTERDOWN'"), "1");
     }
     settle(script);
     if option.is_empty() {

@@ -10,7 +10,7 @@ use super::membership::{meet, replicate};
 use super::model::{EMPTY_SLOT, Model, Shard, counter};
 use super::steps::{
     demand, demand_error, demand_in_session, demand_late_error, demand_of_all, demand_ok, heal,
-    restart_at_once, separate, settle, wait_until,
+    restart_at_once, separate, settle,
 };
 use crate::everything::script::Script;
 
@@ -254,7 +254,7 @@ pub(super) fn add_master(script: &mut Script<'_, '_>, model: &mut Model) {
     if script.setup.allows_replica_migration() {
         model.shards[shard].replicas.push(newcomer.clone());
     } else {
-        wait_until(script, json!({ "states": ["converged"] }));
+        settle(script);
         script.check(vec![json!({ "role": { "node": newcomer, "is": "master" } })]);
         replicate(script, model, newcomer.clone(), shard);
     }
