@@ -81,7 +81,7 @@ pub(super) const REPLICA_MIGRATION: &[Drill] = drills![
 pub(super) const SLOT: &[Drill] = drills![
     8 slots::move_slot,
     2 slots::cancel_slot_move,
-    2 slots::seize_slots,
+    4 slots::seize_slots,
     2 slots::claim_with_old_epoch,
     2 slots::reassign_empty_slot,
     4 slots::add_master,

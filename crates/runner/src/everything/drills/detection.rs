@@ -43,7 +43,7 @@ pub(super) fn cut_master_from_minority(script: &mut Script<'_, '_>, model: &mut 
     }
 }
 
-/// A master reports another one, and falls silent itself. Its report must expire (FD-4), and its replicas must obey
+/// A master reports another one, and falls silent itself. Its report must expire in time (FD-4), and its replicas must obey
 /// `cluster-replica-no-failover`.
 pub(super) fn lose_reporter(script: &mut Script<'_, '_>, model: &mut Model) {
     let first = model.draw_shard(script);
@@ -57,7 +57,9 @@ pub(super) fn lose_reporter(script: &mut Script<'_, '_>, model: &mut Model) {
     wait_until(script, json!({ "event": "failure-report", "node": witness, "about": suspect }));
     demand(script, witness, &count_reports, json!("1"));
     script.add(json!({ "pause": reporter }));
-    script.wait(2 * timeout_ms + 1100);
+    script.wait(3 * timeout_ms / 2);
+    demand(script, witness, &count_reports, json!("1"));
+    script.wait(timeout_ms / 2 + 1100);
     demand(script, witness, &count_reports, json!("0"));
     script.wait(timeout_ms + 2000);
     heal(script);

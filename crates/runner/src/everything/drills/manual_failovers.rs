@@ -32,15 +32,7 @@ pub(super) fn hand_over(script: &mut Script<'_, '_>, model: &mut Model) {
         // All votes arrive in one iteration of the event loop.
         script.add_for(json!({ "slow": { "node": replica, "loop": "5ms" } }), 300);
     }
-    let old_master = model.shards[shard].master.clone();
     promote(script, model, shard, &replica, option);
-    if model.slots[0].shard == shard {
-        // The demotion ends the write pause (MF-12).
-        script.wait(REPLY_MS);
-        // A late packet of the winner can make its slots unassigned for a moment (W-EP-05).
-        let write = format!("timeout 1 redis-cli -h {old_master} INCR '{}'", counter(script, 0));
-        demand_output(script, &format!("{write} | grep -c -E 'MOVED|CLUSTERDOWN'"), "1");
-    }
     settle(script);
     if option.is_empty() {
         // No node is ahead of the winner, so none needs a full sync (RP-28).
@@ -72,7 +64,8 @@ pub(super) fn hand_over_to_lagging_replica(script: &mut Script<'_, '_>, model: &
         script.command(&master, "WAIT 9 10");
     }
     let write = script.dice.pick(&["INCR", r#"EVAL 'return redis.call("INCR", KEYS[1])' 1"#]);
-    demand_late_error(script, &master, &format!("{write} '{}'", counter(script, 0)), "MOVED");
+    // The demotion ends the write pause (MF-12).
+    demand_output(script, &format!("timeout 1 redis-cli -h {master} {write} '{}'", counter(script, 0)), "MOVED");
     wait_for_promotion(script, model, shard, &replica);
 }
 

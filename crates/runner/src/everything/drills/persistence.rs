@@ -13,7 +13,7 @@ use crate::everything::script::Script;
 pub(super) fn restart_master(script: &mut Script<'_, '_>, model: &mut Model) {
     let (master, replicas) = (model.owner(0).to_owned(), model.busy_shard().replicas.clone());
     if script.setup.has_aof() {
-        rewrite_during_writes(script, model);
+        script.dice.pick(&[rewrite_during_writes, rewrite_during_slow_fsync])(script, model);
     } else {
         // The write after the snapshot reaches the replicas, but the restart must undo it there too.
         save_keys(script, std::slice::from_ref(&master));
@@ -47,6 +47,17 @@ fn rewrite_during_writes(script: &mut Script<'_, '_>, model: &mut Model) {
     script.wait(400);
     model.write(script);
     wait_between(script, 0, 500);
+}
+
+/// Starts a rewrite of the append-only file while a slow fsync postpones writes (AO-7).
+fn rewrite_during_slow_fsync(script: &mut Script<'_, '_>, model: &mut Model) {
+    let master = model.owner(0).to_owned();
+    configure(script, &master, "appendfsync", "everysec");
+    script.wait(1000);
+    script.add_for(json!({ "disk": { "node": master, "fsync": { "slow": "600ms" } } }), 2 * REPLY_MS);
+    model.write(script);
+    script.command(&master, "BGREWRITEAOF");
+    script.wait(2 * SNAPSHOT_MS);
 }
 
 /// A master loses power when all its writes must be durable (AO-10, AO-13, RB-2).
@@ -147,7 +158,7 @@ pub(super) fn switch_persistence_on(script: &mut Script<'_, '_>, model: &mut Mod
             // The first rewrite fails, and must be repeated. After three failures the master would wait a minute (AO-12).
             configure(script, &master, "appendfsync", "everysec");
             configure(script, &master, "appendonly", "yes");
-            script.add_for(json!({ "disk": { "node": master, "full": true } }), 200);
+            script.add_for(json!({ "disk": { "node": master, "full": true } }), 450);
             script.wait(2 * SNAPSHOT_MS);
         }
         configure(script, &master, "appendonly", "yes");
