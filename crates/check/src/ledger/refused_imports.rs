@@ -1,7 +1,9 @@
 //! Tracks slots that a Redis target imported while it had too few replicas to accept writes: the evidence for W-X-36.
 
-use rcsim_observe::reason::SlotMark;
-use rcsim_observe::{Event, Loss, NodeView, Place, Record, WorldView};
+use std::collections::BTreeMap;
+
+use rcsim_observe::reason::{SlotMark, SlotMigrationStage};
+use rcsim_observe::{Event, Loss, NodeView, Place, Process, Record, WorldView};
 use rcsim_protocol::{SlotSet, key_slot};
 
 use crate::known;
@@ -10,15 +12,26 @@ use crate::known;
 pub(super) struct RefusedImports {
     /// The target and the slots of each such import.
     imports: Vec<(Place, SlotSet)>,
+    /// The slots of each target's import in flight. A Redis node runs one import at a time (DV-60).
+    in_flight: BTreeMap<Place, SlotSet>,
 }
 
 impl RefusedImports {
-    /// Looks at the target at each stage of a migration, on either end.
+    /// Looks at the targets after every record: keys arrive between the stages of a migration, without an event.
     pub(super) fn note(&mut self, record: &Record, world: &dyn WorldView) {
-        let Event::SlotMigration { mark, other, slots, .. } = &record.event else { return };
-        let target = if *mark == SlotMark::Importing { record.place } else { world.place_of(*other) };
-        let import = target.filter(|target| refuses_writes(*target, world)).map(|it| (it, slots.0.clone()));
-        self.imports.extend(import.filter(|import| !self.imports.contains(import)));
+        let Some(place) = record.place else { return self.look_at_targets(world) };
+        if let Event::SlotMigration { mark: SlotMark::Importing, slots, .. } = &record.event {
+            self.in_flight.insert(place, slots.0.clone());
+        }
+        self.look_at_targets(world);
+        if let Event::SlotMigration {
+            mark: SlotMark::Importing, stage: SlotMigrationStage::Succeeded, ..
+        }
+        | Event::SlotMigrationFailed { mark: SlotMark::Importing, .. }
+        | Event::Started { .. } = record.event
+        {
+            self.in_flight.remove(&place);
+        }
     }
 
     /// Whether a write is missing on the target of such an import of its slot.
@@ -26,14 +39,24 @@ impl RefusedImports {
         let slot = key_slot(loss.key.as_bytes());
         self.imports.iter().any(|(target, slots)| *target == loss.owner && slots.contains(slot))
     }
+
+    fn look_at_targets(&mut self, world: &dyn WorldView) {
+        for (target, slots) in self.in_flight.iter().filter(|(target, _)| refuses_writes(**target, world)) {
+            let import = (*target, slots.clone());
+            if !self.imports.contains(&import) {
+                self.imports.push(import);
+            }
+        }
+    }
 }
 
-/// Whether a master that has the weakness is connected to fewer replicas than `min-replicas-to-write`.
+/// Whether a master that has the weakness is connected to fewer running replicas than `min-replicas-to-write`.
 fn refuses_writes(target: Place, world: &dyn WorldView) -> bool {
     let master_of = |node: &dyn NodeView| node.peer(node.me())?.master;
     let Some(node) = world.node(target).filter(|node| master_of(*node).is_none()) else { return false };
     let replicas = (0..world.place_count()).map(Place).filter(|place| {
-        world.reaches(*place, target)
+        world.process(*place) == Process::Running
+            && world.reaches(*place, target)
             && world.node(*place).is_some_and(|it| it.replication_up() && master_of(it) == Some(node.me()))
     });
     (replicas.count() as i64) < i64::from(node.settings().min_replicas_to_write)
