@@ -37,7 +37,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Fact(Fact::ClusterState),
         Observable::Reason(EventKind::Reconfigured),
     ],
-    events: &[EventKind::Promoted, EventKind::Reconfigured],
+    events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::FailCleared],
 };
 
 /// The cron skips masters with these flags when it counts replicas (CR-6). The migration skips only failed ones (RM-4).
@@ -77,6 +77,10 @@ impl SettledState for Adoption {
                 if cause == ReconfigureCause::Migration {
                     self.judge_move(place, me, master, scene, findings);
                 }
+            }
+            // The new master's own replica is back, so the migrated replica is a spare one again (RM-2).
+            Event::FailCleared { subject, .. } if is_sibling(subject, place, scene) => {
+                self.moved.remove(&me);
             }
             _ => (),
         }
@@ -181,6 +185,14 @@ impl Adoption {
         );
         findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
     }
+}
+
+/// Whether the replica at a place sees `other` as a replica of its own master.
+fn is_sibling(other: NodeIx, place: Place, scene: Scene<'_>) -> bool {
+    scene.world.node(place).is_some_and(|node| {
+        let master_of = |replica| node.peer(replica)?.master;
+        master_of(other).is_some() && master_of(other) == master_of(node.me())
+    })
 }
 
 /// The masters of a group that have slots but no running replica, according to the nodes themselves.
