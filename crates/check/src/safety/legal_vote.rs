@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use litemap::LiteMap;
 use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot};
+use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::slot_bitmap::SlotBitmap;
@@ -59,6 +59,9 @@ pub(crate) struct LegalVote {
     /// The slots whose owner a command changed last at a place, and whether they had the flag "owner stopped claiming"
     /// then, or may get it from an older packet of the new owner (W-SL-01).
     reassigned: BTreeMap<(Place, Slot), bool>,
+    /// The slots whose claim may have overtaken an older packet of their owner, at each place. That packet sets the flag, and
+    /// later packets that repeat the claim do not clear it (W-SL-01).
+    overtaking: BTreeMap<Place, SlotSet>,
 }
 
 /// Why a vote was not allowed, and the weakness that explains it.
@@ -83,6 +86,11 @@ impl Invariant for LegalVote {
                 if let (BindCause::Command, Some(_), Some(to)) = (cause, from, to) {
                     let is_flagged = abandoned || to != node.me() && has_older_packets_in_flight(to, scene);
                     self.reassigned.extend(slots.iter().map(|slot| ((place, slot), is_flagged)));
+                }
+                self.overtaking.entry(place).and_modify(|known| *known = known.without(slots));
+                if to.is_some_and(|owner| may_read_older_packet(place, node, owner, cause, scene)) {
+                    let known = self.overtaking.entry(place).or_insert_with(SlotSet::empty);
+                    *known = known.union(slots);
                 }
             }
             Event::VoteGranted { candidate, master, epoch, forced, master_failed, .. } => {
@@ -138,7 +146,9 @@ impl LegalVote {
                 && was_flagged.is_some()
                 && !scene.facts.moves.has_imported(slot, owner)
                 && scene.now_ns <= claim.since_ns + scene.facts.timing.heartbeats();
-            let known_as = scene.weakness_at(place, known::STALE_MARK).filter(|_| was_flagged == Some(true));
+            let has_stale_flag = was_flagged == Some(true)
+                || self.overtaking.get(&place).is_some_and(|slots| slots.contains(slot));
+            let known_as = scene.weakness_at(place, known::STALE_MARK).filter(|_| has_stale_flag);
             (still_claimed && !is_unheard).then(|| {
                 let (name, theirs, asked) = (scene.name(owner), seen.config_epoch, request.config_epoch);
                 let why = format!(
@@ -175,6 +185,25 @@ fn has_older_packets_in_flight(owner: NodeIx, scene: Scene<'_>) -> bool {
     claim.is_some_and(|claim| {
         claim.since_ns > 0 && scene.now_ns <= claim.since_ns + scene.facts.timing.round_trip_ns
     })
+}
+
+/// Whether a packet that `owner` sent before it changed its claim can still reach a node that has just learned of the change.
+/// It may be the PONG to an older PING, which travels on another connection than the owner's own messages. After an UPDATE,
+/// it may be any packet, if the node has read none from the owner since the change.
+fn may_read_older_packet(
+    place: Place,
+    node: &dyn NodeView,
+    owner: NodeIx,
+    cause: BindCause,
+    scene: Scene<'_>,
+) -> bool {
+    let claim = scene.world.place_of(owner).and_then(|place| scene.facts.claims.of(place));
+    let is_older = |unix_ms: Option<i64>| {
+        let at_ns = unix_ms.map(|unix_ms| scene.world.virtual_ns(place, unix_ms));
+        claim.zip(at_ns).is_some_and(|(claim, at_ns)| at_ns <= claim.since_ns as i64)
+    };
+    matches!(cause, BindCause::Claim | BindCause::Update) && is_older(node.ping_sent_ms(owner))
+        || cause == BindCause::Update && is_older(node.data_received_ms(owner))
 }
 
 /// Whether a server binary voted as a master with slots, and lost them later in the same iteration of its event loop. Its
