@@ -65,7 +65,11 @@ pub(super) fn hand_over_to_lagging_replica(script: &mut Script<'_, '_>, model: &
     }
     let write = script.dice.pick(&["INCR", r#"EVAL 'return redis.call("INCR", KEYS[1])' 1"#]);
     // The demotion ends the write pause (MF-12).
-    demand_output(script, &format!("timeout 1 redis-cli -h {master} {write} '{}'", counter(script, 0)), "MOVED");
+    demand_output(
+        script,
+        &format!("timeout 1 redis-cli -h {master} {write} '{}'", counter(script, 0)),
+        "MOVED",
+    );
     wait_for_promotion(script, model, shard, &replica);
 }
 

@@ -155,11 +155,11 @@ pub(super) fn switch_persistence_on(script: &mut Script<'_, '_>, model: &mut Mod
         configure(script, &master, "appendonly", "no");
         model.write(script);
         if script.dice.one_in(2) {
-            // The first rewrite fails, and must be repeated. After three failures the master would wait a minute (AO-12).
+            // The first rewrite fails, and must be repeated. After three failures the master waits a minute (AO-12).
             configure(script, &master, "appendfsync", "everysec");
             configure(script, &master, "appendonly", "yes");
             script.add_for(json!({ "disk": { "node": master, "full": true } }), 450);
-            script.wait(2 * SNAPSHOT_MS);
+            script.wait(61_000);
         }
         configure(script, &master, "appendonly", "yes");
     } else {
