@@ -171,11 +171,33 @@ fn drill_seeds(scenario: &Scenario, count: usize) -> Vec<u64> {
 fn every_version_passes_the_drills() {
     for (version, ..) in Version::ALL {
         let scenario = template(&format!(r#"{{ "version": "{}" }}"#, version.name()));
-        let failed = on_threads(2, &drill_seeds(&scenario, 30), |seed| {
+        let failed = on_threads(2, &drill_seeds(&scenario, 40), |seed| {
             (run(&scenario, &options(*seed)).verdict != Verdict::Passed).then_some(*seed)
         });
         assert_eq!(Vec::from_iter(failed.into_iter().flatten()), [0; 0], "{version:?}");
     }
+}
+
+/// A drill adds nothing if its cluster lacks what it needs, so a drill in the wrong theme would never run.
+#[test]
+fn every_drill_is_drawn() {
+    let table = repository::read("crates/runner/src/everything/drills.rs");
+    let rows =
+        table.lines().filter(|line| line.trim_start().starts_with(|first: char| first.is_ascii_digit()));
+    let mut missing: BTreeSet<String> = rows
+        .filter_map(|row| Some(row.split_once("::")?.1.trim_end_matches(',').replace('_', "-")))
+        .collect();
+    assert!(missing.len() >= 40, "{missing:?}");
+    let scenario = template("{}");
+    for seed in 1..=800 {
+        // Only a drill that did something is followed by checks.
+        let timeline = plan(&scenario, seed).timeline;
+        let steps = timeline.iter().filter(|entry| entry.action.kind() == ActionKind::Check);
+        for name in steps.filter_map(|entry| entry.id.splitn(3, '-').nth(2)) {
+            missing.remove(name);
+        }
+    }
+    assert_eq!(missing, BTreeSet::new());
 }
 
 /// A drill that never reached its end would compare nothing, and pass.
