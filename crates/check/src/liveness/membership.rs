@@ -184,7 +184,7 @@ impl Membership {
     }
 
     /// Explains why a node knows another only by gossip that does not flow back: the members have forgotten the node or
-    /// the one that introduced it, or one of the two is at an end of a lost MEET.
+    /// the one that introduced it, or the gossip has crossed a MEET that only one of its ends has completed.
     fn why_outside(
         &self,
         place: Place,
@@ -199,11 +199,17 @@ impl Membership {
             return Some(known::FORGOTTEN);
         }
         let is_lost = |(introducer, met): &&(Place, NodeIx)| {
-            let peer = scene.facts.identity(*introducer).zip(scene.find_running(*met));
-            (*introducer == place || *met == listed)
-                && peer.is_some_and(|(id, (_, met))| met.peer(id).is_none())
+            let Some(id) = scene.facts.identity(*introducer) else { return false };
+            let is_between = knows(me, id) && knows(*met, listed) && !knows(listed, id);
+            (*introducer == place || *met == listed || is_between)
+                && scene.find_running(*met).is_some_and(|(_, met)| met.peer(id).is_none())
         };
-        scene.weakness_at(self.met.iter().find(is_lost)?.0, known::ONE_SIDED)
+        let is_outlived = |(receiver, sender): &&(Place, NodeIx)| {
+            let ends = scene.facts.identity(*receiver).zip(scene.world.place_of(*sender));
+            ends.is_some_and(|(id, at)| self.has_outlived_its_meet((*receiver, id), (at, *sender), scene))
+        };
+        let mut meets = self.met.iter().chain(self.met_by.keys().filter(is_outlived));
+        scene.weakness_at(meets.find(is_lost)?.0, known::ONE_SIDED)
     }
 
     /// Whether a node in the table at `place` could have introduced `stranger` or one of its peers, but has forgotten that
