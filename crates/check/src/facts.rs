@@ -137,10 +137,11 @@ impl Facts {
         }
     }
 
-    /// Reads the state that changes without events: settings, clocks, stalls and blind spots.
+    /// Reads the state that changes without events: settings, clocks, stalls, unfinished loads and blind spots.
     pub(crate) fn refresh(&mut self, world: &dyn WorldView) {
         self.blind_spots.read_all(world);
         self.setups.read_all(&mut self.timing, &mut self.disturbances, world);
+        self.disturbances.note_unfinished_loads(world);
     }
 
     /// Updates the facts with a record. `world` is the state after it.

@@ -4,6 +4,7 @@
 //! `healed`. Faults that kill or stop a process or make a clock jump leave a permanent state: they count as ended as
 //! soon as their effect is reported, at the same instant. Commands of an administrator count as disturbances too,
 //! as do stalls. A node that announces an address at which it cannot be reached counts as an active fault.
+//! A node that loads its data after a start is a disturbance for as long as it loads.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -12,7 +13,7 @@ use litemap::LiteMap;
 use rcsim_observe::reason::{
     Arrival, BindCause, CloseCause, Departure, EpochCause, OpenCause, ReconfigureCause,
 };
-use rcsim_observe::{Event, Place, Record};
+use rcsim_observe::{Event, NodeView, Place, Process, Record, WorldView};
 
 use super::time_limits::{SECOND_NS, TimeLimits};
 
@@ -45,11 +46,14 @@ pub(crate) struct Disturbances {
     jumps: Vec<Jump>,
     /// Whether a node announces an address that does not lead to it.
     is_misaddressed: bool,
+    /// The nodes that load their data after a start, and accept no bus connections meanwhile (BT-3).
+    loading: BTreeSet<Place>,
 }
 
 impl Disturbances {
     pub(crate) fn observe(&mut self, record: &Record) {
         let at_ns = record.at_ns;
+        self.observe_loading(record);
         match record.event {
             Event::FaultStarted { fault } => {
                 if self.open.is_empty() && self.retransmitted_ns() < at_ns {
@@ -79,6 +83,17 @@ impl Disturbances {
         self.observe_decision(record);
     }
 
+    fn observe_loading(&mut self, record: &Record) {
+        let Some(place) = record.place else { return };
+        match record.event {
+            Event::LoadingStarted { .. } => _ = self.loading.insert(place),
+            Event::DataLoaded { .. } | Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
+                self.loading.remove(&place);
+            }
+            _ => (),
+        }
+    }
+
     fn observe_decision(&mut self, record: &Record) {
         match record.event {
             Event::Promoted { .. } => self.promoted.extend(record.place.map(|place| (place, record.at_ns))),
@@ -100,6 +115,17 @@ impl Disturbances {
     /// Notes a disturbance that has no event: a changed setting, or the end of a stall.
     pub(crate) fn note_disturbance(&mut self, at_ns: u64) {
         self.disturbed_ns = self.disturbed_ns.max(at_ns);
+    }
+
+    /// Starts the time limits again if a node still loads its data. Unlike an active fault, this keeps the deadlines, so
+    /// that the run continues until the recovery has been judged.
+    pub(crate) fn note_unfinished_loads(&mut self, world: &dyn WorldView) {
+        let is_loading = |place: &Place| {
+            world.process(*place) == Process::Running && world.node(*place).is_some_and(NodeView::is_loading)
+        };
+        if self.loading.iter().any(is_loading) {
+            self.note_disturbance(world.now_ns());
+        }
     }
 
     /// Notes that messages which a fault has delayed arrive until this time.
