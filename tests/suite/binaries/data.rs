@@ -123,3 +123,16 @@ fn binary_atomic_slot_migration_is_seen_if_the_server_has_it_dv_58() {
         assert_eq!(seen, [seen[0]; 3], "{}", path.display());
     }
 }
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_waits_for_a_stalled_disk_to_truncate_its_append_only_file() {
+    let keys = r#""cluster": { "masters": 1, "replicas": 0, "settings": { "appendonly": "yes" } }, "until": "15s",
+        "clients": [ { "name": "c1", "keys": 1 } ],
+        "timeline": [ { "at": "1s", "disk": { "node": "n1", "write": "stall" }, "for": "10s" },
+            { "at": "4s", "power-off": "n1", "for": "1ms" } ],
+        "expect": [ { "state": "cluster-ok" }, { "never": "exited" } ]"#;
+    for path in binaries() {
+        assert_passed(&run(&path, keys));
+    }
+}

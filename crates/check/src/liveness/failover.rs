@@ -487,7 +487,7 @@ mod tests {
                     bench.event(2, Event::VoteDenied { candidate: node(candidate), why: denied });
                 }
             }
-            bench.advance(40 * SECOND);
+            bench.advance(45 * SECOND);
             bench.event(5, data_age(50_000));
             bench.event(10, data_age(50_000));
             bench.advance(300 * SECOND);
@@ -532,7 +532,7 @@ mod tests {
         let mut bench = CheckBench::new(3, 3);
         bench.advance(100 * SECOND);
         bench.event(3, Event::ReplicationDown { why: ReplicationDown::Lost });
-        bench.advance(110 * SECOND);
+        bench.advance(10 * SECOND);
         bench.event(3, data_age(60_000));
         assert_eq!(bench.broken("L4"), 1);
     }

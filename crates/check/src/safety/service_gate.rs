@@ -100,9 +100,10 @@ impl Invariant for ServiceGate {
                     self.holds.insert(place, Hold::Boot(scene.local_ns(place)));
                 }
             }
-            // The delay begins when the data is loaded. On a server binary, that event may be late.
+            // The delay begins when the data is loaded. That event may be late on a server binary, or on a faulty disk.
             Event::DataLoaded { .. } => {
-                if let Some(Hold::Boot(since_ns)) = self.holds.get_mut(&place).filter(|_| !node.is_binary()) {
+                let is_prompt = !node.is_binary() && scene.world.disk_troubled_until_ns(place) == 0;
+                if let Some(Hold::Boot(since_ns)) = self.holds.get_mut(&place).filter(|_| is_prompt) {
                     *since_ns = scene.local_ns(place);
                 }
             }
@@ -220,6 +221,7 @@ fn report(place: Place, what: &str, scene: Scene<'_>, findings: &mut Findings) {
 #[cfg(test)]
 mod tests {
     use rcsim_observe::OperationKind;
+    use rcsim_observe::reason::DataSource;
 
     use super::*;
     use crate::testing::{CheckBench, MS, SECOND, node};
@@ -235,6 +237,20 @@ mod tests {
             bench.advance(waited_ms * MS);
             bench.event(place, Event::StateOk);
             assert_eq!(bench.broken("S22"), broken, "{place} after {waited_ms} ms");
+        }
+    }
+
+    #[test]
+    fn st_2_the_delay_begins_when_the_data_is_loaded() {
+        for (waited_ms, broken) in [(2000, 0), (500, 1)] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.world.places[0].node.state_ok = false;
+            bench.restart(0);
+            bench.advance(3 * SECOND);
+            bench.event(0, Event::DataLoaded { from: DataSource::Snapshot, keys: 1, cut: 0 });
+            bench.advance(waited_ms * MS);
+            bench.event(0, Event::StateOk);
+            assert_eq!(bench.broken("S22"), broken, "after {waited_ms} ms");
         }
     }
 

@@ -4,7 +4,7 @@
 //! even while the process is paused.
 
 use litemap::LiteMap;
-use rcsim_binary::{FileAnswer, FileError, FileRequest, Input, RequestId, Task};
+use rcsim_binary::{FileAnswer, FileError, FileId, FileRequest, Input, RequestId, Task};
 use rcsim_devices::{FsyncAnswer, FsyncOp, FsyncOutcome};
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{Fsync, FsyncCaller};
@@ -20,6 +20,8 @@ use crate::servers::CONFIG_FILE;
 pub(super) struct DiskRequests {
     files: Files,
     pending: LiteMap<RequestId, (Task, Stage)>,
+    /// Files that were closed while their truncation was stalled: `truncate` closes its file without waiting.
+    closing: Vec<FileId>,
     /// Whether the next write to the disk waits for the timeline entries that are due now.
     is_next_write_postponed: bool,
 }
@@ -76,6 +78,10 @@ impl DiskRequests {
                 (FsyncAnswer::At(op, at), file) => (Stage::Syncing { op, file, since: now }, Some(at)),
                 (FsyncAnswer::Stalled(op), file) => (Stage::Syncing { op, file, since: now }, None),
             },
+            FileRequest::Close { file } if self.has_stalled_truncation(file) => {
+                self.closing.push(file);
+                return done(id, task, Ok(FileAnswer::Done));
+            }
             request if uses_disk && cx.machine.disk.write_stalls() => (Stage::Stalled(request), None),
             request => match self.execute(&request, cx) {
                 Ok((answer, at)) if at > now => (Stage::Executed(answer), Some(at)),
@@ -128,13 +134,28 @@ impl DiskRequests {
     }
 
     /// Executes a request. Its completion time includes the time to produce or to load the keys in its bytes.
+    fn has_stalled_truncation(&self, closed: FileId) -> bool {
+        let is_for_file = |stage: &Stage| matches!(stage, Stage::Stalled(FileRequest::Truncate { file, .. }) if *file == closed);
+        self.pending.values().any(|(_, stage)| is_for_file(stage))
+    }
+
     fn execute(
         &mut self,
         request: &FileRequest,
         cx: &mut HostContext<'_>,
     ) -> Result<(FileAnswer, Nanos), FileError> {
         let now = cx.now();
-        let (answer, at) = self.files.execute(request, cx.machine, now)?;
+        let result = self.files.execute(request, cx.machine, now);
+        if let FileRequest::Truncate { file, .. } = request
+            && let Some(index) = self.closing.iter().position(|closed| closed == file)
+        {
+            self.files.execute(
+                &FileRequest::Close { file: self.closing.swap_remove(index) },
+                cx.machine,
+                now,
+            )?;
+        }
+        let (answer, at) = result?;
         // CONFIG REWRITE ends with this rename. The host's settings are those with which its next process starts.
         if matches!(request, FileRequest::Rename { to, .. } if to == CONFIG_FILE)
             && let Some(volume) = &cx.machine.config_volume
