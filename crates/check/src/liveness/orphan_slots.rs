@@ -175,6 +175,7 @@ impl OrphanSlots {
             let known_as = given
                 .then_some(known::HANDED_TO_THE_DEAD)
                 .or(scene.facts.tears.forgot(home, slot))
+                .or(self.vanished_with_its_owner(slot, scene).then_some(known::EMPTY_FILE))
                 .or(scene.facts.unaccepted.was_given_away(slot).then_some(known::ASSIGNED_BY_HAND));
             // A promotion that was neither saved nor announced has not happened; the missing failover is L4's.
             let successor = scene.facts.identity(home);

@@ -78,7 +78,8 @@ pub(super) fn compare_views(script: &mut Script<'_, '_>, model: &Model) {
         "tables=$(for node in {}; do redis-cli -h $node CLUSTER NODES; done | grep .); \
          echo $(echo \"$tables\" | cut -d ' ' -f 1,3,4,7- | sed s/myself,// | sort -u | wc -l) different lines, \
          $(echo \"$tables\" | grep -v myself | cut -d ' ' -f 1,2 | sort -u | wc -l) different addresses, \
-         $(redis-cli -h {observer} CLUSTER REPLICAS $(redis-cli -h {master} CLUSTER MYID) | grep -c slave) replicas of {master}",
+         $(redis-cli -h {observer} CLUSTER REPLICAS $(redis-cli -h {master} CLUSTER MYID) | grep -c slave) \
+         replicas of {master}",
         nodes.join(" ")
     );
     let (count, replica_count) = (nodes.len(), replicas.len());

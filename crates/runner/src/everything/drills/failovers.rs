@@ -50,38 +50,50 @@ pub(super) fn lose_master(script: &mut Script<'_, '_>, model: &mut Model) {
     configure(script, &replica, VALIDITY_FACTOR, "10");
 }
 
-/// Brings a failover close to a limit that it must still meet, or leaves it alone.
+/// A circumstance that brings a failover close to a limit which it must still meet.
+#[derive(Clone, Copy)]
+enum Hindrance {
+    None,
+    /// An idle master's replica has old data, but the limit allows for the period of its PINGs (EL-5).
+    OldData,
+    /// Each node must count the reports itself, and the first election may come too early.
+    LostFailMessages,
+    /// The replica must try again (EL-24).
+    LostVoteRequest,
+    /// The votes are as late as they can be without their links being closed (EL-1, CR-6.2).
+    LateVotes,
+    SlowNetwork,
+}
+
 fn hinder_failover(script: &mut Script<'_, '_>, model: &Model, replica: &str) {
-    let (timeout_ms, hindrance) = (script.setup.timeout_ms, script.dice.between(0, 6));
-    if hindrance > 1 {
+    use Hindrance::{LateVotes, LostFailMessages, LostVoteRequest, OldData, SlowNetwork};
+    let none = Hindrance::None;
+    let hindrance =
+        script.dice.pick(&[none, OldData, LostFailMessages, LostVoteRequest, LateVotes, SlowNetwork, none]);
+    if matches!(hindrance, LostFailMessages | LostVoteRequest | LateVotes | SlowNetwork) {
         configure(script, replica, VALIDITY_FACTOR, "0");
     }
-    let to_replica = ["*", replica];
+    let between = ["*", replica];
     match hindrance {
-        // An idle master's replica has old data, but the limit allows for the period of its PINGs (EL-5).
-        1 => {
+        Hindrance::None => (),
+        OldData => {
             configure(script, replica, VALIDITY_FACTOR, "4");
             wait_between(script, 0, 10_000);
         }
-        // Without FAIL messages each node counts the reports itself, and the first election may come too early.
-        2 => {
+        LostFailMessages => {
             let deaf = script.dice.pick(&[replica, "all"]);
             script.add(json!({ "network": { "between": ["*", deaf], "drop": "fail", "one-way": true } }));
         }
-        // The first election fails, and the replica must try again (EL-24).
-        3 => {
+        LostVoteRequest => {
             let count = model.nodes().len() - 1;
-            script.add(json!({ "network": { "between": to_replica, "drop": "auth-req", "count": count } }));
+            script.add(json!({ "network": { "between": between, "drop": "auth-req", "count": count } }));
         }
-        // The votes are as late as they can be without their links being closed (EL-1, CR-6.2).
-        4 => {
-            let latency = ms(9 * timeout_ms / 20);
-            script.add(
-                json!({ "network": { "between": to_replica, "messages": "auth-ack", "latency": latency } }),
-            );
+        LateVotes => {
+            let latency = ms(9 * script.setup.timeout_ms / 20);
+            let fault = json!({ "between": between, "messages": "auth-ack", "latency": latency });
+            script.add(json!({ "network": fault }));
         }
-        5 => slow_down_network(script),
-        _ => (),
+        SlowNetwork => slow_down_network(script),
     }
 }
 

@@ -49,7 +49,9 @@ pub(super) fn hand_over_to_lagging_replica(script: &mut Script<'_, '_>, model: &
         (model.slots[0].shard, model.owner(0).to_owned(), script.dice.one_in(3));
     let lag_ms = script.dice.between(800, 2500) + if is_repeated { TIMEOUT_MS } else { 0 };
     wait_for_earlier_elections(script, model);
-    let fault = json!({ "between": [master, replica], "messages": "replication", "latency": ms(lag_ms), "one-way": true });
+    let between = [&master, &replica];
+    let fault =
+        json!({ "between": between, "messages": "replication", "latency": ms(lag_ms), "one-way": true });
     script.add_for(json!({ "network": fault }), REPLY_MS);
     model.increment(script, 0);
     demand_ok(script, &master, &format!("SET {} 1 PX 300", script.setup.busy.key(0, "brief")));

@@ -148,7 +148,8 @@ pub(super) fn fail_fsync(script: &mut Script<'_, '_>, model: &mut Model) {
     script.wait(4000);
 }
 
-/// An operator switches on the append-only file or a save point while clients write, and the master dies later (AO-14, RB-1).
+/// An operator switches on the append-only file or a save point while clients write, and the master dies later
+/// (AO-14, RB-1).
 pub(super) fn switch_persistence_on(script: &mut Script<'_, '_>, model: &mut Model) {
     let master = model.owner(0).to_owned();
     if script.setup.has_aof() {

@@ -219,7 +219,8 @@ pub(super) fn reassign_empty_slot(script: &mut Script<'_, '_>, model: &mut Model
     demand_ok(script, &model.shards[model.empty_slot_shard].master, &format!("CLUSTER ADD{arguments}"));
 }
 
-/// An empty master joins, and must not disturb a failover or a slot move, or be missed. It gets a slot, gives it away again, and ends as a replica.
+/// An empty master joins, and must not disturb a failover or a slot move. Then it gets a slot, gives the slot away
+/// again, and ends as a replica.
 pub(super) fn add_master(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(newcomer) = model.newcomer.take() else { return };
     meet(script, &model.nodes(), &newcomer);

@@ -112,7 +112,10 @@ pub(super) fn heal(script: &mut Script<'_, '_>) {
 /// Makes all links between the nodes slow until the next heal, but leaves them fast enough for the node timeout.
 pub(super) fn slow_down_network(script: &mut Script<'_, '_>) {
     let latency_ms = script.dice.between(script.setup.timeout_ms / 16, script.setup.timeout_ms / 8);
-    script.add(json!({ "network": { "between": ["all", "*"], "latency": ms(latency_ms), "messages": ["ping", "pong", "fail", "auth-req", "auth-ack", "update", "replication"] } }));
+    // Commands stay fast, so that they keep their order.
+    let messages = ["ping", "pong", "fail", "auth-req", "auth-ack", "update", "replication"];
+    let fault = json!({ "between": ["all", "*"], "latency": ms(latency_ms), "messages": messages });
+    script.add(json!({ "network": fault }));
 }
 
 /// Makes sure that these nodes have their present keys after a crash.

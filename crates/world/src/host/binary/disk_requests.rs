@@ -135,8 +135,10 @@ impl DiskRequests {
 
     /// Executes a request. Its completion time includes the time to produce or to load the keys in its bytes.
     fn has_stalled_truncation(&self, closed: FileId) -> bool {
-        let is_for_file = |stage: &Stage| matches!(stage, Stage::Stalled(FileRequest::Truncate { file, .. }) if *file == closed);
-        self.pending.values().any(|(_, stage)| is_for_file(stage))
+        self.pending.values().any(|(_, stage)| match stage {
+            Stage::Stalled(FileRequest::Truncate { file, .. }) => *file == closed,
+            _ => false,
+        })
     }
 
     fn execute(
