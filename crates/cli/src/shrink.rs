@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use rcsim_explore::pin::pinned;
-use rcsim_explore::shrink::{choose, run_once};
+use rcsim_explore::shrink::{choose, is_drawn_expectation, run_once};
 use rcsim_explore::{ScenarioSize, SeedResult, Shrink, ShrinkStop, Shrunk};
 use rcsim_observe::Verdict;
 use rcsim_protocol::RuleSet;
@@ -152,6 +152,9 @@ fn tell(shrunk: &Shrunk, terminal: &Terminal) {
         shrunk.found.signature.id, shrunk.found.example
     ));
     terminal.note(&match shrunk.stop {
+        ShrinkStop::Minimal if is_drawn_expectation(&shrunk.found, &shrunk.scenario) => {
+            "the steps before the finding were kept, because its expected result depends on them".to_owned()
+        }
         ShrinkStop::Minimal => {
             format!("after {} runs, nothing more can be removed from the scenario", shrunk.runs)
         }

@@ -3,7 +3,8 @@
 //! After every change the scenario is run again. The change is kept if a finding with the same [`Signature`] appears.
 //! Random streams have names, so removing a timeline entry does not affect the rest of the run. First entries are
 //! removed, then clients, settings and nodes. Then targets are reduced to single nodes, times are rounded, and a
-//! small seed is tried. This repeats until nothing changes any more.
+//! small seed is tried. This repeats until nothing changes any more. For an expectation of a drill, only the entries after
+//! the finding are removed.
 //!
 //! The result only depends on the scenario, the seed, the servers, the signature and the number of runs.
 
@@ -14,7 +15,7 @@ mod times;
 mod topology;
 
 use rcsim_protocol::RuleSet;
-use rcsim_runner::{Keep, KnownWeaknesses, Options, ServerError, Servers};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, ServerError, Servers, nemesis};
 use rcsim_scenario::{Scenario, Span};
 
 use crate::ablation::with;
@@ -141,18 +142,32 @@ impl Shrink {
         // Explicit faults can be removed one by one.
         let planned = rcsim_runner::plan(scenario, scenario.seed.unwrap_or(1));
         let found = find(&planned)??;
+        // Comparing with faithful nodes protects such an expectation too.
+        let keeps_steps = self.due_to.is_empty() && is_drawn_expectation(&found, &planned);
         let mut show = |candidate: &Scenario| {
-            let is_shown = find(candidate)?.is_some();
+            let is_shown =
+                find(candidate)?.is_some_and(|again| !keeps_steps || again.example == found.example);
             let is_due = is_shown && !self.due_to.is_empty();
             Some(if is_due { find(&with(candidate, self.due_to))?.is_none() } else { is_shown })
         };
         let mut bench = ShrinkState::new(planned.clone(), self.runs, &mut show, progress);
-        reduce(&mut bench);
+        match keeps_steps {
+            true => parts::last_entries(&mut bench),
+            false => reduce(&mut bench),
+        }
         let (smallest, runs, stop) = bench.finish();
         let found = find(&smallest).flatten().unwrap_or(found);
         let (before, after) = (ScenarioSize::of(&planned), ScenarioSize::of(&smallest));
         Some(Shrunk { scenario: smallest, found, before, after, runs, stop })
     }
+}
+
+/// Whether a finding is an unmet expectation that the generator drew, as in a drill. Such an expectation holds only after
+/// all earlier steps: without one of them, it would fail on a correct server too.
+pub fn is_drawn_expectation(found: &GroupedFinding, scenario: &Scenario) -> bool {
+    let is_drawn = |id: &str| id.starts_with(nemesis::ID_PREFIX);
+    let is_reply = found.signature.id == "expect-reply";
+    is_drawn(&found.signature.id) || is_reply && scenario.timeline.iter().all(|entry| is_drawn(&entry.id))
 }
 
 /// Applies all reductions repeatedly until nothing changes.

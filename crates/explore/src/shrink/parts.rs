@@ -23,6 +23,17 @@ pub(super) fn entries(bench: &mut ShrinkState<'_>) {
     bench.thin_out(|scenario| &mut scenario.timeline);
 }
 
+/// Removes as many entries from the end of the timeline as possible.
+pub(super) fn last_entries(bench: &mut ShrinkState<'_>) {
+    let mut piece = bench.scenario().timeline.len() / 2;
+    while piece > 0 {
+        let kept = bench.scenario().timeline.len().saturating_sub(piece);
+        if !bench.try_out(|scenario| scenario.timeline.truncate(kept)) {
+            piece /= 2;
+        }
+    }
+}
+
 fn remove_followed(scenario: &mut Scenario, index: usize) {
     let Entry { id, when, .. } = scenario.timeline.remove(index);
     let earlier = match when {

@@ -123,3 +123,23 @@ fn a_real_finding_is_kept_with_its_signature() {
     let nothing = Shrink { signature: Signature::of_bug("no such thing"), ..shrink };
     assert!(nothing.run(&scenario, &|| true, &mut |_, _| ()).is_none());
 }
+
+/// Without the first INCR, the second would get a wrong reply from a correct server too.
+#[test]
+fn a_drawn_expectation_keeps_the_steps_before_it() {
+    let step = |number: u32, reply: &str| {
+        format!(
+            r#"{{ "id": "nemesis-{number}-count", "at": "{number}s", "command": {{ "node": "n1", "argv": ["INCR", "b"] }},
+                "reply": "{reply}" }}"#
+        )
+    };
+    let steps = [step(1, "1"), step(2, "7"), step(3, "3"), step(4, "4")].join(", ");
+    let text = format!(r#"{{ "name": "a", "until": "5s", "seed": 1, "timeline": [{steps}] }}"#);
+    let scenario = rcsim_scenario::parse(&text, "a", &rcsim_runner::vocabulary()).expect("it is valid");
+    let (known_weaknesses, servers) = (KnownWeaknesses::Allow, Servers::default());
+    let outcome = run_once(&scenario, known_weaknesses, &servers, &|| true).unwrap().unwrap();
+    let signature = outcome.findings[0].signature.clone();
+    let shrink = Shrink { signature, known_weaknesses, runs: 500, due_to: RuleSet::NONE, servers };
+    let shrunk = shrink.run(&scenario, &|| true, &mut |_, _| ()).expect("it has the finding");
+    assert_eq!(shrunk.scenario.timeline, scenario.timeline[..2]);
+}
