@@ -69,7 +69,9 @@ impl Setup {
         let only_version = [template.cluster.version];
         let atomic_dialect = Dialect::shared_by(if versions.is_empty() { &only_version } else { &versions });
         let atomic_themes = if atomic_dialect.is_some() { ATOMIC_THEMES } else { &[] };
-        let theme = dice.pick_weighted(&[THEMES, atomic_themes].concat());
+        let mut themes = [THEMES, atomic_themes].concat();
+        themes.retain(|(_, theme)| versions.is_empty() || !theme.needs_one_version);
+        let theme = dice.pick_weighted(&themes);
         let drawn_timeout_ms = dice.pick(theme.timeouts_ms);
         let (masters, replicas) = dice.pick(theme.shapes);
         let mut setup = Setup {

@@ -36,6 +36,8 @@ pub(super) struct Theme {
     pub(super) rates: &'static [u64],
     /// The disks are slow once in so many scenarios.
     pub(super) slow_disk_rarity: u32,
+    /// Whether the theme is left out if the nodes have different versions.
+    pub(super) needs_one_version: bool,
     /// Changes the drawn scenario, before it gets its timeline.
     pub(super) adapt: fn(&mut Value, &mut Dice<'_>),
 }
@@ -101,6 +103,7 @@ const FAILOVERS: Theme = Theme {
     ],
     rates: &[10, 3, 5, 20],
     slow_disk_rarity: 3,
+    needs_one_version: false,
     adapt: |_, _| (),
 };
 
@@ -273,6 +276,8 @@ const DRILLED_FAILOVERS: Theme = Theme {
     timeouts_ms: &[2000, 1000, 2000, 1000, 5000],
     aof_rarity: 2,
     episodes: &[FAILOVER_DRILLS],
+    // MIGRATE and full syncs can fail between versions, and every later step would then wait for its limit.
+    needs_one_version: true,
     adapt: drills::adapt,
     ..REDIRECTS
 };

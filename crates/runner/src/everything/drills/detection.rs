@@ -85,7 +85,8 @@ pub(super) fn isolate_shard(script: &mut Script<'_, '_>, model: &mut Model) {
         true => json!({ "network": { "between": [shard.nodes(), others], "refuse": true, "reset": true } }),
         false => json!({ "partition": [shard.nodes(), others] }),
     });
-    script.wait(3 * timeout_ms / 2 + 500);
+    // Some versions pause between their connection attempts (DV-52).
+    script.wait(3 * timeout_ms / 2 + timeout_ms / 20 + 500);
     model.fail_to_write(script, "CLUSTERDOWN");
     match allows_reads {
         true => model.read(script, 0),

@@ -11,7 +11,8 @@ use crate::everything::script::Script;
 pub(super) fn orphan_master(script: &mut Script<'_, '_>, model: &mut Model) {
     let shard = model.draw_other_shard(script, model.slots[0].shard);
     let Shard { master, replicas } = model.shards[shard].clone();
-    if replicas.is_empty() {
+    // A second orphan could get the spare replica.
+    if model.shards.iter().any(|it| it.replicas.is_empty()) {
         return;
     }
     let others: Vec<String> = model.replicas().into_iter().filter(|it| !replicas.contains(it)).collect();
