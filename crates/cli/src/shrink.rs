@@ -153,7 +153,8 @@ fn tell(shrunk: &Shrunk, terminal: &Terminal) {
     ));
     terminal.note(&match shrunk.stop {
         ShrinkStop::Minimal if is_drawn_expectation(&shrunk.found, &shrunk.scenario) => {
-            "the steps before the finding were kept, because its expected result depends on them".to_owned()
+            "only later drills were removed, because the expected result depends on all other steps"
+                .to_owned()
         }
         ShrinkStop::Minimal => {
             format!("after {} runs, nothing more can be removed from the scenario", shrunk.runs)

@@ -3,8 +3,8 @@
 //! After every change the scenario is run again. The change is kept if a finding with the same [`Signature`] appears.
 //! Random streams have names, so removing a timeline entry does not affect the rest of the run. First entries are
 //! removed, then clients, settings and nodes. Then targets are reduced to single nodes, times are rounded, and a
-//! small seed is tried. This repeats until nothing changes any more. For an expectation of a drill, only the entries after
-//! the finding are removed.
+//! small seed is tried. This repeats until nothing changes any more. For an expectation of a drill, only the later
+//! drills are removed.
 //!
 //! The result only depends on the scenario, the seed, the servers, the signature and the number of runs.
 
@@ -152,7 +152,7 @@ impl Shrink {
         };
         let mut bench = ShrinkState::new(planned.clone(), self.runs, &mut show, progress);
         match keeps_steps {
-            true => parts::last_entries(&mut bench),
+            true => parts::last_drills(&mut bench),
             false => reduce(&mut bench),
         }
         let (smallest, runs, stop) = bench.finish();

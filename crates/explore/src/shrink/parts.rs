@@ -23,15 +23,19 @@ pub(super) fn entries(bench: &mut ShrinkState<'_>) {
     bench.thin_out(|scenario| &mut scenario.timeline);
 }
 
-/// Removes as many entries from the end of the timeline as possible.
-pub(super) fn last_entries(bench: &mut ShrinkState<'_>) {
-    let mut piece = bench.scenario().timeline.len() / 2;
-    while piece > 0 {
-        let kept = bench.scenario().timeline.len().saturating_sub(piece);
-        if !bench.try_out(|scenario| scenario.timeline.truncate(kept)) {
-            piece /= 2;
-        }
-    }
+/// Removes as many whole drills from the end of the timeline as possible. Within a drill, an expectation can depend on later
+/// entries too: a subscriber starts before its message is published.
+pub(super) fn last_drills(bench: &mut ShrinkState<'_>) {
+    // An ID is a prefix, a number and the drill's name. The end of a fault has a further suffix.
+    let name = |entry: &Entry| entry.id.splitn(3, '-').nth(2).unwrap_or_default().to_owned();
+    let names: Vec<String> = bench.scenario().timeline.iter().map(name).collect();
+    let begins_a_drill = |index: &usize| {
+        let (before, name) = (&names[index - 1], &names[*index]);
+        !before.starts_with(name) && !name.starts_with(before)
+    };
+    let _ = (1..names.len())
+        .filter(begins_a_drill)
+        .any(|kept| bench.try_out(|scenario| scenario.timeline.truncate(kept)));
 }
 
 fn remove_followed(scenario: &mut Scenario, index: usize) {

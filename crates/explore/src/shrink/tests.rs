@@ -126,14 +126,14 @@ fn a_real_finding_is_kept_with_its_signature() {
 
 /// Without the first INCR, the second would get a wrong reply from a correct server too.
 #[test]
-fn a_drawn_expectation_keeps_the_steps_before_it() {
-    let step = |number: u32, reply: &str| {
+fn a_drawn_expectation_keeps_its_drill_and_the_earlier_ones() {
+    let step = |number: u32, drill: &str, reply: &str| {
         format!(
-            r#"{{ "id": "nemesis-{number}-count", "at": "{number}s", "command": {{ "node": "n1", "argv": ["INCR", "b"] }},
+            r#"{{ "id": "nemesis-{number}-{drill}", "at": "{number}s", "command": {{ "node": "n1", "argv": ["INCR", "b"] }},
                 "reply": "{reply}" }}"#
         )
     };
-    let steps = [step(1, "1"), step(2, "7"), step(3, "3"), step(4, "4")].join(", ");
+    let steps = [step(1, "a", "1"), step(2, "b", "7"), step(3, "b", "3"), step(4, "c", "4")].join(", ");
     let text = format!(r#"{{ "name": "a", "until": "5s", "seed": 1, "timeline": [{steps}] }}"#);
     let scenario = rcsim_scenario::parse(&text, "a", &rcsim_runner::vocabulary()).expect("it is valid");
     let (known_weaknesses, servers) = (KnownWeaknesses::Allow, Servers::default());
@@ -141,5 +141,5 @@ fn a_drawn_expectation_keeps_the_steps_before_it() {
     let signature = outcome.findings[0].signature.clone();
     let shrink = Shrink { signature, known_weaknesses, runs: 500, due_to: RuleSet::NONE, servers };
     let shrunk = shrink.run(&scenario, &|| true, &mut |_, _| ()).expect("it has the finding");
-    assert_eq!(shrunk.scenario.timeline, scenario.timeline[..2]);
+    assert_eq!(shrunk.scenario.timeline, scenario.timeline[..3]);
 }
