@@ -6,6 +6,7 @@ use rcsim_observe::reason::{SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, Loss, NodeView, Place, Process, Record, WorldView};
 use rcsim_protocol::{SlotSet, key_slot};
 
+use crate::facts::time_limits::SECOND_NS;
 use crate::known;
 
 #[derive(Clone, Debug, Default)]
@@ -14,12 +15,17 @@ pub(super) struct RefusedImports {
     imports: Vec<(Place, SlotSet)>,
     /// The slots of each target's import in flight. A Redis node runs one import at a time (DV-60).
     in_flight: BTreeMap<Place, SlotSet>,
+    /// When each node was last paused, in ns.
+    paused_ns: BTreeMap<Place, u64>,
 }
 
 impl RefusedImports {
     /// Looks at the targets after every record: keys arrive between the stages of a migration, without an event.
     pub(super) fn note(&mut self, record: &Record, world: &dyn WorldView) {
         let Some(place) = record.place else { return self.look_at_targets(world) };
+        if record.event == Event::Paused {
+            self.paused_ns.insert(place, record.at_ns);
+        }
         if let Event::SlotMigration { mark: SlotMark::Importing, slots, .. } = &record.event {
             self.in_flight.insert(place, slots.0.clone());
         }
@@ -41,7 +47,8 @@ impl RefusedImports {
     }
 
     fn look_at_targets(&mut self, world: &dyn WorldView) {
-        for (target, slots) in self.in_flight.iter().filter(|(target, _)| refuses_writes(**target, world)) {
+        let is_refusing = |target: Place| refuses_writes(target, &self.paused_ns, world);
+        for (target, slots) in self.in_flight.iter().filter(|(target, _)| is_refusing(**target)) {
             let import = (*target, slots.clone());
             if !self.imports.contains(&import) {
                 self.imports.push(import);
@@ -50,12 +57,18 @@ impl RefusedImports {
     }
 }
 
-/// Whether a master that has the weakness is connected to fewer running replicas than `min-replicas-to-write`.
-fn refuses_writes(target: Place, world: &dyn WorldView) -> bool {
+/// Whether a master that has the weakness is connected to fewer good replicas than `min-replicas-to-write`.
+fn refuses_writes(target: Place, paused_ns: &BTreeMap<Place, u64>, world: &dyn WorldView) -> bool {
     let master_of = |node: &dyn NodeView| node.peer(node.me())?.master;
     let Some(node) = world.node(target).filter(|node| master_of(*node).is_none()) else { return false };
+    // The last ACK of a paused replica may be a second older than its pause (RP-14, RP-23).
+    let allowed_ns = (node.settings().min_replicas_max_lag.max(1) - 1).cast_unsigned() * SECOND_NS;
+    let lags = |place: &Place| {
+        world.process(*place) == Process::Paused
+            && paused_ns.get(place).is_some_and(|since_ns| world.now_ns() - since_ns > allowed_ns)
+    };
     let replicas = (0..world.place_count()).map(Place).filter(|place| {
-        world.process(*place) == Process::Running
+        !lags(place)
             && world.reaches(*place, target)
             && world.node(*place).is_some_and(|it| it.replication_up() && master_of(it) == Some(node.me()))
     });

@@ -172,10 +172,13 @@ impl OrphanSlots {
             let slot = dead.bits.first_beyond(&others)?;
             let given =
                 scene.facts.moves.given_to(slot) == Some(dead.node) && scene.facts.slots.is_unshared(slot);
+            // The successor has been replaced too, by a node that has since lost its ID.
+            let owner = scene.running(home).and_then(|node| node.owner(slot));
+            let has_vanished_owner = owner.is_some_and(|owner| scene.facts.vanished.contains(&owner));
             let known_as = given
                 .then_some(known::HANDED_TO_THE_DEAD)
                 .or(scene.facts.tears.forgot(home, slot))
-                .or(self.vanished_with_its_owner(slot, scene).then_some(known::EMPTY_FILE))
+                .or(has_vanished_owner.then_some(known::EMPTY_FILE))
                 .or(scene.facts.unaccepted.was_given_away(slot).then_some(known::ASSIGNED_BY_HAND));
             // A promotion that was neither saved nor announced has not happened; the missing failover is L4's.
             let successor = scene.facts.identity(home);
