@@ -110,8 +110,8 @@ pub enum DiskJob {
     AofRewrite,
     /// Renaming the rewritten base file and saving the manifest that lists it (AO-13).
     AofInstall,
-    /// AOF housekeeping whose result is ignored: dropping history files from the manifest, or the last fsync before the
-    /// AOF is closed.
+    /// AOF housekeeping whose result is ignored: dropping history files from the manifest, the last fsync before the
+    /// AOF is closed, or creating the temporary incremental file again after a failed first rewrite.
     AofHistory,
     /// The last fsync of an incremental AOF file that a rewrite has replaced.
     AofClose,

@@ -110,8 +110,8 @@ impl Data {
     /// postponed.
     pub(crate) fn flush_aof(&mut self, force: bool, cx: &mut Context<'_>) {
         let (now_s, policy) = (self.clock.cached_s(), self.settings.appendfsync);
-        // The turn flushes again when the file has its new name, or when the next file is open. A rewrite deletes the
-        // present file, and its base lacks the writes since its start.
+        // Nothing is written while the AOF changes files; the turn flushes again afterwards. Writes after the start of a
+        // rewrite are not in its base, and would be deleted with the old file.
         let is_changing_files = self.is_renaming_open_aof() || !force && self.is_opening_next_aof();
         let log = &mut self.persistence.log;
         if log.in_flight.is_some() || is_changing_files {

@@ -185,7 +185,8 @@ impl Data {
     pub(crate) fn finish_aof_rewrite(&mut self, result: Result<(), DiskFailure>, cx: &mut Context<'_>) {
         let Some(Child::Installs { size, files }) = self.persistence.child.take() else { return };
         if result.is_err() {
-            // The open file may have been renamed. A real server still has its descriptor, but requests need its name.
+            // The temporary incremental file may have been renamed already. A real server still has its descriptor, but
+            // disk requests use file names. The next rewrite saves the file's data.
             if self.persistence.log.state == LogState::WaitsForRewrite {
                 let steps = vec![DiskStep::Create { file: self.persistence.log.names.temporary_incr_path() }];
                 self.send_blocking_disk_request(DiskJob::AofHistory, steps, cx);

@@ -3,7 +3,9 @@
 use serde_json::json;
 
 use super::model::{EMPTY_SLOT, Model, Shard, counter};
-use super::steps::{REPLY_MS, demand, demand_error, demand_in_session, demand_of_all, demand_output};
+use super::steps::{
+    PORT, REPLY_MS, demand, demand_error, demand_in_session, demand_of_all, demand_output, demand_redirection,
+};
 use crate::everything::script::Script;
 
 /// Compares roles, slot owners and keys.
@@ -33,20 +35,10 @@ pub(super) fn compare(script: &mut Script<'_, '_>, model: &Model) {
     for replica in &model.busy_shard().replicas {
         compare_replica(script, model, replica, "GET", 0);
     }
-    match script.dice.between(0, 2) {
-        0 => {
-            demand_output(
-                script,
-                &format!("redis-cli -c -h {node} GET '{key}' | tail -n 1"),
-                &expected.count.to_string(),
-            );
-            script.wait(2 * REPLY_MS);
-        }
-        _ => {
-            if let Some((_, replica)) = model.draw_replica(script) {
-                compare_replica(script, model, &replica, command, slot);
-            }
-        }
+    if script.dice.one_in(3) {
+        demand_redirection(script, &node, &key, &format!("MOVED {number}"), (model.owner(slot), PORT));
+    } else if let Some((_, replica)) = model.draw_replica(script) {
+        compare_replica(script, model, &replica, command, slot);
     }
 }
 
@@ -83,7 +75,8 @@ pub(super) fn compare_views(script: &mut Script<'_, '_>, model: &Model) {
         nodes.join(" ")
     );
     let (count, replica_count) = (nodes.len(), replicas.len());
-    let output = format!("{count} different lines, {count} different addresses, {replica_count} replicas of");
+    let output =
+        format!("{count} different lines, {count} different addresses, {replica_count} replicas of ");
     demand_output(script, &command, &output);
     script.wait(REPLY_MS * (count as u64 + 2));
 }

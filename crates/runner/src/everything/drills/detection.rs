@@ -43,8 +43,8 @@ pub(super) fn cut_master_from_minority(script: &mut Script<'_, '_>, model: &mut 
     }
 }
 
-/// A master reports another one, and falls silent itself. Its report must expire in time (FD-4), and its replicas must obey
-/// `cluster-replica-no-failover`.
+/// One master reports a second master as PFAIL, and is then paused. Its report must expire in time (FD-4), and its replicas
+/// must obey `cluster-replica-no-failover`.
 pub(super) fn lose_reporter(script: &mut Script<'_, '_>, model: &mut Model) {
     let first = model.draw_shard(script);
     let [suspect, reporter, witness] =

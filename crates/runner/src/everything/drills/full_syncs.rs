@@ -52,8 +52,11 @@ pub(super) fn interrupt_full_sync(script: &mut Script<'_, '_>, model: &mut Model
         // Until a save succeeds, the master answers the replica's PING with an error (RB-3).
         return script.command(&master, "BGSAVE");
     }
+    demand_ok(script, &master, "CONFIG RESETSTAT");
     script.add(json!({ "restart": replica }));
     wait_until(script, json!({ "event": "full-resync", "node": master }));
+    script.command(&master, "INFO stats");
+    script.expect("reply", json!({ "contains": "sync_full:1\r\n" }));
     script.wait(10);
     model.increment(script, 0);
     match script.dice.between(0, 3) {

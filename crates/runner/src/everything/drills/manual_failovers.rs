@@ -70,7 +70,7 @@ pub(super) fn hand_over_to_lagging_replica(script: &mut Script<'_, '_>, model: &
     demand_output(
         script,
         &format!("timeout 1 redis-cli -h {master} {write} '{}'", counter(script, 0)),
-        "MOVED",
+        "MOVED ",
     );
     wait_for_promotion(script, model, shard, &replica);
 }

@@ -5,8 +5,8 @@ use serde_json::json;
 
 use super::model::{Model, counter};
 use super::steps::{
-    REPLY_MS, allow_failovers, configure, demand, demand_error, demand_of_all, demand_ok, demand_output,
-    heal, save_keys, settle, wait_until,
+    PORT, REPLY_MS, allow_failovers, configure, demand, demand_error, demand_of_all, demand_ok,
+    demand_output, demand_redirection, heal, save_keys, settle, wait_until,
 };
 use crate::everything::dice::ms;
 use crate::everything::script::Script;
@@ -136,7 +136,7 @@ pub(super) fn change_port(script: &mut Script<'_, '_>, model: &mut Model) {
     let master = model.owner(0).to_owned();
     let (setting, ports) = script
         .dice
-        .pick(&[("port", ["7000", "6379"]), ("cluster-port", ["17000", script.setup.cluster_port()])]);
+        .pick(&[("port", ["7000", PORT]), ("cluster-port", ["17000", script.setup.cluster_port()])]);
     for port in ports {
         save_keys(script, std::slice::from_ref(&master));
         script.add(json!({ "crash": master }));
@@ -144,6 +144,12 @@ pub(super) fn change_port(script: &mut Script<'_, '_>, model: &mut Model) {
         script.add(json!({ "restart": master, "settings": { setting: port } }));
         settle(script);
         model.write(script);
+        let (node, moved) = (
+            script.dice.pick(&model.nodes_except(&master)),
+            format!("MOVED {}", script.setup.busy.number(0)),
+        );
+        let client_port = if setting == "port" { port } else { PORT };
+        demand_redirection(script, &node, &counter(script, 0), &moved, (&master, client_port));
     }
 }
 
@@ -154,7 +160,7 @@ pub(super) fn announce_hostname(script: &mut Script<'_, '_>, model: &mut Model) 
     for (hostname, endpoint) in [("db.example", "db.example"), ("", "?")] {
         configure(script, master, "cluster-announce-hostname", hostname);
         script.wait(script.setup.heartbeat_round_ms());
-        let redirection = format!("MOVED {} {endpoint}:6379", script.setup.busy.number(0));
+        let redirection = format!("MOVED {} {endpoint}:{PORT}", script.setup.busy.number(0));
         demand_error(script, &observer, &format!("GET {}", counter(script, 0)), &redirection);
     }
     configure(script, &observer, "cluster-preferred-endpoint-type", "ip");
@@ -168,6 +174,11 @@ pub(super) fn publish(script: &mut Script<'_, '_>, model: &mut Model) {
     let listen = format!("timeout 1 redis-cli -h {subscriber} {prefix}SUBSCRIBE '{channel}' | grep -c hello");
     demand_output(script, &listen, "1");
     script.wait(3 * REPLY_MS);
-    demand(script, &publisher, &format!("{prefix}PUBLISH {channel} hello"), json!({ "at-most": 1 }));
+    demand(
+        script,
+        &publisher,
+        &format!("{prefix}PUBLISH {channel} hello"),
+        json!(u8::from(publisher == subscriber).to_string()),
+    );
     script.wait(1000);
 }

@@ -70,7 +70,8 @@ pub(super) fn resume_replication(script: &mut Script<'_, '_>, model: &mut Model)
         0 => demand(script, &replica, "CLIENT KILL TYPE master", json!("1")),
         1 => demand(script, &master, "CLIENT KILL TYPE replica", json!({ "at-least": 1 })),
         2 => {
-            // By its snapshot, the counter expires while the replica is down. Only the master may delete it (RP-32).
+            // The replica's snapshot has a TTL that ends while the replica is down, but the master renews the TTL. So the
+            // replica must keep the key when it loads the snapshot (RP-32).
             demand(script, &master, &format!("PEXPIRE {} 300", counter(script, 0)), json!("1"));
             script.add_for(json!({ "stop": replica }), 500);
             script.wait(REPLY_MS);

@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::model::Model;
 use super::steps::{
-    REPLY_MS, SNAPSHOT_MS, demand, demand_late_error, demand_ok, heal, save_keys, separate, wait_for_service,
-    wait_until,
+    REPLY_MS, SNAPSHOT_MS, demand, demand_late_error, demand_ok, demand_output, heal, save_keys, separate,
+    wait_for_service, wait_until,
 };
 use crate::everything::script::Script;
 
@@ -20,6 +20,8 @@ pub(super) fn interrupt_shard(script: &mut Script<'_, '_>, model: &mut Model) {
     script.add(json!({ "crash": nodes }));
     wait_until(script, json!({ "event": "fail", "about": master }));
     script.wait(300);
+    let is_failed = format!("redis-cli -h {} CLUSTER NODES | grep -c 'master,fail '", model.owner(0));
+    demand_output(script, &is_failed, "1");
     match script.setup.requires_full_coverage() {
         true => model.fail_to_write(script, "CLUSTERDOWN"),
         false => model.write(script),

@@ -9,8 +9,8 @@ use super::manual_failovers::promote;
 use super::membership::{meet, replicate};
 use super::model::{EMPTY_SLOT, Model, Shard, counter};
 use super::steps::{
-    demand, demand_error, demand_in_session, demand_late_error, demand_of_all, demand_ok, heal,
-    restart_at_once, separate, settle,
+    PORT, demand, demand_error, demand_in_session, demand_late_error, demand_of_all, demand_ok,
+    demand_redirection, heal, restart_at_once, separate, settle,
 };
 use crate::everything::script::Script;
 
@@ -91,6 +91,7 @@ impl OpenSlot {
             script.dice.pick(&[format!("GET {key}"), increment.clone(), format!("EVAL return(1) 1 {key}")]);
         demand_error(script, &self.source, &refused, &format!("ASK {number} "));
         demand_error(script, &self.target, &refused, &format!("MOVED {number} "));
+        demand_redirection(script, &self.source, &key, &format!("ASK {number}"), (&self.target, PORT));
         model.slots[self.slot].count += 1;
         let lines = script
             .dice
@@ -259,7 +260,7 @@ pub(super) fn add_master(script: &mut Script<'_, '_>, model: &mut Model) {
         script.check(vec![json!({ "role": { "node": newcomer, "is": "master" } })]);
         replicate(script, model, newcomer.clone(), shard);
     }
-    // The restart drops a wrong note that the target does not claim the slot (W-SL-01).
+    // The restart clears a stale "owner stopped claiming" flag (W-SL-01).
     script.wait(200);
     script.add_for(json!({ "crash": newcomer }), 10);
 }

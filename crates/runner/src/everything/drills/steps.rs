@@ -11,6 +11,9 @@ pub(super) const REPLY_MS: u64 = 60;
 /// The time in which a node writes a snapshot of the few keys of the drills.
 pub(super) const SNAPSHOT_MS: u64 = 900;
 
+/// The client port of every node, except during one drill.
+pub(super) const PORT: &str = "6379";
+
 const SETTLED: [&str; 4] = ["converged", "cluster-ok", "replicas-attached", "epochs-distinct"];
 
 /// Delays the next entry until the cluster is healthy. It can look healthy for a moment before the nodes have noticed
@@ -68,17 +71,34 @@ pub(super) fn demand_info(script: &mut Script<'_, '_>, node: &str, section: &str
     demand(script, node, &format!("INFO {section}"), json!({ "contains": format!("\n{field}\r\n") }));
 }
 
-/// Sends commands on one connection. The last reply, as redis-cli prints it, must begin with `last_reply`.
+/// Sends commands on one connection. The last reply, as redis-cli prints it, must match `last_reply` as in
+/// [`demand_output`].
 pub(super) fn demand_in_session(script: &mut Script<'_, '_>, node: &str, lines: &[&str], last_reply: &str) {
     let session = format!("printf '{}\\n' | redis-cli -h {node} | grep . | tail -n 1", lines.join("\\n"));
     demand_output(script, &session, last_reply);
     script.wait(REPLY_MS * lines.len() as u64);
 }
 
-/// Starts a shell command, whose output must begin with this text.
+/// Starts a shell command, whose output must be this text. If the text ends with a space, anything may follow.
 pub(super) fn demand_output(script: &mut Script<'_, '_>, command: &str, output: &str) {
-    script.add(json!({ "sh": format!("echo \"output: $({command})\"") }));
-    script.expect("prints", json!([format!("output: {output}")]));
+    script.add(json!({ "sh": format!("echo \"output: $({command});\"") }));
+    let end = if output.ends_with(' ') { "" } else { ";" };
+    script.expect("prints", json!([format!("output: {output}{end}")]));
+}
+
+/// Reads a key at a node, which must answer with `redirection`, such as `ASK 0`, and the address of the target.
+pub(super) fn demand_redirection(
+    script: &mut Script<'_, '_>,
+    node: &str,
+    key: &str,
+    redirection: &str,
+    target: (&str, &str),
+) {
+    let (host, port) = target;
+    let address = format!("$(getent hosts {host} | cut -d ' ' -f 1):{port}");
+    let command = format!("redis-cli -h {node} GET '{key}' | sed s/{address}/{host}/");
+    demand_output(script, &command, &format!("{redirection} {host}"));
+    script.wait(REPLY_MS);
 }
 
 /// Sends a command that blocks or is postponed. It must end with an error that begins with this text.

@@ -133,7 +133,7 @@ impl DiskRequests {
         }
     }
 
-    /// Executes a request. Its completion time includes the time to produce or to load the keys in its bytes.
+    /// Whether a truncation of this file waits for a stalled disk.
     fn has_stalled_truncation(&self, closed: FileId) -> bool {
         self.pending.values().any(|(_, stage)| match stage {
             Stage::Stalled(FileRequest::Truncate { file, .. }) => *file == closed,
@@ -141,6 +141,7 @@ impl DiskRequests {
         })
     }
 
+    /// Executes a request. Its completion time includes the time to produce or to load the keys in its bytes.
     fn execute(
         &mut self,
         request: &FileRequest,
