@@ -119,7 +119,14 @@ impl MasterLink {
     }
 
     /// Handles bytes that the server writes to a connection that it has opened.
-    pub(super) fn send(&mut self, socket: SocketId, bytes: &[u8], state: &DataState, cx: &Context<'_>) {
+    pub(super) fn send(&mut self, socket: SocketId, bytes: &[u8], state: &DataState, cx: &mut Context<'_>) {
+        // A forked child keeps a connection open that the server has closed, so the next one may begin first.
+        if let Some(main) =
+            self.main.as_ref().filter(|main| main.socket != socket && main.stage != Stage::FullSync)
+            && bytes.eq_ignore_ascii_case(PING)
+        {
+            self.close(main.socket, state, cx);
+        }
         match &mut self.main {
             Some(main) if main.socket == socket => main.note_requests(bytes),
             Some(main) if main.stage == Stage::FullSync => _ = self.others.entry(socket).or_default(),

@@ -39,6 +39,19 @@ fn a_partial_resync_is_complete_when_the_replica_has_read_the_reply() {
 }
 
 #[test]
+fn a_new_link_may_begin_while_a_forked_child_keeps_the_old_one_open() {
+    let (mut bench, next) = (replica(), SocketId::Opened(2));
+    let read = bench.receive(LINK, b"+CONTINUE\r\n");
+    bench.run(&[read]);
+    let events = bench.run(&[send(next, resp(&["PING"])), Output::Close(LINK)]);
+    assert_eq!(events, [Event::ReplicationDown { why: ReplicationDown::Lost }]);
+    let read = bench.receive(next, b"+PONG\r\n");
+    bench.run(&[read, send(next, resp(&[&format!("PSYNC {REPLICATION_ID} 101")]))]);
+    let read = bench.receive(next, b"+CONTINUE\r\n");
+    assert_eq!(bench.run(&[read]), [link_up(false, 100)]);
+}
+
+#[test]
 fn a_promotion_repoints_the_link() {
     let mut bench = replica();
     let read = bench.receive(LINK, b"+CONTINUE\r\n");
