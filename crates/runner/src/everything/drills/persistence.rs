@@ -13,7 +13,10 @@ use crate::everything::script::Script;
 pub(super) fn restart_master(script: &mut Script<'_, '_>, model: &mut Model) {
     let (master, replicas) = (model.owner(0).to_owned(), model.busy_shard().replicas.clone());
     if script.setup.has_aof() {
-        script.dice.pick(&[rewrite_during_writes, rewrite_during_slow_fsync])(script, model);
+        match script.dice.pick(&[false, true]) {
+            false => rewrite_during_writes(script, model),
+            true => rewrite_during_slow_fsync(script, model),
+        }
     } else {
         // The write after the snapshot reaches the replicas, but the restart must undo it there too.
         save_keys(script, std::slice::from_ref(&master));
