@@ -4,7 +4,7 @@
 //! so it notices a server that breaks no invariant and still does the wrong thing. A model follows the roles, the
 //! owners of the busy slots and their keys. After each drill the cluster must settle, and then agree with the model.
 //!
-//! A drill uses only commands and their replies, so it works with server binaries too.
+//! A drill uses only replies, events and states that rcsim can also observe on server binaries.
 //!
 //! | Module | Contents |
 //! |---|---|
