@@ -110,6 +110,7 @@ impl ModelProcess {
             unblock_due_while_paused: false,
             disk_tasks: LiteMap::new(),
             last_disk_task: 0,
+            unnoticed_work: Vec::new(),
             due_disk_tasks: Vec::new(),
             connecting_links: BTreeSet::new(),
             unsent_messages: Vec::new(),

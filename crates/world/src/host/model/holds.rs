@@ -116,7 +116,14 @@ impl ModelProcess {
     /// Unblocks the process: completes the interrupted work, and then runs the event loop.
     pub(super) fn unblock_and_continue(&mut self, cx: &mut HostContext<'_>) {
         match self.unblock_process(cx) {
-            Hold::None | Hold::Busy => {}
+            Hold::None => {}
+            Hold::Busy => {
+                for work in std::mem::take(&mut self.unnoticed_work) {
+                    if cx.machine.has_process() {
+                        self.on_work_finished(work, cx);
+                    }
+                }
+            }
             Hold::Blocked(deferred) => {
                 self.resume_interrupted_iteration(cx.now());
                 self.apply_effects(deferred.into_iter(), cx);

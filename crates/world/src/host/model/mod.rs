@@ -39,7 +39,7 @@ use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Command, Settings};
 
 use super::{HostContext, ServerProcess, Socket};
-use crate::event::Wakeup;
+use crate::event::{FinishedWork, Wakeup};
 use crate::io::SocketUse;
 use crate::payload::Payload;
 pub(crate) use boot::INITIAL_OFFSET;
@@ -74,6 +74,8 @@ pub(crate) struct ModelProcess {
     is_cron_due: bool,
     /// Whether the blocking call returned while the process was paused; the process continues on SIGCONT.
     unblock_due_while_paused: bool,
+    /// Work that finished while the process was busy with an iteration of its event loop.
+    unnoticed_work: Vec<FinishedWork>,
     /// The disk requests of background threads and forked children, by task number.
     disk_tasks: LiteMap<u32, DiskTask>,
     last_disk_task: u32,

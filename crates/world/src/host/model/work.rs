@@ -16,7 +16,7 @@ use crate::host::costs::{LOAD_NS_PER_BYTE, SAVE_NS_PER_BYTE, fork_duration, key_
 
 /// The time to delete one old key before a snapshot is loaded. 1.0 s were measured for 1.5 million keys.
 const FLUSH_NS_PER_KEY: u64 = 660;
-/// The retry interval while a socket is full, or while a process is too busy to learn that work has finished.
+/// The retry interval while a socket is full, or while a process is blocked and cannot learn that work has finished.
 const RETRY_INTERVAL: Span = Span::from_millis(10);
 /// The retry interval for a Lua script whose process is in the middle of an event loop iteration.
 const SCRIPT_RETRY_INTERVAL: Span = Span::from_micros(70);
@@ -46,10 +46,14 @@ impl ModelProcess {
     /// Tells the node that time-consuming work has finished, or retries later if the process cannot take input now.
     pub(super) fn on_work_finished(&mut self, work: FinishedWork, cx: &mut HostContext<'_>) {
         let is_script = matches!(work, FinishedWork::Script);
+        let is_busy = matches!(self.hold, Hold::Busy);
+        if is_busy && !is_script {
+            // Retries could all fail, because a slow event loop with steady input is never idle.
+            return self.unnoticed_work.push(work);
+        }
         if !self.can_take_input(cx) || (!is_script && self.runs_long_script()) {
             // A script retries sooner: waiting 10 ms after every event loop iteration would make it run too slowly.
-            let is_brief = is_script && matches!(self.hold, Hold::Busy);
-            let interval = if is_brief { SCRIPT_RETRY_INTERVAL } else { RETRY_INTERVAL };
+            let interval = if is_busy { SCRIPT_RETRY_INTERVAL } else { RETRY_INTERVAL };
             return cx.wake_after(interval, Wakeup::Work(work));
         }
         match work {
