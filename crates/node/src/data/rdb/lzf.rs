@@ -1,6 +1,8 @@
 //! LZF compression of strings in RDB files. The output equals the server's byte for byte. The hash table is reused
 //! between strings without being cleared.
 
+use litemap::LiteMap;
+
 /// The width in bits of the hash that indexes three-byte sequences.
 const HASH_BITS: u32 = 16;
 /// The maximum distance of a back-reference, in bytes.
@@ -10,10 +12,15 @@ const LONGEST_COPY: usize = (1 << 8) + (1 << 3);
 /// The most literal bytes in one run.
 const LONGEST_RUN: usize = 32;
 
+/// Up to this many bytes in all are compressed without the hash table, whose 512 KiB cost more than a small snapshot.
+const FEW_BYTES: u64 = 512;
+
 /// An LZF compressor. It is reused for many strings, so that its hash table is allocated once.
 pub(super) struct Compressor {
     /// For each hash, the last position of such three bytes, counted across all strings so far.
     seen: Vec<u64>,
+    /// The same for the first [`FEW_BYTES`], while `seen` is empty.
+    first_seen: LiteMap<u32, u64>,
     /// The total length of all earlier strings; smaller positions in `seen` are outdated.
     before: u64,
     out: Vec<u8>,
@@ -21,13 +28,15 @@ pub(super) struct Compressor {
 
 impl Compressor {
     pub(super) fn new() -> Compressor {
-        Compressor { seen: Vec::new(), before: 1, out: Vec::new() }
+        Compressor { seen: Vec::new(), first_seen: LiteMap::new(), before: 1, out: Vec::new() }
     }
 
     /// Compresses a string; `None` unless that saves at least four bytes.
     pub(super) fn compress(&mut self, input: &[u8]) -> Option<&[u8]> {
         let limit = input.len().checked_sub(4).filter(|limit| *limit > 0)?;
-        self.seen.resize(1 << HASH_BITS, 0);
+        if self.before + input.len() as u64 > FEW_BYTES {
+            self.seen.resize(1 << HASH_BITS, 0);
+        }
         self.out.clear();
         let fits = self.run(input, limit);
         self.before += input.len() as u64;
@@ -77,7 +86,11 @@ impl Compressor {
     fn index_position(&mut self, input: &[u8], at: usize) -> Option<usize> {
         let value = u32::from_be_bytes([0, input[at], input[at + 1], input[at + 2]]);
         let hash = (value >> (24 - HASH_BITS)).wrapping_sub(value.wrapping_mul(5)) & ((1 << HASH_BITS) - 1);
-        let old = std::mem::replace(&mut self.seen[hash as usize], self.before + at as u64);
+        let position = self.before + at as u64;
+        let old = match self.seen.get_mut(hash as usize) {
+            Some(entry) => std::mem::replace(entry, position),
+            None => self.first_seen.insert(hash, position)?,
+        };
         old.checked_sub(self.before).map(|old| old as usize)
     }
 }
