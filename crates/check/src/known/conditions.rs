@@ -289,8 +289,9 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     },
     WeaknessConditions {
         name: DEAD_CANDIDATE,
-        happened: "of the replicas that may migrate, the one with the smallest node ID is not running",
-        lasts: Lasts::Until("it runs again or is forgotten"),
+        happened: "of the replicas that may migrate, the one with the smallest node ID is not running, or \
+            follows a master that is marked FAIL",
+        lasts: Lasts::Until("that replica or its master runs again or is forgotten"),
     },
     WeaknessConditions {
         name: TORN_BEHIND,
@@ -434,8 +435,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: STALE_SIZE,
         happened: "the node counted fewer masters than it knows, because it started less than 2.2 s ago \
-            by its own clock, has been stalled since its start, or a slot owner changed in the same event \
-            loop iteration",
+            by its own clock, has been stalled or loading since its start, or a slot owner changed in the \
+            same event loop iteration",
         lasts: Lasts::Moment,
     },
 ];

@@ -40,7 +40,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::FailCleared],
 };
 
-/// The cron skips masters with these flags when it counts replicas (CR-6). The migration skips only failed ones (RM-4).
+/// The cron skips masters with these flags when it counts replicas (CR-6). The migration skips none (RM-5).
 const PASSED_OVER: NodeFlags = NodeFlags(NodeFlags::FAIL.0 | NodeFlags::NOADDR.0 | NodeFlags::HANDSHAKE.0);
 const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
 
@@ -133,8 +133,10 @@ impl Adoption {
                     known_as,
                 ));
             }
-            // A running candidate decides by its own view.
-            let is_there = scene.find_running(candidate).is_some();
+            // A running candidate decides by its own view, but the replica of a failed master never migrates (CR-6).
+            let master = node.peer(candidate).and_then(|seen| node.peer(seen.master?));
+            let is_there = scene.find_running(candidate).is_some()
+                && !master.is_some_and(|master| master.flags.any(NodeFlags::FAIL));
             (!is_there).then(|| {
                 let name = scene.name(candidate);
                 let text = format!(
@@ -209,7 +211,7 @@ fn orphans(group: &ClusterGroup<'_>) -> Vec<(Place, NodeIx)> {
 /// What a replica sees of the masters and their replicas (CR-6, RM-2, RM-4, RM-5).
 struct MigrationView {
     target: Option<NodeIx>,
-    /// All replicas of the masters with the most replicas, including dead ones.
+    /// All replicas of the masters with the most replicas, including dead ones and those of failed masters.
     candidates: Vec<NodeIx>,
     /// Whether its own master is one of these, with at least two.
     is_rich: bool,
@@ -230,13 +232,13 @@ impl MigrationView {
         let alive = |master| replicas(master).filter(|(_, peer)| !peer.flags.any(NodeFlags::FAIL)).count();
         let masters: Vec<(NodeIx, &PeerView, usize)> = peers
             .iter()
-            .filter(|(_, peer)| peer.flags.any(NodeFlags::MASTER) && !peer.flags.any(NodeFlags::FAIL))
+            .filter(|(_, peer)| peer.flags.any(NodeFlags::MASTER))
             .map(|(master, peer)| (*master, peer, alive(*master)))
             .collect();
         let counted = || masters.iter().filter(|(_, peer, _)| !peer.flags.any(PASSED_OVER));
         let most = counted().map(|(_, _, alive)| *alive).max().unwrap_or(0);
         let is_deserted = |(master, peer, alive): &&(NodeIx, &PeerView, usize)| {
-            *alive == 0 && !peer.slots.is_empty() && is_target(*master)
+            *alive == 0 && !peer.flags.any(NodeFlags::FAIL) && !peer.slots.is_empty() && is_target(*master)
         };
         let richest = masters.iter().filter(|(_, _, alive)| *alive == most);
         let candidates = richest.flat_map(|(master, ..)| replicas(*master)).map(|(replica, _)| *replica);

@@ -66,7 +66,7 @@ pub(crate) struct Roles {
     sent_back: BTreeSet<Place>,
     /// Replicas that a command attached to a master that had no slots in their view.
     joined_slotless: BTreeSet<Place>,
-    /// Pairs of a replica and its master, from which a claim has taken slots in the replica's view.
+    /// Pairs of a replica and its master, whose last loss of slots was a claim in the replica's view.
     saw_claim: BTreeSet<(Place, NodeIx)>,
     /// Replicas that a setting or the age of their data keeps from an election.
     may_not_stand: BTreeSet<Place>,
@@ -136,14 +136,21 @@ impl SettledState for Roles {
             self.left_behind.insert(place);
         }
         let master = scene.world.node(place).and_then(|node| node.peer(node.me())?.master);
-        self.saw_claim.extend(master.filter(|_| is_claim && from == master).map(|master| (place, master)));
+        match master.filter(|_| from == master) {
+            Some(master) if is_claim => _ = self.saw_claim.insert((place, master)),
+            Some(master) => _ = self.saw_claim.remove(&(place, master)),
+            None => (),
+        }
         let Some(me) = scene.facts.identity(place).filter(|me| Some(*me) == from) else { return };
         let is_given =
             cause == BindCause::Command && scene.world.node(place).is_some_and(must_follow_receiver);
         let goes_by_shard =
             scene.world.node(place).is_some_and(|node| node.version().has(Change::ShardsStayTogether));
+        let is_of_my_shard = |to| {
+            !self.moved.contains(&to) && scene.facts.moves.successors(me).any(|successor| successor == to)
+        };
         match to.filter(|_| is_claim || is_given) {
-            Some(to) if goes_by_shard && self.moved.contains(&to) => {
+            Some(to) if goes_by_shard && !is_of_my_shard(to) => {
                 _ = self.dispossessed.insert(me, NewOwner::OfMore)
             }
             Some(to) => _ = self.dispossessed.insert(me, NewOwner::of(place, to, count, scene)),

@@ -69,6 +69,10 @@ pub(crate) struct ManualGate {
     asked: LiteMap<Place, RequestedFailover>,
     /// Nodes that gave up their last manual failover.
     gave_up: BTreeSet<Place>,
+    /// The offset at which each master paused last.
+    paused_at: LiteMap<Place, Offset>,
+    /// The offsets of pauses that a master gave up. A slow packet can announce one of them during a later pause.
+    given_up_at: BTreeSet<(Place, Offset)>,
     /// The offset at which an operator last promoted each node, if the node announced that with the PAUSED bit (EL-18).
     promoted_at: LiteMap<Place, Offset>,
 }
@@ -99,7 +103,10 @@ impl Invariant for ManualGate {
                 );
             }
             Event::ManualFailoverRequested { .. } => _ = self.asked.remove(&place),
-            Event::ManualFailoverPaused { .. } => _ = self.gave_up.remove(&place),
+            Event::ManualFailoverPaused { .. } => {
+                self.gave_up.remove(&place);
+                self.paused_at.extend(scene.world.node(place).map(|node| (place, node.offset())));
+            }
             Event::ManualFailoverTimedOut => self.note_give_up(place, scene),
             // A restart or a demotion ends the pause, but not the failover that a replica is still in.
             Event::Started { .. } | Event::Reconfigured { was_master: true, .. } => {
@@ -134,6 +141,7 @@ impl Invariant for ManualGate {
 impl ManualGate {
     fn note_give_up(&mut self, master: Place, scene: Scene<'_>) {
         self.gave_up.insert(master);
+        self.given_up_at.extend(self.paused_at.get(&master).map(|offset| (master, *offset)));
         for (_, asked) in self.asked.iter_mut().filter(|(_, asked)| asked.announced.is_some()) {
             asked.is_outdated |= asked.master.and_then(|node| scene.world.place_of(node)) == Some(master);
         }
@@ -143,7 +151,11 @@ impl ManualGate {
         let Some(asked) = self.asked.get_mut(&replica) else { return };
         let master = asked.master.and_then(|master| scene.world.place_of(master));
         asked.announced = Some(offset);
-        asked.is_outdated = master.is_some_and(|master| self.gave_up.contains(&master));
+        asked.is_outdated = master.is_some_and(|master| {
+            let is_of_last_pause = self.paused_at.get(&master) == Some(&offset);
+            self.gave_up.contains(&master)
+                || !is_of_last_pause && self.given_up_at.contains(&(master, offset))
+        });
     }
 
     fn note_own_commands(&mut self, master: Place, scene: Scene<'_>) {
