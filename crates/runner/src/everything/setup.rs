@@ -70,7 +70,8 @@ impl Setup {
         let atomic_dialect = Dialect::shared_by(if versions.is_empty() { &only_version } else { &versions });
         let atomic_themes = if atomic_dialect.is_some() { ATOMIC_THEMES } else { &[] };
         let mut themes = [THEMES, atomic_themes].concat();
-        themes.retain(|(_, theme)| versions.is_empty() || !theme.needs_one_version);
+        let is_standard = template.cluster.settings.is_empty() && versions.is_empty();
+        themes.retain(|(_, theme)| is_standard || !theme.needs_standard_setup);
         let theme = dice.pick_weighted(&themes);
         let drawn_timeout_ms = dice.pick(theme.timeouts_ms);
         let (masters, replicas) = dice.pick(theme.shapes);
@@ -81,7 +82,7 @@ impl Setup {
             extra: dice.pick(theme.extra),
             timeout_ms: given_timeout.and_then(|(_, value)| value.parse().ok()).unwrap_or(drawn_timeout_ms),
             is_formed: theme.sequence != Sequence::Overlapping || !dice.one_in(12),
-            is_standard: template.cluster.settings.is_empty() && versions.is_empty(),
+            is_standard,
             version: template.cluster.version,
             settings: Value::Null,
             moved_replica: None,

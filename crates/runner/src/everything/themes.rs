@@ -36,8 +36,8 @@ pub(super) struct Theme {
     pub(super) rates: &'static [u64],
     /// The disks are slow once in so many scenarios.
     pub(super) slow_disk_rarity: u32,
-    /// Whether the theme is left out if the nodes have different versions.
-    pub(super) needs_one_version: bool,
+    /// Whether the theme is left out if the user has chosen settings or a mix of versions.
+    pub(super) needs_standard_setup: bool,
     /// Changes the drawn scenario, before it gets its timeline.
     pub(super) adapt: fn(&mut Value, &mut Dice<'_>),
 }
@@ -103,7 +103,7 @@ const FAILOVERS: Theme = Theme {
     ],
     rates: &[10, 3, 5, 20],
     slow_disk_rarity: 3,
-    needs_one_version: false,
+    needs_standard_setup: false,
     adapt: |_, _| (),
 };
 
@@ -276,8 +276,8 @@ const DRILLED_FAILOVERS: Theme = Theme {
     timeouts_ms: &[2000, 1000, 2000, 1000, 5000],
     aof_rarity: 2,
     episodes: &[FAILOVER_DRILLS],
-    // MIGRATE and full syncs can fail between versions, and every later step would then wait for its limit.
-    needs_one_version: true,
+    // With other settings or several versions no outcome is certain, so a drill could demand nothing.
+    needs_standard_setup: true,
     adapt: drills::adapt,
     ..REDIRECTS
 };

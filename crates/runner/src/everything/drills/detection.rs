@@ -81,6 +81,8 @@ pub(super) fn isolate_shard(script: &mut Script<'_, '_>, model: &mut Model) {
     let others: Vec<String> =
         model.nodes().into_iter().filter(|node| !shard.nodes().contains(node)).collect();
     let is_refused = script.dice.one_in(2);
+    // Earlier failure reports expire before the shard suspects anybody.
+    script.wait(timeout_ms + 1000);
     script.add(match is_refused {
         true => json!({ "network": { "between": [shard.nodes(), others], "refuse": true, "reset": true } }),
         false => json!({ "partition": [shard.nodes(), others] }),

@@ -42,6 +42,8 @@ pub(super) struct Shard {
 pub(super) struct BusySlot {
     pub(super) shard: usize,
     pub(super) count: u64,
+    /// Whether the owner may have a stale "owner stopped claiming" flag, with which any claim wins (W-SL-01).
+    pub(super) may_look_unclaimed: bool,
     has_flag: bool,
     /// The earliest time at which the counter got its TTL, in ms.
     ttl_start_ms: u64,
@@ -69,14 +71,14 @@ impl Model {
 
     /// Gives a slot that has no keys its counter.
     pub(super) fn refill(&mut self, script: &mut Script<'_, '_>, slot: usize) {
-        let (counter, shard) = (counter(script, slot), self.slots[slot].shard);
+        let counter = counter(script, slot);
         let line = script.dice.pick(&[
             format!("SET {counter} {FIRST_COUNT} EX {COUNTER_LIFE_S} NX"),
             format!("SETEX {counter} {COUNTER_LIFE_S} {FIRST_COUNT}"),
         ]);
         demand_ok(script, self.owner(slot), &line);
-        self.slots[slot] =
-            BusySlot { shard, count: FIRST_COUNT, has_flag: false, ttl_start_ms: script.time_bounds_ms().0 };
+        let ttl_start_ms = script.time_bounds_ms().0;
+        self.slots[slot] = BusySlot { count: FIRST_COUNT, has_flag: false, ttl_start_ms, ..self.slots[slot] };
     }
 
     /// The master that owns a busy slot.

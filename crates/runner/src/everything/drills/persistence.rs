@@ -149,6 +149,9 @@ pub(super) fn fail_fsync(script: &mut Script<'_, '_>, model: &mut Model) {
     script.wait(2300);
     model.fail_to_write(script, "MISCONF");
     script.wait(4000);
+    // Automatic rewrites may have failed meanwhile. Without a success, the next failure would delay retries longer (AO-12).
+    script.command(&master, "BGREWRITEAOF");
+    script.wait(SNAPSHOT_MS);
 }
 
 /// An operator switches on the append-only file or a save point while clients write, and the master dies later

@@ -9,8 +9,8 @@ use super::manual_failovers::promote;
 use super::membership::{meet, replicate};
 use super::model::{EMPTY_SLOT, Model, Shard, counter};
 use super::steps::{
-    PORT, demand, demand_error, demand_in_session, demand_late_error, demand_of_all, demand_ok,
-    demand_redirection, heal, restart_at_once, separate, settle,
+    PORT, REPLY_MS, demand, demand_error, demand_in_session, demand_late_error, demand_of_all, demand_ok,
+    demand_redirection, heal, restart_at_once, separate, settle, wait_until,
 };
 use crate::everything::script::Script;
 
@@ -136,7 +136,9 @@ pub(super) fn move_slot(script: &mut Script<'_, '_>, model: &mut Model) {
         // Only an UPDATE message can tell the source of the new owner (PK-16.2).
         separate(script, source, &[target]);
         open.assign(script, model, &[target]);
-        script.wait(2200);
+        wait_until(script, json!({ "event": "slots-moved", "node": source }));
+        script.mark();
+        script.wait(REPLY_MS);
         script.check(vec![json!({ "owner": { "slots": open.number.to_string(), "is": target } })]);
         heal(script);
         open.assign(script, model, &[source]);
@@ -198,6 +200,9 @@ pub(super) fn seize_slots(script: &mut Script<'_, '_>, model: &mut Model) {
 /// A master assigns itself a slot whose owner has a higher epoch. Nobody may follow it, and it must yield (EP-5, MIG-8).
 pub(super) fn claim_with_old_epoch(script: &mut Script<'_, '_>, model: &mut Model) {
     let slot = script.dice.pick(&[0, 1]);
+    if model.slots[slot].may_look_unclaimed {
+        return;
+    }
     let claimant = &model.shards[model.draw_other_shard(script, model.slots[slot].shard)].master;
     script.command(model.owner(slot), "CLUSTER BUMPEPOCH");
     script.wait(script.setup.heartbeat_round_ms());
@@ -252,6 +257,7 @@ pub(super) fn add_master(script: &mut Script<'_, '_>, model: &mut Model) {
     // The target's claim may demote the source at once, which would then refuse the command (MIG-1).
     let told = script.dice.pick(&[vec![&*open.target], vec![&open.source, &open.target]]);
     open.assign(script, model, &told);
+    model.slots[slot].may_look_unclaimed |= told.len() > 1;
     model.shards.pop();
     if script.setup.allows_replica_migration() {
         model.shards[shard].replicas.push(newcomer.clone());

@@ -149,6 +149,9 @@ pub(super) fn save_keys(script: &mut Script<'_, '_>, nodes: &[String]) {
 
 /// Kills and restarts a master, and waits until it serves again.
 pub(super) fn restart_at_once(script: &mut Script<'_, '_>, master: &str) {
+    // A write that met a running fsync reaches the append-only file only in the next iteration of the event loop (AO-7).
+    script.command(master, "PING");
+    script.wait(5);
     Outage::Crash.begin(script, master);
     script.wait(10);
     Outage::Crash.end(script, master);
