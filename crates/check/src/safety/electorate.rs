@@ -26,7 +26,13 @@ pub(super) fn missing_masters(candidate: Place, scene: Scene<'_>) -> Option<&'st
         UnassignReason::Forgotten => known::FORGOTTEN_VOTERS,
     });
     let mut peers = node.table().into_iter().filter_map(|peer| node.peer(peer));
-    let is_left_behind = peers.any(|seen| seen.flags.any(NodeFlags::SLAVE) && !seen.slots.is_empty());
+    // A winner has just taken the slots that were left with its own master.
+    let has_taken_from_replica = claims.owning().any(|(_, claim)| {
+        node.peer(claim.node).is_some_and(|seen| seen.flags.any(NodeFlags::SLAVE))
+            && claim.slots.iter().next().is_some_and(|slot| node.owner(slot) == Some(node.me()))
+    });
+    let is_left_behind = has_taken_from_replica
+        || peers.any(|seen| seen.flags.any(NodeFlags::SLAVE) && !seen.slots.is_empty());
     unassigned
         .or(scene.weakness_at(candidate, known::SLOTS_STAY_BEHIND).filter(|_| is_left_behind))
         .or_else(|| missing.find_map(|(_, slot)| scene.facts.tears.lost_owner(candidate, slot)))
