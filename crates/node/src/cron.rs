@@ -101,13 +101,6 @@ impl Node {
         if self.server.end_shutdown_wait(&self.data) {
             return self.save_for_shutdown(cx);
         }
-        let is_second = self.timer.is_second;
-        self.data.reap_full_sync_child();
-        if let Some(export) = self.data.reap_export_child() {
-            self.migrations.handle_export_snapshot_done(export, cx);
-        }
-        let (data, host) = &mut self.split_data();
-        data.persistence_cron(is_second, host, cx);
         self.server.sample(cx.now_ms, self.data.keyspace().memory());
         let (server, parts) = &mut self.split_server();
         server.close_idle_clients(parts, cx);
@@ -120,6 +113,13 @@ impl Node {
             self.data.delete_expired_keys(cx);
             self.data.delete_expired_fields(cx);
         }
+        self.data.reap_full_sync_child();
+        if let Some(export) = self.data.reap_export_child() {
+            self.migrations.handle_export_snapshot_done(export, cx);
+        }
+        let is_second = self.timer.is_second;
+        let (data, host) = &mut self.split_data();
+        data.persistence_cron(is_second, host, cx);
         if self.timer.is_second {
             let (data, host) = &mut self.split_data();
             data.replication_cron(host.cluster.is_in_manual_failover(), host, cx);
