@@ -4,11 +4,11 @@
 #   scripts/reproduce-bug.sh BUG PATH/valkey-server
 #   scripts/reproduce-bug.sh data-in-address PATH/valkey-server PATH/redis-server
 #
-# The servers run in a network namespace of their own. Needs redis-cli, ip and iptables.
+# The servers run in a network namespace of their own. Needs redis-cli, ip, iptables and prlimit.
 # Exit code: 0 if the bug was seen, 1 if it was not, 2 if the trial failed.
 set -euo pipefail
 
-bugs='X-9|X-29|X-30|X-32|X-33|X-34|X-35|X-36|late-cancel|forgotten-grant|retried-failover|copied-takeover|cycle-hang|stale-slots'
+bugs='X-9|X-29|X-30|X-32|X-33|X-34|X-35|X-36|late-cancel|forgotten-grant|retried-failover|copied-takeover|cycle-hang|lasting-misconf|stale-slots'
 if [[ ! "$# ${1:-}" =~ ^(2\ ($bugs)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
   echo "usage: $0 $bugs PATH_OF_SERVER" >&2
   echo "       $0 data-in-address PATH_OF_VALKEY PATH_OF_REDIS" >&2
@@ -21,6 +21,7 @@ bug=$1 server=$(realpath --no-symlinks "$2") folder=$(mktemp -d) pids=()
 trap 'kill -9 "${pids[@]}" 2>/dev/null; wait 2>/dev/null; rm -rf "$folder"' EXIT
 trap 'echo "the trial failed at line $LINENO" >&2; exit 2' ERR
 set -E
+trap '' XFSZ # Lets a server survive a limit on the size of its files.
 
 # Node N listens on port 700N, and connects from 127.0.0.1N, so that a firewall rule can tell who is calling.
 # A second argument replaces the last digit of the port.
@@ -53,6 +54,7 @@ cut_link() {
 is_master() { [ "$(cli "$1" ROLE | sed -n 1p)" = master ]; }
 attach() { [ "$(cli "$1" CLUSTER REPLICATE "$(cli "$2" CLUSTER MYID)")" = OK ]; }
 is_synced() { [[ $(cli "$1" INFO replication) == *master_link_status:up* ]]; }
+has_info() { [[ $(cli "$1" INFO) == *"$2"* ]]; }
 is_gone() { ! cli "$1" PING; }
 
 owns_bar() { [[ $(cli "$1" GET bar) != MOVED* ]]; }
@@ -320,6 +322,19 @@ case $bug in
     echo "node 3 uses $(ps -o times= -p "${pids[3]}" | tr -d ' ') s of processor time"
     if timeout 3 redis-cli -p 7003 PING >/dev/null; then finish 'not seen' 1; fi
     finish seen 0
+    ;;
+  lasting-misconf)
+    big_value=$(head --bytes 90000 /dev/urandom | base64 --wrap 0)
+    cli 1 SET bar "$big_value" >/dev/null
+    prlimit --pid "${pids[1]}" --fsize=50000:unlimited # Stands for a full disk.
+    cli 1 CONFIG SET rdb-key-save-delay 1000000 appendonly yes >/dev/null
+    cli 1 SET bar "$big_value" >/dev/null
+    wait_until has_info 1 aof_last_bgrewrite_status:err
+    prlimit --pid "${pids[1]}" --fsize=unlimited
+    wait_until has_info 1 aof_last_bgrewrite_status:ok
+    sleep 5
+    if cli 1 SET bar new | grep MISCONF; then finish seen 0; fi
+    finish 'not seen' 1
     ;;
   stale-slots)
     cut_link 1 3

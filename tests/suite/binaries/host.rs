@@ -90,6 +90,28 @@ fn binary_reports_a_full_disk_and_sees_a_clock_jump() {
 
 #[test]
 #[ignore = "needs server binaries"]
+fn binary_keeps_the_write_error_of_a_failed_first_rewrite() {
+    assert_passes_with_each_binary("", LASTING_MISCONF);
+}
+
+#[test]
+fn ao_14_the_model_keeps_the_write_error_of_a_failed_first_rewrite() {
+    let scenario = crate::committed::parse(&format!(r#"{{ "name": "a", {LASTING_MISCONF} }}"#), "scenario");
+    let summary = rcsim_runner::run(&scenario, &rcsim_runner::Options::seeded(1));
+    assert!(summary.findings.is_empty(), "{:?}", summary.findings);
+}
+
+/// The disk is full during the first rewrite of the append-only file, and writes are refused long afterwards.
+const LASTING_MISCONF: &str = r#""process": { "save-per-key": "100ms" }, "timeline": [
+    { "at": "1s", "command": { "node": "n1", "argv": ["MSET", "{b}1", "1", "{b}2", "1", "{b}3", "1"] } },
+    { "at": "2s", "command": { "node": "n1", "argv": ["CONFIG", "SET", "appendonly", "yes"] } },
+    { "at": "2050ms", "disk": { "node": "n1", "full": true }, "for": "400ms" },
+    { "at": "2100ms", "command": { "node": "n1", "argv": ["SET", "b", "1"] }, "reply": "OK" },
+    { "at": "8s", "command": { "node": "n1", "argv": ["SET", "b", "2"] }, "reply": { "error": "MISCONF" } }
+], "expect": [{ "event": "aof-rewritten" }], "until": "9s""#;
+
+#[test]
+#[ignore = "needs server binaries"]
 fn binary_master_drops_a_paused_replica_when_the_buffers_are_full() {
     let write = r#"["EVAL", "redis.call('SET', KEYS[1], string.rep('x', 500000))", "1", "b"]"#;
     let keys = |writes_end: &str, drops: u32| {

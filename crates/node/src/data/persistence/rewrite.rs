@@ -234,6 +234,8 @@ impl Data {
         }
         if self.persistence.log.state == LogState::WaitsForRewrite {
             self.persistence.rewrite_scheduled = true;
+            // The next base has these writes. A write error stays, although nothing is left to retry (AO-14).
+            self.persistence.log.buffer.clear();
         }
     }
 

@@ -163,7 +163,7 @@ pub(super) fn switch_persistence_on(script: &mut Script<'_, '_>, model: &mut Mod
         model.write(script);
         if script.dice.one_in(2) {
             // The first rewrite fails, and must be repeated. After three failures the master waits a minute (AO-12).
-            // No key may expire meanwhile: if its deletion fails too, Redis 7.0.15 goes on refusing writes.
+            // No key may expire meanwhile: if its deletion fails too, the master goes on refusing writes (AO-14).
             script.wait(700);
             configure(script, &master, "appendfsync", "everysec");
             configure(script, &master, "appendonly", "yes");
