@@ -29,11 +29,14 @@ pub(super) struct Failures {
     flags: LiteMap<NodeIx, NodeFlags>,
     /// The reports, by subject and reporter.
     reports: LiteMap<(NodeIx, NodeIx), Report>,
+    /// The Unix ms at which the server read nodes.conf.
+    started_ms: i64,
 }
 
 impl Failures {
     /// Takes over the flags that the server has loaded from nodes.conf.
-    pub(super) fn start(&mut self, table: &NodeTable) {
+    pub(super) fn start(&mut self, table: &NodeTable, now_ms: i64) {
+        self.started_ms = now_ms;
         table.peers().for_each(|entry| self.set_flags(entry.node, entry.flags & SILENT));
     }
 
@@ -144,9 +147,17 @@ impl Failures {
             if old.any(NodeFlags::FAIL) || lost_address {
                 return;
             }
-            match evidence.packets().find(|packet| packet.message.body == Body::Fail(subject)) {
-                Some(packet) => sink.emit(Event::FailReceived { subject, from: packet.sender() }),
-                None => self.set_fail(subject, evidence, links, sink),
+            let announcement = evidence.packets().find(|packet| packet.message.body == Body::Fail(subject));
+            // Gossip can restore the address in the same run, so that no table shows NOADDR.
+            let is_of_stranger = |packet: &&Packet| {
+                packet.is_answer() && packet.peer == Some(subject) && packet.sender() != subject
+            };
+            match (announcement, evidence.packets().find(is_of_stranger)) {
+                (Some(packet), _) => sink.emit(Event::FailReceived { subject, from: packet.sender() }),
+                (None, Some(answer)) => {
+                    sink.emit(Event::IdMismatch { expected: subject, got: answer.sender() })
+                }
+                (None, None) => self.set_fail(subject, evidence, links, sink),
             }
             return;
         }
@@ -181,7 +192,12 @@ impl Failures {
             self.set_pfail(subject, sink);
         }
         // The server counts from when it queued its PING, which a slow event loop sends later.
-        let may_lack_pfail_event = self.flags_of(subject) == NodeFlags::NONE && silence_ms > timeout_ms / 2;
+        let is_nearly_overdue = silence_ms > timeout_ms / 2;
+        // A PING that nodes.conf shows as pending counts from the start, so a long load can use up the node timeout.
+        let is_unheard =
+            links.last_heartbeat_ms(subject).is_none() && evidence.now_ms - self.started_ms > timeout_ms;
+        let may_lack_pfail_event =
+            self.flags_of(subject) == NodeFlags::NONE && (is_nearly_overdue || is_unheard);
         let reporters: Vec<NodeIx> = self.live_reporters(subject, evidence).collect();
         for &reporter in &reporters {
             let report = self.reports.get_mut(&(subject, reporter));

@@ -184,7 +184,7 @@ impl ClusterInspector {
             return;
         };
         self.protocol.epochs.start(self.config_file.epochs(), &table);
-        self.protocol.failures.start(&table);
+        self.protocol.failures.start(&table, now_ms(cx));
         self.sink.emit(Event::Started { node: table.me(), fresh: self.config_file.was_missing() });
         self.table = Some(table);
     }

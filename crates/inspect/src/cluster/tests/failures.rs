@@ -74,3 +74,19 @@ fn a_pfail_that_no_table_showed_is_assumed_only_after_the_node_timeout() {
     assert_eq!(fail_after(TIMEOUT_MS), (false, true));
     assert_eq!(fail_after(TIMEOUT_MS / 2), (false, false));
 }
+
+#[test]
+fn a_fail_of_a_node_that_was_never_heard_is_a_guess_after_the_node_timeout() {
+    let mut bench = Bench::member(B);
+    bench.wait(TIMEOUT_MS + 1).set(&["A master,fail - 1 0-99"]);
+    bench.log("Marking node <A> as failing (quorum reached).").run();
+    assert!(bench.server.has_guessed(EventKind::Fail));
+}
+
+#[test]
+fn a_fail_after_a_strangers_answer_is_a_mismatch_even_if_the_address_is_back() {
+    let mut bench = Bench::member(B);
+    let pong = bench.heartbeat(F, &[]);
+    let events = bench.read(D, &pong).set(&["D slave,fail A 1"]).run();
+    assert_eq!(events, [Event::IdMismatch { expected: D, got: F }]);
+}
