@@ -87,6 +87,8 @@ pub(crate) struct Facts {
     /// Node ids that no longer exist, because the next process on their host found no nodes.conf and created a new
     /// id.
     pub(crate) vanished: BTreeSet<NodeIx>,
+    /// When each process last finished loading its own files or a master's snapshot, in ns.
+    pub(crate) loaded_ns: LiteMap<Place, u64>,
 }
 
 impl Facts {
@@ -116,6 +118,7 @@ impl Facts {
             powered_off_ns: LiteMap::new(),
             commanded: BTreeSet::new(),
             vanished: BTreeSet::new(),
+            loaded_ns: LiteMap::new(),
         }
     }
 
@@ -243,6 +246,9 @@ impl Facts {
             Event::Started { .. } | Event::Resumed => {
                 self.silent.remove(&place);
                 self.awake_since[place.index()] = record.at_ns;
+            }
+            Event::DataLoaded { .. } | Event::ReplicationUp { full: true, .. } => {
+                self.loaded_ns.insert(place, record.at_ns);
             }
             _ => (),
         }

@@ -100,6 +100,14 @@ impl<'a> Scene<'a> {
             && self.running(place).is_some_and(|node| !node.is_loading())
     }
 
+    /// The last time at which a process ran no cron because it was stalled or loading its data (LP-9), in ns.
+    pub(crate) fn without_cron_until_ns(self, place: Place) -> u64 {
+        if self.world.node(place).is_some_and(NodeView::is_loading) {
+            return self.now_ns;
+        }
+        self.world.stalled_until_ns(place).max(self.facts.loaded_ns.get(&place).copied().unwrap_or(0))
+    }
+
     /// Whether neither a stall nor its disk has kept a process from several iterations since a time.
     pub(crate) fn has_had_iterations(self, place: Place, since_ns: u64) -> bool {
         let hindered_ns = self.world.stalled_until_ns(place).max(self.world.disk_troubled_until_ns(place));

@@ -15,7 +15,7 @@ mod times;
 mod topology;
 
 use rcsim_protocol::RuleSet;
-use rcsim_runner::{Keep, KnownWeaknesses, Options, ServerError, Servers, nemesis};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, REPLY_ID, ServerError, Servers, nemesis};
 use rcsim_scenario::{Scenario, Span};
 
 use crate::ablation::with;
@@ -166,7 +166,7 @@ impl Shrink {
 /// all earlier steps: without one of them, it would fail on a correct server too.
 pub fn is_drawn_expectation(found: &GroupedFinding, scenario: &Scenario) -> bool {
     let is_drawn = |id: &str| id.starts_with(nemesis::ID_PREFIX);
-    let is_reply = found.signature.id == "expect-reply";
+    let is_reply = found.signature.id == REPLY_ID;
     is_drawn(&found.signature.id) || is_reply && scenario.timeline.iter().all(|entry| is_drawn(&entry.id))
 }
 

@@ -186,7 +186,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: EMPTY_FILE,
         happened: "a process found nodes.conf missing or empty, and now runs under a new node ID in \
-            place of the old node; for an election, the winner has synced with that new node",
+            place of the old node; for an election, the winner has synced with that new node, whose ID may also \
+            come from CLUSTER RESET HARD",
         lasts: Lasts::Until("a command gives the slots of the old id to a node"),
     },
     WeaknessConditions {

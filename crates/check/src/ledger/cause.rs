@@ -111,7 +111,15 @@ impl PlaceHistories {
         // The target itself may have acknowledged the write, to a client that sent ASKING.
         let last = self.moves.to(slot, owner, ack.at_ns);
         if let Some(last) = last.filter(|last| by != owner || last.was_open_at(ack.at_ns)) {
-            return self.after_move(ack, by, last, world);
+            return match self.after_move(ack, by, last, world) {
+                // An unfinished migration has a more exact cause.
+                LossCause::CleanMigration
+                    if self.moves.were_moved_on(slot, last) && self.moves.half_way(slot).next().is_none() =>
+                {
+                    LossCause::Migration
+                }
+                cause => cause,
+            };
         }
         match self.cause_at(ack, by, owner, world) {
             LossCause::Unknown if self.was_reassigned(slot, ack.at_ns) => LossCause::Migration,

@@ -292,6 +292,12 @@ impl SlotMigrationHistory {
         })
     }
 
+    /// Whether the target of a migration has begun since to move the keys on, one by one.
+    pub(super) fn were_moved_on(&self, slot: Slot, earlier: &SlotMigration) -> bool {
+        let mut moves = self.by_slot.get(&slot).into_iter().flatten();
+        moves.any(|it| !it.is_whole && it.source == Some(earlier.target) && it.begun_ns > earlier.begun_ns)
+    }
+
     /// Notes that a place replaced another one as master.
     fn inherit(&mut self, heir: Place, replaced: Place) {
         for it in self.by_slot.values_mut().flatten().filter(|it| it.source_shard.contains(&replaced)) {

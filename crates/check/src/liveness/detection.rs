@@ -71,7 +71,7 @@ pub(crate) struct Detection {
     /// For each dead node: when the last FAIL message was sent without any active fault, so that all connected nodes
     /// received it.
     told: LiteMap<NodeIx, u64>,
-    /// For each dead node: the nodes that the sender of that message did not know, and so did not tell.
+    /// For each dead node: the nodes that this message did not reach, because they and its sender were strangers.
     left_out: LiteMap<NodeIx, Vec<Place>>,
 }
 
@@ -209,10 +209,11 @@ impl Detection {
     }
 }
 
-/// The running nodes that are not in a node's table, as after CLUSTER FORGET.
+/// The running nodes that are not in a node's table, or that ignore it because it is not in theirs, as after CLUSTER FORGET.
 fn strangers_to(place: Place, scene: Scene<'_>) -> Vec<Place> {
     let Some(view) = scene.running(place) else { return Vec::new() };
-    scene.all_running().filter(|(_, node)| view.peer(node.me()).is_none()).map(|(place, _)| place).collect()
+    let is_stranger = |node: &dyn NodeView| view.peer(node.me()).is_none() || node.peer(view.me()).is_none();
+    scene.all_running().filter(|(_, node)| is_stranger(*node)).map(|(place, _)| place).collect()
 }
 
 fn start(silence: SilentProcess, facts: &Facts) -> u64 {

@@ -1,7 +1,7 @@
 //! L7: a manual failover ends, and blocked writers are released.
 //!
 //! Both sides are checked: the replica from the request on, the master from the pause of its clients on. Time in
-//! which a process is stopped or stalled does not count, and the limit starts again afterwards. The end of the time limit
+//! which a process is stopped, stalled or loading does not count, and the limit starts again afterwards. The end of the time limit
 //! is noticed by clusterCron, which a disk may delay by almost a period without a stall, so two periods and a round trip
 //! are added. A master that gives up must accept writes again;
 //! this is judged only if nothing else can have paused them since the request.
@@ -22,8 +22,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "manual failover ends",
     kind: FindingKind::Liveness,
     sentence: "A manual failover succeeds or is aborted within its timeout (5 s by default) + 2 cron \
-        periods, and paused clients continue by then. The time starts again only if the process was paused \
-        or stalled.",
+        periods, and paused clients continue by then. The time starts again only if the process was paused, \
+        stalled or loading its data.",
     rules: &["MF-2", "MF-3", "MF-11", "MF-12", "MF-13", "CR-9"],
     weaknesses: &[known::TWO_REQUESTS, known::CLOCK_JUMP],
     cost: Cost::PerEvent,
@@ -129,7 +129,7 @@ impl Invariant for ManualFailoverEnds {
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
         for (place, pending) in self.pending.iter_mut() {
-            pending.since_ns = pending.since_ns.max(scene.world.stalled_until_ns(*place));
+            pending.since_ns = pending.since_ns.max(scene.without_cron_until_ns(*place));
         }
         let over =
             |pending: &PendingFailover| !pending.stopped && pending.due_ns(scene.facts) <= scene.now_ns;

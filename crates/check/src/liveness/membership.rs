@@ -147,9 +147,8 @@ impl Membership {
     }
 
     fn end_handshakes(&mut self, scene: Scene<'_>, findings: &mut Findings) {
-        // A stalled process runs no timer.
         for ((place, _), handshake) in &mut self.handshakes {
-            handshake.since_ns = handshake.since_ns.max(scene.world.stalled_until_ns(*place));
+            handshake.since_ns = handshake.since_ns.max(scene.without_cron_until_ns(*place));
         }
         let over =
             |handshake: &Handshake| !handshake.stopped && handshake.due_ns(scene.facts) <= scene.now_ns;

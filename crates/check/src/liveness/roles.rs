@@ -64,8 +64,10 @@ pub(crate) struct Roles {
     left_behind: BTreeSet<Place>,
     /// Replicas whose last move was up to a master that had been replaced already (DV-10).
     sent_back: BTreeSet<Place>,
-    /// Replicas that a command attached to a master that had no slots in their view.
+    /// Replicas that a command attached to a master that had no slots in their view, or only those that the command gave it.
     joined_slotless: BTreeSet<Place>,
+    /// Masters that have just given their last slots by command to a dead node without slots, and will follow it.
+    gave_to_dead: BTreeSet<Place>,
     /// Pairs of a replica and its master, whose last loss of slots was a claim in the replica's view.
     saw_claim: BTreeSet<(Place, NodeIx)>,
     /// Replicas that a setting or the age of their data keeps from an election.
@@ -120,7 +122,8 @@ impl SettledState for Roles {
                 self.moved.extend(scene.facts.identity(place));
             }
             let seen = scene.world.node(place).and_then(|node| node.peer(master));
-            if cause == ReconfigureCause::Command && seen.is_some_and(|seen| seen.slots.is_empty()) {
+            let is_slotless = seen.is_some_and(|seen| seen.slots.is_empty());
+            if self.gave_to_dead.remove(&place) || cause == ReconfigureCause::Command && is_slotless {
                 self.joined_slotless.insert(place);
             }
             if cause == ReconfigureCause::SubReplica && is_sent_back(place, master, scene) {
@@ -144,6 +147,11 @@ impl SettledState for Roles {
         let Some(me) = scene.facts.identity(place).filter(|me| Some(*me) == from) else { return };
         let is_given =
             cause == BindCause::Command && scene.world.node(place).is_some_and(must_follow_receiver);
+        let receiver = to.filter(|to| is_given && scene.find_running(*to).is_none());
+        let seen = receiver.and_then(|to| scene.world.node(place)?.peer(to));
+        if seen.is_some_and(|seen| u32::from(seen.slots.len()) == count) {
+            self.gave_to_dead.insert(place);
+        }
         let goes_by_shard =
             scene.world.node(place).is_some_and(|node| node.version().has(Change::ShardsStayTogether));
         let is_of_my_shard = |to| {

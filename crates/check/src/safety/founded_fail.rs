@@ -47,7 +47,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::SlotsMoved,
         EventKind::RoleSeen,
         EventKind::StateHeld,
-        EventKind::DataLoaded,
         EventKind::NodeAdded,
         EventKind::NodeRemoved,
         EventKind::Started,
@@ -72,8 +71,6 @@ struct Suspicions {
     bound_ns: Option<u64>,
     /// When the boot delay began, in ns of the node's own clock, which decides when it ends (ST-2, CK-1).
     boot_local_ns: Option<i64>,
-    /// When the node had loaded its data, in ns. No cron runs before that (LP-9).
-    loaded_ns: u64,
 }
 
 /// The role of a node since its failure report arrived.
@@ -178,7 +175,6 @@ impl Invariant for FoundedFail {
                 }
             }
             Event::StateHeld { why: StateHold::Boot } => view.boot_local_ns = Some(scene.local_ns(place)),
-            Event::DataLoaded { .. } => view.loaded_ns = record.at_ns,
             Event::NodeAdded { .. } | Event::StateHeld { .. } => (),
             Event::SlotsMoved { from, .. } => {
                 view.bound_ns = Some(record.at_ns);
@@ -252,8 +248,8 @@ impl FoundedFail {
                     .boot_local_ns
                     .is_some_and(|began| scene.local_ns(place) - began <= boot_ns.cast_signed());
             // The size of 1 from the start lasts until the first clusterCron after the boot delay.
-            let stalled_until_ns = scene.world.stalled_until_ns(place).max(view.loaded_ns);
-            let was_stalled = account.needed == 1 && stalled_until_ns + 2 * CRON_NS >= scene.now_ns;
+            let was_stalled =
+                account.needed == 1 && scene.without_cron_until_ns(place) + 2 * CRON_NS >= scene.now_ns;
             let size_is_late = booting || was_stalled || view.bound_ns == Some(scene.now_ns);
             report(scene, findings, concerned, text, quorum.known_as(place, size_is_late, scene));
         }

@@ -183,11 +183,11 @@ impl SaneSuccessor {
         self.has.get(&place).or_else(|| self.had.get(&place)).copied()
     }
 
-    /// Whether a lineage is that of a node which started without nodes.conf on the host of this master. Replication
-    /// follows an address, not an id.
+    /// Whether a lineage is that of a node which started without nodes.conf on the host of this master, or was reset to
+    /// a new ID there. Replication follows an address, not an id.
     fn is_of_new_identity(&self, lineage: Lineage, master: NodeIx, scene: Scene<'_>) -> bool {
         let host = scene.world.place_of(master);
-        scene.facts.vanished.contains(&master)
+        host.is_some_and(|host| scene.facts.identity(host) != Some(master))
             && self
                 .as_master
                 .iter()

@@ -42,7 +42,7 @@ pub use of_finding::expectation_of_finding;
 use time_limit::TimeLimit;
 
 /// The id of findings about the reply to a command or the output of a program.
-const REPLY_ID: &str = "expect-reply";
+pub const REPLY_ID: &str = "expect-reply";
 
 /// An expectation and its state.
 #[derive(Clone, Debug)]
