@@ -238,8 +238,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: ASSIGNED_BY_HAND,
         happened: "a command assigned the slot to a node whose config epoch is still not higher than the \
-            previous owner's, or to a node that died without a new epoch, or to a node that did not get \
-            the command; an atomic migration in which the target took no new epoch counts as such a command",
+            previous owner's, or to a node that died without a new epoch or before its first claim, or to a node \
+            that did not get the command; an atomic migration in which the target took no new epoch counts as such a command",
         lasts: Lasts::Until("the node takes a new epoch, or gets the command"),
     },
     WeaknessConditions {
@@ -292,7 +292,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: DEAD_CANDIDATE,
         happened: "of the replicas that may migrate, the one with the smallest node ID is not running, or \
             follows a master that is marked FAIL",
-        lasts: Lasts::Until("that replica or its master runs again or is forgotten"),
+        lasts: Lasts::Until("the dead replica, or the failed master, runs again or is forgotten"),
     },
     WeaknessConditions {
         name: TORN_BEHIND,

@@ -292,7 +292,7 @@ impl SlotMigrationHistory {
         })
     }
 
-    /// Whether the target of a migration has begun since to move the keys on, one by one.
+    /// Whether the target of a migration later began to migrate the same slot key by key.
     pub(super) fn were_moved_on(&self, slot: Slot, earlier: &SlotMigration) -> bool {
         let mut moves = self.by_slot.get(&slot).into_iter().flatten();
         moves.any(|it| !it.is_whole && it.source == Some(earlier.target) && it.begun_ns > earlier.begun_ns)

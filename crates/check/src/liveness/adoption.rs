@@ -140,7 +140,7 @@ impl Adoption {
             (!is_there).then(|| {
                 let name = scene.name(candidate);
                 let text = format!(
-                    "{place} expects {name} to migrate to it, but that replica is not available",
+                    "{place} expects {name} to migrate to it, but that replica or its master is down",
                     place = scene.place_name(*place)
                 );
                 (*place, text, Some(known::DEAD_CANDIDATE))

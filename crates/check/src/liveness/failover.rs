@@ -19,7 +19,7 @@ use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
 use crate::liveness::once::Once;
-use crate::liveness::quorum::reaches_majority;
+use crate::liveness::quorum::reaches_enough_voters;
 
 mod link_ages;
 mod requests;
@@ -251,13 +251,14 @@ impl FailoverInTime {
                 scene.facts.awake_since(*place) <= case.since_ns
                     && follows(*node, master)
                     && !node.settings().cluster_replica_no_failover
-                    && reaches_majority(*place, master, scene)
+                    && reaches_enough_voters(*place, master, scene)
             })
             .collect();
         let could_stand = |node: &NodeIx| {
             let running = scene.find_running(*node);
-            running
-                .is_some_and(|(place, node)| follows(node, master) && reaches_majority(place, master, scene))
+            running.is_some_and(|(place, node)| {
+                follows(node, master) && reaches_enough_voters(place, master, scene)
+            })
         };
         let (known_as, why) = match able.first() {
             Some((place, _)) => (
@@ -321,8 +322,9 @@ impl FailoverInTime {
     fn collision(&self, master: NodeIx, case: &FailedMaster, scene: Scene<'_>) -> Option<&'static str> {
         let is_mine = |rival| case.candidates.contains(&rival) || case.too_old.contains_key(&rival);
         // A replica that some voters have forgotten cannot win, but it takes the votes of the others from its siblings.
-        let can_win =
-            |node| scene.find_running(node).is_none_or(|(place, _)| reaches_majority(place, master, scene));
+        let can_win = |node| {
+            scene.find_running(node).is_none_or(|(place, _)| reaches_enough_voters(place, master, scene))
+        };
         // Since the last fault. If there was no request since, for example because the data became too old meanwhile,
         // since the start.
         let since_fault = self.requests.collision(is_mine, can_win, start(case, scene.facts));

@@ -1,7 +1,7 @@
 //! The majority that failure detection and elections need.
 
 use rcsim_observe::Place;
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::facts::group::in_contact_with;
 use crate::invariant::Scene;
@@ -12,6 +12,23 @@ use crate::liveness::convergence::owners;
 /// has forgotten or that have forgotten it, because nodes ignore the reports and votes of unknown senders (HS-12),
 /// and masters that have forgotten the node that a report or a vote would be about.
 pub(super) fn reaches_majority(place: Place, subject: NodeIx, scene: Scene<'_>) -> bool {
+    reaches_majority_with(place, subject, scene, |_| true)
+}
+
+/// Whether a replica reaches a majority of masters that have marked its master FAIL, or can still gather the reports for that.
+pub(super) fn reaches_enough_voters(replica: Place, master: NodeIx, scene: Scene<'_>) -> bool {
+    reaches_majority_with(replica, master, scene, |voter| {
+        let seen = scene.running(voter).and_then(|view| view.peer(master));
+        seen.is_some_and(|seen| seen.flags.any(NodeFlags::FAIL)) || reaches_majority(voter, master, scene)
+    })
+}
+
+fn reaches_majority_with(
+    place: Place,
+    subject: NodeIx,
+    scene: Scene<'_>,
+    counts: impl Fn(Place) -> bool,
+) -> bool {
     let Some(view) = scene.running(place) else { return false };
     let (masters, cluster) = (scene.facts.claims.true_owners(), in_contact_with(place, scene));
     let is_known = |master: Place| {
@@ -22,5 +39,5 @@ pub(super) fn reaches_majority(place: Place, subject: NodeIx, scene: Scene<'_>) 
     let reached = masters
         .iter()
         .filter(|master| cluster.contains(master) && scene.connected(place, **master) && is_known(**master));
-    reached.count() > masters.len().max(owners(view).len()) / 2
+    reached.filter(|master| counts(**master)).count() > masters.len().max(owners(view).len()) / 2
 }

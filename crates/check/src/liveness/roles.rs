@@ -64,11 +64,12 @@ pub(crate) struct Roles {
     left_behind: BTreeSet<Place>,
     /// Replicas whose last move was up to a master that had been replaced already (DV-10).
     sent_back: BTreeSet<Place>,
-    /// Replicas that a command attached to a master that had no slots in their view, or only those that the command gave it.
+    /// Replicas that a command attached to a master that had no slots in their view, or had only the slots that
+    /// this command gave it.
     joined_slotless: BTreeSet<Place>,
-    /// Masters that have just given their last slots by command to a dead node without slots, and will follow it.
-    gave_to_dead: BTreeSet<Place>,
-    /// Pairs of a replica and its master, whose last loss of slots was a claim in the replica's view.
+    /// Masters that have just given their last slots by command to a dead node without slots, and that node.
+    gave_to_dead: LiteMap<Place, NodeIx>,
+    /// Pairs of a replica and its master, where the replica last saw the master lose slots through a claim.
     saw_claim: BTreeSet<(Place, NodeIx)>,
     /// Replicas that a setting or the age of their data keeps from an election.
     may_not_stand: BTreeSet<Place>,
@@ -123,7 +124,9 @@ impl SettledState for Roles {
             }
             let seen = scene.world.node(place).and_then(|node| node.peer(master));
             let is_slotless = seen.is_some_and(|seen| seen.slots.is_empty());
-            if self.gave_to_dead.remove(&place) || cause == ReconfigureCause::Command && is_slotless {
+            if self.gave_to_dead.remove(&place) == Some(master)
+                || cause == ReconfigureCause::Command && is_slotless
+            {
                 self.joined_slotless.insert(place);
             }
             if cause == ReconfigureCause::SubReplica && is_sent_back(place, master, scene) {
@@ -150,13 +153,11 @@ impl SettledState for Roles {
         let receiver = to.filter(|to| is_given && scene.find_running(*to).is_none());
         let seen = receiver.and_then(|to| scene.world.node(place)?.peer(to));
         if seen.is_some_and(|seen| u32::from(seen.slots.len()) == count) {
-            self.gave_to_dead.insert(place);
+            self.gave_to_dead.extend(receiver.map(|receiver| (place, receiver)));
         }
         let goes_by_shard =
             scene.world.node(place).is_some_and(|node| node.version().has(Change::ShardsStayTogether));
-        let is_of_my_shard = |to| {
-            !self.moved.contains(&to) && scene.facts.moves.successors(me).any(|successor| successor == to)
-        };
+        let is_of_my_shard = |to| !self.moved.contains(&to) && scene.facts.moves.lineage(to).contains(&me);
         match to.filter(|_| is_claim || is_given) {
             Some(to) if goes_by_shard && !is_of_my_shard(to) => {
                 _ = self.dispossessed.insert(me, NewOwner::OfMore)

@@ -71,8 +71,8 @@ pub(crate) struct ManualGate {
     gave_up: BTreeSet<Place>,
     /// The offset at which each master paused last.
     paused_at: LiteMap<Place, Offset>,
-    /// The offsets of pauses that a master gave up. A slow packet can announce one of them during a later pause.
-    given_up_at: BTreeSet<(Place, Offset)>,
+    /// When a master gave up its pause at an offset, in ns. A slow packet can announce that offset during a later pause.
+    given_up_ns: LiteMap<(Place, Offset), u64>,
     /// The offset at which an operator last promoted each node, if the node announced that with the PAUSED bit (EL-18).
     promoted_at: LiteMap<Place, Offset>,
 }
@@ -141,7 +141,7 @@ impl Invariant for ManualGate {
 impl ManualGate {
     fn note_give_up(&mut self, master: Place, scene: Scene<'_>) {
         self.gave_up.insert(master);
-        self.given_up_at.extend(self.paused_at.get(&master).map(|offset| (master, *offset)));
+        self.given_up_ns.extend(self.paused_at.get(&master).map(|offset| ((master, *offset), scene.now_ns)));
         for (_, asked) in self.asked.iter_mut().filter(|(_, asked)| asked.announced.is_some()) {
             asked.is_outdated |= asked.master.and_then(|node| scene.world.place_of(node)) == Some(master);
         }
@@ -151,10 +151,13 @@ impl ManualGate {
         let Some(asked) = self.asked.get_mut(&replica) else { return };
         let master = asked.master.and_then(|master| scene.world.place_of(master));
         asked.announced = Some(offset);
+        let may_be_under_way = |at_ns: &u64| {
+            !scene.facts.is_calm(scene.now_ns) || scene.now_ns <= at_ns + scene.facts.timing.round_trip_ns
+        };
         asked.is_outdated = master.is_some_and(|master| {
             let is_of_last_pause = self.paused_at.get(&master) == Some(&offset);
             self.gave_up.contains(&master)
-                || !is_of_last_pause && self.given_up_at.contains(&(master, offset))
+                || !is_of_last_pause && self.given_up_ns.get(&(master, offset)).is_some_and(may_be_under_way)
         });
     }
 

@@ -31,12 +31,15 @@ pub(super) struct Failures {
     reports: LiteMap<(NodeIx, NodeIx), Report>,
     /// The Unix ms at which the server read nodes.conf.
     started_ms: i64,
+    /// The other nodes in that file.
+    loaded_peers: Vec<NodeIx>,
 }
 
 impl Failures {
     /// Takes over the flags that the server has loaded from nodes.conf.
     pub(super) fn start(&mut self, table: &NodeTable, now_ms: i64) {
         self.started_ms = now_ms;
+        self.loaded_peers = table.peers().map(|entry| entry.node).collect();
         table.peers().for_each(|entry| self.set_flags(entry.node, entry.flags & SILENT));
     }
 
@@ -152,7 +155,9 @@ impl Failures {
             let is_of_stranger = |packet: &&Packet| {
                 packet.is_answer() && packet.peer == Some(subject) && packet.sender() != subject
             };
-            match (announcement, evidence.packets().find(is_of_stranger)) {
+            let answer =
+                evidence.packets().find(is_of_stranger).filter(|_| evidence.has(Change::ResetNodeHasFailed));
+            match (announcement, answer) {
                 (Some(packet), _) => sink.emit(Event::FailReceived { subject, from: packet.sender() }),
                 (None, Some(answer)) => {
                     sink.emit(Event::IdMismatch { expected: subject, got: answer.sender() })
@@ -194,8 +199,9 @@ impl Failures {
         // The server counts from when it queued its PING, which a slow event loop sends later.
         let is_nearly_overdue = silence_ms > timeout_ms / 2;
         // A PING that nodes.conf shows as pending counts from the start, so a long load can use up the node timeout.
-        let is_unheard =
-            links.last_heartbeat_ms(subject).is_none() && evidence.now_ms - self.started_ms > timeout_ms;
+        let is_unheard = self.loaded_peers.contains(&subject)
+            && links.last_heartbeat_ms(subject).is_none()
+            && evidence.now_ms - self.started_ms > timeout_ms;
         let may_lack_pfail_event =
             self.flags_of(subject) == NodeFlags::NONE && (is_nearly_overdue || is_unheard);
         let reporters: Vec<NodeIx> = self.live_reporters(subject, evidence).collect();

@@ -34,6 +34,7 @@ pub(crate) fn explain(
         .or_else(|| {
             when(|it| it.rejects_an_assignment() || it.follows_a_failed_assignment(), known::ASSIGNED_BY_HAND)
         })
+        .or_else(|| when(|it| it.misses_an_unannounced_assignment(), known::ASSIGNED_BY_HAND))
         .or_else(|| when(|it| it.rejects_an_outdated_win(), known::STALE_VOTES))
         .or_else(|| when(|it| it.is_tied(), known::EPOCH_WITHOUT_CONSENT))
         .or_else(|| when(|it| it.misses_heartbeats(), known::CLOCK_JUMP))
@@ -137,6 +138,15 @@ impl<'a> Side<'a> {
         self.scene.facts.slots.was_assigned(assigned, self.slot)
             && (is_claimed || self.is_gone(kept))
             && (self.epoch_of(kept) >= self.epoch_of(assigned) || ignores_updates)
+    }
+
+    /// The assigned owner died before this view heard its claim. The former owner no longer claims the slot, so nobody has
+    /// a reason to send an UPDATE.
+    fn misses_an_unannounced_assignment(&self) -> bool {
+        let Some((kept, assigned)) = self.mine.zip(self.theirs) else { return false };
+        self.scene.facts.moves.given_to(self.slot) == Some(assigned)
+            && self.is_gone(assigned)
+            && self.disowns(kept)
     }
 
     /// A command gave the slot to a node that was not told, or that has lost it to the former owner's epoch.

@@ -77,7 +77,8 @@ fn a_pfail_that_no_table_showed_is_assumed_only_after_the_node_timeout() {
 
 #[test]
 fn a_fail_of_a_node_that_was_never_heard_is_a_guess_after_the_node_timeout() {
-    let mut bench = Bench::member(B);
+    let mut bench = Bench::new(B);
+    bench.set(&[]).log(&format!("Node configuration loaded, I'm {}", id(B))).run();
     bench.wait(TIMEOUT_MS + 1).set(&["A master,fail - 1 0-99"]);
     bench.log("Marking node <A> as failing (quorum reached).").run();
     assert!(bench.server.has_guessed(EventKind::Fail));
@@ -85,8 +86,11 @@ fn a_fail_of_a_node_that_was_never_heard_is_a_guess_after_the_node_timeout() {
 
 #[test]
 fn a_fail_after_a_strangers_answer_is_a_mismatch_even_if_the_address_is_back() {
-    let mut bench = Bench::member(B);
-    let pong = bench.heartbeat(F, &[]);
-    let events = bench.read(D, &pong).set(&["D slave,fail A 1"]).run();
-    assert_eq!(events, [Event::IdMismatch { expected: D, got: F }]);
+    for (version, expected) in
+        [(Version::Valkey91, EventKind::IdMismatch), (Version::default(), EventKind::Fail)]
+    {
+        let mut bench = Bench::member_of_version(B, version);
+        let pong = bench.heartbeat(F, &[]);
+        assert_eq!(kinds(&bench.read(D, &pong).set(&["D slave,fail A 1"]).run()), [expected]);
+    }
 }

@@ -91,19 +91,26 @@ struct Bench {
 impl Bench {
     /// A process that has not run yet.
     fn new(me: NodeIx) -> Bench {
+        Bench::of_version(me, Version::default())
+    }
+
+    fn of_version(me: NodeIx, version: Version) -> Bench {
         let mut registry = Registry::new();
         (0..6).for_each(|node| _ = registry.node(id(NodeIx(node)).parse::<NodeId>().expect("40 digits")));
-        let mut settings = Settings::of(Version::default());
+        let mut settings = Settings::of(version);
         settings.cluster_node_timeout = TIMEOUT_MS.cast_signed();
         let process = FakeProcess::default();
-        let server =
-            InspectedServer::new(Box::new(process.clone()), Start { settings, version: Version::default() });
+        let server = InspectedServer::new(Box::new(process.clone()), Start { settings, version });
         Bench { process, server, registry, me, lines: CLUSTER.map(str::to_owned).into(), now_ms: 1_000_000 }
     }
 
     /// A member of [`CLUSTER`] with a working link to every other member.
     fn member(me: NodeIx) -> Bench {
-        let mut bench = Bench::new(me);
+        Bench::member_of_version(me, Version::default())
+    }
+
+    fn member_of_version(me: NodeIx, version: Version) -> Bench {
+        let mut bench = Bench::of_version(me, version);
         bench.set(&[]).log(&format!("Node configuration loaded, I'm {}", id(me))).run();
         bench.log("Cluster state changed: ok");
         for peer in [A, B, C, D].into_iter().filter(|peer| *peer != me) {

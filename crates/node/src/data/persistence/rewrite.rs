@@ -234,7 +234,7 @@ impl Data {
         }
         if self.persistence.log.state == LogState::WaitsForRewrite {
             self.persistence.rewrite_scheduled = true;
-            // The next base has these writes. A write error stays, although nothing is left to retry (AO-14).
+            // The next base will have these writes. A write error stays, although nothing is left to retry (AO-14).
             self.persistence.log.buffer.clear();
         }
     }

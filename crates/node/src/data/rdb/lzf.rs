@@ -12,7 +12,8 @@ const LONGEST_COPY: usize = (1 << 8) + (1 << 3);
 /// The most literal bytes in one run.
 const LONGEST_RUN: usize = 32;
 
-/// Up to this many bytes in all are compressed without the hash table, whose 512 KiB cost more than a small snapshot.
+/// Up to this many bytes in all are compressed without the hash table. Clearing its 512 KiB takes longer than compressing a
+/// small snapshot.
 const FEW_BYTES: u64 = 512;
 
 /// An LZF compressor. It is reused for many strings, so that its hash table is allocated once.

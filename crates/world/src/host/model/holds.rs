@@ -116,14 +116,7 @@ impl ModelProcess {
     /// Unblocks the process: completes the interrupted work, and then runs the event loop.
     pub(super) fn unblock_and_continue(&mut self, cx: &mut HostContext<'_>) {
         match self.unblock_process(cx) {
-            Hold::None => {}
-            Hold::Busy => {
-                for work in std::mem::take(&mut self.unnoticed_work) {
-                    if cx.machine.has_process() {
-                        self.on_work_finished(work, cx);
-                    }
-                }
-            }
+            Hold::None | Hold::Busy => {}
             Hold::Blocked(deferred) => {
                 self.resume_interrupted_iteration(cx.now());
                 self.apply_effects(deferred.into_iter(), cx);
@@ -137,6 +130,7 @@ impl ModelProcess {
                 self.advance_blocking_disk_task(*wait, cx);
             }
         }
+        self.notice_finished_work(cx);
         self.run_event_loop(cx);
     }
 

@@ -70,6 +70,15 @@ impl ModelProcess {
         }
     }
 
+    /// Passes on the work that finished while the process was busy.
+    pub(super) fn notice_finished_work(&mut self, cx: &mut HostContext<'_>) {
+        for work in std::mem::take(&mut self.unnoticed_work) {
+            if cx.machine.has_process() {
+                self.on_work_finished(work, cx);
+            }
+        }
+    }
+
     /// Tells a master that a replica's socket is writable once its buffer is half empty; until then polls again.
     fn poll_replica_socket(&mut self, replica: ConnectionId, cx: &mut HostContext<'_>) {
         let Some(&conn) = self.sockets.clients.get(&replica) else { return };
