@@ -232,7 +232,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: RELEASED_SLOTS,
         happened: "a node unassigned all slots of a master that became a replica, and the successor's \
             claim has not arrived; this explains an election during that time, the keys of a replica that \
-            is promoted during that time, and a lasting slot map if the successor is gone",
+            is promoted during that time, and a lasting slot map or a missing election if the successor \
+            is gone",
         lasts: Lasts::Until("the successor claims the slots"),
     },
     WeaknessConditions {

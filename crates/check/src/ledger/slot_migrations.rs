@@ -80,10 +80,9 @@ impl SlotMigrationHistory {
                 if world.node(place).is_some_and(|node| node.me() == to) =>
             {
                 for slot in slots.iter() {
-                    if from.is_some_and(|from| from != to)
-                        && (!self.imports_from_owner(slot, place, world)
-                            || is_served_elsewhere(slot, place, world))
-                    {
+                    let lacks_import = from.is_some() && !self.imports_from_owner(slot, place, world);
+                    // A node that has forgotten the owner takes the slot from nobody.
+                    if from != Some(to) && (lacks_import || is_served_elsewhere(slot, place, world)) {
                         self.seized.insert(slot);
                     }
                     let left = |source: Place| world.node(source).map(|node| node.key_count(slot));

@@ -15,6 +15,7 @@ use rcsim_protocol::{NodeFlags, NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
+use crate::facts::unowned::UnassignReason;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
@@ -42,6 +43,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::RANK_ONLY_DELAYS,
         known::DATA_TOO_OLD,
         known::EMPTY_FILE,
+        known::RELEASED_SLOTS,
         known::CLOCK_JUMP,
     ],
     cost: Cost::PerChange,
@@ -293,6 +295,15 @@ impl FailoverInTime {
         let owners = scene.facts.claims.true_owners();
         if able.iter().all(|(_, candidate)| has_missed_epoch(*candidate, master, scene)) {
             return Some(known::MISSED_EPOCH);
+        }
+        // A replica does not stand for a master that has no slots in its view (EL-2).
+        let has_released_slots = |(place, candidate): &(Place, &dyn NodeView)| {
+            candidate.peer(master).is_some_and(|seen| seen.slots.is_empty())
+                && scene.facts.unowned.why_unassigned(*place, case.first_slot)
+                    == Some(UnassignReason::Released)
+        };
+        if able.iter().all(has_released_slots) {
+            return Some(known::RELEASED_SLOTS);
         }
         // It is never marked FAIL: its address is unset since another node answered there, so no node pings it
         // (NC-5).
