@@ -37,7 +37,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Fact(Fact::ClusterState),
         Observable::Reason(EventKind::Reconfigured),
     ],
-    events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::FailCleared],
+    events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::FailCleared, EventKind::ReplicationUp],
 };
 
 /// The cron skips masters with these flags when it counts replicas (CR-6). The migration skips none (RM-5).
@@ -78,6 +78,8 @@ impl SettledState for Adoption {
                     self.judge_move(place, me, master, scene, findings);
                 }
             }
+            // This replica may have followed the master since before its demotion, and so was never reconfigured.
+            Event::ReplicationUp { master, .. } => _ = self.promoted.remove(&master),
             // The new master's own replica is back, so the migrated replica is a spare one again (RM-2).
             Event::FailCleared { subject, .. } if is_sibling(subject, place, scene) => {
                 self.moved.remove(&me);
