@@ -171,7 +171,7 @@ impl Facts {
             self.servers.note_start(place, world);
         }
         let me = self.identity(place);
-        self.moves.observe(record, me);
+        self.moves.observe(record, me, &self.claims);
         me.into_iter().for_each(|me| self.atomic_moves.observe(place, me, record, &self.servers));
         me.into_iter().for_each(|me| self.false_updates.observe(record, me, &self.claims, world));
         self.note_silent_deletion(place, record, world);

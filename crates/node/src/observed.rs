@@ -123,6 +123,10 @@ impl NodeView for Observed {
         serves && self.0.cluster.is_up() && self.0.server.paused().is_none()
     }
 
+    fn lacks_good_replicas(&self) -> Option<bool> {
+        Some(self.0.data.lacks_good_replicas())
+    }
+
     fn table(&self) -> Vec<NodeIx> {
         self.0.cluster.nodes().to_vec()
     }

@@ -221,6 +221,10 @@ pub trait NodeView {
     }
     /// Whether it would accept a write to this slot from a client now.
     fn accepts_write(&self, slot: Slot) -> bool;
+    /// Whether it has fewer good replicas than `min-replicas-to-write` (RP-23); `None` for a server binary, which does not show it.
+    fn lacks_good_replicas(&self) -> Option<bool> {
+        None
+    }
     /// All nodes in its table, including itself, in its own order.
     fn table(&self) -> Vec<NodeIx>;
     /// What it knows about a node.

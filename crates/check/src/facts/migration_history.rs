@@ -10,6 +10,7 @@ use rcsim_observe::reason::{BindCause, CloseCause, Departure, OpenCause, Promoti
 use rcsim_observe::{Event, Record, WorldView};
 use rcsim_protocol::{Change, NodeIx, Slot, SlotSet};
 
+use super::claims::Claims;
 use super::slot_bitmap::SlotBitmap;
 
 /// A deletion of keys that is not propagated to replicas and the append-only file (W-X-12).
@@ -75,7 +76,7 @@ pub(crate) struct MigrationHistory {
 
 impl MigrationHistory {
     /// `me` is the node whose process runs at the place of the event, or ran there last.
-    pub(crate) fn observe(&mut self, record: &Record, me: Option<NodeIx>) {
+    pub(crate) fn observe(&mut self, record: &Record, me: Option<NodeIx>, claims: &Claims) {
         let Some(me) = me else { return };
         match record.event {
             // The target may have taken the slots all the same, and the replicas no longer expect that (DV-60).
@@ -122,12 +123,17 @@ impl MigrationHistory {
                     self.outranked.extend(slots.iter());
                 }
             }
-            // A slot that a command has assigned without a new epoch falls to any packet of its former owner.
-            Event::SlotsMoved { cause: BindCause::Claim | BindCause::Update, from, ref slots, .. }
-                if from == Some(me) =>
-            {
-                let taken: Vec<Slot> =
-                    slots.iter().filter(|slot| self.was_taken_without_import(*slot, me)).collect();
+            // A slot that a command has assigned without a new epoch falls to any packet of its former owner, even to
+            // an old one whose sender has given the slot up.
+            Event::SlotsMoved {
+                cause: BindCause::Claim | BindCause::Update, from, to, ref slots, ..
+            } if from == Some(me) => {
+                let is_claimed =
+                    |slot| claims.owning().any(|(_, it)| Some(it.node) == to && it.slots.contains(slot));
+                let is_outranked = |slot: &Slot| {
+                    self.given_to(*slot) == Some(me) && !(self.has_imported(*slot, me) && is_claimed(*slot))
+                };
+                let taken: Vec<Slot> = slots.iter().filter(is_outranked).collect();
                 self.outranked.extend(taken);
             }
             // A reset gives up the slots that the node has taken over.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rcsim_observe::reason::{SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, Loss, NodeView, Place, Process, Record, WorldView};
-use rcsim_protocol::{SlotSet, key_slot};
+use rcsim_protocol::{NodeIx, SlotSet, key_slot};
 
 use crate::facts::time_limits::SECOND_NS;
 use crate::known;
@@ -59,8 +59,19 @@ impl RefusedImports {
 
 /// Whether a master that has the weakness is connected to fewer good replicas than `min-replicas-to-write`.
 fn refuses_writes(target: Place, paused_ns: &BTreeMap<Place, u64>, world: &dyn WorldView) -> bool {
-    let master_of = |node: &dyn NodeView| node.peer(node.me())?.master;
     let Some(node) = world.node(target).filter(|node| master_of(*node).is_none()) else { return false };
+    let lacks_replicas =
+        node.lacks_good_replicas().unwrap_or_else(|| seems_to_lack_replicas(target, node, paused_ns, world));
+    lacks_replicas && known::is_in(known::REFUSED_IMPORT, node.version())
+}
+
+/// The same question for a server binary, as far as the state of its replicas answers it.
+fn seems_to_lack_replicas(
+    target: Place,
+    node: &dyn NodeView,
+    paused_ns: &BTreeMap<Place, u64>,
+    world: &dyn WorldView,
+) -> bool {
     // The last ACK of a paused replica may be a second older than its pause (RP-14, RP-23).
     let allowed_ns = (node.settings().min_replicas_max_lag.max(1) - 1).cast_unsigned() * SECOND_NS;
     let lags = |place: &Place| {
@@ -73,5 +84,8 @@ fn refuses_writes(target: Place, paused_ns: &BTreeMap<Place, u64>, world: &dyn W
             && world.node(*place).is_some_and(|it| it.replication_up() && master_of(it) == Some(node.me()))
     });
     (replicas.count() as i64) < i64::from(node.settings().min_replicas_to_write)
-        && known::is_in(known::REFUSED_IMPORT, node.version())
+}
+
+fn master_of(node: &dyn NodeView) -> Option<NodeIx> {
+    node.peer(node.me())?.master
 }

@@ -79,10 +79,11 @@ impl SlotMigrationHistory {
             Event::SlotsMoved { cause: BindCause::Command, ref slots, from, to: Some(to), .. }
                 if world.node(place).is_some_and(|node| node.me() == to) =>
             {
+                // A node that has forgotten the owner takes the slot from nobody.
+                let contested = still_served_elsewhere(slots, place, world);
                 for slot in slots.iter() {
                     let lacks_import = from.is_some() && !self.imports_from_owner(slot, place, world);
-                    // A node that has forgotten the owner takes the slot from nobody.
-                    if from != Some(to) && (lacks_import || is_served_elsewhere(slot, place, world)) {
+                    if from != Some(to) && (lacks_import || contested.contains(slot)) {
                         self.seized.insert(slot);
                     }
                     let left = |source: Place| world.node(source).map(|node| node.key_count(slot));
@@ -371,18 +372,23 @@ impl SlotMigrationHistory {
     }
 }
 
-/// Whether a master still serves a slot that `target` has just taken, or will win it back: it has keys left, does not
-/// send clients to the target, or has a config epoch that the target has not heard of (EP-4).
-fn is_served_elsewhere(slot: Slot, target: Place, world: &dyn WorldView) -> bool {
-    let Some(taker) = world.node(target) else { return false };
+/// Of the slots that `target` has just taken, those that another master still serves or will win back: it has keys left, does
+/// not send clients to the target, or has a config epoch that the target has not heard of (EP-4).
+fn still_served_elsewhere(slots: &SlotSet, target: Place, world: &dyn WorldView) -> SlotSet {
+    let mut served = SlotSet::empty();
+    let Some(taker) = world.node(target) else { return served };
     let others = (0..world.place_count()).map(Place).filter(|place| *place != target);
-    others.filter_map(|place| world.node(place)).filter(|node| node.owner(slot) == Some(node.me())).any(
-        |node| {
-            node.key_count(slot) > 0
-                || !node.migrating().contains(&(slot, taker.me()))
-                || taker.peer(node.me()).is_some_and(|seen| seen.config_epoch < node.config_epoch())
-        },
-    )
+    for node in others.filter_map(|place| world.node(place)) {
+        let Some(myself) = node.peer(node.me()) else { continue };
+        let is_ahead = taker.peer(node.me()).is_some_and(|seen| seen.config_epoch < node.config_epoch());
+        let migrating = node.migrating();
+        for slot in myself.slots.intersection(slots).iter() {
+            if is_ahead || node.key_count(slot) > 0 || !migrating.contains(&(slot, taker.me())) {
+                served.insert(slot);
+            }
+        }
+    }
+    served
 }
 
 impl SlotMigration {

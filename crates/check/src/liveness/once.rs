@@ -6,13 +6,27 @@ use crate::facts::Facts;
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Once {
     judged: Option<u64>,
+    /// The start of the last quiet period that got more time, and its new deadline, in ns.
+    extended: Option<(u64, u64)>,
 }
 
 impl Once {
     /// When to judge the quiet period that began at `start_ns`; `None` while a fault is active or if it was judged
     /// already.
     pub(crate) fn due_ns(self, facts: &Facts, start_ns: u64, bound_ns: u64) -> Option<u64> {
-        (facts.disturbances.is_quiet() && self.is_open(start_ns)).then(|| start_ns.saturating_add(bound_ns))
+        (facts.disturbances.is_quiet() && self.is_open(start_ns)).then(|| {
+            let extended = self.extended.filter(|(of_ns, _)| *of_ns == start_ns);
+            start_ns.saturating_add(bound_ns).max(extended.map_or(0, |(_, until_ns)| until_ns))
+        })
+    }
+
+    /// Moves the deadline of this quiet period to `until_ns`, unless it was moved before. Returns whether it moved.
+    pub(crate) fn extend(&mut self, start_ns: u64, until_ns: u64) -> bool {
+        let is_first = self.extended.is_none_or(|(of_ns, _)| of_ns != start_ns);
+        if is_first {
+            self.extended = Some((start_ns, until_ns));
+        }
+        is_first
     }
 
     /// Whether this quiet period has not been judged yet.

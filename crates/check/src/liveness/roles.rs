@@ -65,7 +65,7 @@ pub(crate) struct Roles {
     /// Replicas whose last move was up to a master that had been replaced already (DV-10).
     sent_back: BTreeSet<Place>,
     /// Replicas that a command attached to a master that had no slots in their view, or had only the slots that
-    /// this command gave it.
+    /// this command gave it, until they see that master claim slots.
     joined_slotless: BTreeSet<Place>,
     /// Masters that have just given their last slots by command to a dead node without slots, and that node.
     gave_to_dead: LiteMap<Place, NodeIx>,
@@ -96,79 +96,42 @@ impl SettledState for Roles {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
         let Some(place) = record.place else { return };
-        if let Event::CannotFailover { why } = record.event {
-            match why {
-                CannotFailover::DataAge { .. } | CannotFailover::NoFailover => {
-                    self.may_not_stand.insert(place)
-                }
-                _ => self.may_not_stand.remove(&place),
-            };
-            return;
-        }
         match record.event {
+            Event::CannotFailover { why: CannotFailover::DataAge { .. } | CannotFailover::NoFailover } => {
+                self.may_not_stand.insert(place);
+            }
+            Event::CannotFailover { .. } => _ = self.may_not_stand.remove(&place),
             // It has been a replica since it lost its slots, or an operator wants it to be an empty master.
             Event::Promoted { .. } | Event::NodeRemoved { why: Departure::Reset, .. } => {
                 scene.facts.identity(place).into_iter().for_each(|me| _ = self.dispossessed.remove(&me));
-                return;
             }
-            Event::NodeRemoved { .. } => return,
+            Event::Reconfigured { master, cause, .. } => self.note_new_master(place, master, cause, scene),
+            Event::SlotsMoved { from, to, cause, count, .. } => {
+                self.note_replica_view(place, from, to, cause, scene);
+                if let Some(me) = scene.facts.identity(place).filter(|me| Some(*me) == from) {
+                    self.note_own_loss((place, me), to, cause, count, scene);
+                }
+            }
             _ => (),
-        }
-        if let Event::Reconfigured { master, cause, .. } = record.event {
-            self.may_not_stand.remove(&place);
-            self.sent_back.remove(&place);
-            self.joined_slotless.remove(&place);
-            self.saw_claim.retain(|(replica, _)| *replica != place);
-            if matches!(cause, ReconfigureCause::Command | ReconfigureCause::Migration) {
-                self.moved.extend(scene.facts.identity(place));
-            }
-            let seen = scene.world.node(place).and_then(|node| node.peer(master));
-            let is_slotless = seen.is_some_and(|seen| seen.slots.is_empty());
-            if self.gave_to_dead.remove(&place) == Some(master)
-                || cause == ReconfigureCause::Command && is_slotless
-            {
-                self.joined_slotless.insert(place);
-            }
-            if cause == ReconfigureCause::SubReplica && is_sent_back(place, master, scene) {
-                self.sent_back.insert(place);
-            }
-        }
-        let Event::SlotsMoved { from, to, cause, count, .. } = record.event else {
-            _ = self.left_behind.remove(&place);
-            return;
-        };
-        let is_claim = matches!(cause, BindCause::Claim | BindCause::Update);
-        if is_claim && scene.world.node(place).is_some_and(follows_a_replica) {
-            self.left_behind.insert(place);
-        }
-        let master = scene.world.node(place).and_then(|node| node.peer(node.me())?.master);
-        match master.filter(|_| from == master) {
-            Some(master) if is_claim => _ = self.saw_claim.insert((place, master)),
-            Some(master) => _ = self.saw_claim.remove(&(place, master)),
-            None => (),
-        }
-        let Some(me) = scene.facts.identity(place).filter(|me| Some(*me) == from) else { return };
-        let is_given =
-            cause == BindCause::Command && scene.world.node(place).is_some_and(must_follow_receiver);
-        let receiver = to.filter(|to| is_given && scene.find_running(*to).is_none());
-        let seen = receiver.and_then(|to| scene.world.node(place)?.peer(to));
-        if seen.is_some_and(|seen| u32::from(seen.slots.len()) == count) {
-            self.gave_to_dead.extend(receiver.map(|receiver| (place, receiver)));
-        }
-        let goes_by_shard =
-            scene.world.node(place).is_some_and(|node| node.version().has(Change::ShardsStayTogether));
-        let is_of_my_shard = |to| !self.moved.contains(&to) && scene.facts.moves.lineage(to).contains(&me);
-        match to.filter(|_| is_claim || is_given) {
-            Some(to) if goes_by_shard && !is_of_my_shard(to) => {
-                _ = self.dispossessed.insert(me, NewOwner::OfMore)
-            }
-            Some(to) => _ = self.dispossessed.insert(me, NewOwner::of(place, to, count, scene)),
-            None => _ = self.dispossessed.remove(&me),
         }
     }
 
     fn bound_ns(&self, facts: &Facts) -> u64 {
         convergence_bound(facts) + facts.timing.cron_ns
+    }
+
+    /// The election that replaces a dead master without slots (DV-20) takes as long as any other.
+    fn extension_ns(&self, scene: Scene<'_>) -> Option<u64> {
+        let may_be_elected = |(place, node): &(Place, &dyn NodeView)| {
+            let master = node.peer(node.me()).and_then(|myself| myself.master);
+            let dead =
+                master.filter(|master| scene.find_running(*master).is_none()).and_then(|it| node.peer(it));
+            node.version().has(Change::SlotlessMasterReplaced)
+                && !self.may_not_stand.contains(place)
+                && dead.is_some_and(|seen| seen.slots.is_empty())
+        };
+        let candidates = scene.all_running().filter(may_be_elected).count() as u64;
+        (candidates > 0).then(|| scene.facts.timing.failover(candidates, candidates - 1))
     }
 
     fn judge(&self, scene: Scene<'_>, findings: &mut Findings) {
@@ -187,6 +150,77 @@ impl SettledState for Roles {
 }
 
 impl Roles {
+    fn note_new_master(&mut self, place: Place, master: NodeIx, cause: ReconfigureCause, scene: Scene<'_>) {
+        self.may_not_stand.remove(&place);
+        self.sent_back.remove(&place);
+        self.joined_slotless.remove(&place);
+        self.left_behind.remove(&place);
+        self.saw_claim.retain(|(replica, _)| *replica != place);
+        if matches!(cause, ReconfigureCause::Command | ReconfigureCause::Migration) {
+            self.moved.extend(scene.facts.identity(place));
+        }
+        let seen = scene.world.node(place).and_then(|node| node.peer(master));
+        let is_slotless = seen.is_some_and(|seen| seen.slots.is_empty());
+        if self.gave_to_dead.remove(&place) == Some(master)
+            || cause == ReconfigureCause::Command && is_slotless
+        {
+            self.joined_slotless.insert(place);
+        }
+        if cause == ReconfigureCause::SubReplica && is_sent_back(place, master, scene) {
+            self.sent_back.insert(place);
+        }
+    }
+
+    /// Notes what a change of its slot table means for a replica.
+    fn note_replica_view(
+        &mut self,
+        place: Place,
+        from: Option<NodeIx>,
+        to: Option<NodeIx>,
+        cause: BindCause,
+        scene: Scene<'_>,
+    ) {
+        let Some(node) = scene.world.node(place) else { return };
+        if is_claim(cause) && follows_a_replica(node) {
+            self.left_behind.insert(place);
+        }
+        let Some(master) = node.peer(node.me()).and_then(|myself| myself.master) else { return };
+        if from == Some(master) && is_claim(cause) {
+            self.saw_claim.insert((place, master));
+        } else if from == Some(master) {
+            self.saw_claim.remove(&(place, master));
+        } else if to == Some(master) && is_claim(cause) {
+            self.joined_slotless.remove(&place);
+        }
+    }
+
+    /// Notes that a master has lost `count` of its own slots, or has given them away.
+    fn note_own_loss(
+        &mut self,
+        (place, me): (Place, NodeIx),
+        to: Option<NodeIx>,
+        cause: BindCause,
+        count: u32,
+        scene: Scene<'_>,
+    ) {
+        let node = scene.world.node(place);
+        let is_given = cause == BindCause::Command && node.is_some_and(must_follow_receiver);
+        let Some(to) = to.filter(|_| is_claim(cause) || is_given) else {
+            self.dispossessed.remove(&me);
+            return;
+        };
+        let has_only_those =
+            node.and_then(|node| node.peer(to)).is_some_and(|seen| u32::from(seen.slots.len()) == count);
+        if is_given && has_only_those && scene.find_running(to).is_none() {
+            self.gave_to_dead.insert(place, to);
+        }
+        let goes_by_shard = node.is_some_and(|node| node.version().has(Change::ShardsStayTogether));
+        let is_stranger =
+            goes_by_shard && (self.moved.contains(&to) || !scene.facts.moves.lineage(to).contains(&me));
+        let owner = if is_stranger { NewOwner::OfMore } else { NewOwner::of(place, to, count, scene) };
+        self.dispossessed.insert(me, owner);
+    }
+
     fn problem(&self, place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Option<RoleProblem> {
         let myself = node.peer(node.me())?;
         if myself.flags.any(NodeFlags::SLAVE) {
@@ -287,6 +321,10 @@ impl Roles {
             }
         }
     }
+}
+
+fn is_claim(cause: BindCause) -> bool {
+    matches!(cause, BindCause::Claim | BindCause::Update)
 }
 
 /// Whether a master that has just given slots away by command must become a replica of their receiver (MIG-6).

@@ -23,6 +23,12 @@ pub(crate) trait SettledState: Clone + Default + Send + 'static {
         convergence_bound(facts)
     }
 
+    /// How much longer to wait at the deadline, in ns, if the cluster visibly waits for something that the time limit does
+    /// not cover. Each quiet period gets more time only once.
+    fn extension_ns(&self, _scene: Scene<'_>) -> Option<u64> {
+        None
+    }
+
     /// Checks the settled cluster.
     fn judge(&self, scene: Scene<'_>, findings: &mut Findings);
 }
@@ -54,7 +60,15 @@ impl<T: SettledState> Invariant for WhenSettled<T> {
     }
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
-        self.once.close(settling(scene.facts));
+        let start_ns = settling(scene.facts);
+        if self
+            .state
+            .extension_ns(scene)
+            .is_some_and(|more_ns| self.once.extend(start_ns, scene.now_ns + more_ns))
+        {
+            return;
+        }
+        self.once.close(start_ns);
         self.state.judge(scene, findings);
     }
 

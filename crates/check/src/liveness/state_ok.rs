@@ -16,7 +16,7 @@ use crate::known;
 use crate::liveness::convergence;
 use crate::liveness::once::state_ok_bound;
 use crate::liveness::settled::SettledState;
-use crate::liveness::unfail::lost_ping;
+use crate::liveness::unfail::{lost_ping, wait_for_ping_ns};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L2",
@@ -56,6 +56,10 @@ impl SettledState for StateOk {
 
     fn bound_ns(&self, facts: &Facts) -> u64 {
         state_ok_bound(facts)
+    }
+
+    fn extension_ns(&self, scene: Scene<'_>) -> Option<u64> {
+        wait_for_ping_ns(true, scene)
     }
 
     fn judge(&self, scene: Scene<'_>, findings: &mut Findings) {

@@ -63,14 +63,18 @@ impl Invariant for Unfail {
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
         let start_ns = self.start(scene.facts);
-        let over = |slots: bool| start_ns + scene.facts.timing.pardon(slots) <= scene.now_ns;
-        if over(false) && self.without_slots.is_open(start_ns) {
-            self.without_slots.close(start_ns);
-            look(false, scene, findings);
-        }
-        if over(true) && self.with_slots.is_open(start_ns) {
-            self.with_slots.close(start_ns);
-            look(true, scene, findings);
+        for (once, with_slots) in [(&mut self.without_slots, false), (&mut self.with_slots, true)] {
+            let due_ns = once.due_ns(scene.facts, start_ns, scene.facts.timing.pardon(with_slots));
+            if due_ns.is_none_or(|due_ns| due_ns > scene.now_ns) {
+                continue;
+            }
+            let extension_ns = wait_for_ping_ns(with_slots, scene);
+            if !extension_ns.is_some_and(|more_ns| once.extend(start_ns, scene.now_ns + more_ns)) {
+                once.close(start_ns);
+                for (place, marked) in wrong_flags(with_slots, scene) {
+                    report(place, marked, scene, findings);
+                }
+            }
         }
     }
 
@@ -86,12 +90,13 @@ impl Unfail {
     }
 }
 
-/// Looks for FAIL flags on running nodes, with or without slots in the view that has the flag.
-fn look(with_slots: bool, scene: Scene<'_>, findings: &mut Findings) {
+/// The FAIL flags on running nodes, with or without slots in the view that has the flag: each viewer and marked node.
+fn wrong_flags(with_slots: bool, scene: Scene<'_>) -> Vec<(Place, Place)> {
     let wrong = |seen: &PeerView| {
         let serves = seen.flags.any(NodeFlags::MASTER) && !seen.slots.is_empty();
         seen.flags.any(NodeFlags::FAIL) && serves == with_slots
     };
+    let mut flags = Vec::new();
     for group in groups(scene) {
         for (place, view) in &group.members {
             let marked = group.members.iter().filter(|(other, node)| {
@@ -99,9 +104,20 @@ fn look(with_slots: bool, scene: Scene<'_>, findings: &mut Findings) {
                     && scene.connected(*place, *other)
                     && view.peer(node.me()).is_some_and(|seen| wrong(&seen))
             });
-            marked.for_each(|(other, _)| report(*place, *other, scene, findings));
+            flags.extend(marked.map(|(other, _)| (*place, *other)));
         }
     }
+    flags
+}
+
+/// Another heartbeat round, in ns, if a node keeps a wrong FAIL flag and has no PING on its way to the marked node. Only a PONG
+/// clears the flag, and gossip can put the PING off for any time (GS-9).
+pub(super) fn wait_for_ping_ns(with_slots: bool, scene: Scene<'_>) -> Option<u64> {
+    let has_not_asked = |(place, marked)| {
+        let nodes = scene.running(place).zip(scene.running(marked));
+        nodes.is_some_and(|(view, marked)| view.ping_sent_ms(marked.me()).is_none())
+    };
+    wrong_flags(with_slots, scene).into_iter().any(has_not_asked).then(|| scene.facts.timing.heartbeats())
 }
 
 fn report(place: Place, marked: Place, scene: Scene<'_>, findings: &mut Findings) {
@@ -140,8 +156,8 @@ mod tests {
         let mut bench = CheckBench::new(3, 3);
         bench.world.places[1].node.flag(node(0), NodeFlags::FAIL);
         bench.world.places[1].node.flag(node(3), NodeFlags::FAIL);
-        bench.advance(12 * SECOND);
-        assert_eq!(bench.broken("L5"), 0);
+        bench.advance(25 * SECOND);
+        assert_eq!(bench.broken("L5"), 0, "no PING is pending, so there is a second heartbeat round");
         bench.advance(SECOND);
         assert_eq!(bench.broken("L5"), 1);
         bench.advance(10 * SECOND);

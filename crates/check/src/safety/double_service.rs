@@ -249,7 +249,7 @@ impl DoubleService {
         let epoch = |place| scene.facts.claims.of(place).map(|claim| claim.epoch);
         let (lower, higher) = match epoch(a)?.cmp(&epoch(b)?) {
             std::cmp::Ordering::Equal => {
-                let stalled_ns = scene.world.stalled_until_ns(a).max(scene.world.stalled_until_ns(b));
+                let stalled_ns = scene.without_cron_until_ns(a).max(scene.without_cron_until_ns(b));
                 return Some(since_ns.max(stalled_ns) + timing.heartbeats());
             }
             std::cmp::Ordering::Less => (a, b),
@@ -260,7 +260,7 @@ impl DoubleService {
             return None;
         }
         let lonely_ns = *self.isolated.get(&lower)?.max(self.outnumbered.get(&lower).unwrap_or(&0));
-        let awake_ns = scene.facts.awake_since(lower).max(scene.world.stalled_until_ns(lower));
+        let awake_ns = scene.facts.awake_since(lower).max(scene.without_cron_until_ns(lower));
         // A third node that reaches the lost majority gossips its PONG times, which put the PINGs of the isolated master
         // off (GS-9). But that node also tells the master of its successor.
         let is_lost = |owner: &Place| scene.running(*owner).is_some() && !scene.connected(lower, *owner);

@@ -188,8 +188,8 @@ fn has_older_packets_in_flight(owner: NodeIx, scene: Scene<'_>) -> bool {
 }
 
 /// Whether a packet that `owner` sent before it changed its claim can still reach a node that has just learned of the change.
-/// It may be the PONG to an older PING, which travels on another connection than the owner's own messages. After an UPDATE,
-/// it may be any packet, if the node has read none from the owner since the change.
+/// PINGs and PONGs travel on different connections. So the packet may be the PONG to an older PING of the node, or an older
+/// PING of the owner. After an UPDATE, it may be any packet, if the node has read none from the owner since the change.
 fn may_read_older_packet(
     place: Place,
     node: &dyn NodeView,
@@ -198,12 +198,16 @@ fn may_read_older_packet(
     scene: Scene<'_>,
 ) -> bool {
     let claim = scene.world.place_of(owner).and_then(|place| scene.facts.claims.of(place));
-    let is_older = |unix_ms: Option<i64>| {
-        let at_ns = unix_ms.map(|unix_ms| scene.world.virtual_ns(place, unix_ms));
+    let is_older = |clock: Place, unix_ms: Option<i64>| {
+        let at_ns = unix_ms.map(|unix_ms| scene.world.virtual_ns(clock, unix_ms));
         claim.zip(at_ns).is_some_and(|(claim, at_ns)| at_ns <= claim.since_ns as i64)
     };
-    matches!(cause, BindCause::Claim | BindCause::Update) && is_older(node.ping_sent_ms(owner))
-        || cause == BindCause::Update && is_older(node.data_received_ms(owner))
+    let has_older_ping = is_older(place, node.ping_sent_ms(owner))
+        || scene
+            .find_running(owner)
+            .is_some_and(|(home, owner)| is_older(home, owner.ping_sent_ms(node.me())));
+    matches!(cause, BindCause::Claim | BindCause::Update) && has_older_ping
+        || cause == BindCause::Update && is_older(place, node.data_received_ms(owner))
 }
 
 /// Whether a server binary voted as a master with slots, and lost them later in the same iteration of its event loop. Its

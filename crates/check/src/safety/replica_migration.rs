@@ -141,7 +141,7 @@ impl TableHistory {
 
     fn wrong_choice(&self, place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Option<String> {
         // A process that catches up reads many packets in one iteration, so its table is no longer that of the move.
-        let resumed_ns = scene.facts.awake_since(place).max(scene.world.stalled_until_ns(place));
+        let resumed_ns = scene.facts.awake_since(place).max(scene.without_cron_until_ns(place));
         let old_master = self.master.filter(|_| resumed_ns + CRON_NS < scene.now_ns)?;
         let is_working_sibling = |peer: &NodeIx| {
             node.peer(*peer).is_some_and(|seen| {
