@@ -39,6 +39,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::CLOCK_JUMP,
         known::EPOCH_WITHOUT_CONSENT,
         known::STALE_VOTES,
+        known::HANDED_TO_THE_DEAD,
+        known::RELEASED_SLOTS,
+        known::DELETION_UNDONE,
+        known::UNSYNCED_MARKS,
+        known::UNSYNCED_PROMOTION,
+        known::GRANT_OUTRANKED,
+        known::FALSE_UPDATE,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::ClusterState)],
@@ -185,5 +192,12 @@ mod tests {
         bench.advance(120 * SECOND);
         assert!(!bench.unjudged("L2"));
         assert_eq!(bench.broken("L2"), 0);
+    }
+
+    #[test]
+    fn every_cause_of_a_wrong_view_can_keep_its_node_down() {
+        for weakness in convergence::DESCRIPTION.weaknesses {
+            assert!(DESCRIPTION.weaknesses.contains(weakness), "{weakness}");
+        }
     }
 }

@@ -119,8 +119,10 @@ impl<'a> Side<'a> {
         let Facts { moves, slots, .. } = self.scene.facts;
         let Some((given, owner)) = moves.given_to_a_replaced(self.slot).zip(self.mine) else { return false };
         let is_heir = moves.successors(given).any(|successor| successor == owner);
-        slots.is_unshared(self.slot)
-            && (owner == given && self.is_gone(given) || is_heir && self.disowns(owner))
+        let has_it =
+            |heir| self.last_claim(heir).is_some_and(|it| it.node == heir && it.slots.contains(self.slot));
+        let is_left_over = owner == given && self.is_gone(given) && !moves.successors(given).any(has_it);
+        slots.is_unshared(self.slot) && (is_left_over || is_heir && self.disowns(owner))
     }
 
     fn has_deleted_the_slot(&self) -> bool {
