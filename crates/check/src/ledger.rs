@@ -21,6 +21,7 @@ mod key_writes;
 mod place_history;
 mod real_writes;
 mod refused_imports;
+mod refused_keys;
 mod removals;
 mod slot_migrations;
 mod stolen_slots;
@@ -46,6 +47,7 @@ use key_writes::{KeyWrites, Owner};
 use place_history::PlaceHistories;
 use real_writes::RealWrites;
 use refused_imports::RefusedImports;
+use refused_keys::RefusedKeys;
 use stolen_slots::StolenSlots;
 use unserved::Unserved;
 
@@ -59,7 +61,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         MIGRATESLOTS it loses none, whatever happens to the two nodes, if the source learns in time that \
         the migration has ended.",
     rules: &["LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
-    weaknesses: &[known::REFUSED_IMPORT, known::STALE_MARK],
+    weaknesses: &[known::REFUSED_IMPORT, known::REFUSED_KEYS, known::STALE_MARK],
     cost: Cost::PerChange,
     needs: WriteLedger::NEEDS,
     events: &[
@@ -102,6 +104,7 @@ pub struct WriteLedger {
     has_missed_eviction: bool,
     real: RealWrites,
     refused_imports: RefusedImports,
+    refused_keys: RefusedKeys,
     stolen_slots: StolenSlots,
 }
 
@@ -132,6 +135,7 @@ impl WriteLedger {
         }
         self.past.note(record, world);
         self.refused_imports.note(record, world);
+        self.refused_keys.note(record, world);
         self.stolen_slots.note(record, world);
         if let Some(place) = record.place {
             let me = world.node(place).map(|node| node.me());
@@ -262,7 +266,12 @@ impl WriteLedger {
             held.evicted_ns = self.evicted.get(key.as_bytes()).copied();
             let past = &self.past;
             let is_stranded = past.moves.half_way(slot).any(|place| place != home.place && is_at(place));
+            let refused_keys = &self.refused_keys;
             held.look(key, home, world.now_ns(), world, &|ack, missed| {
+                // Neither the failover lost this write, nor would its remedies have helped. The finding names the weakness.
+                if refused_keys.contained(home.place, slot, ack.at_ns) {
+                    return (LossCause::Unknown, Vec::new());
+                }
                 let found = MissingWrite { owner: home.place, slot, missed, is_stranded };
                 past.explain(ack, found, world)
             });
@@ -312,6 +321,7 @@ impl WriteLedger {
             let mut found = losses.iter().filter(|loss| loss.cause == cause);
             let is_refused = found.clone().all(|loss| self.refused_imports.explains(loss));
             let is_stolen = found.clone().all(|loss| self.stolen_slots.explains(loss));
+            let is_unreadable = found.clone().all(|loss| self.refused_keys.explains(loss));
             let first = found.next()?;
             let count = 1 + found.count();
             let places = first.acknowledged_by.into_iter().chain([first.owner]).collect();
@@ -330,6 +340,7 @@ impl WriteLedger {
                 text,
                 known_as: is_refused
                     .then_some(known::REFUSED_IMPORT)
+                    .or(is_unreadable.then_some(known::REFUSED_KEYS))
                     .or(is_stolen.then_some(known::STALE_MARK)),
                 led_by: Vec::new(),
             })

@@ -243,6 +243,7 @@ embedded! {
     "regressions/X-36-a-target-without-replicas-drops-the-keys"
     "regressions/X-37-an-update-pairs-a-new-epoch-with-old-slots"
     "regressions/X-38-a-promotion-is-saved-without-fsync"
+    "regressions/X-39-an-older-replica-drops-migrated-keys"
     "regressions/X-4-votes-are-asked-for-before-the-epoch-is-saved"
     "regressions/X-5-a-replica-of-a-replica-stays-one"
     "regressions/X-6-a-torn-nodes-conf-forgets-the-vote"

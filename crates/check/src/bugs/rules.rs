@@ -378,6 +378,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/X-38-a-promotion-is-saved-without-fsync"),
     },
     Bug {
+        id: "X-39",
+        title: "An older replica drops the keys that MIGRATE brings to its master",
+        presence: Presence::Later,
+        cured: "none is known: upgrade all replicas before you move slots",
+        upstream: "",
+        breaks: &["S14", "S10"],
+        finds: &["X-39", "S14"],
+        shown: Demonstration::By("regressions/X-39-an-older-replica-drops-migrated-keys"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

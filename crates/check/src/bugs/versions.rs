@@ -43,8 +43,8 @@ impl Bug {
             "X-22" => only_if(
                 version.has(Change::SubReplicaMovesAtOnce) && !version.has(Change::SenderEpochDatesRole),
             ),
-            // It takes a later version to write the file.
-            "X-23" => only_if(version.snapshots() > Version::default().snapshots()),
+            // It takes a later version to write the file or the payload.
+            "X-23" | "X-39" => only_if(version.snapshots() > Version::default().snapshots()),
             "X-24" => only_if(version.has(Change::ClientsHaveAddress)),
             "X-29" => only_if(version.has(Change::PausedDeletionCrashes)),
             "X-30" => only_if(version.has(Change::SetslotReplicatesFirst)),

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::{Place, WorldView};
-use rcsim_protocol::{RuleSet, Version};
+use rcsim_protocol::{Change, RuleSet, Version};
 
 use crate::known;
 
@@ -43,6 +43,11 @@ impl Servers {
     /// Whether any process at a place had this weakness. A state that it caused outlasts an upgrade.
     pub(crate) fn ever_had(&self, place: Place, weakness: &str) -> bool {
         self.ran.iter().any(|(at, version)| *at == place && known::is_in(weakness, *version))
+    }
+
+    /// Whether any process at a place ran a version without this change.
+    pub(crate) fn ever_lacked(&self, place: Place, change: Change) -> bool {
+        self.ran.iter().any(|(at, version)| *at == place && !version.has(change))
     }
 
     /// Whether this weakness can explain a violation of this invariant: some process had it, and no missing rule has the

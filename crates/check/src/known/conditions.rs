@@ -374,7 +374,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: COUNTS_ITSELF,
         happened: "the replaced master reaches a majority of the masters that it knows, itself included, and \
-            none of them has heard of its successor",
+            none of them has heard of its successor, or it ignores their UPDATE because it knows that epoch",
         lasts: Lasts::Until("one of these masters hears of the successor"),
     },
     WeaknessConditions {
@@ -410,6 +410,11 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: UNSYNCED_PROMOTION,
         happened: "the winner of an election wrote nodes.conf without an fsync, and has not synced it since",
         lasts: Lasts::Until("the node that lost its promotion claims the slots again"),
+    },
+    WeaknessConditions {
+        name: REFUSED_KEYS,
+        happened: "MIGRATE brought keys to the node's master, from a node whose RDB version the node cannot read",
+        lasts: Lasts::Until("the replica's next full sync"),
     },
     WeaknessConditions {
         name: SUB_REPLICA,

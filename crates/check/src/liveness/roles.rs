@@ -215,8 +215,9 @@ impl Roles {
             self.gave_to_dead.insert(place, to);
         }
         let goes_by_shard = node.is_some_and(|node| node.version().has(Change::ShardsStayTogether));
-        let is_stranger =
-            goes_by_shard && (self.moved.contains(&to) || !scene.facts.moves.lineage(to).contains(&me));
+        let is_stranger = goes_by_shard
+            && (self.may_have_other_shard_id(place, to, scene)
+                || !scene.facts.moves.lineage(to).contains(&me));
         let owner = if is_stranger { NewOwner::OfMore } else { NewOwner::of(place, to, count, scene) };
         self.dispossessed.insert(me, owner);
     }
@@ -261,7 +262,7 @@ impl Roles {
             && !self.saw_claim.contains(&(place, master));
         if self.sent_back.contains(&place) {
             Some(known::BACK_TO_THE_DEAD)
-        } else if self.ignores_successor(replica, master, scene) {
+        } else if self.ignores_successor(place, replica, master, scene) {
             Some(known::EMPTIED_MASTER)
         } else if scene.facts.moves.heirs(master).any(is_forgotten) {
             Some(known::FORGOTTEN)
@@ -272,10 +273,24 @@ impl Roles {
     }
 
     /// Whether a replica may follow only nodes of its shard, and its master's successor came from another one (DV-22).
-    fn ignores_successor(&self, replica: &dyn NodeView, master: NodeIx, scene: Scene<'_>) -> bool {
+    fn ignores_successor(
+        &self,
+        place: Place,
+        replica: &dyn NodeView,
+        master: NodeIx,
+        scene: Scene<'_>,
+    ) -> bool {
         replica.version().has(Change::ShardsStayTogether)
             && !replica.settings().cluster_allow_replica_migration
-            && scene.facts.moves.heirs(master).any(|heir| self.moved.contains(&heir))
+            && scene.facts.moves.heirs(master).any(|heir| self.may_have_other_shard_id(place, heir, scene))
+    }
+
+    /// Whether a view may have another shard ID for a node of its own shard: that node has moved, or one of the two ran a version
+    /// without shard IDs, for which each node invents one (DV-1).
+    fn may_have_other_shard_id(&self, view: Place, node: NodeIx, scene: Scene<'_>) -> bool {
+        let mut places = scene.world.place_of(node).into_iter().chain([view]);
+        self.moved.contains(&node)
+            || places.any(|place| scene.facts.servers.ever_lacked(place, Change::ShardIds))
     }
 
     fn replica_problem(

@@ -340,10 +340,13 @@ fn report(
     findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![a, b], text, known_as });
 }
 
-/// Whether a replaced master reaches a majority of the masters in its own table, none of which knows that `successor` has
-/// the slot (W-X-32).
+/// Whether a replaced master reaches a majority of the masters in its own table, none of which can tell it that `successor` has
+/// the slot (W-X-32). It ignores their UPDATE if it already knows the successor's epoch (PK-24).
 fn has_outdated_majority(replaced: Place, successor: Place, slot: Slot, scene: Scene<'_>) -> bool {
-    has_own_majority(replaced, scene, |ally| ally.owner(slot) != scene.facts.identity(successor))
+    let Some(claim) = scene.facts.claims.of(successor) else { return false };
+    let seen = scene.running(replaced).and_then(|view| view.peer(claim.node));
+    let ignores_updates = seen.is_some_and(|seen| seen.config_epoch >= claim.epoch);
+    has_own_majority(replaced, scene, |ally| ignores_updates || ally.owner(slot) != Some(claim.node))
 }
 
 /// Whether a node reaches a majority of the masters in its own table, counting only those that pass a test.

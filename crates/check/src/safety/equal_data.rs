@@ -14,6 +14,7 @@ use rcsim_protocol::{Offset, ReplicationId};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::migration_history::SilentDeletion;
+use crate::facts::refused_keys::refusing_replicas;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
@@ -25,12 +26,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "Nodes with the same replication ID and offset have the same data. This is checked at \
         offsets that all nodes record, and at the end of the run. No replica ends at a higher offset than its master.",
     rules: &["RP-4", "RP-17", "RP-28"],
-    weaknesses: &[known::EMPTY_CANDIDATE, known::DROPPED_KEYS],
+    weaknesses: &[known::EMPTY_CANDIDATE, known::DROPPED_KEYS, known::REFUSED_KEYS],
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::DataDigest)],
     events: &[
         EventKind::StreamMark,
         EventKind::KeysDropped,
+        EventKind::KeyArrived,
         EventKind::Promoted,
         EventKind::SyncAborted,
         EventKind::ReplicationUp,
@@ -88,6 +90,11 @@ impl Invariant for EqualData {
                 if SilentDeletion::of(record, scene.world).is_some() =>
             {
                 self.strayed.insert(place, known::DROPPED_KEYS);
+            }
+            Event::KeyArrived { .. } => {
+                let replicas =
+                    refusing_replicas(record, scene.world).into_iter().flat_map(|(_, places)| places);
+                self.strayed.extend(replicas.map(|replica| (replica, known::REFUSED_KEYS)));
             }
             // The old data was deleted when the first byte of the new data arrived.
             Event::SyncAborted { received, .. } if received > 0 && loads_directly(place, scene) => {

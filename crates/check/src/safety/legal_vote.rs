@@ -57,7 +57,7 @@ pub(crate) struct LegalVote {
     /// The epochs of all elections so far, with their candidates.
     elections: BTreeSet<(NodeIx, Epoch)>,
     /// The slots whose owner a command changed last at a place, and whether they had the flag "owner stopped claiming"
-    /// then, or may get it from an older packet of the new owner (W-SL-01).
+    /// then, or may get it from a packet that the new owner sent before it claimed them (W-SL-01).
     reassigned: BTreeMap<(Place, Slot), bool>,
     /// The slots whose claim may have overtaken an older packet of their owner, at each place. That packet sets the flag, and
     /// later packets that repeat the claim do not clear it (W-SL-01).
@@ -85,7 +85,10 @@ impl Invariant for LegalVote {
                 self.reassigned.retain(|(at, slot), _| *at != place || !slots.contains(*slot));
                 if let (BindCause::Command, Some(_), Some(to)) = (cause, from, to) {
                     let is_flagged = abandoned || to != node.me() && has_older_packets_in_flight(to, scene);
-                    self.reassigned.extend(slots.iter().map(|slot| ((place, slot), is_flagged)));
+                    let claim = scene.world.place_of(to).and_then(|home| scene.facts.claims.of(home));
+                    let is_early = |slot| to != node.me() && claim.is_some_and(|it| !it.slots.contains(slot));
+                    self.reassigned
+                        .extend(slots.iter().map(|slot| ((place, slot), is_flagged || is_early(slot))));
                 }
                 self.overtaking.entry(place).and_modify(|known| *known = known.without(slots));
                 if to.is_some_and(|owner| may_read_older_packet(place, node, owner, cause, scene)) {
