@@ -88,6 +88,8 @@ struct FailedMaster {
     candidates: BTreeSet<NodeIx>,
     /// Replicas that consider their data too old, and since when, in ns.
     too_old: LiteMap<NodeIx, u64>,
+    /// Candidates that consider their data too old after a jump of their clock (W-FD-07).
+    aged_by_clock: BTreeSet<NodeIx>,
     once: Once,
 }
 
@@ -198,6 +200,7 @@ impl FailoverInTime {
             first_slot,
             candidates: candidates.collect(),
             too_old: LiteMap::new(),
+            aged_by_clock: BTreeSet::new(),
             once: Once::default(),
         };
         self.cases.entry(claim.node).or_insert(case);
@@ -235,6 +238,9 @@ impl FailoverInTime {
         if !case.candidates.contains(&node.me()) || passed_ms + idle_ms + ROUNDING_MS >= limit_ms {
             case.candidates.remove(&node.me());
             case.too_old.entry(node.me()).or_insert(at_ns);
+        } else if scene.facts.disturbances.jumped(&[place], at_ns, at_ns.saturating_sub(case.silent_since_ns))
+        {
+            case.aged_by_clock.insert(node.me());
         }
     }
 
@@ -295,6 +301,9 @@ impl FailoverInTime {
         let owners = scene.facts.claims.true_owners();
         if able.iter().all(|(_, candidate)| has_missed_epoch(*candidate, master, scene)) {
             return Some(known::MISSED_EPOCH);
+        }
+        if able.iter().all(|(_, candidate)| case.aged_by_clock.contains(&candidate.me())) {
+            return Some(known::CLOCK_JUMP);
         }
         // A replica does not stand for a master that has no slots in its view (EL-2).
         let has_released_slots = |(place, candidate): &(Place, &dyn NodeView)| {

@@ -182,10 +182,13 @@ impl OrphanSlots {
                 .or(scene.facts.unaccepted.was_given_away(slot).then_some(known::ASSIGNED_BY_HAND));
             // A promotion that was neither saved nor announced has not happened; the missing failover is L4's.
             let successor = scene.facts.identity(home);
-            let follows_again =
-                scene.running(home).and_then(|it| it.peer(it.me())?.master) == Some(dead.node);
-            let is_unannounced =
-                follows_again && scene.all_running().all(|(_, it)| it.owner(slot) != successor);
+            let mut listed = scene.all_running().filter_map(|(_, it)| it.owner(slot));
+            let is_unannounced = match scene.running(home).and_then(|it| it.peer(it.me())?.master) {
+                Some(master) if master == dead.node => listed.all(|owner| Some(owner) != successor),
+                // It came back as a replica, and has moved to another master since.
+                Some(_) => listed.all(|owner| owner == dead.node),
+                None => false,
+            };
             // The successor has passed the slot on to a node that an operator has reset.
             let is_deleted = scene.facts.slots.was_deleted(slot) && scene.facts.slots.was_given_up(slot);
             if known_as.is_none() && (is_unannounced || is_deleted) {
