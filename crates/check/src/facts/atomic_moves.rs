@@ -100,6 +100,11 @@ impl AtomicMoves {
         self.abandoned.get(&place).is_some_and(|slots| slots.contains(slot))
     }
 
+    /// The node from which an atomic migration last took this slot.
+    pub(crate) fn source_of(&self, slot: Slot) -> Option<NodeIx> {
+        self.last.get(&slot).map(|(source, _)| *source)
+    }
+
     /// Whether `source` has granted all these slots to `target`.
     pub(crate) fn has_granted(&self, source: NodeIx, target: NodeIx, slots: &SlotSet) -> bool {
         self.granted.get(&(source, target)).is_some_and(|granted| slots.without(granted).is_empty())

@@ -263,7 +263,7 @@ impl PlaceHistories {
         let Some(source) = last.source else { return LossCause::Migration };
         let owner = last.target;
         // It may have arrived, and the new owner lost it later.
-        let arrived = ack.as_if(owner, last.ended_ns.unwrap_or(ack.at_ns));
+        let arrived = ack.as_if(owner, last.arrived_ns().unwrap_or(ack.at_ns));
         let later = self.cause_at(&arrived, owner, owner, world);
         if later != LossCause::Unknown {
             return later;
@@ -280,6 +280,13 @@ impl PlaceHistories {
     /// have ended after the comparisons at earlier promotions, because of WAIT or a late reply. Then the first promotion
     /// that explains the loss is its cause.
     fn after_promotions(&self, ack: &AcknowledgedWrite, by: Place, last: &Promotion) -> LossCause {
+        // A master that loses its last slot is demoted without a successor, and copies the data of its new master.
+        let is_back =
+            last.place == by && self.successors(by, ack.at_ns).all(|(_, it)| it.at_ns >= last.at_ns);
+        let was_demoted = |at_ns: &u64| (ack.at_ns..last.at_ns).contains(at_ns);
+        if is_back && self.story(by).is_some_and(|story| story.demoted.iter().any(was_demoted)) {
+            return LossCause::FullResync;
+        }
         let causes = self
             .successors(by, ack.at_ns)
             .filter(|(_, promotion)| promotion.at_ns < last.at_ns)

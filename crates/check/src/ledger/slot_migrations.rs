@@ -392,6 +392,11 @@ fn still_served_elsewhere(slots: &SlotSet, target: Place, world: &dyn WorldView)
 }
 
 impl SlotMigration {
+    /// When the target's shard had all keys, in ns. A replica may read of a whole move long after its master has ended it.
+    pub(super) fn arrived_ns(&self) -> Option<u64> {
+        if self.is_watched { Some(self.begun_ns) } else { self.ended_ns }
+    }
+
     /// Whether the migration was undisturbed and left no key behind.
     pub(super) fn is_clean(&self) -> bool {
         self.is_clean

@@ -42,6 +42,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::FALSE_UPDATE,
         known::EPOCH_WITHOUT_CONSENT,
         known::STALE_VOTES,
+        known::EMPTY_FILE,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
@@ -140,7 +141,12 @@ fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: S
     let shard_master = view.peer(view.me()).and_then(|myself| myself.master).unwrap_or(view.me());
     // An owner that was replaced is only the true one if its successor has lost the claim.
     let is_replaced = scene.facts.moves.heirs(claim.node).next().is_some();
-    let is_extinct = have_both_left && scene.facts.moves.heirs(claim.node).all(is_silent);
+    let follows_the_silent = |heir: NodeIx| {
+        let master = scene.find_running(heir).and_then(|(_, it)| it.peer(heir)?.master);
+        master.is_some_and(|master| master != claim.node && is_silent(master))
+    };
+    let is_extinct = have_both_left
+        && scene.facts.moves.heirs(claim.node).all(|heir| is_silent(heir) || follows_the_silent(heir));
     (owner == Some(claim.node) && !is_replaced || is_extinct)
         && (is_silent(claim.node) || is_out_of_reach(view, claim.node, scene))
         && view.owner(slot) != Some(shard_master)

@@ -38,6 +38,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::NodeAdded,
         EventKind::HandshakeCompleted,
         EventKind::NodeRemoved,
+        EventKind::ConfigSaved,
         EventKind::Crashed,
         EventKind::PoweredOff,
         EventKind::Exited,
@@ -59,11 +60,13 @@ struct Handshake {
 pub(crate) struct Membership {
     once: Once,
     handshakes: BTreeMap<(Place, NodeIx), Handshake>,
-    /// Pairs of nodes that had a MEET.
+    /// Pairs of nodes that had a MEET, which the second may not have got, or may have lost with its power.
     met: BTreeSet<(Place, NodeIx)>,
     /// Pairs in which a node added the node at the address of a MEET's sender, and when it got that MEET, in ns.
     met_by: BTreeMap<(Place, NodeIx), u64>,
-    /// Places at which a CLUSTER MEET timed out.
+    /// The nodes with which each place has completed a handshake since its last fsync of nodes.conf.
+    unsynced: BTreeMap<Place, Vec<NodeIx>>,
+    /// Places at which a CLUSTER MEET timed out, or ended with the process.
     gave_up: BTreeSet<Place>,
     /// Pairs in which one node forgot the other, with the time, and whether it was by a reset.
     forgot: BTreeMap<(Place, NodeIx), (bool, u64)>,
@@ -95,7 +98,10 @@ impl Invariant for Membership {
                 }
                 self.forgot.remove(&(place, node));
                 self.note_mutual(place, node, scene);
+                self.unsynced.entry(place).or_default().push(node);
             }
+            Event::ConfigSaved { fsync: true } => _ = self.unsynced.remove(&place),
+            Event::ConfigSaved { .. } => (),
             Event::NodeRemoved { node, why } => {
                 let ended = self.handshakes.remove(&(place, node));
                 if why == Departure::HandshakeTimeout && ended.is_some_and(|handshake| handshake.by_meet) {
@@ -109,8 +115,7 @@ impl Invariant for Membership {
             Event::Resumed => self.of_place(place).for_each(|handshake| {
                 (handshake.stopped, handshake.since_ns) = (false, record.at_ns);
             }),
-            // A handshake is not saved in nodes.conf and ends with the process.
-            _ => self.handshakes.retain(|(at, _), _| *at != place),
+            _ => self.note_end(place, &record.event, scene),
         }
     }
 
@@ -144,6 +149,19 @@ impl Membership {
     fn note_mutual(&mut self, place: Place, listed: NodeIx, scene: Scene<'_>) {
         let ends = scene.world.place_of(listed).zip(scene.facts.identity(place));
         ends.into_iter().for_each(|end| _ = self.met.remove(&end));
+    }
+
+    /// A handshake is not saved in nodes.conf and ends with the process. A completed one is saved without an fsync (HS-6).
+    fn note_end(&mut self, place: Place, event: &Event, scene: Scene<'_>) {
+        if self.of_place(place).any(|handshake| handshake.by_meet) {
+            self.gave_up.insert(place);
+        }
+        self.handshakes.retain(|(at, _), _| *at != place);
+        if *event == Event::PoweredOff {
+            let unsynced = self.unsynced.remove(&place).unwrap_or_default();
+            let me = scene.facts.identity(place);
+            self.met.extend(scene.places_of(unsynced).into_iter().filter_map(|other| Some((other, me?))));
+        }
     }
 
     fn end_handshakes(&mut self, scene: Scene<'_>, findings: &mut Findings) {

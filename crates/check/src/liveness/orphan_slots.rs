@@ -123,33 +123,10 @@ impl OrphanSlots {
         scene.facts.claims.owning().for_each(|(_, claim)| covered.unite(&claim.bits));
         covered.unite(scene.facts.slots.deleted());
         let slot = self.owned.first_beyond(&covered)?;
+        let known_as = why_unclaimed(slot, scene)
+            .or(self.vanished_with_its_owner(slot, scene).then_some(known::EMPTY_FILE));
         let Facts { moves, slots, .. } = scene.facts;
-        let robbed = slots.robbed_of(slot);
-        let unsynced = moves.given_to(slot).is_some_and(|node| moves.is_unsynced(slot, node));
-        let known_as = if unsynced {
-            Some(known::UNSYNCED_MARKS)
-        } else if let Some(cause) = scene.facts.atomic_moves.why_unclaimed(slot) {
-            Some(cause)
-        } else if robbed.is_some() {
-            Some(known::STALE_MARK)
-        } else if scene.facts.false_updates.took(slot) {
-            Some(known::FALSE_UPDATE)
-        } else if was_of_the_vanished(slot, scene) || self.vanished_with_its_owner(slot, scene) {
-            Some(known::EMPTY_FILE)
-        } else if let Some(cause) = forgotten_by_its_owner(slot, scene) {
-            Some(cause)
-        } else if moves.was_contested(slot, None) {
-            Some(known::TWO_MOVES)
-        } else if moves.is_outranked(slot)
-            || slots.has_fallen_back(slot)
-            || scene.facts.unaccepted.was_given_away(slot)
-        {
-            Some(known::ASSIGNED_BY_HAND)
-        } else {
-            let replaced = moves.given_to(slot).is_some_and(|node| moves.successors(node).next().is_some());
-            (replaced && slots.is_unshared(slot)).then_some(known::HANDED_TO_THE_DEAD)
-        };
-        let places = scene.places_of(moves.given_to(slot).into_iter().chain(robbed));
+        let places = scene.places_of(moves.given_to(slot).into_iter().chain(slots.robbed_of(slot)));
         Some((places, format!("Slot {slot} had an owner, and no node claims it any more."), known_as))
     }
 
@@ -178,6 +155,7 @@ impl OrphanSlots {
             let known_as = given
                 .then_some(known::HANDED_TO_THE_DEAD)
                 .or(scene.facts.tears.forgot(home, slot))
+                .or(was_lost_with_the_power(slot, scene).then_some(known::UNSYNCED_MARKS))
                 .or(has_vanished_owner.then_some(known::EMPTY_FILE))
                 .or(scene.facts.unaccepted.was_given_away(slot).then_some(known::ASSIGNED_BY_HAND));
             // A promotion that was neither saved nor announced has not happened; the missing failover is L4's.
@@ -234,6 +212,37 @@ impl OrphanSlots {
             Some((scene.places_of([other]).into_iter().chain([place]).collect(), text, known_as))
         })
     }
+}
+
+/// The known weakness by which the last owner of a slot no longer claims it.
+pub(super) fn why_unclaimed(slot: Slot, scene: Scene<'_>) -> Option<&'static str> {
+    let Facts { moves, slots, atomic_moves, false_updates, unaccepted, .. } = scene.facts;
+    if was_lost_with_the_power(slot, scene) {
+        Some(known::UNSYNCED_MARKS)
+    } else if let Some(cause) = atomic_moves.why_unclaimed(slot) {
+        Some(cause)
+    } else if slots.robbed_of(slot).is_some() {
+        Some(known::STALE_MARK)
+    } else if false_updates.took(slot) {
+        Some(known::FALSE_UPDATE)
+    } else if was_of_the_vanished(slot, scene) {
+        Some(known::EMPTY_FILE)
+    } else if let Some(cause) = forgotten_by_its_owner(slot, scene) {
+        Some(cause)
+    } else if moves.was_contested(slot, None) {
+        Some(known::TWO_MOVES)
+    } else if moves.is_outranked(slot) || slots.has_fallen_back(slot) || unaccepted.was_given_away(slot) {
+        Some(known::ASSIGNED_BY_HAND)
+    } else {
+        let replaced = moves.given_to(slot).is_some_and(|node| moves.successors(node).next().is_some());
+        (replaced && slots.is_unshared(slot)).then_some(known::HANDED_TO_THE_DEAD)
+    }
+}
+
+/// Whether a command gave the slot to a node whose host then lost power with an unsynced nodes.conf.
+fn was_lost_with_the_power(slot: Slot, scene: Scene<'_>) -> bool {
+    let moves = &scene.facts.moves;
+    moves.given_to(slot).is_some_and(|node| moves.is_unsynced(slot, node))
 }
 
 /// Whether a node lost a mark that a command set there. The inner value is the weakness that explains it.

@@ -46,6 +46,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::UNSYNCED_PROMOTION,
         known::GRANT_OUTRANKED,
         known::FALSE_UPDATE,
+        known::EMPTY_FILE,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::ClusterState)],

@@ -54,6 +54,8 @@ pub(crate) struct KeyPlacement {
     inherited: BTreeSet<(Place, Slot)>,
     /// The inherited slots that the replica had released at its last promotion, and so did not take over (PK-14).
     released: BTreeSet<(Place, Slot)>,
+    /// The inherited slots that the replaced master had migrated atomically, if the replica may have missed their deletion.
+    exported: BTreeSet<(Place, Slot)>,
 }
 
 impl SettledState for KeyPlacement {
@@ -78,8 +80,8 @@ impl SettledState for KeyPlacement {
                     }
                 }
             }
-            Event::Promoted { .. } => {
-                self.note_inheritance(place, scene);
+            Event::Promoted { old_master, .. } => {
+                self.note_inheritance(place, old_master, scene);
                 let Some(weakness) = self.newcomers.remove(&place) else { return };
                 let slots = scene.world.node(place).map(NodeView::slots_with_keys);
                 self.foreign.insert(place, (weakness, slots.into_iter().flatten().collect()));
@@ -121,11 +123,17 @@ fn is_paused(node: &dyn NodeView) -> bool {
 }
 
 impl KeyPlacement {
-    fn note_inheritance(&mut self, place: Place, scene: Scene<'_>) {
+    fn note_inheritance(&mut self, place: Place, old_master: Option<NodeIx>, scene: Scene<'_>) {
         let Some(node) = scene.world.node(place) else { return };
         self.released.retain(|(at, _)| *at != place);
+        let master = old_master.and_then(|master| scene.find_running(master));
+        let may_be_behind = master.is_none_or(|(_, master)| master.offset() != node.offset());
         for slot in node.slots_with_keys().into_iter().filter(|slot| node.owner(*slot) != Some(node.me())) {
             self.inherited.insert((place, slot));
+            if may_be_behind && old_master.is_some() && scene.facts.atomic_moves.source_of(slot) == old_master
+            {
+                self.exported.insert((place, slot));
+            }
             if scene.facts.unowned.why_unassigned(place, slot) == Some(UnassignReason::Released) {
                 self.released.insert((place, slot));
             }
@@ -174,7 +182,7 @@ impl KeyPlacement {
             && scene.past_weakness_among(moves.lineage(me), known::LOST_MARKS).is_some()
         {
             Some(known::LOST_MARKS)
-        } else if moves.inherits_departure(me, slot) {
+        } else if moves.inherits_departure(me, slot) || self.exported.contains(&(place, slot)) {
             // Its keys were migrated away, and the promoted replica had not received all deletions.
             Some(known::ASYNCHRONOUS)
         } else if self.released.contains(&(place, slot)) {

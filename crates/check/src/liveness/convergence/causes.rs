@@ -8,6 +8,7 @@ use crate::facts::claims::Claim;
 use crate::facts::unowned::UnassignReason;
 use crate::invariant::Scene;
 use crate::known;
+use crate::liveness::orphan_slots::why_unclaimed;
 
 /// The known weakness behind the different owners of a slot in two views. More specific causes come first.
 pub(crate) fn explain(
@@ -38,6 +39,8 @@ pub(crate) fn explain(
         .or_else(|| when(|it| it.rejects_an_outdated_win(), known::STALE_VOTES))
         .or_else(|| when(|it| it.is_tied(), known::EPOCH_WITHOUT_CONSENT))
         .or_else(|| when(|it| it.misses_heartbeats(), known::CLOCK_JUMP))
+        // Only a claim makes the views agree again.
+        .or_else(|| claims.owner_of(slot).is_none().then(|| why_unclaimed(slot, scene)).flatten())
 }
 
 /// One of two views that disagree about a slot.
