@@ -16,6 +16,8 @@ pub(crate) struct AtomicMoves {
     importing: LiteMap<Place, SlotSet>,
     /// The slots of the failed imports of each process. Redis keeps their keys during a client pause (DV-60).
     abandoned: LiteMap<Place, SlotSet>,
+    /// The slots that migrations have taken from each node.
+    exported: LiteMap<NodeIx, SlotSet>,
     /// The slots that a source has granted to a target, whose claim it accepts at any epoch (DV-58).
     granted: BTreeMap<(NodeIx, NodeIx), SlotSet>,
     /// The source and the target of each slot's last migration, unless a command has assigned the slot since.
@@ -87,6 +89,7 @@ impl AtomicMoves {
         }
         if let (BindCause::Migration, Some(source)) = (cause, from) {
             self.last.extend(slots.iter().map(|slot| (slot, (source, to))));
+            add(self.exported.entry(source).or_default(), slots);
         }
     }
 
@@ -100,9 +103,9 @@ impl AtomicMoves {
         self.abandoned.get(&place).is_some_and(|slots| slots.contains(slot))
     }
 
-    /// The node from which an atomic migration last took this slot.
-    pub(crate) fn source_of(&self, slot: Slot) -> Option<NodeIx> {
-        self.last.get(&slot).map(|(source, _)| *source)
+    /// Whether an atomic migration has ever taken this slot from a node.
+    pub(crate) fn has_exported(&self, source: NodeIx, slot: Slot) -> bool {
+        self.exported.get(&source).is_some_and(|slots| slots.contains(slot))
     }
 
     /// Whether `source` has granted all these slots to `target`.

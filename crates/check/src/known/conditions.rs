@@ -141,7 +141,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: ONE_SIDED,
         happened: "one node sent MEET to the other, which never added it; or the MEET was read only \
-            after the handshake had timed out; or its sender was restarted and lost it; or a node that could have introduced the two has died",
+            after the handshake had timed out; or its sender was restarted and lost it; or a power loss undid the handshake; \
+            or a node that could have introduced the two has died",
         lasts: Lasts::Until("the next MEET, or gossip from a third node"),
     },
     WeaknessConditions {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::reason::{Arrival, Departure};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{NodeFlags, NodeIx};
+use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
@@ -130,6 +130,11 @@ impl Invariant for Membership {
         let start_ns = settling(scene.facts);
         let symmetry = self.once.due_ns(scene.facts, start_ns, scene.facts.timing.heartbeats());
         if symmetry.is_some_and(|due| due <= scene.now_ns) {
+            if wait_for_meet_ns(scene)
+                .is_some_and(|more_ns| self.once.extend(start_ns, scene.now_ns + more_ns))
+            {
+                return;
+            }
             self.once.close(start_ns);
             self.compare_tables(scene, findings);
         }
@@ -305,6 +310,17 @@ impl Membership {
         findings
             .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place, other], text, known_as });
     }
+}
+
+/// The time until a node has repeated its MEET (DV-9), in ns, if it lists a node that does not list it. Keepalive probes may
+/// first have to find out that the inbound link is dead (LK-8).
+fn wait_for_meet_ns(scene: Scene<'_>) -> Option<u64> {
+    let is_unmet = |node: &dyn NodeView| {
+        let mut listed = node.table().into_iter().filter_map(|listed| scene.find_running(listed));
+        node.version().has(Change::MeetIsRepeated) && listed.any(|(_, other)| other.peer(node.me()).is_none())
+    };
+    let timing = scene.facts.timing;
+    scene.all_running().any(|(_, node)| is_unmet(node)).then(|| 5 * timing.handshake() + timing.heartbeats())
 }
 
 /// Reports a node that takes an ID for healthy although a process with another ID answers at its address (HS-7).

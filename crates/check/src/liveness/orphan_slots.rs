@@ -268,6 +268,10 @@ fn lost_mark(slot: Slot, mark: SlotMark, at: NodeIx, scene: Scene<'_>) -> Option
     if moves.is_unsynced(slot, at) {
         return Some(Some(known::UNSYNCED_MARKS));
     }
+    // An operator left an older mark on the slot, and nodes.conf has room for only that one.
+    if mark == SlotMark::Importing && node.migrating().iter().any(|(it, _)| *it == slot) {
+        return None;
+    }
     let has_fallen = moves.has_fallen(slot, mark, at);
     // An operator took the last slots of the shard, so no successor could have inherited the mark.
     let is_dissolved = has_fallen

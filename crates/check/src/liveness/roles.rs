@@ -64,8 +64,8 @@ pub(crate) struct Roles {
     left_behind: BTreeSet<Place>,
     /// Replicas whose last move was up to a master that had been replaced already (DV-10).
     sent_back: BTreeSet<Place>,
-    /// Replicas that a command attached to a master that had no slots in their view, or had only the slots that
-    /// this command gave it, until they see that master claim slots.
+    /// Replicas that a command attached to a master that was replaced, had no slots in their view, or had only the
+    /// slots that this command gave it, until they see that master claim slots.
     joined_slotless: BTreeSet<Place>,
     /// Masters that have just given their last slots by command to a dead node without slots, and that node.
     gave_to_dead: LiteMap<Place, NodeIx>,
@@ -160,7 +160,12 @@ impl Roles {
             self.moved.extend(scene.facts.identity(place));
         }
         let seen = scene.world.node(place).and_then(|node| node.peer(master));
-        let is_slotless = seen.is_some_and(|seen| seen.slots.is_empty());
+        let is_replaced = scene.find_running(master).is_none()
+            && scene
+                .world
+                .place_of(master)
+                .is_some_and(|home| !scene.facts.claims.true_owners().contains(&home));
+        let is_slotless = is_replaced || seen.is_some_and(|seen| seen.slots.is_empty());
         if self.gave_to_dead.remove(&place) == Some(master)
             || cause == ReconfigureCause::Command && is_slotless
         {

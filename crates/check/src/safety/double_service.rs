@@ -275,8 +275,8 @@ impl DoubleService {
         let reinforced_ns = self.reinforced_ns.get(&lower).filter(|_| !self.outnumbered.contains_key(&lower));
         let told_ns = told_ns.max(reinforced_ns.map_or(0, |at_ns| at_ns + timing.heartbeats()));
         // A node that starts takes that moment for the time of every last PONG, and gossips it too.
-        let allies = scene.all_running().filter(|(it, _)| scene.connected(*it, lower));
-        let starts = allies.map(|(it, _)| scene.facts.awake_since(it));
+        let allies = scene.facts.places().filter(|it| scene.connected(*it, lower));
+        let starts = allies.map(|it| scene.facts.awake_since(it));
         let heard_ns = starts.filter(|at_ns| *at_ns <= lonely_ns + timing.fence()).fold(lonely_ns, u64::max);
         Some(told_ns.max(heard_ns.max(awake_ns) + timing.fence()))
     }

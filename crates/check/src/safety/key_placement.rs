@@ -130,7 +130,8 @@ impl KeyPlacement {
         let may_be_behind = master.is_none_or(|(_, master)| master.offset() != node.offset());
         for slot in node.slots_with_keys().into_iter().filter(|slot| node.owner(*slot) != Some(node.me())) {
             self.inherited.insert((place, slot));
-            if may_be_behind && old_master.is_some() && scene.facts.atomic_moves.source_of(slot) == old_master
+            if may_be_behind
+                && old_master.is_some_and(|master| scene.facts.atomic_moves.has_exported(master, slot))
             {
                 self.exported.insert((place, slot));
             }
