@@ -153,7 +153,7 @@ pub const REFUSED_IMPORT: &str = "X-36";
 pub const FALSE_UPDATE: &str = "X-37";
 /// Valkey saves a promotion without an fsync if another change has asked for a plain save (DV-123, BS-4).
 pub const UNSYNCED_PROMOTION: &str = "X-38";
-/// A replica cannot read the payloads that a newer node has migrated to its master, and goes on without the keys (DV-68).
+/// A replica cannot read the payloads that a newer node has migrated to its master, and continues without the keys (DV-68).
 pub const REFUSED_KEYS: &str = "X-39";
 
 /// All names, in the order of [`CONDITIONS`].

@@ -321,7 +321,10 @@ impl WriteLedger {
             let mut found = losses.iter().filter(|loss| loss.cause == cause);
             let is_refused = found.clone().all(|loss| self.refused_imports.explains(loss));
             let is_stolen = found.clone().all(|loss| self.stolen_slots.explains(loss));
-            let is_unreadable = found.clone().all(|loss| self.refused_keys.explains(loss));
+            let is_unreadable = found.clone().all(|loss| {
+                let created_ns = self.keys.get(&*loss.key).and_then(KeyWrites::first_acknowledged_ns);
+                self.refused_keys.explains(loss, created_ns.unwrap_or(loss.acknowledged_ns))
+            });
             let first = found.next()?;
             let count = 1 + found.count();
             let places = first.acknowledged_by.into_iter().chain([first.owner]).collect();

@@ -219,7 +219,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
     WeaknessConditions {
         name: EMPTIED_MASTER,
         happened: "the master has `cluster-allow-replica-migration no`, and the new owner of its last slots has \
-                   others too or, in Valkey, came from another shard; in Valkey also a replica with that setting \
+                   others too or, in Valkey, came from another shard or has no common shard ID after an upgrade; \
+                   in Valkey also a replica with that setting \
                    whose master's successor came from another shard",
         lasts: Lasts::Until("a command names a master"),
     },
@@ -241,7 +242,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: ASSIGNED_BY_HAND,
         happened: "a command assigned the slot to a node whose config epoch is still not higher than the \
             previous owner's, or to a node that died without a new epoch or before its first claim, or to a node \
-            that did not get the command; an atomic migration in which the target took no new epoch counts as such a command",
+            that did not get the command; or an old claim with a higher epoch took the slot from that node; \
+            an atomic migration in which the target took no new epoch counts as such a command",
         lasts: Lasts::Until("the node takes a new epoch, or gets the command"),
     },
     WeaknessConditions {
@@ -376,7 +378,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         name: COUNTS_ITSELF,
         happened: "the replaced master reaches a majority of the masters that it knows, itself included, and \
             none of them has heard of its successor, or it ignores their UPDATE because it knows that epoch",
-        lasts: Lasts::Until("one of these masters hears of the successor"),
+        lasts: Lasts::Until("the replaced master learns of its successor's claim"),
     },
     WeaknessConditions {
         name: STALE_PAUSE,

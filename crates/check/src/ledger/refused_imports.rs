@@ -65,7 +65,7 @@ fn refuses_writes(target: Place, paused_ns: &BTreeMap<Place, u64>, world: &dyn W
     lacks_replicas && known::is_in(known::REFUSED_IMPORT, node.version())
 }
 
-/// The same question for a server binary, as far as the state of its replicas answers it.
+/// Estimates from the state of its replicas whether a server binary lacks good replicas.
 fn seems_to_lack_replicas(
     target: Place,
     node: &dyn NodeView,

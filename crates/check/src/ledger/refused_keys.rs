@@ -41,9 +41,12 @@ impl RefusedKeys {
             .is_some_and(|gap| gap.filled_ns.is_none() && acknowledged_ns <= gap.refused_ns)
     }
 
-    /// Whether a write is missing on a node that lacked keys of its slot. A later INCR of such a key is lost too.
-    pub(super) fn explains(&self, loss: &Loss) -> bool {
+    /// Whether a write is missing on a node that had refused its key, which has existed since `created_ns`. A later INCR of such
+    /// a key is lost too.
+    pub(super) fn explains(&self, loss: &Loss, created_ns: u64) -> bool {
         let gap = self.gaps.get(&(loss.owner, key_slot(loss.key.as_bytes())));
-        gap.is_some_and(|gap| gap.filled_ns.is_none_or(|filled_ns| loss.noticed_ns < filled_ns))
+        gap.is_some_and(|gap| {
+            created_ns <= gap.refused_ns && gap.filled_ns.is_none_or(|filled_ns| loss.noticed_ns < filled_ns)
+        })
     }
 }

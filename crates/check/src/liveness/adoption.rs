@@ -47,8 +47,8 @@ const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
 /// Orphaned masters, and replicas that migrated.
 #[derive(Clone, Default)]
 pub(crate) struct Adoption {
-    /// Promoted masters that have had no replica since, with the time of the promotion and the nodes that knew them
-    /// then. For these nodes they are a target (RM-3).
+    /// Promoted masters that have had no replica since, with the time of the promotion and the nodes that knew
+    /// their master then. For these nodes they are a target (RM-3).
     promoted: LiteMap<NodeIx, (u64, Vec<NodeIx>)>,
     /// When each node was last promoted, in ns.
     promoted_ns: LiteMap<NodeIx, u64>,
@@ -67,7 +67,7 @@ impl SettledState for Adoption {
         match record.event {
             Event::Promoted { old_master: Some(_), .. } => {
                 let nodes = scene.all_running().map(|(_, node)| node);
-                let witnesses = nodes.filter(|node| node.peer(me).is_some());
+                let witnesses = nodes.filter(|node| node.peer(me).is_some_and(|seen| seen.master.is_some()));
                 self.promoted.insert(me, (record.at_ns, witnesses.map(|node| node.me()).collect()));
                 self.promoted_ns.insert(me, record.at_ns);
             }
@@ -151,7 +151,7 @@ impl Adoption {
     }
 
     /// Whether replicas may migrate to this master. A promoted master counts for every node that was running and knew
-    /// it at the time (RM-3).
+    /// its master at the time (RM-3).
     fn is_target(&self, place: Place, node: &dyn NodeView, master: NodeIx, scene: Scene<'_>) -> bool {
         let flagged = node.peer(master).is_some_and(|seen| seen.flags.any(NodeFlags::MIGRATE_TO));
         let awake_since = scene.facts.awake_since(place);

@@ -22,7 +22,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L10",
     name: "membership is symmetric",
     kind: FindingKind::Liveness,
-    sentence: "If a node knows a connected node, that node knows it too, within one heartbeat round. A \
+    sentence: "If a node knows a connected node, that node knows it too, within one heartbeat round, or \
+        later if Valkey must repeat its MEET. A \
         handshake ends within the node timeout (at least 1 s) + a cron period. A node that was reset may \
         forget others. No node takes an ID for healthy if another ID answers at its address.",
     rules: &["HS-1", "HS-6", "HS-7", "HS-8", "GS-11"],
@@ -60,7 +61,7 @@ struct Handshake {
 pub(crate) struct Membership {
     once: Once,
     handshakes: BTreeMap<(Place, NodeIx), Handshake>,
-    /// Pairs of nodes that had a MEET, which the second may not have got, or may have lost with its power.
+    /// Pairs of nodes that had a MEET, which the second may not have got, or may have lost in a power loss.
     met: BTreeSet<(Place, NodeIx)>,
     /// Pairs in which a node added the node at the address of a MEET's sender, and when it got that MEET, in ns.
     met_by: BTreeMap<(Place, NodeIx), u64>,
@@ -130,7 +131,8 @@ impl Invariant for Membership {
         let start_ns = settling(scene.facts);
         let symmetry = self.once.due_ns(scene.facts, start_ns, scene.facts.timing.heartbeats());
         if symmetry.is_some_and(|due| due <= scene.now_ns) {
-            if wait_for_meet_ns(scene)
+            if self
+                .wait_for_meet_ns(scene)
                 .is_some_and(|more_ns| self.once.extend(start_ns, scene.now_ns + more_ns))
             {
                 return;
@@ -189,6 +191,22 @@ impl Membership {
             findings
                 .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
         }
+    }
+
+    /// The time until a node has repeated its MEET (DV-9), in ns, if it lists a connected node that has neither listed nor
+    /// forgotten it. Keepalive probes may first have to find out that the inbound link is dead (LK-8).
+    fn wait_for_meet_ns(&self, scene: Scene<'_>) -> Option<u64> {
+        let is_unmet = |(place, node): (Place, &dyn NodeView)| {
+            let mut listed = node.table().into_iter().filter_map(|listed| scene.find_running(listed));
+            node.version().has(Change::MeetIsRepeated)
+                && listed.any(|(other, view)| {
+                    view.peer(node.me()).is_none()
+                        && scene.connected(place, other)
+                        && !self.forgot.contains_key(&(other, node.me()))
+                })
+        };
+        let timing = scene.facts.timing;
+        scene.all_running().any(is_unmet).then(|| 5 * timing.handshake() + timing.heartbeats())
     }
 
     fn compare_tables(&self, scene: Scene<'_>, findings: &mut Findings) {
@@ -312,17 +330,6 @@ impl Membership {
     }
 }
 
-/// The time until a node has repeated its MEET (DV-9), in ns, if it lists a node that does not list it. Keepalive probes may
-/// first have to find out that the inbound link is dead (LK-8).
-fn wait_for_meet_ns(scene: Scene<'_>) -> Option<u64> {
-    let is_unmet = |node: &dyn NodeView| {
-        let mut listed = node.table().into_iter().filter_map(|listed| scene.find_running(listed));
-        node.version().has(Change::MeetIsRepeated) && listed.any(|(_, other)| other.peer(node.me()).is_none())
-    };
-    let timing = scene.facts.timing;
-    scene.all_running().any(|(_, node)| is_unmet(node)).then(|| 5 * timing.handshake() + timing.heartbeats())
-}
-
 /// Reports a node that takes an ID for healthy although a process with another ID answers at its address (HS-7).
 fn report_mistaken_identity(
     (place, node): (Place, &dyn NodeView),
@@ -372,8 +379,8 @@ fn introducers(place: Place, subject: NodeIx, scene: Scene<'_>) -> impl Iterator
 
 impl Handshake {
     fn due_ns(self, facts: &Facts) -> u64 {
-        // A blocking call that is too short to count as a stall still delays the cron.
-        self.since_ns + facts.timing.handshake() + facts.timing.round_trip_ns + CRON_NS
+        // Blocking calls that are too short to count as a stall still delay the cron, and an AOF rewrite makes several.
+        self.since_ns + facts.timing.handshake() + facts.timing.round_trip_ns + 5 * CRON_NS
     }
 }
 

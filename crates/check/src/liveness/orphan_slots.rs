@@ -123,8 +123,7 @@ impl OrphanSlots {
         scene.facts.claims.owning().for_each(|(_, claim)| covered.unite(&claim.bits));
         covered.unite(scene.facts.slots.deleted());
         let slot = self.owned.first_beyond(&covered)?;
-        let known_as = why_unclaimed(slot, scene)
-            .or(self.vanished_with_its_owner(slot, scene).then_some(known::EMPTY_FILE));
+        let known_as = why_unclaimed(slot, self.vanished_with_its_owner(slot, scene), scene);
         let Facts { moves, slots, .. } = scene.facts;
         let places = scene.places_of(moves.given_to(slot).into_iter().chain(slots.robbed_of(slot)));
         Some((places, format!("Slot {slot} had an owner, and no node claims it any more."), known_as))
@@ -147,15 +146,14 @@ impl OrphanSlots {
                 .filter(|(other, _)| other != place)
                 .for_each(|(_, claim)| others.unite(&claim.bits));
             let slot = dead.bits.first_beyond(&others)?;
-            let given =
-                scene.facts.moves.given_to(slot) == Some(dead.node) && scene.facts.slots.is_unshared(slot);
+            let is_given = scene.facts.moves.given_to(slot) == Some(dead.node);
             // The successor has been replaced too, by a node that has since lost its ID.
             let owner = scene.running(home).and_then(|node| node.owner(slot));
             let has_vanished_owner = owner.is_some_and(|owner| scene.facts.vanished.contains(&owner));
-            let known_as = given
+            let known_as = (is_given && scene.facts.slots.is_unshared(slot))
                 .then_some(known::HANDED_TO_THE_DEAD)
                 .or(scene.facts.tears.forgot(home, slot))
-                .or(was_lost_with_the_power(slot, scene).then_some(known::UNSYNCED_MARKS))
+                .or((!is_given && was_lost_with_the_power(slot, scene)).then_some(known::UNSYNCED_MARKS))
                 .or(has_vanished_owner.then_some(known::EMPTY_FILE))
                 .or(scene.facts.unaccepted.was_given_away(slot).then_some(known::ASSIGNED_BY_HAND));
             // A promotion that was neither saved nor announced has not happened; the missing failover is L4's.
@@ -163,9 +161,8 @@ impl OrphanSlots {
             let mut listed = scene.all_running().filter_map(|(_, it)| it.owner(slot));
             let is_unannounced = match scene.running(home).and_then(|it| it.peer(it.me())?.master) {
                 Some(master) if master == dead.node => listed.all(|owner| Some(owner) != successor),
-                // It came back as a replica, and has moved to another master since.
-                Some(_) => listed.all(|owner| owner == dead.node),
-                None => false,
+                // It came back as a replica, and has moved to another shard since.
+                _ => dead.bits.first_common(&others).is_none() && listed.all(|owner| owner == dead.node),
             };
             // The successor has passed the slot on to a node that an operator has reset.
             let is_deleted = scene.facts.slots.was_deleted(slot) && scene.facts.slots.was_given_up(slot);
@@ -214,8 +211,9 @@ impl OrphanSlots {
     }
 }
 
-/// The known weakness by which the last owner of a slot no longer claims it.
-pub(super) fn why_unclaimed(slot: Slot, scene: Scene<'_>) -> Option<&'static str> {
+/// The known weakness by which the last owner of a slot no longer claims it. `has_vanished` says that this owner is known to
+/// have lost its nodes.conf, although no view may list it any more.
+pub(super) fn why_unclaimed(slot: Slot, has_vanished: bool, scene: Scene<'_>) -> Option<&'static str> {
     let Facts { moves, slots, atomic_moves, false_updates, unaccepted, .. } = scene.facts;
     if was_lost_with_the_power(slot, scene) {
         Some(known::UNSYNCED_MARKS)
@@ -225,7 +223,7 @@ pub(super) fn why_unclaimed(slot: Slot, scene: Scene<'_>) -> Option<&'static str
         Some(known::STALE_MARK)
     } else if false_updates.took(slot) {
         Some(known::FALSE_UPDATE)
-    } else if was_of_the_vanished(slot, scene) {
+    } else if has_vanished || was_of_the_vanished(slot, scene) {
         Some(known::EMPTY_FILE)
     } else if let Some(cause) = forgotten_by_its_owner(slot, scene) {
         Some(cause)
@@ -254,7 +252,7 @@ fn lost_mark(slot: Slot, mark: SlotMark, at: NodeIx, scene: Scene<'_>) -> Option
     let was_replaced = moves.successors(at).any(|successor| scene.find_running(successor).is_some());
     // A master of Valkey shares its marks, but only with replicas of Valkey (DV-23).
     let unshared = scene.past_weakness_among(moves.successors(at).chain([at]), known::LOST_MARKS);
-    let Some((_, node)) = scene.find_running(at) else {
+    let Some((place, node)) = scene.find_running(at) else {
         // The dead master was not replaced and still has the mark in its nodes.conf.
         return was_replaced.then_some(unshared);
     };
@@ -269,7 +267,10 @@ fn lost_mark(slot: Slot, mark: SlotMark, at: NodeIx, scene: Scene<'_>) -> Option
         return Some(Some(known::UNSYNCED_MARKS));
     }
     // An operator left an older mark on the slot, and nodes.conf has room for only that one.
-    if mark == SlotMark::Importing && node.migrating().iter().any(|(it, _)| *it == slot) {
+    if mark == SlotMark::Importing
+        && scene.facts.awake_since(place) > 0
+        && node.migrating().iter().any(|(it, _)| *it == slot)
+    {
         return None;
     }
     let has_fallen = moves.has_fallen(slot, mark, at);

@@ -26,7 +26,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "roles settle",
     kind: FindingKind::Liveness,
     sentence: "Every replica directly replicates a live master with slots, and a master that has lost or given \
-        away its last slot has become a replica, within the limit of L1 + a cron period.",
+        away its last slot has become a replica, within the limit of L1 + a cron period, \
+        and of L4 if Valkey must replace a dead master without slots.",
     rules: &["SO-9", "SO-10", "PK-14", "MIG-6"],
     weaknesses: &[
         known::SUB_REPLICA,
@@ -323,10 +324,13 @@ impl Roles {
             Some((home, claim))
                 if claim.node == master && claim.owns_slots() && !self.joined_slotless.contains(&place) =>
             {
-                // A successor that died before it was heard has replaced the master only on its own disk.
+                // A successor that died before it was heard has replaced the master only on its own disk. And no
+                // claim takes a slot without an owner from the master, which L11 reports.
                 let is_unheard = replica.peer(master).is_some_and(|seen| {
-                    let successor = seen.slots.iter().next().and_then(|slot| claims.owner_of(slot));
-                    successor.is_some_and(|(successor, _)| scene.running(successor).is_none())
+                    let successor = seen.slots.iter().next().map(|slot| claims.owner_of(slot));
+                    successor.is_some_and(|claim| {
+                        claim.is_none_or(|(successor, _)| scene.running(successor).is_none())
+                    })
                 });
                 let replaced = !claims.true_owners().contains(&home) && home != place && !is_unheard;
                 let known_as = self.why_not_followed(place, replica, master, scene);

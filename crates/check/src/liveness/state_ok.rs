@@ -24,7 +24,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Liveness,
     sentence: "If every slot has a live owner, every node that reaches a majority reports \
         cluster_state:ok in time. The limit is that of L1 (or of L5, if longer) + the node timeout (at \
-        least 2 s, at most 5 s) + a cron period.",
+        least 2 s, at most 5 s) + a cron period. L5's second round applies too.",
     rules: &["ST-2", "ST-3", "ST-5", "ST-7"],
     weaknesses: &[
         known::STALE_MARK,

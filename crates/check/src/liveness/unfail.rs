@@ -20,7 +20,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Liveness,
     sentence: "The FAIL flag of a node that responds again is cleared in time: for a replica or a master \
         without slots within one heartbeat round + a round trip; for a master that kept its slots, within \
-        2 node timeouts + one heartbeat round.",
+        2 node timeouts + one heartbeat round. A node without an overdue PING gets a second round.",
     rules: &["FD-14"],
     weaknesses: &[known::PING_NOT_REPEATED, known::CLOCK_JUMP],
     cost: Cost::PerQuietTime,
@@ -110,14 +110,18 @@ fn wrong_flags(with_slots: bool, scene: Scene<'_>) -> Vec<(Place, Place)> {
     flags
 }
 
-/// Another heartbeat round, in ns, if a node keeps a wrong FAIL flag and has no PING on its way to the marked node. Only a PONG
+/// Another heartbeat round, in ns, if a node keeps a wrong FAIL flag and has no overdue PING to the marked node. Only a PONG
 /// clears the flag, and gossip can put the PING off for any time (GS-9).
 pub(super) fn wait_for_ping_ns(with_slots: bool, scene: Scene<'_>) -> Option<u64> {
-    let has_not_asked = |(place, marked)| {
+    let may_yet_hear = |(place, marked)| {
         let nodes = scene.running(place).zip(scene.running(marked));
-        nodes.is_some_and(|(view, marked)| view.ping_sent_ms(marked.me()).is_none())
+        let is_recent = |sent_ms| {
+            scene.world.virtual_ns(place, sent_ms) + scene.facts.timing.round_trip_ns.cast_signed()
+                >= scene.now_ns.cast_signed()
+        };
+        nodes.is_some_and(|(view, marked)| view.ping_sent_ms(marked.me()).is_none_or(is_recent))
     };
-    wrong_flags(with_slots, scene).into_iter().any(has_not_asked).then(|| scene.facts.timing.heartbeats())
+    wrong_flags(with_slots, scene).into_iter().any(may_yet_hear).then(|| scene.facts.timing.heartbeats())
 }
 
 fn report(place: Place, marked: Place, scene: Scene<'_>, findings: &mut Findings) {

@@ -345,7 +345,8 @@ fn report(
 fn has_outdated_majority(replaced: Place, successor: Place, slot: Slot, scene: Scene<'_>) -> bool {
     let Some(claim) = scene.facts.claims.of(successor) else { return false };
     let seen = scene.running(replaced).and_then(|view| view.peer(claim.node));
-    let ignores_updates = seen.is_some_and(|seen| seen.config_epoch >= claim.epoch);
+    let ignores_updates =
+        seen.is_some_and(|seen| seen.config_epoch >= claim.epoch) && !scene.connected(replaced, successor);
     has_own_majority(replaced, scene, |ally| ignores_updates || ally.owner(slot) != Some(claim.node))
 }
 

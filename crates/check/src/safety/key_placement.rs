@@ -126,6 +126,7 @@ impl KeyPlacement {
     fn note_inheritance(&mut self, place: Place, old_master: Option<NodeIx>, scene: Scene<'_>) {
         let Some(node) = scene.world.node(place) else { return };
         self.released.retain(|(at, _)| *at != place);
+        self.exported.retain(|(at, _)| *at != place);
         let master = old_master.and_then(|master| scene.find_running(master));
         let may_be_behind = master.is_none_or(|(_, master)| master.offset() != node.offset());
         for slot in node.slots_with_keys().into_iter().filter(|slot| node.owner(*slot) != Some(node.me())) {

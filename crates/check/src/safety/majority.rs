@@ -114,7 +114,11 @@ impl Majority {
             } else if late > 0 && votes + late >= quorum {
                 Some(known::LATE_VOTES)
             } else if votes >= quorum {
-                missing_masters(place, scene)
+                let known_as = missing_masters(place, scene);
+                if known_as.is_none() && has_never_heard_a_dead_master(node, scene) {
+                    return;
+                }
+                known_as
             } else {
                 None
             };
@@ -134,6 +138,18 @@ impl Majority {
         }
         seen.max(scene.facts.claims.count_owners(|claim| candidate.peer(claim.node).is_some()))
     }
+}
+
+/// Whether a view lists a dead master without its slots. Gossip names no slots, so a newcomer never learns them (GS-2).
+fn has_never_heard_a_dead_master(view: &dyn NodeView, scene: Scene<'_>) -> bool {
+    scene.facts.claims.true_owners().into_iter().filter(|place| scene.running(*place).is_none()).any(
+        |place| {
+            let seen = scene.facts.identity(place).and_then(|master| Some((master, view.peer(master)?)));
+            seen.is_some_and(|(master, seen)| {
+                seen.slots.is_empty() && view.data_received_ms(master).is_none()
+            })
+        },
+    )
 }
 
 /// The node at a place, if it is a master with slots in its own view.

@@ -40,7 +40,7 @@ pub(crate) fn explain(
         .or_else(|| when(|it| it.is_tied(), known::EPOCH_WITHOUT_CONSENT))
         .or_else(|| when(|it| it.misses_heartbeats(), known::CLOCK_JUMP))
         // Only a claim makes the views agree again.
-        .or_else(|| claims.owner_of(slot).is_none().then(|| why_unclaimed(slot, scene)).flatten())
+        .or_else(|| claims.owner_of(slot).is_none().then(|| why_unclaimed(slot, false, scene)).flatten())
 }
 
 /// One of two views that disagree about a slot.
