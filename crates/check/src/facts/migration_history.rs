@@ -189,6 +189,9 @@ impl MigrationHistory {
 
     fn note_given(&mut self, slots: &SlotSet, from: Option<NodeIx>, to: NodeIx) {
         self.given.extend(slots.iter().map(|slot| (slot, to)));
+        // The import is over, even if the node had lost its mark before.
+        self.set
+            .retain(|(slot, mark, at)| (*mark, *at) != (SlotMark::Importing, to) || !slots.contains(*slot));
         self.unsynced.retain(|(slot, at)| *at != to || !slots.contains(*slot));
         if from.is_some_and(|from| from != to) {
             let seized: Vec<Slot> = slots.iter().filter(|slot| !self.has_imported(*slot, to)).collect();
