@@ -32,6 +32,7 @@ mypy ../../scripts/bugs-of-binaries.py
 mypy ../../scripts/doctor_trial.py
 mypy ../../scripts/reader_cost.py
 mypy ../../scripts/planted-bugs.py
+mypy ../../scripts/vary-false-alarms.py
 
 rm -f "$root"/target/wheels/rcsim-*
 maturin build --profile "$profile" --locked --out "$root/target/wheels"

@@ -384,7 +384,7 @@ pub(super) const ALL: &[Bug] = &[
         cured: "none is known: upgrade all replicas before you move slots",
         upstream: "",
         breaks: &["S14", "S10"],
-        finds: &["X-39", "S14"],
+        finds: &["X-39", "S14", "S10"],
         shown: Demonstration::By("regressions/X-39-an-older-replica-drops-migrated-keys"),
     },
     Bug {

@@ -126,7 +126,7 @@ impl MigrationHistory {
             // A slot that a command has assigned without a new epoch falls to any packet of its former owner, even to
             // an old one whose sender has given the slot up.
             Event::SlotsMoved {
-                cause: BindCause::Claim | BindCause::Update,
+                cause: cause @ (BindCause::Claim | BindCause::Update),
                 from,
                 to,
                 ref slots,
@@ -137,7 +137,7 @@ impl MigrationHistory {
                 let is_claimed =
                     |slot| claims.owning().any(|(_, it)| Some(it.node) == to && it.slots.contains(slot));
                 let is_outranked = |slot: &Slot| {
-                    let is_late = || to_epoch > from_epoch && !is_claimed(*slot);
+                    let is_late = || cause == BindCause::Claim && to_epoch > from_epoch && !is_claimed(*slot);
                     self.given_to(*slot) == Some(me) && (!self.has_imported(*slot, me) || is_late())
                 };
                 let taken: Vec<Slot> = slots.iter().filter(is_outranked).collect();

@@ -514,6 +514,8 @@ fn move_slot(desk: &mut LedgerBench, at_ns: u64, strike: Option<(u32, Event)>) {
     }
     desk.world.everywhere(|view| {
         view.owners[0] = Some(node(1));
+        view.peers.get_mut(&node(0)).expect("the source").slots.remove(slot);
+        view.peers.get_mut(&node(1)).expect("the target").slots.insert(slot);
         view.set_epoch(node(1), Epoch(9));
     });
     let given = Event::SlotsMoved {

@@ -3,8 +3,8 @@
 //! There are two time limits: one for replicas and masters without slots, and a longer one for masters whose slots
 //! were not taken over. The time starts again when a running node is marked FAIL.
 
-use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, PeerView, Place, Record};
-use rcsim_protocol::NodeFlags;
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, PeerView, Place, Record};
+use rcsim_protocol::{Change, NodeFlags};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
@@ -20,7 +20,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Liveness,
     sentence: "The FAIL flag of a node that responds again is cleared in time: for a replica or a master \
         without slots within one heartbeat round + a round trip; for a master that kept its slots, within \
-        2 node timeouts + one heartbeat round. A node without an overdue PING gets a second round.",
+        2 node timeouts + one heartbeat round. A node whose PING gossip may have put off gets a second round.",
     rules: &["FD-14"],
     weaknesses: &[known::PING_NOT_REPEATED, known::CLOCK_JUMP],
     cost: Cost::PerQuietTime,
@@ -110,18 +110,25 @@ fn wrong_flags(with_slots: bool, scene: Scene<'_>) -> Vec<(Place, Place)> {
     flags
 }
 
-/// Another heartbeat round, in ns, if a node keeps a wrong FAIL flag and has no overdue PING to the marked node. Only a PONG
-/// clears the flag, and gossip can put the PING off for any time (GS-9).
+/// Another heartbeat round, in ns, if gossip may have kept a node with a wrong FAIL flag from pinging the marked node. Only a PONG
+/// clears the flag, and the gossip of nodes that have cleared theirs can put the PING off for any time (GS-9, DV-101).
 pub(super) fn wait_for_ping_ns(with_slots: bool, scene: Scene<'_>) -> Option<u64> {
-    let may_yet_hear = |(place, marked)| {
-        let nodes = scene.running(place).zip(scene.running(marked));
-        let is_recent = |sent_ms| {
-            scene.world.virtual_ns(place, sent_ms) + scene.facts.timing.round_trip_ns.cast_signed()
-                >= scene.now_ns.cast_signed()
+    let is_put_off = |(place, marked): (Place, Place)| {
+        let Some((view, subject)) = scene.running(place).zip(scene.facts.identity(marked)) else {
+            return false;
         };
-        nodes.is_some_and(|(view, marked)| view.ping_sent_ms(marked.me()).is_none_or(is_recent))
+        let recent_ns = scene.now_ns.saturating_sub(scene.facts.timing.round_trip_ns).cast_signed();
+        let is_overdue = view
+            .ping_sent_ms(subject)
+            .is_some_and(|sent_ms| scene.world.virtual_ns(place, sent_ms) < recent_ns);
+        let has_cleared = |(other, node): (Place, &dyn NodeView)| {
+            other != marked && node.peer(subject).is_some_and(|seen| !seen.flags.any(NodeFlags::FAIL))
+        };
+        !view.version().has(Change::SilentNodesNeedOwnPong)
+            && !is_overdue
+            && scene.all_running().any(has_cleared)
     };
-    wrong_flags(with_slots, scene).into_iter().any(may_yet_hear).then(|| scene.facts.timing.heartbeats())
+    wrong_flags(with_slots, scene).into_iter().any(is_put_off).then(|| scene.facts.timing.heartbeats())
 }
 
 fn report(place: Place, marked: Place, scene: Scene<'_>, findings: &mut Findings) {
@@ -161,11 +168,21 @@ mod tests {
         bench.world.places[1].node.flag(node(0), NodeFlags::FAIL);
         bench.world.places[1].node.flag(node(3), NodeFlags::FAIL);
         bench.advance(25 * SECOND);
-        assert_eq!(bench.broken("L5"), 0, "no PING is pending, so there is a second heartbeat round");
+        assert_eq!(bench.broken("L5"), 0, "the gossip of the others may have put the PING off");
         bench.advance(SECOND);
         assert_eq!(bench.broken("L5"), 1);
         bench.advance(10 * SECOND);
         assert_eq!(bench.broken("L5"), 2);
+    }
+
+    #[test]
+    fn fd_14_there_is_no_second_round_if_no_node_has_cleared_the_flag() {
+        let mut bench = CheckBench::new(3, 3);
+        for place in [0, 1, 2, 4, 5] {
+            bench.world.places[place].node.flag(node(3), NodeFlags::FAIL);
+        }
+        bench.advance(13 * SECOND);
+        assert_eq!(bench.broken("L5"), 5);
     }
 
     #[test]
