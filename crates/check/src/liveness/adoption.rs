@@ -322,7 +322,14 @@ mod tests {
                 view.peers.get_mut(&node(0)).expect("known").flags.set(NodeFlags::MIGRATE_TO, false);
             });
             if was_promoted {
+                let see_master = |bench: &mut CheckBench, master| {
+                    bench
+                        .world
+                        .everywhere(|view| view.peers.get_mut(&node(0)).expect("known").master = master);
+                };
+                see_master(&mut bench, Some(node(3)));
                 bench.event(0, promoted(PromotionCause::Election, 3, 9));
+                see_master(&mut bench, None);
             }
             bench.advance(150 * SECOND);
             bench.known("L8")

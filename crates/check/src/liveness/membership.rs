@@ -429,7 +429,7 @@ mod tests {
         let mut bench = CheckBench::new(3, 0);
         bench.event(1, Event::NodeAdded { node: NodeIx(50), how: Arrival::MetBy });
         bench.event(1, Event::NodeAdded { node: NodeIx(51), how: Arrival::MetBy });
-        bench.advance(5190 * MS);
+        bench.advance(5590 * MS);
         bench.event(1, Event::NodeRemoved { node: NodeIx(50), why: Departure::HandshakeTimeout });
         assert_eq!(bench.broken("L10"), 0);
         bench.advance(20 * MS);
