@@ -148,8 +148,7 @@ impl OrphanSlots {
             let slot = dead.bits.first_beyond(&others)?;
             let is_given = scene.facts.moves.given_to(slot) == Some(dead.node);
             // The successor has been replaced too, by a node that has since lost its ID.
-            let owner = scene.running(home).and_then(|node| node.owner(slot));
-            let has_vanished_owner = owner.is_some_and(|owner| scene.facts.vanished.contains(&owner));
+            let has_vanished_owner = was_of_the_vanished(slot, scene);
             let known_as = (is_given && scene.facts.slots.is_unshared(slot))
                 .then_some(known::HANDED_TO_THE_DEAD)
                 .or(scene.facts.tears.forgot(home, slot))

@@ -95,6 +95,8 @@ pub(crate) struct DoubleService {
     open: LiteMap<(Place, Place), Conflict>,
     /// Masters without contact to a majority, and since when.
     isolated: LiteMap<Place, u64>,
+    /// For each of them, how many owners can still send to it.
+    audible: LiteMap<Place, usize>,
     /// Masters without contact to a majority of the masters in their own table, and since when. A master with an
     /// outdated table can keep this majority for longer than the true one (W-X-32).
     outnumbered: LiteMap<Place, u64>,
@@ -129,6 +131,7 @@ impl Invariant for DoubleService {
         );
         if whole_world {
             self.find_isolated(scene);
+            self.count_audible_owners(scene);
             self.find_outnumbered(scene);
         }
         if let (Event::LinkDown { peer, why: LinkDown::Broken }, Some(place)) = (&record.event, record.place)
@@ -191,6 +194,22 @@ impl DoubleService {
         let Some(other) = scene.world.place_of(peer) else { return };
         if scene.world.reaches(other, place) && scene.facts.claims.true_owners().contains(&other) {
             *since_ns = scene.now_ns;
+        }
+    }
+
+    /// An isolated master may have heard an owner until a second fault blocks that direction too.
+    fn count_audible_owners(&mut self, scene: Scene<'_>) {
+        let owners = scene.facts.claims.true_owners();
+        let before = std::mem::take(&mut self.audible);
+        for (place, since_ns) in self.isolated.iter_mut() {
+            let is_audible = |owner: &&Place| {
+                *owner != place && scene.running(**owner).is_some() && scene.world.reaches(**owner, *place)
+            };
+            let count = owners.iter().filter(is_audible).count();
+            if before.get(place).is_some_and(|before| count < *before) {
+                *since_ns = scene.now_ns;
+            }
+            self.audible.insert(*place, count);
         }
     }
 
