@@ -372,7 +372,7 @@ impl SlotMigrationHistory {
     }
 }
 
-/// Of the slots that `target` has just taken, those that another master still serves or will win back: it has keys left, does
+/// The slots that `target` has just taken and that another master still serves or will win back: it has keys left, does
 /// not send clients to the target, or has a config epoch that the target has not heard of (EP-4).
 fn still_served_elsewhere(slots: &SlotSet, target: Place, world: &dyn WorldView) -> SlotSet {
     let mut served = SlotSet::empty();
@@ -392,7 +392,7 @@ fn still_served_elsewhere(slots: &SlotSet, target: Place, world: &dyn WorldView)
 }
 
 impl SlotMigration {
-    /// When the target's shard had all keys, in ns. A replica may read of a whole move long after its master has ended it.
+    /// When the target's shard had all keys, in ns. For a replica, the start of its late copy of a whole move stands in.
     pub(super) fn arrived_ns(&self) -> Option<u64> {
         if self.is_watched { Some(self.begun_ns) } else { self.ended_ns }
     }

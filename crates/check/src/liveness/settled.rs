@@ -23,7 +23,7 @@ pub(crate) trait SettledState: Clone + Default + Send + 'static {
         convergence_bound(facts)
     }
 
-    /// How much longer to wait at the deadline, in ns, if the cluster visibly waits for something that the time limit does
+    /// The extra time at the deadline, in ns, if the cluster visibly waits for something that the time limit does
     /// not cover. Each quiet period gets more time only once.
     fn extension_ns(&self, _scene: Scene<'_>) -> Option<u64> {
         None
