@@ -96,7 +96,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::{describe, known};
+    use crate::{describe, invariants, known};
 
     #[test]
     fn entries_are_unique_and_break_invariants_that_there_are() {
@@ -117,6 +117,16 @@ mod tests {
             let bug = bug(name).unwrap_or_else(|| panic!("{name} is not in the table"));
             assert!(!matches!(bug.presence, Presence::No | Presence::Suspected), "{name}");
         }
+    }
+
+    #[test]
+    fn a_bug_can_break_every_invariant_whose_violation_it_may_explain() {
+        let mut missing = Vec::new();
+        for invariant in invariants() {
+            let is_missing = |name: &&&str| bug(name).is_none_or(|bug| !bug.breaks.contains(&invariant.id));
+            missing.extend(invariant.weaknesses.iter().filter(is_missing).map(|name| (*name, invariant.id)));
+        }
+        assert_eq!(missing, []);
     }
 
     #[test]

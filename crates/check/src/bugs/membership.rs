@@ -173,7 +173,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "mitigated in Valkey 8.1: the old id is marked FAIL, so a replica takes over",
         upstream: "redis #6391, #2889",
-        breaks: &["S11", "S15", "S16", "L4", "L11"],
+        breaks: &["S11", "S15", "S16", "L1", "L2", "L4", "L11"],
         finds: &["NC-02", "L4", "L11"],
         shown: Demonstration::By("regressions/NC-02-without-nodes-conf-a-new-identity"),
     },
