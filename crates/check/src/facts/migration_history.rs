@@ -84,27 +84,10 @@ impl MigrationHistory {
                 self.ever.extend(slots.iter().map(|slot| (me, slot, SlotMark::Migrating)));
             }
             Event::SlotOpened { slot, mark, cause, .. } => {
-                self.ever.insert((me, slot, mark));
-                if cause == OpenCause::Command {
-                    self.unsynced.remove(&(slot, me));
-                    self.fallen.remove(&(slot, mark, me));
-                    self.set.insert((slot, mark, me));
-                    self.given_up.remove(&(me, slot));
-                    self.note_contest(slot, record.at_ns);
-                }
+                self.note_opened(me, slot, mark, cause, record.at_ns)
             }
-            Event::SlotClosed { slot, mark, cause: CloseCause::Demoted, .. } => {
-                self.fallen.insert((slot, mark, me));
-            }
-            Event::SlotClosed { cause: CloseCause::Forgotten, .. } => (),
             Event::SlotClosed { slot, mark, cause, .. } => {
-                self.set.remove(&(slot, mark, me));
-                // A slot that went elsewhere was given to another node while its keys were still arriving (DV-12).
-                if mark == SlotMark::Importing && matches!(cause, CloseCause::Stable | CloseCause::Elsewhere)
-                {
-                    self.given_up.insert((me, slot));
-                }
-                self.contested.entry(slot).and_modify(|at_ns| *at_ns = record.at_ns);
+                self.note_closed(me, slot, mark, cause, record.at_ns)
             }
             Event::SlotsMoved {
                 from,
@@ -123,8 +106,6 @@ impl MigrationHistory {
                     self.outranked.extend(slots.iter());
                 }
             }
-            // A slot that a command has assigned without a new epoch falls to any packet of its former owner, even to
-            // an old one whose sender has given the slot up.
             Event::SlotsMoved {
                 cause: cause @ (BindCause::Claim | BindCause::Update),
                 from,
@@ -134,38 +115,81 @@ impl MigrationHistory {
                 to_epoch,
                 ..
             } if from == Some(me) => {
-                let is_claimed =
-                    |slot| claims.owning().any(|(_, it)| Some(it.node) == to && it.slots.contains(slot));
-                let is_outranked = |slot: &Slot| {
-                    let is_late = || cause == BindCause::Claim && to_epoch > from_epoch && !is_claimed(*slot);
-                    self.given_to(*slot) == Some(me) && (!self.has_imported(*slot, me) || is_late())
-                };
-                let taken: Vec<Slot> = slots.iter().filter(is_outranked).collect();
-                self.outranked.extend(taken);
+                self.note_taken(me, slots, to, cause == BindCause::Claim && to_epoch > from_epoch, claims);
             }
             // A reset gives up the slots that the node has taken over.
             Event::NodeRemoved { why: Departure::Reset, .. } => {
                 self.successors.iter_mut().for_each(|(_, successors)| _ = successors.remove(&me));
             }
             Event::Promoted { old_master: Some(old_master), cause, slots, .. } => {
-                match slots {
-                    0 => _ = self.empty_handed.insert(me),
-                    _ => _ = self.empty_handed.remove(&me),
-                }
-                match cause {
-                    PromotionCause::Takeover => _ = self.takers.insert(me),
-                    _ => _ = self.takers.remove(&me),
-                }
-                self.ancestors.entry(me).or_default().insert(old_master);
-                // A replica that is reset, or leaves its master, takes no slots.
-                if !matches!(cause, PromotionCause::Reset | PromotionCause::LeftMaster) {
-                    self.successors.entry(old_master).or_default().insert(me);
-                }
-                // It is a master again, so its former successors no longer count.
-                self.successors.remove(&me);
+                self.note_promotion(me, old_master, cause, slots > 0);
             }
             _ => (),
         }
+    }
+
+    fn note_opened(&mut self, me: NodeIx, slot: Slot, mark: SlotMark, cause: OpenCause, at_ns: u64) {
+        self.ever.insert((me, slot, mark));
+        if cause == OpenCause::Command {
+            self.unsynced.remove(&(slot, me));
+            self.fallen.remove(&(slot, mark, me));
+            self.set.insert((slot, mark, me));
+            self.given_up.remove(&(me, slot));
+            self.note_contest(slot, at_ns);
+        }
+    }
+
+    fn note_closed(&mut self, me: NodeIx, slot: Slot, mark: SlotMark, cause: CloseCause, at_ns: u64) {
+        match cause {
+            CloseCause::Demoted => _ = self.fallen.insert((slot, mark, me)),
+            CloseCause::Forgotten => (),
+            _ => {
+                self.set.remove(&(slot, mark, me));
+                // A slot that went elsewhere was given to another node while its keys were still arriving (DV-12).
+                if mark == SlotMark::Importing && matches!(cause, CloseCause::Stable | CloseCause::Elsewhere)
+                {
+                    self.given_up.insert((me, slot));
+                }
+                self.contested.entry(slot).and_modify(|last_ns| *last_ns = at_ns);
+            }
+        }
+    }
+
+    /// Notes that a packet took slots from their owner. A slot that a command has assigned without a new epoch falls to any
+    /// packet of its former owner, even to an old one whose sender has given the slot up.
+    fn note_taken(
+        &mut self,
+        me: NodeIx,
+        slots: &SlotSet,
+        by: Option<NodeIx>,
+        is_higher_claim: bool,
+        claims: &Claims,
+    ) {
+        let is_claimed = |slot| claims.owning().any(|(_, it)| Some(it.node) == by && it.slots.contains(slot));
+        let is_outranked = |slot: &Slot| {
+            self.given_to(*slot) == Some(me)
+                && (!self.has_imported(*slot, me) || is_higher_claim && !is_claimed(*slot))
+        };
+        let taken: Vec<Slot> = slots.iter().filter(is_outranked).collect();
+        self.outranked.extend(taken);
+    }
+
+    fn note_promotion(&mut self, me: NodeIx, old_master: NodeIx, cause: PromotionCause, has_slots: bool) {
+        match has_slots {
+            false => _ = self.empty_handed.insert(me),
+            true => _ = self.empty_handed.remove(&me),
+        }
+        match cause {
+            PromotionCause::Takeover => _ = self.takers.insert(me),
+            _ => _ = self.takers.remove(&me),
+        }
+        self.ancestors.entry(me).or_default().insert(old_master);
+        // A replica that is reset, or leaves its master, takes no slots.
+        if !matches!(cause, PromotionCause::Reset | PromotionCause::LeftMaster) {
+            self.successors.entry(old_master).or_default().insert(me);
+        }
+        // It is a master again, so its former successors no longer count.
+        self.successors.remove(&me);
     }
 
     /// Notes that a node deleted keys that its replicas and files keep.

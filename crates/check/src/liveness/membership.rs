@@ -130,14 +130,9 @@ impl Invariant for Membership {
         self.end_handshakes(scene, findings);
         let start_ns = settling(scene.facts);
         let symmetry = self.once.due_ns(scene.facts, start_ns, scene.facts.timing.heartbeats());
-        if symmetry.is_some_and(|due| due <= scene.now_ns) {
-            if self
-                .wait_for_meet_ns(scene)
-                .is_some_and(|more_ns| self.once.extend(start_ns, scene.now_ns + more_ns))
-            {
-                return;
-            }
-            self.once.close(start_ns);
+        if symmetry.is_some_and(|due| due <= scene.now_ns)
+            && self.once.close_or_extend(start_ns, scene.now_ns, self.wait_for_meet_ns(scene))
+        {
             self.compare_tables(scene, findings);
         }
     }

@@ -20,13 +20,15 @@ impl Once {
         })
     }
 
-    /// Moves the deadline of this quiet period to `until_ns`, unless it was moved before. Returns whether it moved.
-    pub(crate) fn extend(&mut self, start_ns: u64, until_ns: u64) -> bool {
+    /// Handles the deadline of this quiet period, and returns whether to judge the period now. Only its first deadline moves,
+    /// if the checker asks for `more_ns`.
+    pub(crate) fn close_or_extend(&mut self, start_ns: u64, now_ns: u64, more_ns: Option<u64>) -> bool {
         let is_first = self.extended.is_none_or(|(of_ns, _)| of_ns != start_ns);
-        if is_first {
-            self.extended = Some((start_ns, until_ns));
+        match more_ns.filter(|_| is_first) {
+            Some(more_ns) => self.extended = Some((start_ns, now_ns + more_ns)),
+            None => self.close(start_ns),
         }
-        is_first
+        !self.is_open(start_ns)
     }
 
     /// Whether this quiet period has not been judged yet.

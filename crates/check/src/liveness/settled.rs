@@ -60,16 +60,9 @@ impl<T: SettledState> Invariant for WhenSettled<T> {
     }
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
-        let start_ns = settling(scene.facts);
-        if self
-            .state
-            .extension_ns(scene)
-            .is_some_and(|more_ns| self.once.extend(start_ns, scene.now_ns + more_ns))
-        {
-            return;
+        if self.once.close_or_extend(settling(scene.facts), scene.now_ns, self.state.extension_ns(scene)) {
+            self.state.judge(scene, findings);
         }
-        self.once.close(start_ns);
-        self.state.judge(scene, findings);
     }
 
     fn is_unjudged(&self, facts: &Facts) -> bool {

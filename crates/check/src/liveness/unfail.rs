@@ -68,9 +68,7 @@ impl Invariant for Unfail {
             if due_ns.is_none_or(|due_ns| due_ns > scene.now_ns) {
                 continue;
             }
-            let extension_ns = wait_for_ping_ns(with_slots, scene);
-            if !extension_ns.is_some_and(|more_ns| once.extend(start_ns, scene.now_ns + more_ns)) {
-                once.close(start_ns);
+            if once.close_or_extend(start_ns, scene.now_ns, wait_for_ping_ns(with_slots, scene)) {
                 for (place, marked) in wrong_flags(with_slots, scene) {
                     report(place, marked, scene, findings);
                 }
