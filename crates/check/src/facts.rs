@@ -7,6 +7,7 @@ pub(crate) mod disturbances;
 pub(crate) mod false_updates;
 pub(crate) mod group;
 pub(crate) mod migration_history;
+pub(crate) mod own_role;
 pub(crate) mod refused_keys;
 pub(crate) mod servers;
 pub(crate) mod setups;

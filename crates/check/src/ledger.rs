@@ -20,12 +20,10 @@ mod cause;
 mod key_writes;
 mod place_history;
 mod real_writes;
-mod refused_imports;
-mod refused_keys;
 mod removals;
 mod slot_migrations;
-mod stolen_slots;
 mod unserved;
+mod weaknesses;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,15 +39,14 @@ use rcsim_protocol::{NodeIx, Slot, key_slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::claims::Claims;
+use crate::facts::refused_keys::{Refusal, refusals};
 use crate::known;
 use cause::MissingWrite;
 use key_writes::{KeyWrites, Owner};
 use place_history::PlaceHistories;
 use real_writes::RealWrites;
-use refused_imports::RefusedImports;
-use refused_keys::RefusedKeys;
-use stolen_slots::StolenSlots;
 use unserved::Unserved;
+use weaknesses::LossWeaknesses;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S10",
@@ -103,9 +100,7 @@ pub struct WriteLedger {
     /// A server binary has evicted keys that no event names, so a missing key proves nothing any more.
     has_missed_eviction: bool,
     real: RealWrites,
-    refused_imports: RefusedImports,
-    refused_keys: RefusedKeys,
-    stolen_slots: StolenSlots,
+    weaknesses: LossWeaknesses,
 }
 
 impl WriteLedger {
@@ -134,9 +129,7 @@ impl WriteLedger {
             self.start(world);
         }
         self.past.note(record, world);
-        self.refused_imports.note(record, world);
-        self.refused_keys.note(record, world);
-        self.stolen_slots.note(record, world);
+        self.weaknesses.note(record, world);
         if let Some(place) = record.place {
             let me = world.node(place).map(|node| node.me());
             if Claims::may_change(&record.event, me) {
@@ -159,12 +152,29 @@ impl WriteLedger {
                 self.take_in(operations);
                 self.look_at_slots(slots.iter(), world);
             }
+            Event::KeyArrived { .. } => {
+                refusals(record, world).into_iter().for_each(|it| self.note_refusal(it, operations, world));
+            }
             Event::KeysMigrated { slot, .. } | Event::KeysChanged { slot: Some(slot), .. } => {
                 self.take_in(operations);
                 self.look_at_slots([slot], world);
             }
             _ => {}
         }
+    }
+
+    fn note_refusal(&mut self, refusal: Refusal, operations: &[Operation], world: &dyn WorldView) {
+        self.take_in(operations);
+        let indices = self.by_slot.get(&refusal.slot).into_iter().flatten();
+        let mut written: Vec<Arc<str>> =
+            indices.filter_map(|index| Some(Arc::clone(self.keys.get_index(*index)?.0))).collect();
+        // The first write of a key may still wait for its reply.
+        for operation in world.unfinished_operations() {
+            operation.stray_writes(&mut |key, _| {
+                written.extend((key_slot(key.as_bytes()) == refusal.slot).then(|| Arc::clone(key)));
+            });
+        }
+        self.weaknesses.note_refusal(refusal, &written, world);
     }
 
     /// Updates [`WriteLedger::losses`] and [`WriteLedger::unreachable`].
@@ -266,10 +276,10 @@ impl WriteLedger {
             held.evicted_ns = self.evicted.get(key.as_bytes()).copied();
             let past = &self.past;
             let is_stranded = past.moves.half_way(slot).any(|place| place != home.place && is_at(place));
-            let refused_keys = &self.refused_keys;
+            let weaknesses = &self.weaknesses;
             held.look(key, home, world.now_ns(), world, &|ack, missed| {
-                // Neither the failover lost this write, nor would its remedies have helped. The finding names the weakness.
-                if refused_keys.contained(home.place, slot, ack.at_ns) {
+                // The released `LossCause` has no variant for a weakness; the finding names it.
+                if weaknesses.has_kept_from(home.place, key, ack.at_ns) {
                     return (LossCause::Unknown, Vec::new());
                 }
                 let found = MissingWrite { owner: home.place, slot, missed, is_stranded };
@@ -319,12 +329,9 @@ impl WriteLedger {
         let losses = self.losses();
         let finding = |cause: LossCause, part: &str| {
             let mut found = losses.iter().filter(|loss| loss.cause == cause);
-            let is_refused = found.clone().all(|loss| self.refused_imports.explains(loss));
-            let is_stolen = found.clone().all(|loss| self.stolen_slots.explains(loss));
-            let is_unreadable = found.clone().all(|loss| {
-                let created_ns = self.keys.get(&*loss.key).and_then(KeyWrites::first_acknowledged_ns);
-                self.refused_keys.explains(loss, created_ns.unwrap_or(loss.acknowledged_ns))
-            });
+            // One loss that no weakness explains makes the finding count.
+            let weaknesses: Option<Vec<_>> =
+                found.clone().map(|loss| self.weaknesses.explain(loss)).collect();
             let first = found.next()?;
             let count = 1 + found.count();
             let places = first.acknowledged_by.into_iter().chain([first.owner]).collect();
@@ -341,10 +348,7 @@ impl WriteLedger {
                 at_ns: first.noticed_ns,
                 places,
                 text,
-                known_as: is_refused
-                    .then_some(known::REFUSED_IMPORT)
-                    .or(is_unreadable.then_some(known::REFUSED_KEYS))
-                    .or(is_stolen.then_some(known::STALE_MARK)),
+                known_as: weaknesses.and_then(|all| all.first().copied()),
                 led_by: Vec::new(),
             })
         };

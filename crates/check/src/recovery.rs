@@ -20,9 +20,10 @@ use rcsim_observe::{
     Event, EventKind, Fact, Finding, FindingKind, Observable, Operation, Place, Record, WorldView,
 };
 use rcsim_protocol::settings::AppendFsync;
-use rcsim_protocol::{NodeFlags, Slot, key_slot};
+use rcsim_protocol::{Slot, key_slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::own_role::is_master;
 use crate::facts::servers::Servers;
 use crate::known;
 use base_versions::BaseVersions;
@@ -232,8 +233,7 @@ impl Recovery {
     fn begin(&mut self, place: Place, at_ns: u64, world: &dyn WorldView) {
         self.histories.remove(&place);
         let Some(node) = world.node(place) else { return };
-        let is_master = node.peer(node.me()).is_some_and(|me| me.flags.any(NodeFlags::MASTER));
-        if is_master && node.settings().appendonly && !self.unlogged.contains(&place) {
+        if is_master(node) && node.settings().appendonly && !self.unlogged.contains(&place) {
             self.histories.insert(place, WriteHistory::new(place, at_ns, world));
         }
     }

@@ -3,40 +3,53 @@
 //! SETSLOT NODE changes one view. The new owner never learns of it from the bus, and if the old owner got the command,
 //! no node claims the slot any more.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use rcsim_observe::reason::BindCause;
-use rcsim_observe::{Event, Record, WorldView};
+use rcsim_observe::{Event, NodeView, Record, WorldView};
 use rcsim_protocol::{NodeIx, Slot};
 
 #[derive(Clone, Default)]
 pub(crate) struct Unaccepted {
     /// For each such slot, the nodes that it was given to and that have not claimed it since.
     named: BTreeMap<Slot, Vec<NodeIx>>,
-    /// The slots that their own owner gave away so, and that no node has claimed since.
-    given_away: BTreeSet<Slot>,
+    /// The slots that their own owner gave away so, each with the node that has claimed it since, if any.
+    given_away: BTreeMap<Slot, Option<NodeIx>>,
 }
 
 impl Unaccepted {
     /// `me` is the node whose process runs at the place of the record.
     pub(crate) fn observe(&mut self, record: &Record, me: Option<NodeIx>, world: &dyn WorldView) {
+        if let (Event::Started { .. }, Some(node)) =
+            (&record.event, record.place.and_then(|it| world.node(it)))
+        {
+            self.note_start(node);
+        }
         let Event::SlotsMoved { from, to: Some(to), ref slots, cause, .. } = record.event else { return };
         if me == Some(to) {
             let concerned = self.named.iter_mut().filter(|(slot, _)| slots.contains(**slot));
             concerned.for_each(|(_, nodes)| nodes.retain(|node| *node != to));
-            self.given_away.retain(|slot| !slots.contains(*slot));
+            let claimed = self.given_away.iter_mut().filter(|(slot, _)| slots.contains(**slot));
+            claimed.for_each(|(_, claimant)| *claimant = me);
         } else if cause == BindCause::Command {
             let target = world.place_of(to).and_then(|place| world.node(place));
             for slot in slots.iter().filter(|slot| target.is_none_or(|node| node.owner(*slot) != Some(to))) {
                 self.named.entry(slot).or_default().push(to);
-                self.given_away.extend((from == me).then_some(slot));
+                self.given_away.extend((from == me).then_some((slot, None)));
             }
+        }
+    }
+
+    /// A power loss can undo a promotion, and with it the claims of the promoted node.
+    fn note_start(&mut self, node: &dyn NodeView) {
+        for (slot, claimant) in &mut self.given_away {
+            claimant.take_if(|claimant| *claimant == node.me() && node.owner(*slot) != Some(*claimant));
         }
     }
 
     /// Whether its owner gave this slot to a node that was not told, and no node has claimed it since.
     pub(crate) fn was_given_away(&self, slot: Slot) -> bool {
-        self.given_away.contains(&slot)
+        self.given_away.get(&slot) == Some(&None)
     }
 
     /// The nodes that a command elsewhere named as the owner of this slot, and that have not claimed it since.

@@ -7,6 +7,7 @@ use rcsim_protocol::{Settings, Slot};
 use super::key_writes::{AcknowledgedWrite, MissedWrite, REAL_CLIENT};
 use super::place_history::{PlaceHistories, Promotion, PromotionKind};
 use super::slot_migrations::SlotMigration;
+use crate::facts::own_role::master_of;
 
 /// A missing write: where it was expected, and what was found instead.
 #[derive(Clone, Copy)]
@@ -191,7 +192,7 @@ impl PlaceHistories {
             |emptied_ns| copies.clone().any(|(at, from)| *at >= emptied_ns && *from == Some(owner));
         let follows = |place: Place| {
             let node = world.node(place);
-            let master = node.and_then(|node| node.peer(node.me())?.master);
+            let master = node.and_then(master_of);
             place != owner && master.and_then(|master| world.place_of(master)) == Some(owner)
         };
         match emptied_ns {
@@ -265,11 +266,13 @@ impl PlaceHistories {
         // It may have arrived, and the new owner lost it later.
         let arrived = ack.as_if(owner, last.arrived_ns().unwrap_or(ack.at_ns));
         let later = self.cause_at(&arrived, owner, owner, world);
-        if later != LossCause::Unknown {
+        let may_not_have_arrived = later == LossCause::ManualFailover && !ack.was_found;
+        if later != LossCause::Unknown && !may_not_have_arrived {
             return later;
         }
         let holder = if by == owner { owner } else { source };
         match self.cause_at(ack, by, holder, world) {
+            LossCause::Unknown if may_not_have_arrived => later,
             LossCause::Unknown if by == holder && last.is_clean() => LossCause::CleanMigration,
             LossCause::Unknown => LossCause::Migration,
             cause => cause,

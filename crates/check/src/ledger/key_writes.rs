@@ -214,11 +214,6 @@ impl KeyWrites {
         self.removals.set_under_way(kinds);
     }
 
-    /// When the first write of the key was acknowledged, in ns.
-    pub(super) fn first_acknowledged_ns(&self) -> Option<u64> {
-        self.acks.first().map(|ack| ack.at_ns)
-    }
-
     /// Notes that the key may be gone from this time on.
     fn end_at(&mut self, at_ns: u64) {
         self.ends_ns = Some(self.ends_ns.map_or(at_ns, |known| known.min(at_ns)));

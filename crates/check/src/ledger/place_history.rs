@@ -7,9 +7,10 @@ use rcsim_observe::reason::{
     BindCause, DamageCause, DataSource, EpochCause, ManualFailoverKind, PromotionCause, ReconfigureCause,
 };
 use rcsim_observe::{Event, Place, Process, Record, WorldView};
-use rcsim_protocol::{Epoch, NodeFlags, Slot, SlotSet};
+use rcsim_protocol::{Epoch, Slot, SlotSet};
 
 use super::slot_migrations::SlotMigrationHistory;
+use crate::facts::own_role::{is_master, master_of};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Promotion {
@@ -252,13 +253,8 @@ impl PlaceHistories {
     /// master.
     fn look_around(&mut self, at_ns: u64, world: &dyn WorldView) {
         let places = || (0..world.place_count()).map(Place);
-        let is_master = |place: &Place| {
-            let node = world
-                .node(*place)
-                .filter(|node| node.peer(node.me()).is_some_and(|me| me.flags.any(NodeFlags::MASTER)));
-            node.is_some()
-        };
-        let masters: Vec<Place> = places().filter(is_master).collect();
+        let masters: Vec<Place> =
+            places().filter(|place| world.node(*place).is_some_and(is_master)).collect();
         let hear_each_other =
             |one: Place, other: Place| world.reaches(one, other) && world.reaches(other, one);
         let runs = |place: Place| world.process(place) == Process::Running;
@@ -268,7 +264,7 @@ impl PlaceHistories {
             let reached = masters.iter().filter(connected).count();
             let is_there = matches!(world.process(place), Process::Running | Process::Paused);
             let is_cut_off = is_there && masters.len() > 1 && 2 * reached <= masters.len();
-            let master = world.node(place).and_then(|node| node.peer(node.me())?.master);
+            let master = world.node(place).and_then(master_of);
             let is_out_of_touch = master
                 .and_then(|master| world.place_of(master))
                 .is_some_and(|master| !runs(place) || !hear_each_other(place, master));

@@ -12,6 +12,8 @@ use rcsim_observe::reason::{BindCause, CloseCause, OpenCause, SlotMark, SlotMigr
 use rcsim_observe::{Event, Place, Record, WorldView};
 use rcsim_protocol::{Slot, SlotSet};
 
+use crate::facts::own_role::master_of;
+
 #[derive(Clone, Debug)]
 pub(super) struct SlotMigration {
     pub(super) source: Option<Place>,
@@ -91,9 +93,7 @@ impl SlotMigrationHistory {
                 }
             }
             Event::SlotMigration { mark: SlotMark::Importing, other, ref slots, stage, .. } => {
-                let is_watched = world
-                    .node(place)
-                    .is_some_and(|node| node.peer(node.me()).is_some_and(|it| it.master.is_some()));
+                let is_watched = world.node(place).and_then(master_of).is_some();
                 slots.iter().for_each(|slot| {
                     self.note_whole(slot, place, world.place_of(other), is_watched, stage, record.at_ns)
                 });

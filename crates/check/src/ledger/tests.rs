@@ -12,6 +12,7 @@ use crate::testing::{FakeWorld, SECOND, moved_slots, node};
 mod collections;
 mod disturbed;
 mod unserved;
+mod weaknesses;
 
 /// A key in slot 0, which belongs to the first master.
 const KEY: &str = "{la2}a";

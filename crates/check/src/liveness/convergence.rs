@@ -11,6 +11,7 @@ use rcsim_protocol::{NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::group::{ClusterGroup, groups, have_contact};
+use crate::facts::own_role::master_of;
 use crate::findings::{Findings, Violation};
 use crate::invariant::Scene;
 use crate::known;
@@ -138,7 +139,7 @@ fn cannot_learn(view: &dyn NodeView, owner: Option<NodeIx>, slot: Slot, scene: S
     let Some((_, claim)) = scene.facts.claims.owner_of(slot) else {
         return have_both_left || owner.is_some_and(is_unknown);
     };
-    let shard_master = view.peer(view.me()).and_then(|myself| myself.master).unwrap_or(view.me());
+    let shard_master = master_of(view).unwrap_or(view.me());
     // An owner that was replaced is only the true one if its successor has lost the claim.
     let is_replaced = scene.facts.moves.heirs(claim.node).next().is_some();
     let follows_the_silent = |heir: NodeIx| {

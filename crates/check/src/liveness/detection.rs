@@ -18,6 +18,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::own_role::is_master;
 use crate::facts::{Facts, SilentProcess};
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
@@ -262,10 +263,6 @@ fn waits_for_a_report(master: Place, dead: Place, scene: Scene<'_>) -> bool {
     let since_ns = scene.facts.silent.get(&dead).map_or(0, |silence| silence.since_ns);
     scene.running(master).is_some_and(|node| !node.version().has(Change::OnlyVoterFailsAlone))
         || scene.facts.disturbances.was_promoted_since(master, since_ns)
-}
-
-fn is_master(node: &dyn NodeView) -> bool {
-    node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::MASTER))
 }
 
 fn report(

@@ -1,12 +1,13 @@
 //! L9: masters that know each other get distinct config epochs.
 
 use litemap::LiteMap;
-use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{Epoch, NodeFlags};
+use rcsim_observe::{EventKind, Fact, FindingKind, Observable, Place, Record};
+use rcsim_protocol::Epoch;
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
+use crate::facts::own_role::is_master;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
@@ -83,8 +84,6 @@ fn unnoticed_fall(place: Place, epoch: Epoch, rivals: &[Place], scene: Scene<'_>
 
 /// Epochs that several masters of a group have.
 fn shared_epochs(group: &ClusterGroup<'_>) -> Vec<(Epoch, Vec<Place>)> {
-    let is_master =
-        |node: &dyn NodeView| node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::MASTER));
     let mut by_epoch: LiteMap<Epoch, Vec<Place>> = LiteMap::new();
     for (place, node) in group.members.iter().filter(|(_, node)| is_master(*node)) {
         by_epoch.entry(node.config_epoch()).or_default().push(*place);

@@ -15,6 +15,7 @@ use rcsim_protocol::{NodeFlags, NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
+use crate::facts::own_role::master_of;
 use crate::facts::unowned::UnassignReason;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
@@ -230,7 +231,7 @@ impl FailoverInTime {
     /// failed or was cut off, or if it was not connected then.
     fn data_age(&mut self, place: Place, limit_ms: i64, at_ns: u64, scene: Scene<'_>) {
         let Some(node) = scene.running(place) else { return };
-        let Some(master) = node.peer(node.me()).and_then(|myself| myself.master) else { return };
+        let Some(master) = master_of(node) else { return };
         let Some(case) = self.cases.get_mut(&master) else { return };
         let passed_ms = (at_ns.saturating_sub(case.silent_since_ns) / 1_000_000) as i64;
         // The age counts from the master's last data, which may be one replication PING before its failure (EL-3).

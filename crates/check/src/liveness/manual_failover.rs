@@ -13,6 +13,7 @@ use rcsim_protocol::{NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
+use crate::facts::own_role::master_of;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
@@ -154,7 +155,7 @@ impl ManualFailoverEnds {
 
     fn note_request(&mut self, place: Place, at_ns: u64, scene: Scene<'_>) {
         let Some(node) = scene.world.node(place) else { return };
-        let Some(master) = node.peer(node.me()).and_then(|myself| myself.master) else { return };
+        let Some(master) = master_of(node) else { return };
         let before = self.requests.get(&master);
         let rival_ns = before.and_then(|(other, at, rival)| if *other == place { *rival } else { Some(*at) });
         self.requests.insert(master, (place, at_ns, rival_ns));
@@ -192,8 +193,7 @@ impl ManualFailoverEnds {
         let recent = |at: u64| scene.now_ns.saturating_sub(at) <= timing.manual_failover_ns + limit_ns;
         // Only explained by two requests for the same master, at this node or its master.
         let node = scene.world.node(place);
-        let master = node
-            .and_then(|node| if pending.is_master { Some(node.me()) } else { node.peer(node.me())?.master });
+        let master = node.and_then(|node| if pending.is_master { Some(node.me()) } else { master_of(node) });
         let requests = master.and_then(|master| self.requests.get(&master));
         let rivals = requests.is_some_and(|(_, at, rival)| recent(*at) && rival.is_some_and(recent));
         let jumped = scene.facts.disturbances.jumped(&[place], scene.now_ns, scene.now_ns - pending.asked_ns);

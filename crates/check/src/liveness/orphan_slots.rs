@@ -11,11 +11,12 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use rcsim_observe::reason::{OpenCause, SlotMark};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{NodeFlags, NodeIx, Slot};
+use rcsim_protocol::{NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::groups;
+use crate::facts::own_role::{is_master, master_of};
 use crate::facts::slot_bitmap::SlotBitmap;
 use crate::findings::{Findings, Violation};
 use crate::invariant::Scene;
@@ -158,7 +159,7 @@ impl OrphanSlots {
             // A promotion that was neither saved nor announced has not happened; the missing failover is L4's.
             let successor = scene.facts.identity(home);
             let mut listed = scene.all_running().filter_map(|(_, it)| it.owner(slot));
-            let is_unannounced = match scene.running(home).and_then(|it| it.peer(it.me())?.master) {
+            let is_unannounced = match scene.running(home).and_then(master_of) {
                 Some(master) if master == dead.node => listed.all(|owner| Some(owner) != successor),
                 // It came back as a replica, and has moved to another shard since.
                 _ => dead.bits.first_common(&others).is_none() && listed.all(|owner| owner == dead.node),
@@ -179,8 +180,7 @@ impl OrphanSlots {
 
     /// Finds a mark on a running master whose counterpart is missing, or that no operator set.
     fn half_open(&self, place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Option<SlotProblem> {
-        let is_master = node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::MASTER));
-        if !is_master {
+        if !is_master(node) {
             return None;
         }
         let importing = node.importing().into_iter().map(|(slot, other)| (slot, SlotMark::Importing, other));

@@ -14,6 +14,7 @@ use rcsim_protocol::{Change, NodeFlags, NodeIx};
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::groups;
+use crate::facts::own_role::master_of;
 use crate::findings::{Findings, Violation};
 use crate::invariant::Scene;
 use crate::known;
@@ -124,7 +125,7 @@ impl SettledState for Roles {
     /// The election that replaces a dead master without slots (DV-20) takes as long as any other.
     fn extension_ns(&self, scene: Scene<'_>) -> Option<u64> {
         let may_be_elected = |(place, node): &(Place, &dyn NodeView)| {
-            let master = node.peer(node.me()).and_then(|myself| myself.master);
+            let master = master_of(*node);
             let dead =
                 master.filter(|master| scene.find_running(*master).is_none()).and_then(|it| node.peer(it));
             node.version().has(Change::SlotlessMasterReplaced)
@@ -190,7 +191,7 @@ impl Roles {
         if is_claim(cause) && follows_a_replica(node) {
             self.left_behind.insert(place);
         }
-        let Some(master) = node.peer(node.me()).and_then(|myself| myself.master) else { return };
+        let Some(master) = master_of(node) else { return };
         if from == Some(master) && is_claim(cause) {
             self.saw_claim.insert((place, master));
         } else if from == Some(master) {
@@ -377,7 +378,7 @@ impl NewOwner {
 
 /// Whether the master of a replica is itself a replica of a third node, in its view.
 fn follows_a_replica(node: &dyn NodeView) -> bool {
-    let master = node.peer(node.me()).and_then(|myself| myself.master);
+    let master = master_of(node);
     let leader = master.and_then(|master| node.peer(master)?.master);
     leader.is_some_and(|leader| leader != node.me())
 }

@@ -9,6 +9,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Offset};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::own_role::master_of;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 
@@ -124,7 +125,7 @@ impl ElectionOrder {
 
 impl Schedule {
     fn new(place: Place, node: &dyn NodeView, offset: Offset, scene: Scene<'_>) -> Option<Schedule> {
-        let master = node.peer(node.me())?.master?;
+        let master = master_of(node)?;
         let linked_sibling = |peer: NodeIx| {
             let seen = node.peer(peer).filter(|seen| seen.master == Some(master) && seen.link)?;
             let (home, _) = scene.find_running(peer)?;

@@ -14,7 +14,8 @@ use rcsim_protocol::{Offset, ReplicationId};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::migration_history::SilentDeletion;
-use crate::facts::refused_keys::refusing_replicas;
+use crate::facts::own_role::master_of;
+use crate::facts::refused_keys::refusals;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
@@ -92,8 +93,7 @@ impl Invariant for EqualData {
                 self.strayed.insert(place, known::DROPPED_KEYS);
             }
             Event::KeyArrived { .. } => {
-                let replicas =
-                    refusing_replicas(record, scene.world).into_iter().flat_map(|(_, places)| places);
+                let replicas = refusals(record, scene.world).into_iter().map(|refusal| refusal.replica);
                 self.strayed.extend(replicas.map(|replica| (replica, known::REFUSED_KEYS)));
             }
             // The old data was deleted when the first byte of the new data arrived.
@@ -143,7 +143,7 @@ fn report_if_ahead_of_master(
     findings: &mut Findings,
 ) {
     let replica = scene.running(place).filter(|node| node.replication_up());
-    let home = replica.and_then(|node| scene.world.place_of(node.peer(node.me())?.master?));
+    let home = replica.and_then(|node| scene.world.place_of(master_of(node)?));
     let is_behind = |(other, theirs): &&(Place, DataPoint)| {
         Some(*other) == home && theirs.stream == point.stream && theirs.offset < point.offset
     };

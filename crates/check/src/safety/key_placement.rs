@@ -5,15 +5,17 @@
 //! slot which an operator took from its master by command: only a master deletes such keys (SO-11). It follows that no key is on two masters: one
 //! of them does not own the slot, so it must be importing it, or the views differ, which L1 reports.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
 use rcsim_observe::reason::ReconfigureCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{NodeFlags, NodeIx, Slot};
+use rcsim_protocol::{NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::Facts;
 use crate::facts::group::groups;
+use crate::facts::own_role::is_master;
 use crate::facts::unowned::UnassignReason;
 use crate::findings::{Findings, Violation};
 use crate::invariant::Scene;
@@ -36,6 +38,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::DROPPED_KEYS,
         known::UNSYNCED_SUCCESSOR,
         known::RELEASED_SLOTS,
+        known::STALE_MARK,
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::Keys)],
@@ -52,10 +55,8 @@ pub(crate) struct KeyPlacement {
     foreign: LiteMap<Place, (&'static str, BTreeSet<Slot>)>,
     /// The slots of other masters of which a replica had keys at its promotion.
     inherited: BTreeSet<(Place, Slot)>,
-    /// The inherited slots that the replica had released at its last promotion, and so did not take over (PK-14).
-    released: BTreeSet<(Place, Slot)>,
-    /// The inherited slots that the replaced master had migrated atomically, if the replica may have missed their deletion.
-    exported: BTreeSet<(Place, Slot)>,
+    /// The inherited slots whose keys a weakness left at a node, or at the master whose data it has copied.
+    left_behind: LiteMap<Place, BTreeMap<Slot, &'static str>>,
 }
 
 impl SettledState for KeyPlacement {
@@ -72,8 +73,10 @@ impl SettledState for KeyPlacement {
             }
             Event::ReplicationUp { master, full, .. } => {
                 self.newcomers.remove(&place);
+                let master = scene.world.place_of(master);
+                let left_behind = master.and_then(|master| self.left_behind.get(&master)).cloned();
+                self.left_behind.insert(place, left_behind.unwrap_or_default());
                 if full {
-                    let master = scene.world.place_of(master);
                     match master.and_then(|master| self.foreign.get(&master)).cloned() {
                         Some(slots) => _ = self.foreign.insert(place, slots),
                         None => _ = self.foreign.remove(&place),
@@ -101,8 +104,7 @@ impl SettledState for KeyPlacement {
 
 /// A slot of which a master has keys although another node owns it and it is not importing it; with the owner.
 fn stray_slot(place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Option<(Slot, NodeIx)> {
-    let is_master = node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::MASTER));
-    if !is_master || node.is_loading() {
+    if !is_master(node) || node.is_loading() {
         return None;
     }
     let importing: BTreeSet<Slot> = node.importing().into_iter().map(|(slot, _)| slot).collect();
@@ -122,23 +124,36 @@ fn is_paused(node: &dyn NodeView) -> bool {
     node.state_ok() && own.is_some_and(|slot| !node.accepts_write(slot))
 }
 
+/// The weakness by which a replica that was just promoted has keys of a slot that it has not taken over.
+fn why_left_behind(
+    place: Place,
+    node: &dyn NodeView,
+    old_master: Option<NodeIx>,
+    slot: Slot,
+    scene: Scene<'_>,
+) -> Option<&'static str> {
+    let Facts { atomic_moves, unowned, slots, .. } = scene.facts;
+    let may_be_behind =
+        |master| scene.find_running(master).is_none_or(|(_, it)| it.offset() != node.offset());
+    if old_master.is_some_and(|master| atomic_moves.has_exported(master, slot) && may_be_behind(master)) {
+        Some(known::ASYNCHRONOUS)
+    } else if unowned.why_unassigned(place, slot) == Some(UnassignReason::Released) {
+        Some(known::RELEASED_SLOTS)
+    } else {
+        // An old packet took the slot from its master, in the view of the replica.
+        old_master.filter(|master| slots.robbed_of(slot) == Some(*master)).map(|_| known::STALE_MARK)
+    }
+}
+
 impl KeyPlacement {
     fn note_inheritance(&mut self, place: Place, old_master: Option<NodeIx>, scene: Scene<'_>) {
         let Some(node) = scene.world.node(place) else { return };
-        self.released.retain(|(at, _)| *at != place);
-        self.exported.retain(|(at, _)| *at != place);
-        let master = old_master.and_then(|master| scene.find_running(master));
-        let may_be_behind = master.is_none_or(|(_, master)| master.offset() != node.offset());
+        let copied = self.left_behind.remove(&place).unwrap_or_default();
         for slot in node.slots_with_keys().into_iter().filter(|slot| node.owner(*slot) != Some(node.me())) {
             self.inherited.insert((place, slot));
-            if may_be_behind
-                && old_master.is_some_and(|master| scene.facts.atomic_moves.has_exported(master, slot))
-            {
-                self.exported.insert((place, slot));
-            }
-            if scene.facts.unowned.why_unassigned(place, slot) == Some(UnassignReason::Released) {
-                self.released.insert((place, slot));
-            }
+            let weakness =
+                why_left_behind(place, node, old_master, slot, scene).or(copied.get(&slot).copied());
+            self.left_behind.entry(place).or_default().extend(weakness.map(|weakness| (slot, weakness)));
         }
     }
 
@@ -184,11 +199,11 @@ impl KeyPlacement {
             && scene.past_weakness_among(moves.lineage(me), known::LOST_MARKS).is_some()
         {
             Some(known::LOST_MARKS)
-        } else if moves.inherits_departure(me, slot) || self.exported.contains(&(place, slot)) {
+        } else if moves.inherits_departure(me, slot) {
             // Its keys were migrated away, and the promoted replica had not received all deletions.
             Some(known::ASYNCHRONOUS)
-        } else if self.released.contains(&(place, slot)) {
-            Some(known::RELEASED_SLOTS)
+        } else if let Some(weakness) = self.left_behind.get(&place).and_then(|slots| slots.get(&slot)) {
+            Some(weakness)
         } else {
             moves.inherits_dropped_keys(me, slot).then_some(known::DROPPED_KEYS)
         }

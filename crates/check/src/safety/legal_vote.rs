@@ -4,7 +4,7 @@
 //! As in the rule (EL-14.6), slots are ignored if their owner in the voter's table no longer claims them; the checker
 //! asks the owner itself.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use litemap::LiteMap;
 use rcsim_observe::reason::BindCause;
@@ -33,7 +33,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::ElectionStarted),
         Observable::Event(EventKind::VoteGranted),
     ],
-    events: &[EventKind::ElectionStarted, EventKind::VoteGranted, EventKind::SlotsMoved],
+    events: &[EventKind::ElectionStarted, EventKind::VoteGranted, EventKind::SlotsMoved, EventKind::LinkUp],
 };
 
 #[derive(Clone)]
@@ -62,6 +62,8 @@ pub(crate) struct LegalVote {
     /// The slots whose claim may have overtaken an older packet of their owner, at each place. That packet sets the flag, and
     /// later packets that repeat the claim do not clear it (W-SL-01).
     overtaking: BTreeMap<Place, SlotSet>,
+    /// The links that were opened within the last ping interval: the time in ns, and the two nodes.
+    new_links: VecDeque<(u64, [NodeIx; 2])>,
 }
 
 /// Why a vote was not allowed, and the weakness that explains it.
@@ -74,7 +76,12 @@ impl Invariant for LegalVote {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
+        let old = self
+            .new_links
+            .partition_point(|(at_ns, _)| at_ns + scene.facts.timing.ping_interval_ns < record.at_ns);
+        self.new_links.drain(..old);
         match record.event {
+            Event::LinkUp { peer } => self.new_links.push_back((record.at_ns, [node.me(), peer])),
             Event::ElectionStarted { epoch, .. } => {
                 self.elections.insert((node.me(), epoch));
                 if let Some(request) = request_of(node) {
@@ -91,7 +98,11 @@ impl Invariant for LegalVote {
                         .extend(slots.iter().map(|slot| ((place, slot), is_flagged || is_early(slot))));
                 }
                 self.overtaking.entry(place).and_modify(|known| *known = known.without(slots));
-                if to.is_some_and(|owner| may_read_older_packet(place, node, owner, cause, scene)) {
+                let may_be_overtaken = |owner| {
+                    may_read_older_packet(place, node, owner, cause, scene)
+                        || cause == BindCause::Claim && self.may_await_second_pong(node.me(), owner, scene)
+                };
+                if to.is_some_and(may_be_overtaken) {
                     let known = self.overtaking.entry(place).or_insert_with(SlotSet::empty);
                     *known = known.union(slots);
                 }
@@ -115,6 +126,15 @@ impl Invariant for LegalVote {
 }
 
 impl LegalVote {
+    /// Whether a link between two nodes was opened just before `owner` changed its claim. A new link can carry two PINGs, one
+    /// of which was queued while it connected, and after the first PONG no view shows that another one is due.
+    fn may_await_second_pong(&self, node: NodeIx, owner: NodeIx, scene: Scene<'_>) -> bool {
+        let claim = scene.world.place_of(owner).and_then(|place| scene.facts.claims.of(place));
+        let mut earlier =
+            self.new_links.iter().filter(|(at_ns, _)| claim.is_some_and(|it| *at_ns <= it.since_ns));
+        earlier.any(|(_, ends)| ends.contains(&node) && ends.contains(&owner))
+    }
+
     /// A vote in an epoch in which the candidate did not ask: the request was older than the voter's epoch. The
     /// candidate's own state counts too, because its request can arrive while its event still waits for a disk write.
     fn old_request(&self, vote: CheckedVote, scene: Scene<'_>) -> Option<String> {

@@ -14,6 +14,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Change, NodeIx, Offset};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::own_role::master_of;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
@@ -93,7 +94,7 @@ impl Invariant for ManualGate {
         let has = |change| scene.world.node(place).is_some_and(|node| node.version().has(change));
         match record.event {
             Event::ManualFailoverRequested { kind: ManualFailoverKind::Default } => {
-                let master = scene.world.node(place).and_then(|node| node.peer(node.me())?.master);
+                let master = scene.world.node(place).and_then(master_of);
                 // A repeated request can be answered by a PING that the master sent for the first one.
                 let first = self.asked.get(&place).filter(|_| !self.gave_up.contains(&place));
                 let has_own_commands = first.is_some_and(|it| it.master == master && it.has_own_commands);

@@ -13,6 +13,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::own_role::master_of;
 use crate::facts::time_limits::{CRON_NS, SECOND_NS};
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
@@ -125,7 +126,7 @@ impl TableHistory {
             |peer: &NodeIx| node.peer(*peer).is_some_and(|seen| seen.flags.any(NodeFlags::MASTER));
         let alone = table.into_iter().filter(|peer| !followed.contains(peer) && is_master(peer));
         TableHistory {
-            master: node.peer(node.me()).and_then(|myself| myself.master),
+            master: master_of(node),
             orphaned_ns: alone.map(|peer| (peer, local_ns)).collect(),
             ..TableHistory::default()
         }

@@ -12,9 +12,10 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx};
+use rcsim_protocol::{Change, Epoch, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::own_role::is_master;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
@@ -245,10 +246,6 @@ fn name_tear(cause: &'static str, effect: &'static str) -> &'static str {
 
 fn sends_secret(node: &dyn NodeView) -> bool {
     node.version().has(Change::ClustersShareSecret)
-}
-
-fn is_master(node: &dyn NodeView) -> bool {
-    node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::MASTER))
 }
 
 fn report(

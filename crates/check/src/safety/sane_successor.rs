@@ -14,6 +14,7 @@ use rcsim_protocol::settings::DisklessLoad;
 use rcsim_protocol::{NodeFlags, NodeIx, Settings};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::own_role::master_of;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
 use crate::known;
@@ -90,7 +91,7 @@ impl Invariant for SaneSuccessor {
         }
         for place in replicas {
             let Some(node) = scene.world.node(place) else { continue };
-            let Some(master) = node.peer(node.me()).and_then(|myself| myself.master) else { continue };
+            let Some(master) = master_of(node) else { continue };
             let lineage = match scene.find_running(master) {
                 Some(_) => self.of_master(master, scene).filter(|_| node.replication_up()),
                 // A recorded state: the replica synchronised before its master went down.

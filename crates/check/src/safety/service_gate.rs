@@ -12,9 +12,9 @@ use rcsim_observe::reason::StateCause;
 use rcsim_observe::{
     Event, EventKind, Fact, FindingKind, NodeView, Observable, Operation, OperationOutcome, Place, Record,
 };
-use rcsim_protocol::NodeFlags;
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::own_role::is_master;
 use crate::facts::time_limits::SECOND_NS;
 use crate::findings::{Findings, Violation};
 use crate::invariant::{Invariant, Scene};
@@ -207,10 +207,6 @@ fn has_written(operation: &Operation) -> bool {
         has_written |= matches!(outcome, OperationOutcome::Written | OperationOutcome::Counted(1..));
     });
     has_written
-}
-
-fn is_master(node: &dyn NodeView) -> bool {
-    node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::MASTER))
 }
 
 fn report(place: Place, what: &str, scene: Scene<'_>, findings: &mut Findings) {

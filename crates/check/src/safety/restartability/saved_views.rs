@@ -7,6 +7,7 @@ use litemap::LiteMap;
 use rcsim_observe::{Event, NodeView, Place};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot, SlotSet};
 
+use crate::facts::own_role::is_master;
 use crate::invariant::Scene;
 
 /// The parts of a view that every change saves.
@@ -87,14 +88,14 @@ impl SavedView {
             me: node.me(),
             at_ns: scene.now_ns,
             emptied: scene.world.disk_emptied(place),
-            is_master: super::is_master(node),
+            is_master: is_master(node),
             owners: node.table().into_iter().filter_map(owner).collect(),
             open_slots: open_slots(node),
         }
     }
 
     fn lost_in(&self, node: &dyn NodeView, scene: Scene<'_>) -> Option<String> {
-        if self.is_master != super::is_master(node) {
+        if self.is_master != is_master(node) {
             return Some(format!("that it is a {}", if self.is_master { "master" } else { "replica" }));
         }
         let still_open = open_slots(node);

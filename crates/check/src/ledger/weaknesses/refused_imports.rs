@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use rcsim_observe::reason::{SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, Loss, NodeView, Place, Process, Record, WorldView};
-use rcsim_protocol::{NodeIx, SlotSet, key_slot};
+use rcsim_protocol::{SlotSet, key_slot};
 
+use crate::facts::own_role::master_of;
 use crate::facts::time_limits::SECOND_NS;
 use crate::known;
 
@@ -84,8 +85,4 @@ fn seems_to_lack_replicas(
             && world.node(*place).is_some_and(|it| it.replication_up() && master_of(it) == Some(node.me()))
     });
     (replicas.count() as i64) < i64::from(node.settings().min_replicas_to_write)
-}
-
-fn master_of(node: &dyn NodeView) -> Option<NodeIx> {
-    node.peer(node.me())?.master
 }
