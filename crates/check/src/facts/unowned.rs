@@ -25,6 +25,8 @@ pub(crate) struct Unowned {
     why: BTreeMap<(Place, NodeIx), (u64, UnassignReason)>,
     /// For each view, the slots that it has unassigned for a reason and not assigned since.
     slots: BTreeMap<(Place, UnassignReason), SlotSet>,
+    /// For each view, when it last assigned slots that had no owner, in ns, and those slots.
+    regained: BTreeMap<Place, (u64, SlotSet)>,
 }
 
 impl Unowned {
@@ -39,6 +41,11 @@ impl Unowned {
         else {
             return;
         };
+        if from.is_none() {
+            let same_instant = self.regained.remove(&place).filter(|(at_ns, _)| *at_ns == record.at_ns);
+            let (_, earlier) = same_instant.unwrap_or_default();
+            self.regained.insert(place, (record.at_ns, earlier.union(slots)));
+        }
         let (Some(from), None) = (from, to) else {
             let of_view = self.slots.iter_mut().filter(|((view, _), _)| *view == place);
             return of_view.for_each(|(_, unowned)| *unowned = unowned.without(slots));
@@ -51,6 +58,12 @@ impl Unowned {
         self.why.insert((place, *from), (record.at_ns, why));
         let unowned = self.slots.entry((place, why)).or_default();
         *unowned = unowned.union(slots);
+    }
+
+    /// Whether a slot had no owner in the view of a place until this instant. A node handles its election before it counts
+    /// the masters again.
+    pub(crate) fn was_unowned_until(&self, view: Place, slot: Slot, now_ns: u64) -> bool {
+        self.regained.get(&view).is_some_and(|(at_ns, slots)| *at_ns == now_ns && slots.contains(slot))
     }
 
     /// Whether the view of a place has forgotten this node.

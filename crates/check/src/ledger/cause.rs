@@ -228,6 +228,14 @@ impl PlaceHistories {
             None if self.story(by).is_some_and(|story| story.demoted.iter().any(|at| *at >= ack.at_ns)) => {
                 LossCause::FullResync
             }
+            // The replaced master has the slots again, because its successor has lost its ID or its promotion.
+            None if self.successors(owner, ack.at_ns).any(|(_, it)| it.place == by)
+                && self
+                    .story(by)
+                    .is_some_and(|it| it.started_between(ack.at_ns, world.now_ns()).is_some()) =>
+            {
+                self.after_death(by, ack.at_ns, world)
+            }
             None => LossCause::Unknown,
         }
     }
@@ -273,6 +281,11 @@ impl PlaceHistories {
         let holder = if by == owner { owner } else { source };
         match self.cause_at(ack, by, holder, world) {
             LossCause::Unknown if may_not_have_arrived => later,
+            // The comparison at that failover found the write.
+            LossCause::ManualFailover if ack.was_found => match last.is_clean() {
+                true => LossCause::CleanMigration,
+                false => LossCause::Migration,
+            },
             LossCause::Unknown if by == holder && last.is_clean() => LossCause::CleanMigration,
             LossCause::Unknown => LossCause::Migration,
             cause => cause,

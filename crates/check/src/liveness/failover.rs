@@ -204,7 +204,13 @@ impl FailoverInTime {
             aged_by_clock: BTreeSet::new(),
             once: Once::default(),
         };
-        self.cases.entry(claim.node).or_insert(case);
+        let silent_since_ns = self.cases.entry(claim.node).or_insert(case).silent_since_ns;
+        // The master may have been cut off before it failed.
+        for (replica, limit_ms) in self.link_ages.too_old_since(silent_since_ns) {
+            if scene.running(replica).and_then(master_of) == Some(claim.node) {
+                self.data_age(replica, limit_ms, at_ns, scene);
+            }
+        }
     }
 
     /// Checks that a replica which considers its data too old has not been in sync more recently than it allows.

@@ -4,7 +4,7 @@
 //! have no owner there, or are left with a replica, it is not counted.
 
 use rcsim_observe::Place;
-use rcsim_protocol::NodeFlags;
+use rcsim_protocol::{NodeFlags, Slot};
 
 use crate::facts::unowned::UnassignReason;
 use crate::invariant::Scene;
@@ -16,8 +16,11 @@ pub(super) fn missing_masters(candidate: Place, scene: Scene<'_>) -> Option<&'st
     let node = scene.world.node(candidate)?;
     let claims = &scene.facts.claims;
     let owners = claims.true_owners();
+    let is_unowned = |slot: &Slot| {
+        node.owner(*slot).is_none() || scene.facts.unowned.was_unowned_until(candidate, *slot, scene.now_ns)
+    };
     let mut missing = owners.iter().filter_map(|owner| claims.of(*owner)).filter_map(|claim| {
-        let slot = claim.slots.iter().next().filter(|slot| node.owner(*slot).is_none())?;
+        let slot = claim.slots.iter().next().filter(is_unowned)?;
         Some((claim.node, slot))
     });
     let why = |(owner, slot)| scene.facts.unowned.why(candidate, slot, owner, &scene.facts.moves);

@@ -1,6 +1,7 @@
 //! Bounds the age of each replica's data by the time since its replication link came up or went down.
 
 use litemap::LiteMap;
+use rcsim_observe::reason::CannotFailover;
 use rcsim_observe::{Event, Place};
 
 use crate::invariant::Scene;
@@ -9,6 +10,8 @@ use crate::invariant::Scene;
 #[derive(Clone, Default)]
 pub(super) struct LinkAges {
     up_ns: LiteMap<Place, i64>,
+    /// The replicas that have found their data too old, each with the time in ns and its limit in ms. A replica says so only once.
+    refusals: LiteMap<Place, (u64, i64)>,
 }
 
 impl LinkAges {
@@ -18,6 +21,17 @@ impl LinkAges {
     }
 
     pub(super) fn observe(&mut self, place: Place, event: &Event, scene: Scene<'_>) {
+        match event {
+            Event::CannotFailover { why: CannotFailover::DataAge { limit_ms, .. } } => {
+                self.refusals.insert(place, (scene.now_ns, *limit_ms));
+            }
+            Event::CannotFailover { .. }
+            | Event::ElectionStarted { .. }
+            | Event::ReplicationUp { .. }
+            | Event::ReplicationDown { .. }
+            | Event::Started { .. } => _ = self.refusals.remove(&place),
+            _ => (),
+        }
         match event {
             Event::ReplicationUp { .. } => _ = self.up_ns.insert(place, scene.local_ns(place)),
             // After a pause or a stall, the server notes an earlier time from its cached clock.
@@ -30,6 +44,12 @@ impl LinkAges {
             | Event::ClockJumped { .. } => _ = self.up_ns.remove(&place),
             _ => (),
         }
+    }
+
+    /// The replicas that have found their data too old since this time, each with its limit in ms.
+    pub(super) fn too_old_since(&self, since_ns: u64) -> Vec<(Place, i64)> {
+        let recent = self.refusals.iter().filter(|(_, (at_ns, _))| *at_ns >= since_ns);
+        recent.map(|(place, (_, limit_ms))| (*place, *limit_ms)).collect()
     }
 
     /// The greatest possible age of the replica's data, in ms; `None` if there is no bound.
