@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::{NodeView, Place};
-use rcsim_protocol::{NodeFlags, NodeIx, Slot};
+use rcsim_protocol::{NodeFlags, NodeIx, Slot, SlotSet};
 
 use super::claims::Claim;
 use super::slot_bitmap::SlotBitmap;
@@ -21,10 +21,16 @@ struct Tear {
     cause: &'static str,
     /// Its own slots that it forgot and has not claimed since.
     forgotten: SlotBitmap,
-    /// The slots that had an owner in the file.
-    assigned: SlotBitmap,
+    /// The slots of each node in the file.
+    assigned: LiteMap<NodeIx, SlotSet>,
     /// Nodes that own slots in its view although they are not masters there.
     wrong_owners: BTreeSet<NodeIx>,
+}
+
+impl Tear {
+    fn owner(&self, slot: Slot) -> Option<NodeIx> {
+        self.assigned.iter().find(|(_, slots)| slots.contains(slot)).map(|(node, _)| *node)
+    }
 }
 
 /// The damaged files of all places.
@@ -66,9 +72,8 @@ impl Tears {
             })
         };
         let wrong_owners = node.table().into_iter().filter(is_wrong).collect();
-        let mut assigned = SlotBitmap::default();
-        let peers = node.table().into_iter().filter_map(|peer| node.peer(peer));
-        peers.for_each(|seen| assigned.unite(&SlotBitmap::from(&seen.slots)));
+        let assigned =
+            node.table().into_iter().filter_map(|peer| Some((peer, node.peer(peer)?.slots))).collect();
         self.by_place.insert(place, Tear { node: node.me(), cause, forgotten, assigned, wrong_owners });
     }
 
@@ -94,7 +99,12 @@ impl Tears {
 
     /// The weakness by which the node's file had no owner for this slot, if it had none.
     pub(crate) fn lost_owner(&self, place: Place, slot: Slot) -> Option<&'static str> {
-        self.by_place.get(&place).filter(|tear| !tear.assigned.contains(slot)).map(|tear| tear.cause)
+        self.by_place.get(&place).filter(|tear| tear.owner(slot).is_none()).map(|tear| tear.cause)
+    }
+
+    /// The weakness by which the node's file was damaged, if that file assigned this slot to this owner.
+    pub(crate) fn named_owner(&self, place: Place, slot: Slot, owner: NodeIx) -> Option<&'static str> {
+        self.by_place.get(&place).filter(|tear| tear.owner(slot) == Some(owner)).map(|tear| tear.cause)
     }
 
     /// The weakness by which the node's file assigned slots to this node, which is not a master there, if it did.

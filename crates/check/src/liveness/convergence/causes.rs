@@ -62,7 +62,7 @@ impl<'a> Side<'a> {
     }
 
     /// The node's nodes.conf lost the slot's owner, which is the node itself or is gone, so no packet names it again; or
-    /// the file assigns the slot to a replica, whose claims are ignored.
+    /// the file assigns the slot to a replica, whose claims are ignored, or to a wrong master with a greater epoch.
     fn own_file_damage(&self) -> Option<&'static str> {
         let (tears, place) = (&self.scene.facts.tears, self.place?);
         match self.mine {
@@ -70,8 +70,17 @@ impl<'a> Side<'a> {
             None => {
                 tears.lost_owner(place, self.slot).filter(|_| self.theirs.is_some_and(|it| self.is_gone(it)))
             }
-            Some(owner) => tears.wrong_owner(place, owner),
+            Some(owner) => tears.wrong_owner(place, owner).or_else(|| {
+                tears.named_owner(place, self.slot, owner).filter(|_| self.shuts_out_the_claimant(owner))
+            }),
         }
+    }
+
+    /// Whether the view keeps an owner that does not claim the slot, with an epoch that the real claim cannot beat.
+    fn shuts_out_the_claimant(&self, kept: NodeIx) -> bool {
+        let claimant = self.scene.facts.claims.owner_of(self.slot).map(|(_, claim)| claim);
+        self.last_claim(kept).is_some_and(|it| !it.slots.contains(self.slot))
+            && claimant.is_some_and(|claim| self.epoch_of(kept) >= Some(claim.epoch))
     }
 
     /// A winner forgot its promotion, so it no longer claims the slot. Only the views that heard it in time know of it.
