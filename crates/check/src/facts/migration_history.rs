@@ -321,11 +321,6 @@ impl MigrationHistory {
         self.successors(node).filter(|successor| !self.empty_handed.contains(successor))
     }
 
-    /// Whether a command gave this slot to a node that has never imported it.
-    pub(crate) fn was_taken_without_import(&self, slot: Slot, node: NodeIx) -> bool {
-        self.given_to(slot) == Some(node) && !self.has_imported(slot, node)
-    }
-
     /// Whether a node of another shard than this node's has taken the slot by a command, without importing it.
     pub(crate) fn was_seized_from(&self, node: NodeIx, slot: Slot) -> bool {
         let lineage = self.lineage(node);

@@ -152,6 +152,9 @@ impl PlaceHistories {
         let had_it_ns = promotion.map_or(ack.at_ns, |promotion| promotion.at_ns.max(ack.at_ns));
         let ended =
             |place: Place, since_ns| self.story(place).is_some_and(|story| story.ended_since(since_ns));
+        let was_overwritten = self
+            .story(owner)
+            .is_some_and(|story| story.overwritten.iter().any(|(at_ns, _)| *at_ns > had_it_ns));
         let is_stranded = |by: Place| by != owner && self.moves.was_stranded(slot, by, ack.at_ns);
         let cause = match self.cause_of_any_moment(ack, owner, slot, world) {
             LossCause::Deleted => LossCause::Deleted,
@@ -160,10 +163,11 @@ impl PlaceHistories {
                 LossCause::UnconfirmedMove
             }
             _ if ended(owner, had_it_ns) => self.after_death(owner, had_it_ns, world),
+            LossCause::ManualFailover if ack.was_found && was_overwritten => LossCause::FullResync,
             LossCause::Unknown | LossCause::CleanMigration if self.moves.half_way(slot).next().is_some() => {
                 self.half_moved(slot)
             }
-            LossCause::Unknown if missed.is_overwritten => LossCause::LateWrite,
+            LossCause::Unknown | LossCause::CleanMigration if missed.is_overwritten => LossCause::LateWrite,
             LossCause::Unknown | LossCause::CleanMigration if self.moves.was_seized(slot) => {
                 LossCause::Migration
             }
@@ -235,6 +239,10 @@ impl PlaceHistories {
                     .is_some_and(|it| it.started_between(ack.at_ns, world.now_ns()).is_some()) =>
             {
                 self.after_death(by, ack.at_ns, world)
+            }
+            // Its successor has passed the slot on.
+            None if by != owner && self.successors(by, ack.at_ns).any(|(_, it)| it.at_ns < ack.at_ns) => {
+                LossCause::LastWords
             }
             None => LossCause::Unknown,
         }

@@ -245,8 +245,7 @@ impl FailoverInTime {
         if !case.candidates.contains(&node.me()) || passed_ms + idle_ms + ROUNDING_MS >= limit_ms {
             case.candidates.remove(&node.me());
             case.too_old.entry(node.me()).or_insert(at_ns);
-        } else if scene.facts.disturbances.jumped(&[place], at_ns, at_ns.saturating_sub(case.silent_since_ns))
-        {
+        } else if scene.facts.disturbances.jumped(&[place], at_ns, (passed_ms + idle_ms) as u64 * 1_000_000) {
             case.aged_by_clock.insert(node.me());
         }
     }

@@ -229,7 +229,12 @@ impl Membership {
     ) -> Option<&'static str> {
         let knows =
             |node: NodeIx, other| scene.find_running(node).is_some_and(|(_, it)| it.peer(other).is_some());
-        let is_beside = |gone: NodeIx| gone == me || knows(gone, me) && !knows(listed, gone);
+        // `redis-cli --cluster del-node` also resets the introducer, which then no longer lists the node.
+        let has_met = |gone: NodeIx| {
+            knows(gone, me)
+                || scene.world.place_of(gone).is_some_and(|at| self.forgot.contains_key(&(at, me)))
+        };
+        let is_beside = |gone: NodeIx| gone == me || has_met(gone) && !knows(listed, gone);
         if self.forgot.iter().any(|((_, gone), (by_reset, _))| !by_reset && is_beside(*gone)) {
             return Some(known::FORGOTTEN);
         }

@@ -115,7 +115,10 @@ pub(super) fn wait_for_ping_ns(with_slots: bool, scene: Scene<'_>) -> Option<u64
         let Some((view, subject)) = scene.running(place).zip(scene.facts.identity(marked)) else {
             return false;
         };
-        let recent_ns = scene.now_ns.saturating_sub(scene.facts.timing.round_trip_ns).cast_signed();
+        // The late PING may go out on a dead link, which the node replaces after half a node timeout (CR-5).
+        let timing = scene.facts.timing;
+        let reply_ns = timing.node_timeout_ns / 2 + 2 * timing.cron_ns + 2 * timing.round_trip_ns;
+        let recent_ns = scene.now_ns.saturating_sub(reply_ns).cast_signed();
         let is_overdue = view
             .ping_sent_ms(subject)
             .is_some_and(|sent_ms| scene.world.virtual_ns(place, sent_ms) < recent_ns);

@@ -175,8 +175,7 @@ impl KeyPlacement {
         let places = scene.places_of([owner]).into_iter().chain([place]).collect();
         let known_as = self.explain(place, node, slot, scene);
         let moves = &scene.facts.moves;
-        let is_reassigned =
-            moves.was_seized_from(node.me(), slot) || moves.was_taken_without_import(slot, owner);
+        let is_reassigned = moves.was_seized_from(node.me(), slot) || moves.given_to(slot) == Some(owner);
         if known_as.is_none() && self.inherited.contains(&(place, slot)) && is_reassigned {
             return;
         }
