@@ -310,9 +310,12 @@ impl Membership {
                 }
             }
         };
+        let has_address = |view: &dyn NodeView| {
+            view.peer(listed).is_some_and(|seen| scene.world.has_address(other, seen.address))
+        };
+        let mut informants = introducers(place, listed, scene).filter(|it| have_contact(place, *it, scene));
         let is_unreachable =
-            node.peer(listed).is_some_and(|seen| !scene.world.has_address(other, seen.address))
-                && !is_told_of(place, listed, scene);
+            !has_address(node) && !informants.any(|it| scene.running(it).is_some_and(has_address));
         let has_lost_introducer =
             introducers(other, node.me(), scene).any(|it| !have_contact(other, it, scene));
         let is_cut_off =

@@ -115,10 +115,7 @@ pub(super) fn wait_for_ping_ns(with_slots: bool, scene: Scene<'_>) -> Option<u64
         let Some((view, subject)) = scene.running(place).zip(scene.facts.identity(marked)) else {
             return false;
         };
-        // The late PING may go out on a dead link, which the node replaces after half a node timeout (CR-5).
-        let timing = scene.facts.timing;
-        let reply_ns = timing.node_timeout_ns / 2 + 2 * timing.cron_ns + 2 * timing.round_trip_ns;
-        let recent_ns = scene.now_ns.saturating_sub(reply_ns).cast_signed();
+        let recent_ns = scene.now_ns.saturating_sub(scene.facts.timing.round_trip_ns).cast_signed();
         let is_overdue = view
             .ping_sent_ms(subject)
             .is_some_and(|sent_ms| scene.world.virtual_ns(place, sent_ms) < recent_ns);
@@ -146,7 +143,7 @@ fn report(place: Place, marked: Place, scene: Scene<'_>, findings: &mut Findings
 }
 
 /// The weakness by which a node still waits for the PONG to a PING from the time when a fault dropped messages, or
-/// from before the peer lost power. It sends no other PING meanwhile (CR-5, CR-6.3).
+/// from before its own stall or the peer's power loss. It sends no other PING meanwhile (CR-5, CR-6.3).
 pub(super) fn lost_ping(place: Place, peer: Place, scene: Scene<'_>) -> Option<&'static str> {
     let world = scene.world;
     let sent_ms = scene.running(place)?.ping_sent_ms(scene.running(peer)?.me())?;
@@ -155,7 +152,10 @@ pub(super) fn lost_ping(place: Place, peer: Place, scene: Scene<'_>) -> Option<&
         scene.facts.powered_off_ns.get(&peer).is_some_and(|off_ns| sent_ns <= off_ns.cast_signed());
     let is_old = sent_ns <= scene.facts.disturbances.mended_ns().cast_signed();
     let was_dropped = world.has_dropped_messages(place, peer) || world.has_dropped_messages(peer, place);
-    (is_old && was_dropped || is_half_open).then_some(known::PING_NOT_REPEATED)
+    // A node that did not run has not replaced the link, whose next retransmission can then be a minute away.
+    let was_stalled =
+        scene.without_cron_until_ns(place).max(scene.facts.awake_since(place)).cast_signed() > sent_ns;
+    (is_old && (was_dropped || was_stalled) || is_half_open).then_some(known::PING_NOT_REPEATED)
 }
 
 #[cfg(test)]
