@@ -405,13 +405,17 @@ fn owner(slot: Slot, claims: &Claims, servers: &[Server<'_>]) -> Option<Place> {
     let claiming = servers.iter().filter(|server| server.node.owner(slot) == Some(server.me));
     let mut servers = claiming.map(|server| (server.place, server.node.config_epoch()));
     let ((mut owner, mut epoch), mut is_tie) = (servers.next()?, false);
+    let mut has_rival = false;
     for (place, other) in servers {
+        has_rival = true;
         if other >= epoch {
             (owner, epoch, is_tie) = (place, other, other == epoch);
         }
     }
     let is_replaced = claims.owner_of(slot).is_some_and(|(_, claim)| claim.epoch > epoch);
-    (!is_tie && !is_replaced).then_some(owner)
+    // The event that says how it took the slot from its rival may still wait for a disk write.
+    let is_unreported = has_rival && claims.of(owner).is_some_and(|claim| !claim.slots.contains(slot));
+    (!is_tie && !is_replaced && !is_unreported).then_some(owner)
 }
 
 #[cfg(test)]

@@ -25,8 +25,8 @@ pub(crate) struct Unowned {
     why: BTreeMap<(Place, NodeIx), (u64, UnassignReason)>,
     /// For each view, the slots that it has unassigned for a reason and not assigned since.
     slots: BTreeMap<(Place, UnassignReason), SlotSet>,
-    /// For each view, when it last assigned slots that had no owner, in ns, and those slots.
-    regained: BTreeMap<Place, (u64, SlotSet)>,
+    /// For each view and reason, when the view last assigned slots, in ns, and its unassigned slots before that instant.
+    before: BTreeMap<(Place, UnassignReason), (u64, SlotSet)>,
 }
 
 impl Unowned {
@@ -41,14 +41,8 @@ impl Unowned {
         else {
             return;
         };
-        if from.is_none() {
-            let same_instant = self.regained.remove(&place).filter(|(at_ns, _)| *at_ns == record.at_ns);
-            let (_, earlier) = same_instant.unwrap_or_default();
-            self.regained.insert(place, (record.at_ns, earlier.union(slots)));
-        }
         let (Some(from), None) = (from, to) else {
-            let of_view = self.slots.iter_mut().filter(|((view, _), _)| *view == place);
-            return of_view.for_each(|(_, unowned)| *unowned = unowned.without(slots));
+            return self.note_assigned(place, slots, record.at_ns);
         };
         let why = match cause {
             BindCause::OwnerDemoted => UnassignReason::Released,
@@ -60,10 +54,24 @@ impl Unowned {
         *unowned = unowned.union(slots);
     }
 
-    /// Whether a slot had no owner in the view of a place until this instant. A node handles its election before it counts
-    /// the masters again.
-    pub(crate) fn was_unowned_until(&self, view: Place, slot: Slot, now_ns: u64) -> bool {
-        self.regained.get(&view).is_some_and(|(at_ns, slots)| *at_ns == now_ns && slots.contains(slot))
+    fn note_assigned(&mut self, place: Place, slots: &SlotSet, now_ns: u64) {
+        for (key, unowned) in self.slots.iter_mut().filter(|((view, _), _)| *view == place) {
+            if self.before.get(key).is_none_or(|(at_ns, _)| *at_ns != now_ns) {
+                self.before.insert(*key, (now_ns, unowned.clone()));
+            }
+            *unowned = unowned.without(slots);
+        }
+    }
+
+    /// Why a slot had no owner in the view of a place until this instant, if so.
+    pub(crate) fn why_unassigned_until(
+        &self,
+        view: Place,
+        slot: Slot,
+        now_ns: u64,
+    ) -> Option<UnassignReason> {
+        let mut of_view = self.before.iter().filter(|((at, _), _)| *at == view);
+        of_view.find(|(_, (at_ns, slots))| *at_ns == now_ns && slots.contains(slot)).map(|((_, why), _)| *why)
     }
 
     /// Whether the view of a place has forgotten this node.

@@ -56,8 +56,10 @@ impl Invariant for Downgrade {
             return;
         }
         if was_lowered_below(to_epoch, from, place, scene)
-            || scene.facts.identity(place) == Some(from)
-                && scene.facts.atomic_moves.has_granted(from, to, slots)
+            || scene
+                .facts
+                .identity(place)
+                .is_some_and(|me| scene.facts.atomic_moves.has_granted(me, to, slots))
         {
             return;
         }

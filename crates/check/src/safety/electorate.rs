@@ -4,7 +4,7 @@
 //! have no owner there, or are left with a replica, it is not counted.
 
 use rcsim_observe::Place;
-use rcsim_protocol::{NodeFlags, Slot};
+use rcsim_protocol::NodeFlags;
 
 use crate::facts::unowned::UnassignReason;
 use crate::invariant::Scene;
@@ -16,15 +16,17 @@ pub(super) fn missing_masters(candidate: Place, scene: Scene<'_>) -> Option<&'st
     let node = scene.world.node(candidate)?;
     let claims = &scene.facts.claims;
     let owners = claims.true_owners();
-    let is_unowned = |slot: &Slot| {
-        node.owner(*slot).is_none() || scene.facts.unowned.was_unowned_until(candidate, *slot, scene.now_ns)
-    };
     let mut missing = owners.iter().filter_map(|owner| claims.of(*owner)).filter_map(|claim| {
-        let slot = claim.slots.iter().next().filter(is_unowned)?;
+        let slot = claim.slots.iter().next().filter(|slot| node.owner(*slot).is_none())?;
         Some((claim.node, slot))
     });
     let why = |(owner, slot)| scene.facts.unowned.why(candidate, slot, owner, &scene.facts.moves);
-    let unassigned = missing.clone().find_map(why).map(|why| match why {
+    // A node handles its election before it counts the masters again.
+    let until_now = || {
+        let mut first_slots = owners.iter().filter_map(|owner| claims.of(*owner)?.slots.iter().next());
+        first_slots.find_map(|slot| scene.facts.unowned.why_unassigned_until(candidate, slot, scene.now_ns))
+    };
+    let unassigned = missing.clone().find_map(why).or_else(until_now).map(|why| match why {
         UnassignReason::Released => known::RELEASED_SLOTS,
         UnassignReason::Forgotten => known::FORGOTTEN_VOTERS,
     });

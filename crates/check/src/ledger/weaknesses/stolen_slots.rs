@@ -12,6 +12,8 @@ struct Theft {
     slots: SlotSet,
     /// When the owner got one of the slots back, in ns. The theft explains none of its later writes.
     regained_ns: Option<u64>,
+    /// When a full sync replaced the owner's data, in ns. Until then it lacks the keys as a replica too.
+    resynced_ns: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -21,6 +23,11 @@ pub(super) struct StolenSlots {
 
 impl StolenSlots {
     pub(super) fn note(&mut self, record: &Record, world: &dyn WorldView) {
+        if let Event::ReplicationUp { full: true, .. } = record.event {
+            for theft in self.thefts.iter_mut().filter(|theft| Some(theft.owner) == record.place) {
+                theft.resynced_ns.get_or_insert(record.at_ns);
+            }
+        }
         let (Event::SlotsMoved { to, slots, .. }, Some(owner)) = (&record.event, record.place) else {
             return;
         };
@@ -32,7 +39,8 @@ impl StolenSlots {
                 theft.regained_ns.get_or_insert(record.at_ns);
             }
         } else if let Some((_, slots)) = moved_by_stale_mark(record, world).filter(|(from, _)| *from == me) {
-            self.thefts.push(Theft { owner, at_ns: record.at_ns, slots: slots.clone(), regained_ns: None });
+            let (at_ns, slots) = (record.at_ns, slots.clone());
+            self.thefts.push(Theft { owner, at_ns, slots, regained_ns: None, resynced_ns: None });
         }
     }
 
@@ -42,9 +50,13 @@ impl StolenSlots {
         self.thefts.iter().any(|theft| {
             let is_late_reply = loss.acknowledged_by == Some(theft.owner)
                 && theft.regained_ns.is_none_or(|at_ns| loss.acknowledged_ns <= at_ns);
+            // A replicated command has another effect on a replica that lacks the key.
+            let is_misapplied = loss.owner == theft.owner
+                && loss.acknowledged_by != Some(theft.owner)
+                && theft.resynced_ns.is_none_or(|at_ns| loss.noticed_ns < at_ns);
             theft.slots.contains(slot)
                 && theft.at_ns <= loss.noticed_ns
-                && (loss.acknowledged_ns <= theft.at_ns || is_late_reply)
+                && (loss.acknowledged_ns <= theft.at_ns || is_late_reply || is_misapplied)
         })
     }
 }
