@@ -187,7 +187,10 @@ impl Facts {
         match record.event {
             Event::Started { .. } => {
                 let before = self.claims.of(place).zip(self.torn.get(&place).copied());
-                world.node(place).into_iter().for_each(|node| self.tears.note_start(place, node, before));
+                world
+                    .node(place)
+                    .into_iter()
+                    .for_each(|node| self.tears.note_start(place, node, before, &self.claims));
             }
             Event::Reconfigured { cause: ReconfigureCause::Command, .. } => self.commanded.extend(me),
             Event::Reconfigured { .. } | Event::Promoted { .. } => {

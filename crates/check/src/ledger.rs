@@ -278,7 +278,7 @@ impl WriteLedger {
             let is_stranded = past.moves.half_way(slot).any(|place| place != home.place && is_at(place));
             let weaknesses = &self.weaknesses;
             held.look(key, home, world.now_ns(), world, &|ack, missed| {
-                // The released `LossCause` has no variant for a weakness; the finding names it.
+                // The public enum `LossCause` has no variant for a weakness; the finding names it.
                 if weaknesses.has_kept_from(home.place, key, ack.at_ns) {
                     return (LossCause::Unknown, Vec::new());
                 }
@@ -400,7 +400,7 @@ impl Server<'_> {
 
 /// The running node that owns a slot and has loaded its data. If there are several, the one with the greatest config
 /// epoch. `None` if two have the same epoch, because they settle the owner when they meet (EP-6), or if a node that
-/// does not respond claims the slot with a greater epoch.
+/// does not respond claims the slot with a greater epoch, or if no event has said yet how the winner of several got the slot.
 fn owner(slot: Slot, claims: &Claims, servers: &[Server<'_>]) -> Option<Place> {
     let claiming = servers.iter().filter(|server| server.node.owner(slot) == Some(server.me));
     let mut servers = claiming.map(|server| (server.place, server.node.config_epoch()));
@@ -413,7 +413,7 @@ fn owner(slot: Slot, claims: &Claims, servers: &[Server<'_>]) -> Option<Place> {
         }
     }
     let is_replaced = claims.owner_of(slot).is_some_and(|(_, claim)| claim.epoch > epoch);
-    // The event that says how it took the slot from its rival may still wait for a disk write.
+    // The owner's SlotsMoved event may still wait for a disk write.
     let is_unreported = has_rival && claims.of(owner).is_some_and(|claim| !claim.slots.contains(slot));
     (!is_tie && !is_replaced && !is_unreported).then_some(owner)
 }

@@ -72,6 +72,8 @@ pub(crate) struct MigrationHistory {
     outranked: BTreeSet<Slot>,
     /// The nodes that took a slot from its owner by a command, without importing it.
     seized: BTreeSet<(Slot, NodeIx)>,
+    /// The nodes from which another node has taken a slot by a command, with or without an import.
+    former_owners: BTreeSet<(Slot, NodeIx)>,
 }
 
 impl MigrationHistory {
@@ -217,7 +219,8 @@ impl MigrationHistory {
         self.set
             .retain(|(slot, mark, at)| (*mark, *at) != (SlotMark::Importing, to) || !slots.contains(*slot));
         self.unsynced.retain(|(slot, at)| *at != to || !slots.contains(*slot));
-        if from.is_some_and(|from| from != to) {
+        if let Some(from) = from.filter(|from| *from != to) {
+            self.former_owners.extend(slots.iter().map(|slot| (slot, from)));
             let seized: Vec<Slot> = slots.iter().filter(|slot| !self.has_imported(*slot, to)).collect();
             self.seized.extend(seized.into_iter().map(|slot| (slot, to)));
         }
@@ -319,6 +322,13 @@ impl MigrationHistory {
     /// Those of its successors that took slots from it.
     pub(crate) fn heirs(&self, node: NodeIx) -> impl Iterator<Item = NodeIx> {
         self.successors(node).filter(|successor| !self.empty_handed.contains(successor))
+    }
+
+    /// Whether a command gave this slot to `owner`, which either never imported it, or took it from the shard of `node`.
+    pub(crate) fn was_reassigned(&self, slot: Slot, node: NodeIx, owner: NodeIx) -> bool {
+        let was_owner = |node: NodeIx| self.former_owners.contains(&(slot, node));
+        self.given_to(slot) == Some(owner)
+            && (!self.has_imported(slot, owner) || self.lineage(node).into_iter().any(was_owner))
     }
 
     /// Whether a node of another shard than this node's has taken the slot by a command, without importing it.

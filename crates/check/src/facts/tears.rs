@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::{NodeView, Place};
-use rcsim_protocol::{NodeFlags, NodeIx, Slot, SlotSet};
+use rcsim_protocol::{NodeFlags, NodeIx, Slot};
 
-use super::claims::Claim;
+use super::claims::{Claim, Claims};
 use super::slot_bitmap::SlotBitmap;
 use crate::known;
 
@@ -21,16 +21,12 @@ struct Tear {
     cause: &'static str,
     /// Its own slots that it forgot and has not claimed since.
     forgotten: SlotBitmap,
-    /// The slots of each node in the file.
-    assigned: LiteMap<NodeIx, SlotSet>,
+    /// The slots that had an owner in the file.
+    assigned: SlotBitmap,
+    /// The slots that the file gave to a master which did not claim them.
+    misassigned: LiteMap<NodeIx, SlotBitmap>,
     /// Nodes that own slots in its view although they are not masters there.
     wrong_owners: BTreeSet<NodeIx>,
-}
-
-impl Tear {
-    fn owner(&self, slot: Slot) -> Option<NodeIx> {
-        self.assigned.iter().find(|(_, slots)| slots.contains(slot)).map(|(node, _)| *node)
-    }
 }
 
 /// The damaged files of all places.
@@ -55,6 +51,7 @@ impl Tears {
         place: Place,
         node: &dyn NodeView,
         before: Option<(&Claim, &'static str)>,
+        claims: &Claims,
     ) {
         // The node saves what it has read, so the damage outlasts further starts.
         let earlier = self.by_place.remove(&place).filter(|tear| tear.node == node.me());
@@ -72,9 +69,17 @@ impl Tears {
             })
         };
         let wrong_owners = node.table().into_iter().filter(is_wrong).collect();
-        let assigned =
-            node.table().into_iter().filter_map(|peer| Some((peer, node.peer(peer)?.slots))).collect();
-        self.by_place.insert(place, Tear { node: node.me(), cause, forgotten, assigned, wrong_owners });
+        let mut assigned = SlotBitmap::default();
+        let peers = node.table().into_iter().filter_map(|peer| node.peer(peer));
+        peers.for_each(|seen| assigned.unite(&SlotBitmap::from(&seen.slots)));
+        let unclaimed = |(_, claim): (Place, &Claim)| {
+            let mut slots = SlotBitmap::from(&node.peer(claim.node)?.slots);
+            slots.subtract(&claim.bits);
+            Some((claim.node, slots))
+        };
+        let misassigned = claims.owning().filter_map(unclaimed).collect();
+        self.by_place
+            .insert(place, Tear { node: node.me(), cause, forgotten, assigned, misassigned, wrong_owners });
     }
 
     /// Removes slots that the node claims again.
@@ -99,12 +104,13 @@ impl Tears {
 
     /// The weakness by which the node's file had no owner for this slot, if it had none.
     pub(crate) fn lost_owner(&self, place: Place, slot: Slot) -> Option<&'static str> {
-        self.by_place.get(&place).filter(|tear| tear.owner(slot).is_none()).map(|tear| tear.cause)
+        self.by_place.get(&place).filter(|tear| !tear.assigned.contains(slot)).map(|tear| tear.cause)
     }
 
-    /// The weakness by which the node's file was damaged, if that file assigned this slot to this owner.
-    pub(crate) fn named_owner(&self, place: Place, slot: Slot, owner: NodeIx) -> Option<&'static str> {
-        self.by_place.get(&place).filter(|tear| tear.owner(slot) == Some(owner)).map(|tear| tear.cause)
+    /// The weakness by which the node's file gave this slot to a master that did not claim it, if it did.
+    pub(crate) fn misassigned(&self, place: Place, slot: Slot, owner: NodeIx) -> Option<&'static str> {
+        let tear = self.by_place.get(&place)?;
+        tear.misassigned.get(&owner)?.contains(slot).then_some(tear.cause)
     }
 
     /// The weakness by which the node's file assigned slots to this node, which is not a master there, if it did.

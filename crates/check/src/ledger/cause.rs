@@ -232,16 +232,16 @@ impl PlaceHistories {
             None if self.story(by).is_some_and(|story| story.demoted.iter().any(|at| *at >= ack.at_ns)) => {
                 LossCause::FullResync
             }
-            // The replaced master has the slots again, because its successor has lost its ID or its promotion.
-            None if self.successors(owner, ack.at_ns).any(|(_, it)| it.place == by)
+            // The replaced master has the slots again, because its successor has lost its disk.
+            None if self.heirs(owner, ack.at_ns).any(|it| it.place == by)
                 && self
                     .story(by)
-                    .is_some_and(|it| it.started_between(ack.at_ns, world.now_ns()).is_some()) =>
+                    .is_some_and(|story| story.started_anew.iter().any(|at| *at >= ack.at_ns)) =>
             {
                 self.after_death(by, ack.at_ns, world)
             }
-            // Its successor has passed the slot on.
-            None if by != owner && self.successors(by, ack.at_ns).any(|(_, it)| it.at_ns < ack.at_ns) => {
+            // The acknowledging master was already replaced, and its successor has migrated the slot.
+            None if by != owner && self.heirs(by, ack.at_ns).any(|it| it.at_ns < ack.at_ns) => {
                 LossCause::LastWords
             }
             None => LossCause::Unknown,

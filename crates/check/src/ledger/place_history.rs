@@ -20,6 +20,8 @@ pub(super) struct Promotion {
     replaced: Option<Place>,
     epoch: Epoch,
     pub(super) how: PromotionKind,
+    /// Whether it took any slots. A replica that is reset takes none.
+    has_slots: bool,
 }
 
 /// The cause of a promotion.
@@ -143,6 +145,13 @@ impl PlaceHistories {
             .flatten()
     }
 
+    /// Those of the [`PlaceHistories::successors`] that took slots.
+    pub(super) fn heirs(&self, master: Place, served_ns: u64) -> impl Iterator<Item = &Promotion> {
+        self.successors(master, served_ns)
+            .map(|(_, promotion)| promotion)
+            .filter(|promotion| promotion.has_slots)
+    }
+
     /// Whether a time to live that ends at `ends_ns` may have ended by any clock. It is an absolute time by the clock
     /// of the node that executed the command, and is compared with the clock of the node that has the key (RP-32).
     pub(super) fn may_have_expired(&self, ends_ns: Option<u64>, now_ns: u64) -> bool {
@@ -210,7 +219,7 @@ impl PlaceHistories {
                 let is_unasked = matches!(cause, EpochCause::Bump | EpochCause::Collision);
                 story.epoch_without_consent = is_unasked.then_some(epoch);
             }
-            Event::Promoted { cause, old_master, epoch, .. } => {
+            Event::Promoted { cause, old_master, epoch, slots } => {
                 let how = match cause {
                     PromotionCause::Election => PromotionKind::Election,
                     PromotionCause::ManualFailover => match story.asked_for {
@@ -222,7 +231,7 @@ impl PlaceHistories {
                     _ => PromotionKind::Forced,
                 };
                 let replaced = old_master.and_then(|node| world.place_of(node));
-                self.promotions.push(Promotion { at_ns, place, replaced, epoch, how });
+                self.promotions.push(Promotion { at_ns, place, replaced, epoch, how, has_slots: slots > 0 });
             }
             _ => {}
         }

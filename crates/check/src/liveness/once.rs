@@ -20,8 +20,8 @@ impl Once {
         })
     }
 
-    /// Handles the deadline of this quiet period, and returns whether to judge the period now. Only its first deadline moves,
-    /// if the checker asks for `more_ns`.
+    /// Handles the deadline of this quiet period, and returns whether to judge the period now. If `more_ns` is set, extends
+    /// the deadline instead, at most once per quiet period.
     pub(crate) fn close_or_extend(&mut self, start_ns: u64, now_ns: u64, more_ns: Option<u64>) -> bool {
         let is_first = self.extended.is_none_or(|(of_ns, _)| of_ns != start_ns);
         match more_ns.filter(|_| is_first) {

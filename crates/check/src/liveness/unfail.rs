@@ -152,9 +152,10 @@ pub(super) fn lost_ping(place: Place, peer: Place, scene: Scene<'_>) -> Option<&
         scene.facts.powered_off_ns.get(&peer).is_some_and(|off_ns| sent_ns <= off_ns.cast_signed());
     let is_old = sent_ns <= scene.facts.disturbances.mended_ns().cast_signed();
     let was_dropped = world.has_dropped_messages(place, peer) || world.has_dropped_messages(peer, place);
-    // A node that did not run has not replaced the link, whose next retransmission can then be a minute away.
-    let was_stalled =
-        scene.without_cron_until_ns(place).max(scene.facts.awake_since(place)).cast_signed() > sent_ns;
+    // A node that did not run has not replaced the link, so the PING waits for the next retransmission.
+    let was_stalled = world.stalled_until_ns(place).max(scene.facts.awake_since(place)).cast_signed()
+        > sent_ns
+        && scene.now_ns <= scene.facts.disturbances.retransmitted_ns();
     (is_old && (was_dropped || was_stalled) || is_half_open).then_some(known::PING_NOT_REPEATED)
 }
 

@@ -55,11 +55,13 @@ impl Invariant for Downgrade {
         if to_epoch > from_epoch || (abandoned && !still_claims(from, slots, scene)) {
             return;
         }
+        // The source's successor may have taken the slots first.
+        let is_granted = |me: NodeIx| {
+            (from == me || scene.facts.moves.successors(me).any(|successor| successor == from))
+                && scene.facts.atomic_moves.has_granted(me, to, slots)
+        };
         if was_lowered_below(to_epoch, from, place, scene)
-            || scene
-                .facts
-                .identity(place)
-                .is_some_and(|me| scene.facts.atomic_moves.has_granted(me, to, slots))
+            || scene.facts.identity(place).is_some_and(is_granted)
         {
             return;
         }

@@ -10,12 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use litemap::LiteMap;
 use rcsim_observe::reason::ReconfigureCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{NodeIx, Slot};
+use rcsim_protocol::{NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::groups;
 use crate::facts::own_role::is_master;
+use crate::facts::slots::moved_by_stale_mark;
 use crate::facts::unowned::UnassignReason;
 use crate::findings::{Findings, Violation};
 use crate::invariant::Scene;
@@ -42,7 +43,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     ],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::Keys)],
-    events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::ReplicationUp],
+    events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::ReplicationUp, EventKind::SlotsMoved],
 };
 
 /// Masters and the slots of their keys.
@@ -57,6 +58,8 @@ pub(crate) struct KeyPlacement {
     inherited: BTreeSet<(Place, Slot)>,
     /// The inherited slots whose keys a weakness left at a node, or at the master whose data it has copied.
     left_behind: LiteMap<Place, BTreeMap<Slot, &'static str>>,
+    /// For each view, the slots that an old packet has taken from a node (W-SL-01) and that have not returned to it.
+    stolen: BTreeMap<(Place, NodeIx), SlotSet>,
 }
 
 impl SettledState for KeyPlacement {
@@ -81,6 +84,13 @@ impl SettledState for KeyPlacement {
                         Some(slots) => _ = self.foreign.insert(place, slots),
                         None => _ = self.foreign.remove(&place),
                     }
+                }
+            }
+            Event::SlotsMoved { to: Some(to), ref slots, .. } => {
+                self.stolen.entry((place, to)).and_modify(|stolen| *stolen = stolen.without(slots));
+                if let Some((from, slots)) = moved_by_stale_mark(record, scene.world) {
+                    let stolen = self.stolen.entry((place, from)).or_default();
+                    *stolen = stolen.union(slots);
                 }
             }
             Event::Promoted { old_master, .. } => {
@@ -132,27 +142,27 @@ fn why_left_behind(
     slot: Slot,
     scene: Scene<'_>,
 ) -> Option<&'static str> {
-    let Facts { atomic_moves, unowned, slots, .. } = scene.facts;
+    let Facts { atomic_moves, unowned, .. } = scene.facts;
     let may_be_behind =
         |master| scene.find_running(master).is_none_or(|(_, it)| it.offset() != node.offset());
     if old_master.is_some_and(|master| atomic_moves.has_exported(master, slot) && may_be_behind(master)) {
         Some(known::ASYNCHRONOUS)
-    } else if unowned.why_unassigned(place, slot) == Some(UnassignReason::Released) {
-        Some(known::RELEASED_SLOTS)
     } else {
-        // An old packet took the slot from its master, in the view of the replica.
-        old_master.filter(|master| slots.robbed_of(slot) == Some(*master)).map(|_| known::STALE_MARK)
+        (unowned.why_unassigned(place, slot) == Some(UnassignReason::Released))
+            .then_some(known::RELEASED_SLOTS)
     }
 }
 
 impl KeyPlacement {
     fn note_inheritance(&mut self, place: Place, old_master: Option<NodeIx>, scene: Scene<'_>) {
         let Some(node) = scene.world.node(place) else { return };
+        let stolen = old_master.and_then(|master| self.stolen.get(&(place, master)));
         let copied = self.left_behind.remove(&place).unwrap_or_default();
         for slot in node.slots_with_keys().into_iter().filter(|slot| node.owner(*slot) != Some(node.me())) {
             self.inherited.insert((place, slot));
-            let weakness =
-                why_left_behind(place, node, old_master, slot, scene).or(copied.get(&slot).copied());
+            let weakness = why_left_behind(place, node, old_master, slot, scene)
+                .or(stolen.is_some_and(|it| it.contains(slot)).then_some(known::STALE_MARK))
+                .or(copied.get(&slot).copied());
             self.left_behind.entry(place).or_default().extend(weakness.map(|weakness| (slot, weakness)));
         }
     }
@@ -175,7 +185,8 @@ impl KeyPlacement {
         let places = scene.places_of([owner]).into_iter().chain([place]).collect();
         let known_as = self.explain(place, node, slot, scene);
         let moves = &scene.facts.moves;
-        let is_reassigned = moves.was_seized_from(node.me(), slot) || moves.given_to(slot) == Some(owner);
+        let is_reassigned =
+            moves.was_seized_from(node.me(), slot) || moves.was_reassigned(slot, node.me(), owner);
         if known_as.is_none() && self.inherited.contains(&(place, slot)) && is_reassigned {
             return;
         }

@@ -130,8 +130,14 @@ impl LegalVote {
     /// of which was queued while it connected, and after the first PONG no view shows that another one is due.
     fn may_await_second_pong(&self, node: NodeIx, owner: NodeIx, scene: Scene<'_>) -> bool {
         let claim = scene.world.place_of(owner).and_then(|place| scene.facts.claims.of(place));
-        let mut earlier =
-            self.new_links.iter().filter(|(at_ns, _)| claim.is_some_and(|it| *at_ns <= it.since_ns));
+        // Only a fault can delay a PONG for longer than a round trip.
+        let is_recent = |at_ns: u64| {
+            !scene.facts.disturbances.is_quiet() || scene.now_ns <= at_ns + scene.facts.timing.round_trip_ns
+        };
+        let mut earlier = self
+            .new_links
+            .iter()
+            .filter(|(at_ns, _)| is_recent(*at_ns) && claim.is_some_and(|it| *at_ns <= it.since_ns));
         earlier.any(|(_, ends)| ends.contains(&node) && ends.contains(&owner))
     }
 

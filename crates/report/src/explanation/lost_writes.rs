@@ -112,6 +112,8 @@ impl LossGroup<'_> {
                 self.failover(acker, evidence);
                 evidence.records.extend(self.lost_contact(acker));
             }
+            // The owner may be a replaced master whose successor has lost its disk.
+            C::NoCopyLeft if self.restart(owner).is_empty() => evidence.records.extend(self.restart(acker)),
             C::EmptySuccessor | C::OldSnapshot | C::AofPolicy | C::NoCopyLeft | C::UnreadableSnapshot => {
                 evidence.records.extend(self.restart(owner));
             }

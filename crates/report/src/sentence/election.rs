@@ -29,8 +29,10 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
         Event::VoteGranted { candidate, master, epoch, forced, master_failed, answered } => {
             let why = match (master_failed, forced) {
                 (true, _) => format!("the candidate's master {} has failed", n(master)),
-                // Valkey's best replica asks so in an automatic failover too.
-                (false, true) => format!("the request says that the master {} need not be down", n(master)),
+                // Valkey's best replica sets FORCEACK in an automatic failover too.
+                (false, true) => {
+                    format!("the request is forced, so the master {} need not be down", n(master))
+                }
                 (false, false) => format!("although the candidate's master {} is up", n(master)),
             };
             let why = if *answered {

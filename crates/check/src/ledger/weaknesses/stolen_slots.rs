@@ -12,6 +12,8 @@ struct Theft {
     slots: SlotSet,
     /// When the owner got one of the slots back, in ns. The theft explains none of its later writes.
     regained_ns: Option<u64>,
+    /// When the owner first continued as a replica by a partial resync, in ns.
+    continued_ns: Option<u64>,
     /// When a full sync replaced the owner's data, in ns. Until then it lacks the keys as a replica too.
     resynced_ns: Option<u64>,
 }
@@ -23,9 +25,10 @@ pub(super) struct StolenSlots {
 
 impl StolenSlots {
     pub(super) fn note(&mut self, record: &Record, world: &dyn WorldView) {
-        if let Event::ReplicationUp { full: true, .. } = record.event {
+        if let Event::ReplicationUp { full, .. } = record.event {
             for theft in self.thefts.iter_mut().filter(|theft| Some(theft.owner) == record.place) {
-                theft.resynced_ns.get_or_insert(record.at_ns);
+                let since_ns = if full { &mut theft.resynced_ns } else { &mut theft.continued_ns };
+                since_ns.get_or_insert(record.at_ns);
             }
         }
         let (Event::SlotsMoved { to, slots, .. }, Some(owner)) = (&record.event, record.place) else {
@@ -40,11 +43,19 @@ impl StolenSlots {
             }
         } else if let Some((_, slots)) = moved_by_stale_mark(record, world).filter(|(from, _)| *from == me) {
             let (at_ns, slots) = (record.at_ns, slots.clone());
-            self.thefts.push(Theft { owner, at_ns, slots, regained_ns: None, resynced_ns: None });
+            self.thefts.push(Theft {
+                owner,
+                at_ns,
+                slots,
+                regained_ns: None,
+                continued_ns: None,
+                resynced_ns: None,
+            });
         }
     }
 
-    /// Whether a master had a write when its slot was stolen. The master's reply may have arrived later.
+    /// Whether a master had a write when its slot was stolen, or got it as a replica that still lacked the slot's keys. The
+    /// master's reply may have arrived after the theft.
     pub(super) fn explains(&self, loss: &Loss) -> bool {
         let slot = key_slot(loss.key.as_bytes());
         self.thefts.iter().any(|theft| {
@@ -53,6 +64,7 @@ impl StolenSlots {
             // A replicated command has another effect on a replica that lacks the key.
             let is_misapplied = loss.owner == theft.owner
                 && loss.acknowledged_by != Some(theft.owner)
+                && theft.continued_ns.is_some_and(|at_ns| at_ns <= loss.noticed_ns)
                 && theft.resynced_ns.is_none_or(|at_ns| loss.noticed_ns < at_ns);
             theft.slots.contains(slot)
                 && theft.at_ns <= loss.noticed_ns

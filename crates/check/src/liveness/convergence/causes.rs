@@ -62,7 +62,7 @@ impl<'a> Side<'a> {
     }
 
     /// The node's nodes.conf lost the slot's owner, which is the node itself or is gone, so no packet names it again; or
-    /// the file assigns the slot to a replica, whose claims are ignored, or to a wrong master with a greater epoch.
+    /// the file assigns the slot to a replica, whose claims are ignored, or to a wrong master whose epoch is not lower.
     fn own_file_damage(&self) -> Option<&'static str> {
         let (tears, place) = (&self.scene.facts.tears, self.place?);
         match self.mine {
@@ -71,7 +71,7 @@ impl<'a> Side<'a> {
                 tears.lost_owner(place, self.slot).filter(|_| self.theirs.is_some_and(|it| self.is_gone(it)))
             }
             Some(owner) => tears.wrong_owner(place, owner).or_else(|| {
-                tears.named_owner(place, self.slot, owner).filter(|_| self.shuts_out_the_claimant(owner))
+                tears.misassigned(place, self.slot, owner).filter(|_| self.shuts_out_the_claimant(owner))
             }),
         }
     }

@@ -10,7 +10,7 @@ use crate::invariant::Scene;
 #[derive(Clone, Default)]
 pub(super) struct LinkAges {
     up_ns: LiteMap<Place, i64>,
-    /// The replicas that have found their data too old, each with the time in ns and its limit in ms. A replica says so only once.
+    /// The replicas that have found their data too old, each with the time in ns and its limit in ms. The event is not repeated.
     refusals: LiteMap<Place, (u64, i64)>,
 }
 
