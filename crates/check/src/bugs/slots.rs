@@ -39,7 +39,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "none in any version of Redis",
         upstream: "redis #10346, #3776, #2969, #3442",
-        breaks: &["L1", "L2", "L11", "L12"],
+        breaks: &["L1", "L2", "L6", "L11", "L12"],
         finds: &["SL-04", "L1"],
         shown: Demonstration::By("regressions/SL-04-a-slot-assigned-without-importing"),
     },

@@ -37,6 +37,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::EMPTIED_MASTER,
         known::BACK_TO_THE_DEAD,
         known::FORGOTTEN,
+        known::ASSIGNED_BY_HAND,
         known::TORN_FILE,
         known::LYING_DISK,
         known::UNSYNCED_PROMOTION,
@@ -267,7 +268,10 @@ impl Roles {
         // Only a claim that takes the master's last slot makes a replica follow (SO-14).
         let had_no_slots = replica.peer(master).is_some_and(|seen| seen.slots.is_empty())
             && !self.saw_claim.contains(&(place, master));
-        if self.sent_back.contains(&place) {
+        let is_unaccepted = |slot| scene.facts.unaccepted.named_owners(slot).contains(&master);
+        if replica.peer(master).is_some_and(|seen| seen.slots.iter().any(is_unaccepted)) {
+            Some(known::ASSIGNED_BY_HAND)
+        } else if self.sent_back.contains(&place) {
             Some(known::BACK_TO_THE_DEAD)
         } else if self.ignores_successor(place, replica, master, scene) {
             Some(known::EMPTIED_MASTER)

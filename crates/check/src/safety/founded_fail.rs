@@ -67,6 +67,8 @@ struct Suspicions {
     reports: LiteMap<NodeIx, LiteMap<NodeIx, Reporter>>,
     /// Nodes that were added by gossip together with their failure flags (GS-12).
     hearsay: BTreeSet<NodeIx>,
+    /// Nodes that an event has shown to become masters, and none to become replicas since.
+    promoted: BTreeSet<NodeIx>,
     /// When slots were last assigned in this view, in ns. The cluster size is updated at the end of the turn (FD-9).
     bound_ns: Option<u64>,
     /// When the boot delay began, in ns of the node's own clock, which decides when it ends (ST-2, CK-1).
@@ -146,13 +148,15 @@ impl Invariant for FoundedFail {
             }
             Event::FailureReport { subject, reporter } => {
                 let seen = scene.world.node(place).and_then(|node| node.peer(reporter));
-                let was_master = seen.as_ref().is_some_and(|seen| seen.flags.any(NodeFlags::MASTER));
+                let was_master = view.promoted.contains(&reporter)
+                    || seen.as_ref().is_some_and(|seen| seen.flags.any(NodeFlags::MASTER));
                 let had_slots = seen.is_some_and(|seen| !seen.slots.is_empty());
                 let role = Reporter { was_master, had_slots, demoted_ns: None };
                 view.reports.entry(subject).or_default().insert(reporter, role);
             }
             // The view is that after the whole turn, in which a master may have reported and then become a replica.
             Event::RoleSeen { node, was_master, is_master, .. } => {
+                _ = if is_master { view.promoted.insert(node) } else { view.promoted.remove(&node) };
                 for role in view.roles_of(node).filter(|_| was_master || is_master) {
                     role.was_master |= was_master;
                     role.demoted_ns = (!is_master).then_some(record.at_ns);
@@ -271,6 +275,7 @@ impl Suspicions {
     fn forget(&mut self, node: NodeIx) {
         self.own.remove(&node);
         self.hearsay.remove(&node);
+        self.promoted.remove(&node);
         self.reports.remove(&node);
         self.reports.iter_mut().for_each(|(_, reporters)| {
             reporters.remove(&node);
@@ -304,8 +309,12 @@ impl Suspicions {
             reporters.iter().filter(|(node, role)| is_counted(**node, **role)).count() as u32
         };
         let seen = |node: NodeIx| view.peer(node);
-        let is_master = |node: NodeIx| seen(node).is_some_and(|peer| peer.flags.any(NodeFlags::MASTER));
-        let has_slots = |node: NodeIx| seen(node).is_some_and(|peer| !peer.slots.is_empty());
+        let has_flag = |node: NodeIx, flag| seen(node).is_some_and(|peer| peer.flags.any(flag));
+        let is_demoted_later =
+            |node: NodeIx| self.promoted.contains(&node) && has_flag(node, NodeFlags::SLAVE);
+        let is_master = |node: NodeIx| has_flag(node, NodeFlags::MASTER) || is_demoted_later(node);
+        let has_slots =
+            |node: NodeIx| seen(node).is_some_and(|peer| !peer.slots.is_empty()) || is_demoted_later(node);
         let own = u32::from(own_vote && (was_voter || is_master(view.me())));
         let has_own_slots = was_voter || has_slots(view.me());
         let strict = count(&|node, _| is_master(node) && has_slots(node));
