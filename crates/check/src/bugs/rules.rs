@@ -9,7 +9,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "Valkey 8.1",
         upstream: "",
-        breaks: &["S4", "S3", "L1", "L2"],
+        breaks: &["S3", "S4", "L1", "L2", "L4"],
         finds: &["X-1", "S4"],
         shown: Demonstration::By("regressions/X-1-stale-votes-are-used-again"),
     },

@@ -35,6 +35,11 @@ impl CountedVotes {
         self.outdated_wins.get(&place) == Some(&epoch)
     }
 
+    /// Whether a node has ever won with the votes of an election against an earlier master.
+    pub(crate) fn has_outdated_win(&self, place: Place) -> bool {
+        self.outdated_wins.contains_key(&place)
+    }
+
     /// The number of counted votes that were given in an election before the one in this epoch.
     pub(crate) fn late(&self, place: Place, epoch: Epoch) -> usize {
         self.epochs.get(&place).into_iter().flatten().filter(|given| **given < epoch).count()

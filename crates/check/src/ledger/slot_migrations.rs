@@ -88,6 +88,9 @@ impl SlotMigrationHistory {
                     if from != Some(to) && (lacks_import || contested.contains(slot)) {
                         self.seized.insert(slot);
                     }
+                    if let Some(owner) = from.filter(|from| *from != to) {
+                        self.note_wrong_source(slot, place, world.place_of(owner));
+                    }
                     let left = |source: Place| world.node(source).map(|node| node.key_count(slot));
                     self.end(slot, place, record.at_ns, |source| source.and_then(left) == Some(0));
                 }
@@ -315,6 +318,14 @@ impl SlotMigrationHistory {
             it.ended_ns = Some(at_ns);
             it.came_to_its_end = is_empty(it.source);
             it.is_clean &= it.came_to_its_end;
+        }
+    }
+
+    /// A migration from another node than the slot's owner has not brought the owner's keys.
+    fn note_wrong_source(&mut self, slot: Slot, target: Place, owner: Option<Place>) {
+        let moves = self.by_slot.get_mut(&slot).into_iter().flatten();
+        for it in moves.filter(|it| it.target == target && it.ended_ns.is_none() && it.source != owner) {
+            it.is_clean = false;
         }
     }
 

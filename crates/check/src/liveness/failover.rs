@@ -46,6 +46,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         known::EMPTY_FILE,
         known::RELEASED_SLOTS,
         known::CLOCK_JUMP,
+        known::STALE_VOTES,
     ],
     cost: Cost::PerChange,
     needs: &[
@@ -310,6 +311,14 @@ impl FailoverInTime {
         }
         if able.iter().all(|(_, candidate)| case.aged_by_clock.contains(&candidate.me())) {
             return Some(known::CLOCK_JUMP);
+        }
+        // A winner whose epoch is too low is demoted again, and has not synced since (EL-4).
+        let has_won_in_vain = |(place, _): &(Place, &dyn NodeView)| {
+            scene.facts.counted_votes.has_outdated_win(*place)
+                && scene.facts.disturbances.was_promoted_since(*place, case.since_ns)
+        };
+        if able.iter().all(has_won_in_vain) {
+            return Some(known::STALE_VOTES);
         }
         // A replica does not stand for a master that has no slots in its view (EL-2).
         let has_released_slots = |(place, candidate): &(Place, &dyn NodeView)| {
