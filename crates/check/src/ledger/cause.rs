@@ -240,7 +240,7 @@ impl PlaceHistories {
             {
                 self.after_death(by, ack.at_ns, world)
             }
-            // The acknowledging master was already replaced, and its successor has migrated the slot.
+            // The acknowledging master was already replaced. The owner need not be its successor, because the slot may have moved on.
             None if by != owner && self.heirs(by, ack.at_ns).any(|it| it.at_ns < ack.at_ns) => {
                 LossCause::LastWords
             }
@@ -289,7 +289,7 @@ impl PlaceHistories {
         let holder = if by == owner { owner } else { source };
         match self.cause_at(ack, by, holder, world) {
             LossCause::Unknown if may_not_have_arrived => later,
-            // The comparison at that failover found the write.
+            // A comparison has found the write, so the one at that failover would have noticed its loss, unless it was skipped.
             LossCause::ManualFailover if ack.was_found => match last.is_clean() {
                 true => LossCause::CleanMigration,
                 false => LossCause::Migration,

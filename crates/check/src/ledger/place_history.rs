@@ -145,7 +145,7 @@ impl PlaceHistories {
             .flatten()
     }
 
-    /// Those of the [`PlaceHistories::successors`] that took slots.
+    /// The promotions in [`PlaceHistories::successors`] that took slots.
     pub(super) fn heirs(&self, master: Place, served_ns: u64) -> impl Iterator<Item = &Promotion> {
         self.successors(master, served_ns)
             .map(|(_, promotion)| promotion)

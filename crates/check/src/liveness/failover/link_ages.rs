@@ -1,4 +1,5 @@
-//! Bounds the age of each replica's data by the time since its replication link came up or went down.
+//! Tracks the age of each replica's data: its bound, which follows from the replication link, and whether the replica has
+//! found it too old.
 
 use litemap::LiteMap;
 use rcsim_observe::reason::CannotFailover;
@@ -6,9 +7,9 @@ use rcsim_observe::{Event, Place};
 
 use crate::invariant::Scene;
 
-/// The last time at which each replica's link to its present master was certainly up, in ns of the replica's clock.
 #[derive(Clone, Default)]
 pub(super) struct LinkAges {
+    /// The last time at which each replica's link to its present master was certainly up, in ns of the replica's clock.
     up_ns: LiteMap<Place, i64>,
     /// The replicas that have found their data too old, each with the time in ns and its limit in ms. The event is not repeated.
     refusals: LiteMap<Place, (u64, i64)>,
