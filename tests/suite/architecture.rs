@@ -97,7 +97,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "doctor",
         &["protocol", "observe", "node", "scenario", "report", "rcsim"],
-        &["anstream", "textwrap", "thiserror"],
+        &["anstream", "petgraph", "textwrap", "thiserror"],
     ),
     arrows(
         "logs",

@@ -1,5 +1,7 @@
 //! A repair as instructions: first the read-only checks, then what it can destroy, then the steps and their result.
 
+mod moves;
+
 use std::collections::BTreeSet;
 
 use rcsim_protocol::{SLOT_COUNT, SlotSet};
@@ -7,10 +9,10 @@ use rcsim_report::escape::in_line;
 
 use crate::cluster_state::{ClusterState, Status};
 use crate::commands::Commands;
+use crate::health::{Refusal, needs_replicas, refusals};
 use crate::loss::Severity;
 use crate::repair::Repair;
 use crate::step::Step;
-use crate::view::Source;
 use crate::words::{agreeing, joined, slots_text};
 
 /// A sentence and the commands that belong to it.
@@ -19,8 +21,14 @@ pub(crate) struct Instruction {
     pub(crate) commands: Vec<String>,
 }
 
-fn sentence(text: impl Into<String>) -> Instruction {
-    Instruction { text: text.into(), commands: Vec::new() }
+impl Instruction {
+    pub(crate) fn sentence(text: impl Into<String>) -> Instruction {
+        Instruction { text: text.into(), commands: Vec::new() }
+    }
+
+    pub(crate) fn with_command(text: impl Into<String>, command: String) -> Instruction {
+        Instruction { text: text.into(), commands: vec![command] }
+    }
 }
 
 /// Writes the instructions for one cluster.
@@ -34,7 +42,16 @@ impl Adviser<'_> {
         let is_only_step = repair.steps.len() == 1;
         let phrase = |step: &Step| match step {
             Step::Wait(_) => is_only_step.then(|| "wait".to_owned()),
-            Step::BlockOldAddress { .. } | Step::Unblock | Step::CountSlots(_) | Step::ListOpenSlots => None,
+            Step::BlockOldAddress { .. }
+            | Step::Unblock
+            | Step::CountSlots(_)
+            | Step::ListOpenSlots
+            | Step::Close { .. } => None,
+            Step::Backup(nodes) => Some(format!("save the keys of {}", state.names(nodes))),
+            Step::Return { slots, .. } if state.open_slots.iter().any(|mark| slots.contains(mark.slot)) => {
+                Some("undo the migration".to_owned())
+            }
+            Step::Return { .. } => Some("move the keys to their owners".to_owned()),
             Step::Reconnect => Some("restore the network".to_owned()),
             Step::Start(nodes) => Some(format!("bring back {}", state.names(nodes))),
             Step::Meet(_) => Some("join the nodes with CLUSTER MEET".to_owned()),
@@ -78,6 +95,7 @@ impl Adviser<'_> {
                 "have their old nodes.conf and data files",
             ),
             condition(&gone, "is gone for good", "are gone for good"),
+            condition(&repair.refusing_nodes(state), "takes writes again", "take writes again"),
         ];
         conditions.into_iter().flatten().collect()
     }
@@ -85,9 +103,11 @@ impl Adviser<'_> {
     /// All instructions of a repair, in order.
     pub(crate) fn instructions(self, repair: &Repair) -> Vec<Instruction> {
         let mut instructions = self.checks(repair);
+        instructions
+            .extend(repair.hazards.iter().map(|text| Instruction::sentence(format!("DANGER: {text}."))));
         for loss in &repair.losses {
             let label = if loss.severity(self.0) == Severity::LastWrites { "Cost" } else { "DANGER" };
-            instructions.push(sentence(format!("{label}: {}.", loss.text(self.0))));
+            instructions.push(Instruction::sentence(format!("{label}: {}.", loss.text(self.0))));
         }
         for (index, step) in repair.steps.iter().enumerate() {
             let mut commands = Commands(self.0).of_step(step);
@@ -101,11 +121,14 @@ impl Adviser<'_> {
                 }
                 commands.push(format!("sleep {pause_s}"));
             }
+            if let Step::Backup(nodes) = step {
+                commands.extend(nodes.iter().flat_map(|node| Commands(self.0).backup(*node)));
+            }
             commands.extend(self.confirmation(step));
             instructions.push(Instruction { text, commands });
             instructions.extend(self.new_addresses().filter(|_| matches!(step, Step::Start(_))));
         }
-        instructions.push(sentence(self.result(repair)));
+        instructions.push(Instruction::sentence(self.result(repair)));
         instructions
     }
 
@@ -118,8 +141,8 @@ impl Adviser<'_> {
             Step::ListOpenSlots => {
                 commands.manager(&format!("check {} | grep 'slots are open'", commands.host_and_port(entry)))
             }
-            Step::Drain { source, slots, .. } => {
-                commands.for_each_slot(*source, slots, "CLUSTER COUNTKEYSINSLOT %s") + " | sort -u"
+            Step::Drain { source: sender, slots, .. } | Step::Return { holder: sender, slots, .. } => {
+                commands.count_keys(*sender, slots)
             }
             _ => return None,
         })
@@ -138,11 +161,15 @@ impl Adviser<'_> {
         };
         let each =
             |nodes: &[usize], command: &str| nodes.iter().map(|node| commands.at(*node, command)).collect();
-        check(format!("Check first: count the keys of {}.", state.names(&running)), each(&running, "DBSIZE"));
+        check(
+            format!("Check first: count the keys of {}.", state.names(&running)),
+            each(&running, "INFO keyspace"),
+        );
         let unsure =
             state.select(|node| matches!(node.status, Status::Silent | Status::Down) && node.has_address());
         let text = format!(
-            "Check first whether {} still {}.",
+            "Check first whether {} still {}. If a node answers, stop, and give doctor its output too: behind a \
+             partition it may have become a master, or taken writes.",
             state.names(&unsure),
             agreeing(unsure.len(), "runs", "run")
         );
@@ -159,7 +186,7 @@ impl Adviser<'_> {
             check(text, masters.iter().map(|master| commands.stray_keys(*master)).collect());
         }
         if !missing.is_empty() {
-            checks.push(sentence(format!(
+            checks.push(Instruction::sentence(format!(
                 "Check first whether {} {} data files (dump.rdb, appendonlydir or appendonly.aof), and copy them to a \
                  safe place. Without data files, a node starts empty.",
                 state.names(&missing),
@@ -171,9 +198,11 @@ impl Adviser<'_> {
 
     fn step(self, step: &Step) -> String {
         let state = self.0;
-        let confirm = "Continue only if the last command prints \"master\".";
+        let confirm = "Continue only if the last command prints \"master\". Otherwise its log has the reason: repeat this \
+                       step once, and if it fails again, start no node and run doctor again.";
         match step {
             Step::Wait(_) => "Give the cluster time to recover by itself.".to_owned(),
+            Step::Backup(nodes) => self.backup(nodes),
             Step::Reconnect => {
                 "Let all nodes reach each other's client port and bus port, in both directions.".to_owned()
             }
@@ -236,43 +265,40 @@ impl Adviser<'_> {
                  a missing master and delete its keys: wait a minute, and run doctor again."
             ),
             Step::Fix { assigns: true } if state.may_hide_keys() => {
-                "Give each slot without an owner to a master. On Redis 8 this command may overlook the master that has \
-                 the keys of a slot: give it these slots first, with CLUSTER ADDSLOTS."
+                "Give each slot without an owner to a master. On Redis 8, and in databases other than 0, this command may \
+                 overlook the keys of a slot: give such slots to the master that has the keys first, with CLUSTER ADDSLOTS."
                     .to_owned()
             }
             Step::Fix { assigns: true } => {
                 "Give each slot without an owner to the master that has keys in that slot, or else to any master."
                     .to_owned()
             }
-            Step::Drain { source, target, slots } => format!(
-                "{}Make sure that no reshard is still running. Then move the remaining keys of {} from {} to {}; if the \
-                 nodes have a password, add AUTH and the password after 60000. Continue only if the last command prints \
-                 just 0: `--cluster fix` can delete keys that are left.",
-                self.guessed_target(*source, *target, slots).unwrap_or_default(),
-                slots_text(slots),
-                state.name(*source),
-                state.name(*target)
-            ),
+            Step::Drain { source, target, slots } => self.drain(*source, *target, slots),
+            Step::Return { holder, owner, slots } => self.return_keys(*holder, *owner, slots),
+            Step::Close { holder, slots } => format!("Close {} on {}.", slots_text(slots), state.name(*holder)),
             Step::Fix { assigns: false } => "Close the open slots.".to_owned(),
             Step::Create => "Create the cluster. The command refuses nodes that have keys.".to_owned(),
         }
     }
 
-    /// A warning if the input does not name the target of a migration: a check lists only the nodes that have a mark.
-    fn guessed_target(self, source: usize, target: usize, slots: &SlotSet) -> Option<String> {
-        let state = self.0;
-        let is_check = state.views.iter().all(|view| view.source == Source::Check);
-        let imported: SlotSet =
-            state.open_slots.iter().filter(|mark| !mark.is_source).map(|mark| mark.slot).collect();
-        (is_check && !slots.without(&imported).is_empty()).then(|| {
-            format!(
-                "The target {} is a guess, because the output of `--cluster check` does not name it. If \
-                 CLUSTER NODES on {} shows another target, give doctor that output instead: keys that \
-                 were already moved there would be lost. ",
-                state.name(target),
-                state.name(source)
-            )
-        })
+    fn backup(self, nodes: &[usize]) -> String {
+        let (replicas, masters): (Vec<usize>, Vec<usize>) =
+            nodes.iter().partition(|it| self.0.nodes[**it].is_replica);
+        let stop = match masters.is_empty() {
+            true => String::new(),
+            false => format!(
+                "Keep the network as it is, and stop all clients that write to {}. ",
+                self.0.names(&masters)
+            ),
+        };
+        let copy =
+            if replicas.is_empty() { "" } else { " After SAVE, copy the file out of the node's folder." };
+        format!(
+            "{stop}Save the keys of {}.{copy} Continue only when you have every file; if a command fails, remove the \
+             cause that it names, and repeat it. After the repair, load the file into a server without cluster mode, \
+             and copy from there the keys that the cluster lacks.",
+            self.0.names(nodes)
+        )
     }
 
     fn start(self, nodes: &[usize]) -> String {
@@ -286,8 +312,8 @@ impl Adviser<'_> {
             ),
         };
         format!(
-            "Start {} again, with the old nodes.conf and data files. If a node is still running, open its bus port to \
-             the other nodes instead.",
+            "Start {} again, with the old nodes.conf and data files. If a node turns out to be running, open its bus \
+             port to the other nodes instead.",
             joined(&nodes.iter().map(place).collect::<Vec<_>>(), "and")
         )
     }
@@ -321,7 +347,9 @@ impl Adviser<'_> {
             0 => "all slots are served".to_owned(),
             unserved => format!("up to {unserved} of {SLOT_COUNT} slots are still not served"),
         }];
-        parts.extend(repair.losses.is_empty().then(|| "no key is lost".to_owned()));
+        let loses_nothing = repair.losses.is_empty() && repair.hazards.is_empty();
+        parts.extend(loses_nothing.then(|| "no key is lost".to_owned()));
+        parts.extend(self.remaining_refusals(repair));
         parts.extend(end.has_open_slots.then(|| "slots may stay open".to_owned()));
         parts.extend(end.has_disagreement.then(|| "the nodes may still disagree about slots".to_owned()));
         parts.extend(
@@ -344,44 +372,79 @@ impl Adviser<'_> {
         format!("Result: {}.", parts.join("; "))
     }
 
+    /// The simulated nodes take all writes; the real ones may not.
+    fn remaining_refusals(self, repair: &Repair) -> Vec<String> {
+        let state = self.0;
+        let is_master = |node: usize| {
+            let is_promoted =
+                |step: &Step| matches!(step, Step::Force(it) | Step::Takeover(it) if *it == node);
+            !state.nodes[node].slots.is_empty()
+                || repair.end.without_replica.contains(&node)
+                || repair.steps.iter().any(is_promoted)
+        };
+        let (mut refusing, mut counting) = (Vec::new(), Vec::new());
+        for (node, info) in
+            (0..state.nodes.len()).filter(|it| is_master(*it)).filter_map(|it| Some((it, state.info(it)?)))
+        {
+            let reasons = refusals(info);
+            refusing.extend(reasons.iter().any(|it| *it != Refusal::TooFewReplicas).then_some(node));
+            let may_lack =
+                reasons.contains(&Refusal::TooFewReplicas) || repair.end.without_replica.contains(&node);
+            counting.extend((needs_replicas(info) && may_lack).then_some(node));
+        }
+        let part = |nodes: &[usize], rest: &str| {
+            (!nodes.is_empty())
+                .then(|| format!("{} {} {rest}", state.names(nodes), agreeing(nodes.len(), "takes", "take")))
+        };
+        let parts = [
+            part(&refusing, "no writes while a full memory, a failed save or a pause remains"),
+            part(&counting, "writes only with as many replicas as min-replicas-to-write asks for"),
+        ];
+        parts.into_iter().flatten().collect()
+    }
+
     /// Advice for a handshake that does not end. The other side is unknown, so nothing can be simulated.
     pub(crate) fn for_handshakes(self) -> Vec<Instruction> {
         let (commands, entry) = (Commands(self.0), self.0.entry_node().unwrap_or(0));
         let call =
             |command: &str| commands.manager(&format!("call {} {command}", commands.host_and_port(entry)));
-        let instruction =
-            |text: &str, command: String| Instruction { text: text.to_owned(), commands: vec![command] };
         vec![
-            sentence("If a node should be running at that address, open its bus port to all other nodes."),
-            instruction(
+            Instruction::sentence(
+                "If a node should be running at that address, open its bus port to all other nodes.",
+            ),
+            Instruction::with_command(
                 "Otherwise some member still lists a dead node at that address, and spreads it by \
                  gossip. Find its id:",
                 call("CLUSTER NODES | grep fail"),
             ),
-            instruction("If that node has no slots, have all members forget it:", call("CLUSTER FORGET ID")),
+            Instruction::with_command(
+                "If that node has no slots, have all members forget it:",
+                call("CLUSTER FORGET ID"),
+            ),
         ]
     }
 
     /// Advice for a node that knows no other one. Its cluster is unknown, so nothing can be simulated.
     pub(crate) fn for_a_lone_node(self) -> Vec<Instruction> {
         let (commands, own) = (Commands(self.0), Commands(self.0).host_and_port(0));
-        let instruction =
-            |text: &str, command: String| Instruction { text: text.to_owned(), commands: vec![command] };
-        let mut advice = vec![instruction("Check first: count the keys of n1.", commands.at(0, "DBSIZE"))];
+        let mut advice = vec![Instruction::with_command(
+            "Check first: count the keys of n1.",
+            commands.at(0, "INFO keyspace"),
+        )];
         if self.0.is_uncreated() {
-            advice.push(instruction(
+            advice.push(Instruction::with_command(
                 "If the cluster does not exist yet, create it from at least three empty nodes.",
                 commands.manager(&format!("create {own} NODE-2:PORT NODE-3:PORT")),
             ));
-            advice.push(instruction(
+            advice.push(Instruction::with_command(
                 "If n1 was a member and has lost its nodes.conf, add it again. This works only if it has no keys.",
                 commands.manager(&format!("add-node {own} MEMBER:PORT --cluster-slave")),
             ));
         }
-        advice.push(sentence(
+        advice.push(Instruction::sentence(
             "If there are other nodes, give doctor their output too: the safe repair depends on which node has the keys.",
         ));
-        advice.push(sentence(
+        advice.push(Instruction::sentence(
             "Do not run `--cluster fix` on n1, unless it is meant to be the only node: it would take all slots and \
              become a cluster of its own.",
         ));

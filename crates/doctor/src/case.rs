@@ -3,7 +3,7 @@
 //! Within a shard all combinations are tried. The keys of one shard do not depend on the copies of another, so the
 //! shards go through their combinations side by side, and the number of cases does not grow with the cluster.
 
-use rcsim_protocol::Version;
+use rcsim_protocol::{Change, Version};
 use rcsim_scenario::Span;
 
 use crate::cluster_state::{ClusterState, Status};
@@ -44,6 +44,12 @@ pub(crate) struct Case {
 }
 
 impl Case {
+    /// Whether all nodes can have more than one database (DV-57).
+    pub(crate) fn has_databases(&self, state: &ClusterState) -> bool {
+        let mut versions = state.views.iter().filter_map(|view| view.info.version).chain([self.version]);
+        state.may_have_databases() && versions.all(|version| version.has(Change::DatabasesAreCounted))
+    }
+
     /// Whether the node's process runs.
     pub(crate) fn runs(&self, state: &ClusterState, node: usize) -> bool {
         let status = state.nodes[node].status;

@@ -4,7 +4,9 @@
 
 mod links;
 mod members;
+mod rivals;
 mod selection;
+mod stray_keys;
 
 use std::collections::BTreeMap;
 
@@ -12,10 +14,12 @@ use rcsim_node::nodes_conf::SavedNode;
 use rcsim_protocol::{Change, Epoch, NodeFlags, NodeId, SLOT_COUNT, Settings, Slot, SlotSet, Version};
 use rcsim_scenario::Span;
 
-use crate::input::{Input, ServerInfo};
+use crate::input::{Input, ServerInfo, Silence};
 use crate::view::{RecordedView, Source};
 use crate::words::listed;
 pub(crate) use links::Links;
+pub(crate) use rivals::Rivals;
+pub(crate) use stray_keys::StrayKeys;
 
 /// The evidence about a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,13 +60,28 @@ pub(crate) struct KnownNode {
     pub(crate) never_fails_over: bool,
     /// It knows no other node, and no other node knows it.
     pub(crate) is_outside: bool,
-    /// The collect script found no process at its address.
-    pub(crate) is_refusing: bool,
+    /// Some view has a line about it. Otherwise it is only inferred from its replicas.
+    pub(crate) is_listed: bool,
+    /// Some view gives it slots.
+    pub(crate) is_listed_as_owner: bool,
+    /// The masters, which vote, all have it in their tables.
+    pub(crate) is_known_to_voters: bool,
+    /// Some view has it marked FAIL, but hears it (FD-14).
+    pub(crate) is_back: bool,
+    /// The running node that listens at its address now, or may do so because that address is lost.
+    pub(crate) successor: Option<usize>,
+    /// Why the collect script got no node table at its address.
+    pub(crate) silence: Option<Silence>,
 }
 
 impl KnownNode {
     pub(crate) fn runs(&self) -> bool {
         self.status == Status::Running
+    }
+
+    /// Whether the collect script found no process at its address.
+    pub(crate) fn is_refusing(&self) -> bool {
+        self.silence == Some(Silence::Refused)
     }
 
     pub(crate) fn has_address(&self) -> bool {
@@ -88,9 +107,15 @@ pub struct ClusterState {
     pub(crate) nodes: Vec<KnownNode>,
     pub(crate) links: Links,
     pub(crate) open_slots: Vec<OpenSlot>,
+    /// The running masters that claim the same slots.
+    pub(crate) rivals: Vec<Rivals>,
+    /// The masters that have keys in slots which they neither own nor are being sent.
+    pub(crate) stray_keys: Vec<StrayKeys>,
+    /// The INFO replies that cannot be attributed to a node.
+    pub(crate) loose_infos: Vec<ServerInfo>,
     /// `--cluster check` found that the nodes disagree about slots.
     pub(crate) reports_disagreement: bool,
-    /// An error of redis-cli in the input.
+    /// An error of redis-cli or a server in the input.
     pub(crate) tool_error: Option<String>,
     /// Sentences about the input itself.
     pub(crate) notes: Vec<String>,
@@ -105,19 +130,20 @@ impl ClusterState {
     pub fn all_of(input: Input) -> Vec<ClusterState> {
         let mut states: Vec<ClusterState> = selection::clusters(input.views)
             .into_iter()
-            .map(|views| ClusterState::of(views, &input.refused))
+            .map(|views| ClusterState::of(views, &input.silences))
             .collect();
         if let Some(first) = states.first_mut() {
             first.notes.splice(0..0, input.notes);
             first.tool_error = input.tool_error;
+            first.loose_infos = input.loose_infos;
         }
         states
     }
 
-    fn of(all: Vec<RecordedView>, refused: &[(String, u16)]) -> ClusterState {
+    fn of(all: Vec<RecordedView>, silences: &BTreeMap<(String, u16), Silence>) -> ClusterState {
         let (mut views, mut notes) = selection::current(&all);
         notes.extend(selection::doubt_completeness(&mut views));
-        let nodes = members::known_nodes(&views, refused);
+        let nodes = members::known_nodes(&views, silences);
         let links = Links::between(&nodes, &views);
         let checks = all.iter().rfind(|view| view.source == Source::Check);
         let open_slots = open_slots(&nodes, views.iter().chain(checks));
@@ -130,6 +156,9 @@ impl ClusterState {
             }
         }
         ClusterState {
+            stray_keys: stray_keys::find(&nodes, &views, &open_slots),
+            rivals: rivals::find(&nodes),
+            loose_infos: Vec::new(),
             views,
             nodes,
             links,
@@ -234,13 +263,6 @@ impl ClusterState {
         self.links.groups.first()?.iter().min_by_key(rank).copied()
     }
 
-    /// Whether the masters, which vote, have this node in their tables.
-    pub(crate) fn is_known_to_voters(&self, node: usize) -> bool {
-        let id = self.nodes[node].id;
-        let mut views = self.masters().into_iter().filter_map(|master| self.view_of(master));
-        self.views.iter().any(|view| view.node(id).is_some()) && views.all(|view| view.node(id).is_some())
-    }
-
     /// The votes that an election needs.
     pub(crate) fn quorum(&self) -> usize {
         self.masters().len() / 2 + 1
@@ -277,9 +299,15 @@ impl ClusterState {
         self.unowned_slots().runs().into_iter().map(|(first, last)| SlotSet::range(first, last)).collect()
     }
 
-    /// The master that most likely holds the keys of slots without an owner: a spare one, or the owner of the slot beside
-    /// them.
+    /// The master that most likely holds the keys of slots without an owner: the one on which most were counted, a spare
+    /// one, or the owner of the slot beside them.
     pub(crate) fn likely_holder(&self, slots: &SlotSet) -> Option<usize> {
+        let counted = self.stray_keys.iter().map(|stray| (stray.keys_in(slots), stray.node));
+        let hiding = self.stray_keys.iter().map(|stray| (stray.hidden, stray.node));
+        let most = |(keys, _): &(u64, usize)| *keys > 0;
+        if let Some((_, holder)) = counted.max().filter(most).or(hiding.max().filter(most)) {
+            return Some(holder);
+        }
         let (first, last) = *slots.runs().first()?;
         let beside =
             [first.number().checked_sub(1), Some(last.number() + 1)].map(|it| it.and_then(Slot::new));
@@ -291,11 +319,22 @@ impl ClusterState {
         enclosing.or(spare).or(neighbours[0]).or(neighbours[1])
     }
 
-    /// Whether the nodes may hide keys in slots that they do not own, so that `--cluster fix` gives these slots to other
-    /// masters (DV-120).
+    /// Whether `--cluster fix` may overlook keys, and give their slots to other masters: it counts only database 0, and
+    /// some releases hide the keys of slots that they do not own (DV-120).
     pub(crate) fn may_hide_keys(&self) -> bool {
         let mut versions = self.views.iter().filter_map(|view| view.info.version);
-        self.version().is_none() || versions.any(|version| version.has(Change::ForeignSlotsLookEmpty))
+        self.may_have_databases() || versions.any(|version| version.has(Change::ForeignSlotsLookEmpty))
+    }
+
+    /// Whether keys may be in other databases than 0, now or by the time of the repair (DV-57).
+    pub(crate) fn may_have_databases(&self) -> bool {
+        let allows_them = |info: &ServerInfo| {
+            info.version.is_some_and(|version| version.has(Change::DatabasesAreCounted))
+                && info.number("cluster-databases") != Some(1)
+        };
+        let mut infos = self.views.iter().map(|view| &view.info);
+        self.version().is_none()
+            || infos.any(|info| allows_them(info) || info.databases().any(|(number, _)| number > 0))
     }
 
     /// The views, without those of nodes outside the cluster; each with its node, if it has a `myself`.
@@ -315,7 +354,7 @@ impl ClusterState {
     /// Whether the only nodes that gave views hear nobody, so that nothing is known about the others.
     pub(crate) fn is_isolated(&self) -> bool {
         !self.views.iter().any(RecordedView::hears_others)
-            && self.select(|node| !node.runs() && !node.is_refusing).len() >= 2
+            && self.select(|node| !node.runs() && !node.is_refusing()).len() >= 2
     }
 
     /// Whether the input leaves out nodes, so that neither a prognosis nor a repair can be trusted.
@@ -331,15 +370,6 @@ impl ClusterState {
         };
         self.views.iter().any(is_partial)
     }
-
-    /// Whether a node outside the cluster listens at this node's address, or may do so because that address is lost.
-    pub(crate) fn successor_of(&self, node: usize) -> Option<usize> {
-        let old = &self.nodes[node];
-        let is_there = |new: &KnownNode| !old.has_address() || (&new.host, new.port) == (&old.host, old.port);
-        let successors =
-            self.select(|new| new.runs() && is_there(new) && (new.is_outside || old.has_address()));
-        successors.first().copied().filter(|_| old.status == Status::Replaced)
-    }
 }
 
 /// An election, with its delay, takes less than this.
@@ -348,10 +378,11 @@ const ELECTION_MS: u64 = 5_000;
 /// The marks of masters. Replicas of Valkey only mirror those of their masters (DV-12).
 fn open_slots<'a>(nodes: &[KnownNode], views: impl Iterator<Item = &'a RecordedView>) -> Vec<OpenSlot> {
     let mut open: Vec<OpenSlot> = Vec::new();
+    let masters = nodes.iter().enumerate().filter(|(_, node)| node.runs() && !node.is_replica);
+    let masters: BTreeMap<NodeId, usize> = masters.map(|(index, node)| (node.id, index)).collect();
     let has_marks = |line: &&SavedNode| !line.migrating.is_empty() || !line.importing.is_empty();
     for line in views.flat_map(|view| &view.nodes).filter(has_marks) {
-        let is_it = |node: &KnownNode| node.id == line.id && node.runs() && !node.is_replica;
-        let Some(node) = nodes.iter().position(is_it) else { continue };
+        let Some(&node) = masters.get(&line.id) else { continue };
         for (marks, is_source) in [(&line.migrating, true), (&line.importing, false)] {
             open.extend(marks.iter().map(|&(slot, peer)| OpenSlot { node, slot, is_source, peer }));
         }

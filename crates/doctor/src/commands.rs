@@ -24,22 +24,34 @@ impl Commands<'_> {
         format!("{} -h {} -p {port} {command}", self.tool(), shell::quoted(&host)).trim_end().to_owned()
     }
 
-    /// A command for one node, once for each slot in the place of `%s`.
-    pub(crate) fn for_each_slot(self, node: usize, slots: &SlotSet, command: &str) -> String {
-        format!("printf '{command}\\n' {} | {}", numbers(slots), self.at(node, ""))
-    }
-
     /// Prints the number of a master's keys that are not in its own slots. Some releases count no keys in other slots.
     pub(crate) fn stray_keys(self, master: usize) -> String {
         let slots = &self.0.nodes[master].slots;
         if slots.is_empty() {
-            return self.at(master, "DBSIZE");
+            return self.at(master, "INFO keyspace");
         }
-        format!(
-            "{{ printf 'CLUSTER COUNTKEYSINSLOT %s\\n' {}; echo DBSIZE; }} | {} | awk '{{ own += $1 }} END {{ print 2 * $1 - own }}'",
-            numbers(slots),
-            self.at(master, "")
-        )
+        self.for_each_database(master, |cli, _| {
+            format!(
+                "{{ printf 'CLUSTER COUNTKEYSINSLOT %s\\n' {}; echo DBSIZE; }} | {cli} | awk '{{ own += $1 }} END {{ print 2 * $1 - own }}'",
+                numbers(slots)
+            )
+        })
+    }
+
+    /// Prints the different numbers of keys that a node has in each of the slots and databases.
+    pub(crate) fn count_keys(self, node: usize, slots: &SlotSet) -> String {
+        let count = |cli: &str, _: &str| for_each_slot(slots, "CLUSTER COUNTKEYSINSLOT %s", cli);
+        self.for_each_database(node, count) + " | sort -u"
+    }
+
+    /// Writes all databases of a node to a file. A replica whose link is down refuses `--rdb`.
+    pub(crate) fn backup(self, node: usize) -> Vec<String> {
+        match self.0.nodes[node].is_replica {
+            true => ["SAVE", "CONFIG GET dir", "CONFIG GET dbfilename"].map(|it| self.at(node, it)).to_vec(),
+            false => vec![
+                self.at(node, &format!("--rdb backup-{}-$(date +%s).rdb", self.0.nodes[node].id.short())),
+            ],
+        }
     }
 
     /// `redis-cli --cluster` with these arguments.
@@ -63,6 +75,19 @@ impl Commands<'_> {
         (host, node.port, node.cport)
     }
 
+    /// Repeats a command, which gets the call of redis-cli and the number of the database. The node is asked for its
+    /// databases when the command runs; if it does not answer, nothing is printed, so no guard passes.
+    fn for_each_database(self, node: usize, command: impl Fn(&str, &str) -> String) -> String {
+        if !self.0.may_have_databases() {
+            return command(&self.at(node, ""), "0");
+        }
+        format!(
+            "for db in $({} | sed -n 's/^# Keyspace.*/0/p; s/^db\\([1-9][0-9]*\\):.*/\\1/p'); do {}; done",
+            self.at(node, "INFO keyspace"),
+            command(&self.at(node, "-n $db"), "$db")
+        )
+    }
+
     fn tool(self) -> &'static str {
         if self.0.views.iter().any(|view| view.is_tls_only) { "redis-cli --tls" } else { "redis-cli" }
     }
@@ -71,26 +96,33 @@ impl Commands<'_> {
         match call {
             Call::Command(node, words) => self.at(*node, &shell::command(words)),
             Call::AddSlots(node, slots) => self.at(*node, &format!("CLUSTER ADDSLOTS {}", numbers(slots))),
-            Call::SetSlots(node, slots, subcommand, id) if slots.len() == 1 => {
-                self.at(*node, &format!("CLUSTER SETSLOT {} {subcommand} {id}", numbers(slots)))
+            Call::SetSlots(node, slots, words) if slots.len() == 1 => {
+                self.at(*node, &format!("CLUSTER SETSLOT {} {words}", numbers(slots)))
             }
-            Call::SetSlots(node, slots, subcommand, id) => {
-                format!(
-                    "{} | uniq -c",
-                    self.for_each_slot(*node, slots, &format!("CLUSTER SETSLOT %s {subcommand} {id}"))
-                )
+            Call::SetSlots(node, slots, words) => {
+                for_each_slot(slots, &format!("CLUSTER SETSLOT %s {words}"), &self.at(*node, ""))
+                    + " | uniq -c"
             }
             // redis-cli reads key names back in the quoted form in which it prints them, so any name is safe.
-            Call::Migrate(node, slots, host, port) => format!(
-                "{} --no-raw | sed -n 's/^ *[0-9]*) \\(.*\\)/MIGRATE {host} {port} \\1 0 60000/p' | {} | uniq -c",
-                self.for_each_slot(*node, slots, "CLUSTER GETKEYSINSLOT %s 1000000000"),
-                self.at(*node, "")
-            ),
+            Call::Migrate(node, slots, host, port) => {
+                let migrate = |cli: &str, database: &str| {
+                    format!(
+                        "{} --no-raw | sed -n \"s/^ *[0-9]*) \\(.*\\)/MIGRATE {host} {port} \\1 {database} 60000/p\" | {cli}",
+                        for_each_slot(slots, "CLUSTER GETKEYSINSLOT %s 1000000000", cli)
+                    )
+                };
+                self.for_each_database(*node, migrate) + " | sort | uniq -c"
+            }
             Call::Manager(words, false) => self.manager(&shell::command(words)),
             // It asks before it assigns slots, whatever --cluster-yes says (CL-8).
             Call::Manager(words, true) => format!("yes yes | {}", self.manager(&shell::command(words))),
         }
     }
+}
+
+/// Sends a command once for each slot in the place of `%s`.
+fn for_each_slot(slots: &SlotSet, command: &str, cli: &str) -> String {
+    format!("printf '{command}\\n' {} | {cli}", numbers(slots))
 }
 
 /// Shell words that expand to the numbers of the slots.

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_node::nodes_conf::SavedNode;
-use rcsim_protocol::{NodeFlags, NodeId, SLOT_COUNT, SlotSet};
+use rcsim_protocol::{NodeId, SLOT_COUNT, SlotSet};
 use rcsim_report::escape::in_line;
 
 use crate::case::shard_of_spares;
-use crate::cluster_state::{ClusterState, Status};
+use crate::cluster_state::{ClusterState, Rivals, Status, StrayKeys};
 use crate::disagreement::disagreements;
 use crate::overlap::Overlap;
 use crate::view::Source;
@@ -20,7 +19,7 @@ pub(crate) fn diagnosis(state: &ClusterState) -> Vec<String> {
         sentences.push(isolation(state));
     } else {
         sentences.extend(network(state));
-        sentences.extend(state.select(|node| !node.runs()).into_iter().map(|node| missing_node(state, node)));
+        sentences.extend(missing_nodes(state));
         // Masters that claim the same slots do not count each other as voters.
         sentences.extend(majority(state).filter(|_| !state.is_partial() && rivals(state).is_empty()));
     }
@@ -33,6 +32,7 @@ pub(crate) fn diagnosis(state: &ClusterState) -> Vec<String> {
         sentences.extend(disagreements(state).iter().map(|disagreement| disagreement.text(state)));
     }
     sentences.extend(open_slots(state));
+    sentences.extend(stray_keys(state));
     sentences.extend(replicas(state));
     sentences.extend(handshakes(state));
     if sentences.is_empty() {
@@ -79,12 +79,24 @@ fn grouped(pairs: &[(usize, usize)]) -> BTreeMap<usize, Vec<usize>> {
     groups
 }
 
-fn missing_node(state: &ClusterState, index: usize) -> String {
+fn missing_nodes(state: &ClusterState) -> Vec<String> {
+    let spares = state.select(|it| it.runs() && !it.is_replica && it.slots.is_empty() && !it.is_outside);
+    let spares: Vec<String> = spares.into_iter().map(|spare| state.name(spare).to_owned()).collect();
+    let (shard, is_partial) = (shard_of_spares(state).filter(|_| !spares.is_empty()), state.is_partial());
+    let sentence = |node: usize| match missing_node(state, node, is_partial) {
+        text if shard == Some(node) => {
+            format!("{text}. {} may have been its replica, and have its keys", joined(&spares, "or"))
+        }
+        text => text,
+    };
+    state.select(|node| !node.runs()).into_iter().map(sentence).collect()
+}
+
+fn missing_node(state: &ClusterState, index: usize, is_partial: bool) -> String {
     let (node, name) = (&state.nodes[index], state.name(index));
     let since = node.silent_for.map(|span| format!(" for about {}", about(span))).unwrap_or_default();
-    let is_listed = state.views.iter().any(|view| view.node(node.id).is_some());
-    let fact = match (node.status, state.successor_of(index)) {
-        _ if !is_listed => {
+    let fact = match (node.status, node.successor) {
+        _ if !node.is_listed => {
             format!("{name} seems to have been removed with CLUSTER FORGET while it had slots")
         }
         (Status::Replaced, Some(new)) if node.has_address() => {
@@ -100,44 +112,29 @@ fn missing_node(state: &ClusterState, index: usize) -> String {
         _ => format!("{name} has not answered{since}: it is down or cut off"),
     };
     let replicas = state.running_replicas(index);
-    let is_owner =
-        state.views.iter().any(|view| view.node(node.id).is_some_and(|line| !line.slots.is_empty()));
     let role = match (node.master, replicas.len()) {
         (Some(master), _) => format!("It is a replica of {}", state.name_of(master)),
         (None, _) if node.slots.is_empty() => "It has no slots".to_owned(),
-        (None, _) if !is_owner => {
+        (None, _) if !node.is_listed_as_owner => {
             format!(
                 "It probably owned {}, which now have no owner; {}",
                 slots_text(&node.slots),
                 copies(state, &replicas)
             )
         }
-        (None, 0) if state.is_partial() => format!("It owns {}", slots_text(&node.slots)),
+        (None, 0) if is_partial => format!("It owns {}", slots_text(&node.slots)),
         (None, 0) => {
             format!("It owns {}, and no running node is listed as its replica", slots_text(&node.slots))
         }
         (None, _) => format!("It owns {}; {}", slots_text(&node.slots), copies(state, &replicas)),
     };
-    let is_forgotten = is_listed && !state.is_known_to_voters(index) && !state.is_partial();
-    let forgotten = if is_forgotten { ". Some masters have forgotten it" } else { "" };
-    let spares = state.select(|it| it.runs() && !it.is_replica && it.slots.is_empty() && !it.is_outside);
-    let spares: Vec<String> = spares.into_iter().map(|spare| state.name(spare).to_owned()).collect();
-    match shard_of_spares(state) == Some(index) && !spares.is_empty() {
-        true => format!(
-            "{fact}. {role}{forgotten}. {} may have been its replica, and have its keys",
-            joined(&spares, "or")
-        ),
-        false => format!("{fact}. {role}{forgotten}"),
-    }
+    let is_forgotten = node.is_listed && !node.is_known_to_voters && !is_partial;
+    format!("{fact}. {role}{}", if is_forgotten { ". Some masters have forgotten it" } else { "" })
 }
 
 /// A master keeps its FAIL flag for a while after it has returned (FD-14).
 fn returned(state: &ClusterState) -> Option<String> {
-    let is_back = |id: NodeId| {
-        let is_flagged = |line: &SavedNode| line.flags.any(NodeFlags::FAIL);
-        state.views.iter().any(|view| view.node(id).is_some_and(|line| is_flagged(line) && view.hears(line)))
-    };
-    let back = state.select(|node| is_back(node.id));
+    let back = state.select(|node| node.is_back);
     let verbs =
         agreeing(back.len(), "is still marked FAIL, but answers", "are still marked FAIL, but answer");
     (!back.is_empty()).then(|| format!("{} {verbs} again", state.names(&back)))
@@ -189,9 +186,11 @@ fn addresses(state: &ClusterState) -> Vec<String> {
 
 fn membership(state: &ClusterState) -> Vec<String> {
     let mut sentences = Vec::new();
+    let pairs = state.nodes.iter().enumerate().filter_map(|(old, node)| Some((node.successor?, old)));
+    let predecessors = grouped(&pairs.collect::<Vec<_>>());
     for node in state.select(|node| node.is_outside) {
-        let old = (0..state.nodes.len()).filter(|old| state.successor_of(*old) == Some(node));
-        let origin = match old.map(|old| state.name(old).to_owned()).collect::<Vec<_>>() {
+        let old = predecessors.get(&node).into_iter().flatten();
+        let origin = match old.map(|old| state.name(*old).to_owned()).collect::<Vec<_>>() {
             olds if olds.is_empty() => String::new(),
             olds => format!("; it is probably {}, restarted without its nodes.conf", joined(&olds, "or")),
         };
@@ -250,22 +249,26 @@ fn coverage(state: &ClusterState) -> Option<String> {
 
 /// Running members that claim the same slots, on different sides of a partition.
 fn rivals(state: &ClusterState) -> Vec<String> {
-    let masters: Vec<_> =
-        state.masters().into_iter().map(|it| &state.nodes[it]).filter(|it| it.runs()).collect();
-    let mut sentences = Vec::new();
-    for (index, one) in masters.iter().enumerate().filter(|_| !state.links.is_whole()) {
-        for other in masters[index + 1..].iter().filter(|other| other.slots.overlaps(&one.slots)) {
-            let slots = slots_text(&one.slots.intersection(&other.slots));
-            let winner = match one.epoch.cmp(&other.epoch) {
-                std::cmp::Ordering::Equal => String::new(),
-                order => {
-                    format!("; {} has the newer epoch", if order.is_gt() { &one.name } else { &other.name })
-                }
-            };
-            sentences.push(format!("{} and {} both claim {slots}{winner}", one.name, other.name));
-        }
-    }
-    sentences
+    let sentence = |rivals: &Rivals| {
+        let writes = if rivals.both_take_writes(state) { ", and both take writes" } else { "" };
+        let winner = rivals.winner(state).map(|node| format!("; {} has the newer epoch", state.name(node)));
+        let (names, slots) = (state.names(&rivals.nodes), slots_text(&rivals.slots));
+        format!("{names} both claim {slots}{writes}{}", winner.unwrap_or_default())
+    };
+    state.rivals.iter().filter(|_| !state.links.is_whole()).map(sentence).collect()
+}
+
+fn stray_keys(state: &ClusterState) -> Vec<String> {
+    let placed =
+        state.stray_keys.iter().map(|stray| (stray, stray.slots())).filter(|(_, slots)| !slots.is_empty());
+    let sentence = |(stray, slots): (&StrayKeys, SlotSet)| {
+        let (name, keys) = (state.name(stray.node), counted(stray.keys_in(&slots) as usize, "key"));
+        format!(
+            "{name} has {keys} in {}, which it does not own: no client can reach them",
+            slots_text(&slots)
+        )
+    };
+    placed.map(sentence).collect()
 }
 
 /// One sentence for each pair of nodes.
@@ -277,9 +280,12 @@ fn open_slots(state: &ClusterState) -> Vec<String> {
         moves.entry(ends).or_insert_with(SlotSet::empty).insert(mark.slot);
     }
     let is_check = state.views.iter().any(|view| view.source == Source::Check);
+    let with_mark = |is_source: bool| -> SlotSet {
+        state.open_slots.iter().filter(|mark| mark.is_source == is_source).map(|mark| mark.slot).collect()
+    };
+    let (importing, migrating) = (with_mark(false), with_mark(true));
     let sentence = |((source, target), slots): ((NodeId, NodeId), SlotSet)| {
-        let marks = state.open_slots.iter().filter(|mark| slots.contains(mark.slot));
-        let marked = |is_source: bool| marks.clone().any(|mark| mark.is_source == is_source);
+        let marked = |is_source: bool| slots.overlaps(if is_source { &migrating } else { &importing });
         // A check names only the nodes that have a mark.
         let end = |word: &str, id: NodeId, is_source: bool| match is_check && !marked(is_source) {
             true => String::new(),
@@ -289,7 +295,7 @@ fn open_slots(state: &ClusterState) -> Vec<String> {
         let (from, to) = (end("from", source, true), end("to", target, false));
         format!("{} {is} open: the migration{from}{to} is unfinished", slots_text(&slots))
     };
-    let marked: SlotSet = state.open_slots.iter().map(|mark| mark.slot).collect();
+    let marked = importing.union(&migrating);
     let others =
         state.views.iter().map(|view| view.reported_open.without(&marked)).filter(|slots| !slots.is_empty());
     let others =

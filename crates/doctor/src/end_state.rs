@@ -103,18 +103,23 @@ impl Fate {
     }
 }
 
-/// The fate of each sample. Clients follow the table of the entry node.
+/// The fate of each sample. Clients follow the table of the entry node. `other_keys` has the keys in database 1, each
+/// with its node.
 pub(crate) fn fates(
     state: &ClusterState,
     case: &Case,
     samples: &[Sample],
     world: &dyn WorldView,
+    other_keys: &BTreeSet<(usize, String)>,
 ) -> Vec<Fate> {
     let entry = state.entry_node().and_then(|node| world.node(Place(node as u32)));
     let fate = |sample: &Sample| {
         let (key, slot) = (sample.key(), sample.slot());
         let runs = |node: usize| world.node(Place(node as u32)).is_some();
-        let has_key = |node: usize| world.stored_value(Place(node as u32), key.as_bytes()).is_some();
+        let has_key = |node: usize| match sample.is_in_other_database {
+            true => other_keys.contains(&(node, key.clone())),
+            false => world.stored_value(Place(node as u32), key.as_bytes()).is_some(),
+        };
         let holders = sample.holders(state, case);
         let owner = entry
             .and_then(|entry| world.place_of(entry.owner(slot)?))
@@ -136,7 +141,10 @@ pub(crate) fn fates(
             },
         }
     };
-    samples.iter().map(fate).collect()
+    // Where there is only database 0, a sample of another one shares the fate of its twin, which comes before it.
+    let twin =
+        |index: usize| index - usize::from(samples[index].is_in_other_database && !case.has_databases(state));
+    (0..samples.len()).map(|index| fate(&samples[twin(index)])).collect()
 }
 
 fn running(world: &dyn WorldView) -> impl Iterator<Item = (usize, &dyn NodeView)> {

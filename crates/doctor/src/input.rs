@@ -8,13 +8,14 @@ mod server_info;
 mod text;
 mod view_bounds;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_protocol::NodeId;
 use rcsim_report::escape::in_line;
 use thiserror::Error;
 
 pub use collected::COLLECT_SCRIPT;
+pub(crate) use collected::Silence;
 pub(crate) use server_info::ServerInfo;
 
 use crate::view::{RecordedView, Source, names_only_listed_masters};
@@ -24,6 +25,8 @@ use text::Line;
 const MOST_LINES: usize = 2_000_000;
 /// The most nodes in all texts, dead ones included.
 const MOST_NODES: usize = 5_000;
+/// The most nodes that may give a table. Each table is held against all nodes, even if it has only one line.
+const MOST_TABLES: usize = 1_500;
 /// More unused lines than this are given by their numbers only.
 const QUOTED_LINES: usize = 3;
 /// Unused lines are quoted up to this many characters.
@@ -55,20 +58,29 @@ pub enum PasteError {
     /// The texts list too many nodes.
     #[error("the input lists more than the limit of {MOST_NODES} nodes; leave out the lines of dead ones")]
     TooManyNodes,
+    /// Too many nodes have given a table.
+    #[error(
+        "the input has the tables of more than the limit of {MOST_TABLES} nodes; paste those of the masters"
+    )]
+    TooManyTables,
 }
 
 /// The views and side information of all texts.
 #[derive(Clone, Debug, Default)]
 pub struct Input {
     pub(crate) views: Vec<RecordedView>,
-    /// Addresses at which redis-cli found no listening process.
-    pub(crate) refused: Vec<(String, u16)>,
+    /// The addresses at which the collect script got no node table.
+    pub(crate) silences: BTreeMap<(String, u16), Silence>,
+    /// The INFO replies that cannot be attributed to a node.
+    pub(crate) loose_infos: Vec<ServerInfo>,
     /// Sentences about parts of the input that were not used.
     pub(crate) notes: Vec<String>,
-    /// The first error of redis-cli that is no part of a check's result, such as a node that it cannot reach.
+    /// The first error of redis-cli or a server that is no part of a check's result, such as a refused write.
     pub(crate) tool_error: Option<String>,
     /// The nodes of all views.
     ids: BTreeSet<NodeId>,
+    /// The nodes that have given a view.
+    viewers: BTreeSet<NodeId>,
 }
 
 impl Input {
@@ -78,22 +90,47 @@ impl Input {
     /// [`PasteError`], if the text lists no node or is too large, or if a line has an impossible value.
     pub fn add(&mut self, name: &str, text: &str) -> Result<(), PasteError> {
         let mut lines = text::lines(text, MOST_LINES).ok_or(PasteError::TooManyLines)?;
-        let before = self.views.len();
+        let (before, mut first_silence) = (self.views.len(), None);
         for section in collected::sections(&mut lines) {
             let views = read_views(section.lines)?;
+            let is_collected = section.is_collected();
+            first_silence = first_silence.or((is_collected && views.is_empty()).then(|| section.silence()));
+            if !is_collected && views.iter().all(|view| view.info == ServerInfo::default()) {
+                self.loose_infos.extend(ServerInfo::read_several(section.lines));
+            }
+            if !is_collected {
+                self.tool_error = self.tool_error.take().or_else(|| server_error(section.lines));
+            }
             self.ids.extend(views.iter().flat_map(|view| &view.nodes).map(|line| line.id));
             if self.ids.len() > MOST_NODES {
                 return Err(PasteError::TooManyNodes);
             }
-            if views.is_empty() {
-                section.note_silence(self);
+            self.viewers.extend(views.iter().filter_map(|view| Some(view.me()?.id)));
+            if self.viewers.len() > MOST_TABLES {
+                return Err(PasteError::TooManyTables);
+            }
+            if let Some(address) = section.address.clone().filter(|_| views.is_empty()) {
+                let silence = section.silence();
+                self.notes.push(format!("{}:{} {}", in_line(&address.0), address.1, silence.text()));
+                self.silences.insert(address, silence);
             }
             let asked_at = section.address.filter(|_| views.len() == 1);
             self.views
                 .extend(views.into_iter().map(|view| RecordedView { asked_at: asked_at.clone(), ..view }));
         }
         if self.views.len() == before {
-            return Err(PasteError::NoNodes { found: instead(&lines) });
+            let found = match first_silence {
+                Some(
+                    silence @ (Silence::NoReply | Silence::Loading | Silence::Busy | Silence::TooManyClients),
+                ) => {
+                    format!(
+                        "the collect script needs another node to begin with: this one {}",
+                        silence.text()
+                    )
+                }
+                _ => instead(&lines),
+            };
+            return Err(PasteError::NoNodes { found });
         }
         self.tool_error = self.tool_error.take().or_else(|| tool_error(&lines));
         self.notes.extend(unused_lines(&in_line(name), &lines));
@@ -138,6 +175,24 @@ fn tool_error(lines: &[Line]) -> Option<String> {
         let error: String = line.text[start..].trim_end().chars().take(QUOTED_WIDTH).collect();
         Some(in_line(&error).into_owned())
     })
+}
+
+/// The code of a pasted reply with which a server refused a command. The rest of it may quote the command.
+fn server_error(lines: &[Line]) -> Option<String> {
+    const CODES: [&str; 10] = [
+        "MISCONF",
+        "OOM",
+        "NOREPLICAS",
+        "CLUSTERDOWN",
+        "READONLY",
+        "LOADING",
+        "MASTERDOWN",
+        "BUSY",
+        "NOPERM",
+        "TRYAGAIN",
+    ];
+    let mut words = lines.iter().flat_map(|line| line.text.split([' ', '-', '"']));
+    words.find(|word| CODES.contains(word)).map(str::to_owned)
 }
 
 /// Names the lines that have a node id, or look like a node's line, and were not used.

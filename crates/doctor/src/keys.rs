@@ -21,6 +21,8 @@ pub(crate) enum Data {
     Outside(usize),
     /// The keys of open slots that have already moved to this node.
     Moved(usize),
+    /// The keys that this master has in slots of others, or of nobody.
+    Stray(usize),
     /// The keys of slots without an owner.
     Unowned,
 }
@@ -30,6 +32,8 @@ pub(crate) enum Data {
 pub(crate) struct Sample {
     pub(crate) data: Data,
     pub(crate) slots: SlotSet,
+    /// It stands for the keys of the databases other than 0, and is in database 1.
+    pub(crate) is_in_other_database: bool,
     /// The key without `:0`, which DEBUG POPULATE appends.
     pub(crate) prefix: String,
     /// The nodes that have it, unless a case says that they are empty.
@@ -50,7 +54,7 @@ impl Sample {
         let has_it = |node: &usize| match self.data {
             Data::Shard => case.nodes[*node].has_keys,
             Data::LastWrites(_) => case.runs(state, *node),
-            Data::Outside(_) | Data::Moved(_) => true,
+            Data::Outside(_) | Data::Moved(_) | Data::Stray(_) => true,
             Data::Unowned => case.holds_unowned_keys,
         };
         self.copies.iter().copied().filter(has_it).collect()
@@ -63,9 +67,25 @@ pub(crate) fn samples(state: &ClusterState) -> Vec<Sample> {
     for slots in slot_classes(state).into_iter().filter(|_| !state.is_uncreated()) {
         let tag = (0_u32..).find(|tag| slots.contains(key_slot(tag.to_string().as_bytes())));
         let tag = tag.expect("every slot has a key");
-        for (data, copies) in data_of(state, &slots) {
-            let prefix = format!("{{{tag}}}{}", samples.len());
-            samples.push(Sample { data, slots: slots.clone(), prefix, copies });
+        let strays = state.stray_keys.iter().filter(|stray| stray.keys_in(&slots) > 0);
+        let mut kinds = data_of(state, &slots);
+        kinds.extend(strays.map(|stray| (Data::Stray(stray.node), with_replicas(state, stray.node))));
+        // Only MIGRATE and `--cluster fix` tell the databases apart.
+        let is_moving =
+            kinds.iter().any(|(data, _)| matches!(data, Data::Moved(_) | Data::Stray(_) | Data::Unowned));
+        let databases: &[bool] =
+            if is_moving && state.may_have_databases() { &[false, true] } else { &[false] };
+        for (data, copies) in kinds {
+            for &is_in_other_database in databases {
+                let prefix = format!("{{{tag}}}{}", samples.len());
+                samples.push(Sample {
+                    data,
+                    slots: slots.clone(),
+                    is_in_other_database,
+                    prefix,
+                    copies: copies.clone(),
+                });
+            }
         }
     }
     samples
@@ -83,7 +103,8 @@ fn slot_classes(state: &ClusterState) -> Vec<SlotSet> {
     });
     let mut classes = vec![SlotSet::range(Slot::FIRST, Slot::LAST)];
     let gaps = state.gaps().into_iter().take(MOST_GAPS);
-    for cut in claims.chain(disputed).chain(open).chain(gaps).filter(|cut| !cut.is_empty()) {
+    let strays = state.stray_keys.iter().map(|stray| stray.slots());
+    for cut in claims.chain(disputed).chain(open).chain(gaps).chain(strays).filter(|cut| !cut.is_empty()) {
         let halves = classes.iter().flat_map(|class| [class.intersection(&cut), class.without(&cut)]);
         classes = halves.filter(|class| !class.is_empty()).collect();
     }

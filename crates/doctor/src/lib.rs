@@ -5,11 +5,13 @@
 //! | `input`, `view`, `node_table` | finds each node's table and INFO in a text; the script of `--collect` |
 //! | `cluster_state`, `disagreement` | the facts that all tables give together |
 //! | `diagnosis`, `risks` | defects and warnings, in sentences |
+//! | `health` | faults that no node table shows, such as refused writes, and their remedies |
 //! | `case` | the ways to fill in what the input does not show |
 //! | `recorded_scenario`, `keys` | a simulated cluster for one case, and its keys |
 //! | `step`, `plan` | the steps that may repair the cluster |
 //! | `trial`, `end_state` | one plan in one case, and its result |
 //! | `repair`, `loss`, `prognosis` | the worst result over all cases, with and without a repair |
+//! | `hazards` | the losses of a repair that only the input shows |
 //! | `repair_scenario` | a repair as a scenario, for the lab |
 //! | `commands`, `advice`, `report`, `words` | the answer as text |
 
@@ -20,6 +22,8 @@ mod commands;
 mod diagnosis;
 mod disagreement;
 mod end_state;
+mod hazards;
+mod health;
 mod input;
 mod keys;
 mod loss;

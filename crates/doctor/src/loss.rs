@@ -8,8 +8,9 @@ use crate::case::{Case, is_far_behind};
 use crate::cluster_state::ClusterState;
 use crate::end_state::Fate;
 use crate::keys::{Data, Sample};
+use crate::overlap::Overlap;
 use crate::trial::Outcome;
-use crate::words::{agreeing, joined, slots_text};
+use crate::words::{agreeing, counted, joined, slots_text};
 
 /// The weight of a loss, the lightest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,8 +73,8 @@ pub(crate) fn losses(samples: &[Sample], trials: &[(&Case, Outcome)]) -> Vec<Los
 impl Loss {
     pub(crate) fn severity(&self, state: &ClusterState) -> Severity {
         match self.data {
-            Data::LastWrites(master) if self.laggards(state, master).is_empty() => Severity::LastWrites,
-            Data::LastWrites(_) | Data::Unowned => Severity::Possible,
+            Data::LastWrites(master) if !self.are_many_writes(state, master) => Severity::LastWrites,
+            Data::LastWrites(_) | Data::Unowned | Data::Stray(_) => Severity::Possible,
             _ if self.is_certain => Severity::Certain,
             _ => Severity::Possible,
         }
@@ -105,7 +106,13 @@ impl Loss {
                     self.wiped_copies(state)
                 )
             }
-            Data::LastWrites(master) => self.last_writes(state, master),
+            Data::LastWrites(master) => match self.rival_of(state, master) {
+                Some(rival) => self.writes_since_split(state, master, rival),
+                None => self.last_writes(state, master),
+            },
+            Data::Stray(node) => {
+                format!("the keys of {slots} that {} has without owning them {verb} lost", state.name(node))
+            }
             Data::Outside(node) => {
                 let name = state.name(node);
                 format!(
@@ -125,7 +132,7 @@ impl Loss {
 
     fn condition(&self, state: &ClusterState) -> String {
         let is_empty = |node: &usize| match state.nodes[*node].runs() {
-            true => format!("{} is empty (DBSIZE 0)", state.name(*node)),
+            true => format!("{} is empty", state.name(*node)),
             false => format!("{} starts without its data", state.name(*node)),
         };
         match self.if_empty.iter().map(is_empty).collect::<Vec<String>>() {
@@ -171,6 +178,45 @@ impl Loss {
             [] => String::new(),
         };
         format!("writes to {slots} that {name} had not {} {verb} lost{amount}", joined(&ways, "or"))
+    }
+
+    fn writes_since_split(&self, state: &ClusterState, master: usize, rival: usize) -> String {
+        let (name, other) = (state.name(master), state.name(rival));
+        let counts = state
+            .keys(master)
+            .zip(state.keys(rival))
+            .map(|(own, its)| format!(". {name} has {}, {other} has {its}", counted(own as usize, "key")));
+        format!(
+            "all writes to {} that {name} has taken since it lost contact with {other} {} lost: {name} deletes its \
+             keys when it hears {other} again{}",
+            slots_text(&self.slots),
+            if self.is_certain { "are" } else { "may be" },
+            counts.unwrap_or_default()
+        )
+    }
+
+    /// The other master of these slots, if this one has taken more than the writes of one node timeout beside it: it still
+    /// takes writes, or has more keys.
+    fn rival_of(&self, state: &ClusterState, master: usize) -> Option<usize> {
+        let mut own =
+            state.rivals.iter().filter(|it| it.nodes.contains(&master) && it.slots.overlaps(&self.slots));
+        own.find_map(|rivals| {
+            let other = rivals.nodes.into_iter().find(|node| *node != master)?;
+            let has_more = state.keys(master).zip(state.keys(other)).is_some_and(|(own, its)| own > its);
+            (state.takes_writes(master) || has_more).then_some(other)
+        })
+    }
+
+    /// Whether more is at stake than the last moments before a failure.
+    fn are_many_writes(&self, state: &ClusterState, master: usize) -> bool {
+        // Nodes of one shard are taken to have the same settings.
+        let has_only_snapshots =
+            |replica: &usize| state.info(*replica).is_some_and(|info| info.number("aof_enabled") == Some(0));
+        let restarts_from_snapshot = self.fate.heirs.contains(&master)
+            && state.running_replicas(master).iter().any(has_only_snapshots);
+        !self.laggards(state, master).is_empty()
+            || self.rival_of(state, master).is_some()
+            || restarts_from_snapshot
     }
 
     fn laggards(&self, state: &ClusterState, master: usize) -> Vec<usize> {

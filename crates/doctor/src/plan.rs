@@ -7,6 +7,7 @@ use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet};
 use crate::case::shard_of_spares;
 use crate::cluster_state::{ClusterState, KnownNode, Status};
 use crate::disagreement::disagreements;
+use crate::hazards::nodes_to_back_up;
 use crate::overlap::Overlap;
 use crate::step::Step;
 use crate::view::Source;
@@ -27,11 +28,13 @@ pub(crate) enum Strategy {
     Recover,
     /// They are gone for good.
     Abandon,
+    /// As with `Restart`, but migrations are undone instead of finished.
+    Undo,
 }
 
 impl Strategy {
-    pub(crate) const ALL: [Strategy; 4] =
-        [Strategy::Restart, Strategy::Promote, Strategy::Recover, Strategy::Abandon];
+    pub(crate) const ALL: [Strategy; 5] =
+        [Strategy::Restart, Strategy::Promote, Strategy::Recover, Strategy::Abandon, Strategy::Undo];
 }
 
 /// Harsher means, for when a plan does not work without them.
@@ -63,7 +66,11 @@ pub(crate) fn plan(state: &ClusterState, strategy: Strategy, means: Means) -> Ve
     planner.promote(means);
     planner.replace_masters();
     planner.restore_replicas();
-    planner.settle_slots(means);
+    planner.settle_slots(means, strategy == Strategy::Undo);
+    let endangered = nodes_to_back_up(state, &planner.steps);
+    if !planner.steps.is_empty() && !endangered.is_empty() {
+        planner.steps.insert(0, Step::Backup(endangered));
+    }
     planner.steps
 }
 
@@ -114,15 +121,15 @@ impl<'a> Planner<'a> {
             // A node whose place a new node has taken has lost its nodes.conf, and a forgotten one stays outside.
             let can_return = !is_lost
                 || (!node.slots.is_empty()
-                    && state.successor_of(index).is_none()
-                    && state.is_known_to_voters(index));
+                    && state.nodes[index].successor.is_none()
+                    && state.nodes[index].is_known_to_voters);
             let (promotes, starts) = match strategy {
-                Strategy::Restart => (is_lost, !is_lost || heir.is_none()),
+                Strategy::Restart | Strategy::Undo => (is_lost, !is_lost || heir.is_none()),
                 Strategy::Promote => (true, !is_lost || heir.is_none()),
                 Strategy::Recover => (!can_return, true),
                 Strategy::Abandon => (true, false),
             };
-            let is_forgotten = !node.slots.is_empty() && !state.is_known_to_voters(index);
+            let is_forgotten = !node.slots.is_empty() && !state.nodes[index].is_known_to_voters;
             heirs.extend(heir.filter(|_| promotes || is_forgotten).map(|heir| (index, heir)));
             started.extend((starts && can_return && !(is_forgotten && heir.is_some())).then_some(index));
         }
@@ -174,7 +181,7 @@ impl<'a> Planner<'a> {
         let voters = state.masters().into_iter().filter(votes_now).count();
         for (votes, (master, heir)) in (voters..).zip(&self.heirs) {
             let is_electable =
-                votes >= state.quorum() && state.is_known_to_voters(*master) && !means.takes_over;
+                votes >= state.quorum() && state.nodes[*master].is_known_to_voters && !means.takes_over;
             self.steps.push(if is_electable { Step::Force(*heir) } else { Step::Takeover(*heir) });
         }
         if self.steps.iter().any(|step| matches!(step, Step::BlockOldAddress { .. })) {
@@ -209,8 +216,7 @@ impl<'a> Planner<'a> {
         let astray = state.select(|node| node.runs() && node.is_replica).into_iter().filter(is_astray);
         let pairs = astray.filter_map(|replica| Some((replica, self.adopt(replica)?))).collect();
         self.push_if_any(pairs, Step::Replicate);
-        let is_listed =
-            |node: &usize| state.views.iter().any(|view| view.node(state.nodes[*node].id).is_some());
+        let is_listed = |node: &usize| state.nodes[*node].is_listed;
         self.push_if_any(gone.iter().copied().filter(is_listed).collect(), Step::Forget);
         let outsiders = state.select(|node| node.is_outside);
         if let Some(entry) = state.entry_node() {
@@ -221,7 +227,7 @@ impl<'a> Planner<'a> {
             abandoned.map(|it| state.nodes[*it].slots.clone()).filter(|it| !it.is_empty()).collect();
         vacant.iter().for_each(|slots| self.give_away(slots));
         let (gaps, holder) = (state.gaps(), |gap: &SlotSet| Some((state.likely_holder(gap)?, gap.clone())));
-        let is_by_hand = state.may_hide_keys() && gaps.len() <= MOST_RANGES;
+        let is_by_hand = (state.may_hide_keys() || !state.stray_keys.is_empty()) && gaps.len() <= MOST_RANGES;
         match gaps.iter().map(holder).collect::<Option<Vec<_>>>().filter(|_| is_by_hand) {
             Some(shares) => self.push_if_any(shares, Step::AddSlots),
             None => gaps.iter().for_each(|gap| self.left_slots = self.left_slots.union(gap)),
@@ -256,12 +262,13 @@ impl<'a> Planner<'a> {
         let mut candidates: Vec<usize> = self.spares.iter().copied().chain(returning).collect();
         // REPLICATE is refused on a master with slots or keys, and the keys of unowned slots may be on a spare node.
         candidates.retain(|node| state.nodes[*node].slots.is_empty() && state.keys(*node).unwrap_or(0) == 0);
-        candidates.retain(|node| state.nodes[*node].is_outside || state.unowned_slots().is_empty());
+        let is_covered = state.unowned_slots().is_empty();
+        candidates.retain(|node| state.nodes[*node].is_outside || is_covered);
         // A master is no spare if it imports a slot, is needed as the third one, or may have a lost shard's keys.
+        let are_needed = self.replicas.len() < 3 || shard_of_spares(state).is_some();
         let has_role = |node: &usize| {
             state.open_slots.iter().any(|mark| mark.node == *node || mark.peer == state.nodes[*node].id)
-                || (state.nodes[*node].runs()
-                    && (self.replicas.len() < 3 || shard_of_spares(state).is_some()))
+                || (state.nodes[*node].runs() && are_needed)
         };
         candidates.retain(|node| state.nodes[*node].is_outside || !has_role(node));
         candidates.sort_by_key(|node| !state.nodes[*node].is_outside);
@@ -296,38 +303,53 @@ impl<'a> Planner<'a> {
         Some(*master)
     }
 
-    /// `--cluster fix` alone can destroy keys: if the target has more keys of an open slot, it claims the slot, and the
-    /// source deletes its keys when it hears that before they were moved (CL-23). An empty source has nothing to lose.
-    fn drain_open_slots(&mut self) {
-        let state = self.state;
-        let serving = |node: usize| {
-            let is_there = state.nodes[node].runs() || self.started.contains(&node);
-            self.heirs
-                .get(&node)
-                .copied()
-                .or(is_there.then_some(node))
-                .filter(|_| !state.nodes[node].is_replica)
-        };
-        let mut moves: BTreeMap<(usize, usize), SlotSet> = BTreeMap::new();
-        for mark in &state.open_slots {
-            let owners =
-                state.masters().into_iter().filter(|node| state.nodes[*node].slots.contains(mark.slot));
-            let source = owners.max_by_key(|node| state.nodes[*node].epoch).and_then(serving);
-            let target =
-                if mark.is_source { state.index_of(mark.peer) } else { Some(mark.node) }.and_then(serving);
-            let is_new = !moves.values().any(|slots| slots.contains(mark.slot));
-            if let Some(ends) = source.zip(target).filter(|(source, target)| source != target && is_new) {
+    /// The node that serves this master's slots after the steps so far.
+    fn serving(&self, master: usize) -> Option<usize> {
+        let is_there = self.state.nodes[master].runs() || self.started.contains(&master);
+        let heir = self.heirs.get(&master).copied();
+        heir.or(is_there.then_some(master)).filter(|_| !self.state.nodes[master].is_replica)
+    }
+
+    /// The node that serves a slot after the steps so far, if it has an owner now.
+    fn owner(&self, slot: Slot) -> Option<usize> {
+        let nodes = &self.state.nodes;
+        let claimants = self.state.masters().into_iter().filter(|node| nodes[*node].slots.contains(slot));
+        self.serving(claimants.max_by_key(|node| nodes[*node].epoch)?)
+    }
+
+    /// The open slots, by their source and target.
+    fn migrations(&self) -> BTreeMap<(usize, usize), SlotSet> {
+        let (mut moves, mut seen) = (BTreeMap::<(usize, usize), SlotSet>::new(), SlotSet::empty());
+        for mark in &self.state.open_slots {
+            let target = if mark.is_source { self.state.index_of(mark.peer) } else { Some(mark.node) };
+            let ends = self.owner(mark.slot).zip(target.and_then(|target| self.serving(target)));
+            if let Some(ends) = ends.filter(|(source, target)| source != target && seen.insert(mark.slot)) {
                 moves.entry(ends).or_insert_with(SlotSet::empty).insert(mark.slot);
             }
         }
-        self.steps.extend(moves.into_iter().map(|((source, target), slots)| Step::Drain {
-            source,
-            target,
-            slots,
-        }));
+        moves
     }
 
-    fn settle_slots(&mut self, means: Means) {
+    fn return_keys(&mut self, holder: usize, owner: usize, slots: SlotSet) {
+        self.steps
+            .extend([Step::Return { holder, owner, slots: slots.clone() }, Step::Close { holder, slots }]);
+    }
+
+    /// Sends the keys outside their slots to the owners. `new_owners` has the slots that earlier steps have given away.
+    fn return_stray_keys(&mut self, new_owners: &[(usize, SlotSet)]) {
+        for stray in &self.state.stray_keys {
+            let mut shares: BTreeMap<usize, SlotSet> = BTreeMap::new();
+            for slot in stray.slots().iter() {
+                let new = new_owners.iter().rfind(|(_, slots)| slots.contains(slot)).map(|(owner, _)| *owner);
+                if let Some(owner) = new.or_else(|| self.owner(slot)).filter(|owner| *owner != stray.node) {
+                    shares.entry(owner).or_insert_with(SlotSet::empty).insert(slot);
+                }
+            }
+            shares.into_iter().for_each(|(owner, slots)| self.return_keys(stray.node, owner, slots));
+        }
+    }
+
+    fn settle_slots(&mut self, means: Means, undoes: bool) {
         let state = self.state;
         for disagreement in disagreements(state).into_iter().filter(|_| means.assigns) {
             let owner = disagreement.likely_owner(state).filter(|owner| state.nodes[*owner].runs());
@@ -344,13 +366,34 @@ impl<'a> Planner<'a> {
         if means.assigns {
             self.push_if_any(dropped_slots(state), Step::AddSlots);
         }
-        self.drain_open_slots();
+        let mut unclosed: SlotSet = state.open_slots.iter().map(|mark| mark.slot).collect();
+        for ((source, target), slots) in self.migrations() {
+            if undoes {
+                unclosed = unclosed.without(&slots);
+                self.return_keys(target, source, slots);
+            } else {
+                // `--cluster fix` alone can destroy keys: if the target has more keys of an open slot, it claims the slot,
+                // and the source deletes its keys when it hears that before they were moved (CL-23).
+                self.steps.push(Step::Drain { source, target, slots });
+            }
+        }
+        self.fix(!unclosed.is_empty());
+        let given = |step: &Step| match step {
+            Step::AddSlots(shares) => shares.clone(),
+            Step::Drain { target, slots, .. } => vec![(*target, slots.clone())],
+            _ => Vec::new(),
+        };
+        self.return_stray_keys(&self.steps.iter().flat_map(given).collect::<Vec<_>>());
+    }
+
+    fn fix(&mut self, has_open_slots: bool) {
+        let state = self.state;
         let assigns = !self.left_slots.is_empty();
         // `fix` also gives away the slots of a master that an earlier step has failed to bring back.
         if assigns && !self.steps.is_empty() {
             self.steps.push(Step::CountSlots(SLOT_COUNT - self.left_slots.len()));
         }
-        if assigns || !state.open_slots.is_empty() {
+        if assigns || has_open_slots {
             // `fix` closes every open slot, and only a master's own table shows those that it has.
             let is_unseen = |node: &KnownNode| !node.is_replica && node.view.is_none();
             let is_check = state.views.iter().any(|view| view.source == Source::Check);

@@ -6,9 +6,10 @@ use rcsim_protocol::SLOT_COUNT;
 
 use crate::case::{Case, has_stale_data};
 use crate::cluster_state::{ClusterState, Status};
+use crate::health::refusals;
 use crate::recorded_scenario::is_only_a_link_in_doubt;
 use crate::trial::Outcome;
-use crate::words::{about, agreeing, joined};
+use crate::words::{about, agreeing, joined, slots_text};
 
 /// The sentences.
 pub(crate) fn prognosis(state: &ClusterState, untreated: &[(Case, Outcome)]) -> Vec<String> {
@@ -45,6 +46,29 @@ fn course(state: &ClusterState, outcomes: &[&Outcome]) -> Vec<String> {
     let mut sentences: Vec<String> =
         state.masters().into_iter().filter_map(|it| failover(state, it, outcomes)).collect();
     sentences.push(service(state, outcomes));
+    sentences.extend(
+        state.rivals.iter().filter(|it| it.both_take_writes(state) && !state.links.is_whole()).map(
+            |rivals| {
+                let losers: Vec<String> =
+                    rivals.losers(state).map(|node| state.name(node).to_owned()).collect();
+                format!(
+                    "{} both keep taking writes. As soon as they hear each other, {} deletes its keys of {}",
+                    state.names(&rivals.nodes),
+                    joined(&losers, "or"),
+                    slots_text(&rivals.slots)
+                )
+            },
+        ),
+    );
+    let refuses = |node: &usize| state.info(*node).is_some_and(|info| !refusals(info).is_empty());
+    let refusing: Vec<usize> = state.masters().into_iter().filter(refuses).collect();
+    if !refusing.is_empty() {
+        sentences.push(format!("the simulation leaves out why writes fail on {}", state.names(&refusing)));
+    }
+    if !state.stray_keys.is_empty() {
+        sentences
+            .push("the keys outside their slots stay out of reach, and a restart may delete them".to_owned());
+    }
     if outcomes.iter().all(|outcome| outcome.end.has_open_slots) {
         sentences.push("the migration stays unfinished".to_owned());
     }
@@ -85,7 +109,7 @@ fn obstacle(state: &ClusterState, master: usize, replicas: &[usize]) -> String {
     let is_failed = |view: &crate::view::RecordedView| {
         view.node(state.nodes[master].id).is_some_and(|line| line.flags.any(rcsim_protocol::NodeFlags::FAIL))
     };
-    if !state.is_known_to_voters(master) {
+    if !state.nodes[master].is_known_to_voters {
         format!("masters that do not know {name} do not vote for its replicas")
     } else if state.votes() < state.quorum() {
         "there is no majority of masters to elect a replica".to_owned()

@@ -1,10 +1,14 @@
 //! Tries each plan in every case, and orders the repairs that work by their worst loss.
 
+use std::collections::BTreeSet;
+
 use rcsim_scenario::Span;
 
 use crate::case::{Case, cases};
 use crate::cluster_state::{ClusterState, Status};
 use crate::end_state::EndState;
+use crate::hazards::hazards;
+use crate::health::{Refusal, refusals};
 use crate::keys::Sample;
 use crate::loss::{Loss, Severity, losses};
 use crate::plan::{Means, Strategy, plan};
@@ -19,6 +23,8 @@ const WAIT_MARGIN_S: u64 = 5;
 pub(crate) struct Repair {
     pub(crate) steps: Vec<Step>,
     pub(crate) losses: Vec<Loss>,
+    /// The losses that the simulation cannot show.
+    pub(crate) hazards: Vec<String>,
     pub(crate) end: EndState,
     /// The most masters that are left without a replica in one case.
     pub(crate) most_without_replica: usize,
@@ -26,7 +32,23 @@ pub(crate) struct Repair {
 
 impl Repair {
     fn severity(&self, state: &ClusterState) -> Option<Severity> {
-        self.losses.iter().map(|loss| loss.severity(state)).max()
+        let of_hazards = (!self.hazards.is_empty()).then_some(Severity::Possible);
+        self.losses.iter().map(|loss| loss.severity(state)).chain(of_hazards).max()
+    }
+
+    /// The nodes that must take writes for the keys to move, but refuse them now. A full node can still send keys.
+    pub(crate) fn refusing_nodes(&self, state: &ClusterState) -> Vec<usize> {
+        let refuses = |node: usize, receives: bool| {
+            let reasons = state.info(node).map(refusals).unwrap_or_default();
+            reasons.iter().any(|reason| receives || *reason != Refusal::Memory).then_some(node)
+        };
+        let of_step = |step: &Step| match step {
+            Step::Drain { source: from, target: to, .. } | Step::Return { holder: from, owner: to, .. } => {
+                [refuses(*from, false), refuses(*to, true)]
+            }
+            _ => [None, None],
+        };
+        Vec::from_iter(self.steps.iter().flat_map(of_step).flatten().collect::<BTreeSet<usize>>())
     }
 }
 
@@ -67,7 +89,12 @@ impl<'a> Bench<'a> {
         let unserved = self.untreated.iter().map(|(_, outcome)| outcome.end.unserved).max().unwrap_or(0);
         repairs.retain(|repair| repair.end.is_repaired() || repair.end.unserved < unserved);
         repairs.sort_by_key(|repair| {
-            (repair.end.unserved > 0, repair.severity(self.state), !repair.end.is_repaired())
+            (
+                repair.end.unserved > 0,
+                repair.severity(self.state),
+                !repair.end.is_repaired(),
+                repair.refusing_nodes(self.state).len(),
+            )
         });
         repairs
     }
@@ -103,7 +130,7 @@ impl<'a> Bench<'a> {
         let replaces_a_failed_master = |(node, _): &&(usize, Span)| {
             let master = self.state.nodes[*node].master.and_then(|id| self.state.index_of(id));
             master.is_some_and(|master| {
-                !self.state.nodes[master].runs() && self.state.is_known_to_voters(master)
+                !self.state.nodes[master].runs() && self.state.nodes[master].is_known_to_voters
             })
         };
         let promotions = outcomes().flat_map(|outcome| &outcome.promotions).filter(replaces_a_failed_master);
@@ -123,7 +150,13 @@ impl<'a> Bench<'a> {
         let mut end = EndState::default();
         ends().for_each(|other| end.add(other));
         let most_without_replica = ends().map(|end| end.without_replica.len()).max().unwrap_or(0);
-        Repair { losses: losses(self.samples, &trials), steps, end, most_without_replica }
+        Repair {
+            losses: losses(self.samples, &trials),
+            hazards: hazards(self.state, &steps),
+            steps,
+            end,
+            most_without_replica,
+        }
     }
 }
 

@@ -67,9 +67,9 @@ fn action(call: Call, endpoints: &[Endpoint]) -> Option<Action> {
             let ends = ends.map(|slot| slot.number().to_string()).collect();
             cli(format!("{} CLUSTER ADDSLOTSRANGE", host(node)), ends, Vec::new())
         }
-        Call::SetSlots(node, slots, subcommand, id) => {
+        Call::SetSlots(node, slots, words) => {
             let text = format!(
-                "printf 'CLUSTER SETSLOT %s {subcommand} {id}\\n' {} | redis-cli {}",
+                "printf 'CLUSTER SETSLOT %s {words}\\n' {} | redis-cli {}",
                 numbers(&slots),
                 host(node)
             );

@@ -7,6 +7,7 @@ use crate::advice::{Adviser, Instruction};
 use crate::cluster_state::{ClusterState, Status};
 use crate::commands::Commands;
 use crate::diagnosis::diagnosis;
+use crate::health::{self, Fault};
 use crate::keys::samples;
 use crate::plan::{Means, Strategy, plan};
 use crate::prognosis::prognosis;
@@ -14,7 +15,7 @@ use crate::repair::{Bench, Repair};
 use crate::repair_scenario::repair_scenario;
 use crate::risks::risks;
 use crate::view::Source;
-use crate::words::{about, counted, ranges};
+use crate::words::{about, counted, joined, ranges};
 
 /// Sentences are broken at this width; commands never are.
 const WIDTH: usize = 110;
@@ -24,6 +25,8 @@ const MOST_SIMULATED: usize = 200;
 const MOST_OPEN_SLOTS: usize = 2_000;
 const COLLECT: &str =
     "`rcsim doctor --collect` prints a read-only script that gathers the missing facts from all nodes";
+const COLLECT_NEEDS: &str = "the collect script gathers these facts from nodes of version 7.0 or later that answer, if its \
+                             user may run EVAL, EVAL_RO, CONFIG GET and ACL LIST";
 
 /// The answer for all clusters of the input, with a line feed after every line.
 pub fn report(clusters: &[ClusterState]) -> String {
@@ -53,25 +56,22 @@ impl ClusterState {
 
 fn answer(state: &ClusterState) -> (String, Vec<Repair>) {
     let mut repairs = Vec::new();
-    let wrong = diagnosis(state);
+    let (wrong, faults) = (diagnosis(state), health::faults(state));
     let mut sections = vec![nodes(state), section("about the input", state.notes())];
-    sections.push(match (wrong.is_empty(), state.is_partial()) {
-        (true, false) => match &state.tool_error {
-            Some(error) => wrapped(
-                "",
-                "",
-                &format!("the node tables show no fault, and do not explain this error: {error}"),
-            ),
-            None => "nothing is wrong in this output\n".to_owned(),
-        },
-        (true, true) => {
-            "the lines that were read show no fault, but other lines seem to be missing\n".to_owned()
-        }
-        (false, _) => section("what is wrong", &wrong),
+    let is_well = wrong.is_empty() && faults.is_empty();
+    sections.push(match is_well {
+        true => all_clear(state),
+        false => section(
+            "what is wrong",
+            &[wrong.clone(), faults.iter().map(|it| it.text.clone()).collect()].concat(),
+        ),
     });
-    sections.push(section("warnings", &risks(state)));
+    sections.push(section("warnings", &[risks(state), health::warnings(state)].concat()));
     let has_work = !wrong.is_empty() || !plan(state, Strategy::Restart, Means::ALL[0]).is_empty();
-    let is_too_large = state.nodes.len() > MOST_SIMULATED || state.open_slots.len() > MOST_OPEN_SLOTS;
+    sections.push(remedies(faults, has_work));
+    let stray_slots: usize = state.stray_keys.iter().map(|stray| usize::from(stray.slots().len())).sum();
+    let is_too_large =
+        state.nodes.len() > MOST_SIMULATED || state.open_slots.len() + stray_slots > MOST_OPEN_SLOTS;
     if state.is_partial() || (has_work && is_too_large) {
         sections.push(no_advice(state));
     } else if has_work && state.nodes.len() == 1 {
@@ -81,9 +81,47 @@ fn answer(state: &ClusterState) -> (String, Vec<Repair>) {
         sections.extend(simulated);
         repairs = found;
     }
-    sections.push(section("not in the input", &gaps(state, has_work)));
+    sections.push(section("not in the input", &gaps(state, has_work, is_well)));
     sections.retain(|section| !section.is_empty());
     (sections.join("\n"), repairs)
+}
+
+/// The answer if no fault was found. It names what was looked at, and what was not.
+fn all_clear(state: &ClusterState) -> String {
+    if state.is_partial() {
+        return "the lines that were read show no fault, but other lines seem to be missing\n".to_owned();
+    }
+    if let Some(error) = &state.tool_error {
+        return wrapped(
+            "",
+            "",
+            &format!("the node tables show no fault, and do not explain this error: {error}"),
+        );
+    }
+    let checked =
+        [vec!["roles, slots and failure flags in the node tables".to_owned()], health::checked(state)]
+            .concat();
+    let always = ["your clients' network, passwords and commands", "keys that were lost earlier"];
+    let unchecked = [health::unchecked(state), always.map(str::to_owned).to_vec()].concat();
+    let title = match health::unchecked(state).is_empty() {
+        true => "nothing is wrong in what was checked",
+        false => {
+            "nothing is wrong in what was checked, but the input allows only some checks: writes may still fail"
+        }
+    };
+    section(
+        title,
+        &[format!("checked: {}", checked.join("; ")), format!("not checked: {}", unchecked.join("; "))],
+    )
+}
+
+/// The remedies for the faults that no simulation has. They come before a repair, whose steps may need the same nodes.
+fn remedies(faults: Vec<Fault>, has_work: bool) -> String {
+    let title = if has_work { "what helps first (not simulated)" } else { "what helps (not simulated)" };
+    match faults.is_empty() {
+        true => String::new(),
+        false => instructions(title, &faults.into_iter().flat_map(|fault| fault.remedy).collect::<Vec<_>>()),
+    }
 }
 
 fn simulated(state: &ClusterState, is_broken: bool) -> (Vec<String>, Vec<Repair>) {
@@ -129,7 +167,7 @@ fn simulated(state: &ClusterState, is_broken: bool) -> (Vec<String>, Vec<Repair>
         if repairs.len() > 1 { " Use the first repair whose conditions apply to your cluster." } else { "" };
     let method = format!(
         "The input does not show everything, so each repair was simulated with test keys in {cases}. The \
-         worst result is reported.{choice} Add your own password and TLS options to the commands."
+         worst result is reported.{choice} Add your own password and TLS options to each call of redis-cli."
     );
     sections.push(format!("what helps\n{}", wrapped("  ", "  ", &method)));
     if repairs.len() > 1 && state.missing_masters().len() > 1 {
@@ -149,14 +187,12 @@ fn simulated(state: &ClusterState, is_broken: bool) -> (Vec<String>, Vec<Repair>
 fn follow_up(state: &ClusterState, repairs: &[Repair]) -> Vec<Instruction> {
     let (commands, Some(entry)) = (Commands(state), state.entry_node()) else { return Vec::new() };
     let member = commands.host_and_port(entry);
-    let instruction =
-        |text: &str, command: String| Instruction { text: text.to_owned(), commands: vec![command] };
-    let mut advice = vec![instruction(
+    let mut advice = vec![Instruction::with_command(
         "Check the whole cluster, and run doctor again if any problem remains:",
         commands.manager(&format!("check {member}")),
     )];
     let is_unseen =
-        |node: usize| state.nodes[node].status == Status::Replaced && state.successor_of(node).is_none();
+        |node: usize| state.nodes[node].status == Status::Replaced && state.nodes[node].successor.is_none();
     let text = match (0..state.nodes.len()).any(is_unseen) {
         true => {
             "The process that now has the lost node's address may still be outside the cluster. Add it, \
@@ -168,7 +204,7 @@ fn follow_up(state: &ClusterState, repairs: &[Repair]) -> Vec<Instruction> {
         }
     };
     if repairs.iter().any(|repair| repair.most_without_replica > 0) || (0..state.nodes.len()).any(is_unseen) {
-        advice.push(instruction(
+        advice.push(Instruction::with_command(
             text,
             commands.manager(&format!("add-node NEW-IP:NEW-PORT {member} --cluster-slave")),
         ));
@@ -195,7 +231,7 @@ fn no_advice(state: &ClusterState) -> String {
 }
 
 /// The facts that would make the answer surer.
-fn gaps(state: &ClusterState, has_work: bool) -> Vec<String> {
+fn gaps(state: &ClusterState, has_work: bool, is_well: bool) -> Vec<String> {
     let mut gaps = Vec::new();
     let viewless = state.select(|node| node.runs() && node.view.is_none());
     let is_check = state.views.iter().any(|view| view.source == Source::Check);
@@ -218,8 +254,13 @@ fn gaps(state: &ClusterState, has_work: bool) -> Vec<String> {
             about(state.timeout())
         ));
     }
-    if !gaps.is_empty() {
-        gaps.push(COLLECT.to_owned());
+    let unchecked = health::unchecked(state);
+    if !unchecked.is_empty() && !is_well {
+        gaps.push(format!("the facts for these checks: {}", joined(&unchecked, "and")));
+    }
+    let is_tested = state.views.iter().any(|view| view.info.field("rcsim_write_test").is_some());
+    if !gaps.is_empty() || !unchecked.is_empty() {
+        gaps.push(if is_tested { COLLECT_NEEDS } else { COLLECT }.to_owned());
     }
     gaps
 }
@@ -237,12 +278,13 @@ fn nodes(state: &ClusterState) -> String {
         node => format!("{}:{}", in_line(&node.host), node.port),
     };
     let widest = (0..state.nodes.len()).map(|index| address(index).chars().count()).max().unwrap_or(0);
+    let is_partial = state.is_partial();
     let line = |index: usize| {
         let node = &state.nodes[index];
         let role = match node.master {
             Some(master) => format!("replica of {}", state.name_of(master)),
             None if node.is_replica => "replica".to_owned(),
-            None if node.slots.is_empty() && state.is_partial() => "master".to_owned(),
+            None if node.slots.is_empty() && is_partial => "master".to_owned(),
             None if node.slots.is_empty() => "master without slots".to_owned(),
             None => format!("master of {}", ranges(&node.slots)),
         };
@@ -255,9 +297,8 @@ fn nodes(state: &ClusterState) -> String {
             Status::Down => ", failed",
             Status::Replaced => ", address lost",
         };
-        let is_listed = state.views.iter().any(|view| view.node(node.id).is_some());
         let (id, status) =
-            if is_listed { (node.id.short(), status) } else { ("unknown".to_owned(), ", forgotten") };
+            if node.is_listed { (node.id.short(), status) } else { ("unknown".to_owned(), ", forgotten") };
         format!("  {:<4} {id:<8}  {:<widest$}  {role}{keys}{status}\n", node.name, address(index))
     };
     let lines: String = (0..state.nodes.len()).map(line).collect();

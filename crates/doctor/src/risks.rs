@@ -17,7 +17,8 @@ pub(crate) fn risks(state: &ClusterState) -> Vec<String> {
         return Vec::new();
     }
     let mut sentences = Vec::new();
-    if masters.len() < 3 {
+    // Two masters of the same slots are one shard.
+    if masters.len() < 3 && state.rivals.is_empty() {
         let count = counted(masters.len(), "master");
         sentences.push(format!(
             "with only {count}, no majority is left to elect a replica when a master fails; three \
@@ -54,9 +55,7 @@ fn unfit_replicas(state: &ClusterState, master: usize) -> Option<String> {
         let is_unlinked = state.info(*replica).is_some_and(|info| info.is_link_up == Some(false));
         match (state.nodes[*replica].never_fails_over, is_unlinked) {
             (true, _) => Some(format!("{name} has cluster-replica-no-failover set")),
-            (false, true) => {
-                Some(format!("the replication link of {name} is down (see its log, and masterauth)"))
-            }
+            (false, true) => Some(format!("the replication link of {name} is down")),
             (false, false) => None,
         }
     };

@@ -15,6 +15,8 @@ const GOSSIP: Span = Span::from_secs(5);
 pub(crate) enum Step {
     /// The cluster gets time to repair itself.
     Wait(Span),
+    /// These nodes get no more writes, and their keys are copied to files. The simulation needs no such step.
+    Backup(Vec<usize>),
     /// The network lets the running nodes reach each other again.
     Reconnect,
     /// A replica is kept from syncing with the stranger at its master's old address. The simulation needs no such step,
@@ -40,6 +42,10 @@ pub(crate) enum Step {
     Assign { told: usize, owner: usize, slots: SlotSet },
     /// The source of a migration sends the rest of its keys to the target.
     Drain { source: usize, target: usize, slots: SlotSet },
+    /// A master sends its keys of slots that it does not own to their owner. This undoes a migration.
+    Return { holder: usize, owner: usize, slots: SlotSet },
+    /// The sender of [`Step::Return`] removes its marks.
+    Close { holder: usize, slots: SlotSet },
     /// The user continues only if at least this many slots have an owner.
     CountSlots(u16),
     /// The user continues only if no slot is open that the input does not show.
@@ -60,9 +66,9 @@ pub(crate) enum Call {
     Command(usize, Vec<String>),
     /// `CLUSTER ADDSLOTS` for one node.
     AddSlots(usize, SlotSet),
-    /// `CLUSTER SETSLOT` with a subcommand and a node id for one node, once for each slot.
-    SetSlots(usize, SlotSet, &'static str, String),
-    /// `MIGRATE` to a host and port for each key that a node has in the slots.
+    /// `CLUSTER SETSLOT` with these further words for one node, once for each slot.
+    SetSlots(usize, SlotSet, String),
+    /// `MIGRATE` to a host and port for each key that a node has in the slots, in every database.
     Migrate(usize, SlotSet, String, u16),
     /// The arguments of `--cluster`, and whether its questions are answered with `yes`.
     Manager(Vec<String>, bool),
@@ -82,6 +88,7 @@ impl Step {
         let entry = host_and_port(state.entry_node().unwrap_or(0));
         match self {
             Step::Wait(_)
+            | Step::Backup(_)
             | Step::Reconnect
             | Step::Start(_)
             | Step::BlockOldAddress { .. }
@@ -106,7 +113,7 @@ impl Step {
                 shares.iter().map(|(node, slots)| Call::AddSlots(*node, slots.clone())).collect()
             }
             Step::Assign { told, owner, slots } => {
-                vec![Call::SetSlots(*told, slots.clone(), "NODE", id(*owner))]
+                vec![Call::SetSlots(*told, slots.clone(), format!("NODE {}", id(*owner)))]
             }
             Step::Drain { source, target, slots } => {
                 let (host, port, _) = address(*target);
@@ -119,9 +126,23 @@ impl Step {
                 };
                 let marks = [(*target, "IMPORTING", *source), (*source, "MIGRATING", *target)].into_iter();
                 let marks = marks.filter(|(node, _, peer)| !lacks_mark(*node, *peer).is_empty());
-                let calls = marks
-                    .map(|(node, mark, peer)| Call::SetSlots(node, lacks_mark(node, peer), mark, id(peer)));
+                let calls = marks.map(|(node, mark, peer)| {
+                    Call::SetSlots(node, lacks_mark(node, peer), format!("{mark} {}", id(peer)))
+                });
                 calls.chain([Call::Migrate(*source, slots.clone(), host, port)]).collect()
+            }
+            Step::Return { holder, owner, slots } => {
+                let (host, port, _) = address(*owner);
+                // An owner that is migrating a slot redirects the keys that it lacks, and a node sends only keys of
+                // slots that it owns or imports.
+                vec![
+                    Call::SetSlots(*holder, slots.clone(), format!("IMPORTING {}", id(*owner))),
+                    Call::SetSlots(*owner, slots.clone(), "STABLE".to_owned()),
+                    Call::Migrate(*holder, slots.clone(), host, port),
+                ]
+            }
+            Step::Close { holder, slots } => {
+                vec![Call::SetSlots(*holder, slots.clone(), "STABLE".to_owned())]
             }
             Step::Fix { assigns } => vec![Call::Manager(words(&["fix", &entry]), *assigns)],
             Step::Create => {
@@ -151,7 +172,10 @@ impl Step {
             | Step::Assign { .. }
             | Step::Fix { .. } => GOSSIP,
             Step::Forget(_)
+            | Step::Backup(_)
             | Step::Drain { .. }
+            | Step::Return { .. }
+            | Step::Close { .. }
             | Step::Create
             | Step::BlockOldAddress { .. }
             | Step::Unblock

@@ -1,9 +1,11 @@
 //! Runs the steps of a repair in one case, on a simulated cluster with keys.
 
+use std::collections::BTreeSet;
+
 use rcsim::Simulation;
 use rcsim::prelude::Program;
 use rcsim_observe::{Event, Place, WorldView};
-use rcsim_protocol::{Command, Slot, SlotSet};
+use rcsim_protocol::{Command, Reply, Slot, SlotSet};
 use rcsim_report::shell;
 use rcsim_scenario::{Span, State};
 
@@ -51,6 +53,9 @@ impl<'a> Trial<'a> {
     pub(crate) fn start(state: &'a ClusterState, samples: &'a [Sample], case: Case, seed: u64) -> Trial<'a> {
         let mut scenario = scenario(state, &case);
         scenario.cluster.settings.push(("enable-debug-command".to_owned(), "yes".to_owned()));
+        if case.has_databases(state) {
+            scenario.cluster.settings.push(("cluster-databases".to_owned(), "2".to_owned()));
+        }
         let cluster = Simulation::from_scenario(&scenario, seed).reporting_panics(false);
         let mut trial = Trial { state, samples, case, cluster };
         trial.cluster.run_for(START);
@@ -114,15 +119,20 @@ impl<'a> Trial<'a> {
         match call {
             Call::Command(node, words) => self.command(node, words),
             Call::AddSlots(node, slots) => self.add_slots(node, &slots),
-            Call::SetSlots(node, slots, subcommand, id) => {
+            Call::SetSlots(node, slots, words) => {
                 let command = |slot: Slot| {
-                    Command::new(["CLUSTER", "SETSLOT", &slot.number().to_string(), subcommand, &id])
+                    Command::new(format!("CLUSTER SETSLOT {} {words}", slot.number()).split(' '))
                 };
                 self.send_all(node, slots.iter().map(command).collect());
             }
             Call::Migrate(node, slots, host, port) => {
                 for sample in self.samples.iter().filter(|sample| slots.contains(sample.slot())) {
-                    self.command(node, ["MIGRATE", &host, &port.to_string(), &sample.key(), "0", "60000"]);
+                    let database = u8::from(sample.is_in_other_database).to_string();
+                    self.in_database_of(
+                        sample,
+                        node,
+                        ["MIGRATE", &host, &port.to_string(), &sample.key(), &database, "60000"],
+                    );
                 }
             }
             Call::Manager(words, confirms) => {
@@ -182,6 +192,37 @@ impl<'a> Trial<'a> {
         self.cluster.command(self.state.name(node), words).expect("the node is in the scenario");
     }
 
+    fn in_database_of<const N: usize>(&mut self, sample: &Sample, node: usize, words: [&str; N]) {
+        match sample.is_in_other_database {
+            false => self.command(node, words),
+            true if self.case.has_databases(self.state) => {
+                self.send_all(node, vec![Command::new(["SELECT", "1"]), Command::new(words)]);
+            }
+            true => {}
+        }
+    }
+
+    /// The keys in database 1, each with its node. The world's view shows only database 0.
+    fn other_keys(&mut self) -> BTreeSet<(usize, String)> {
+        let used = self.samples.iter().filter(|sample| sample.is_in_other_database);
+        let mut keys = BTreeSet::new();
+        if used.count() == 0 || !self.case.has_databases(self.state) {
+            return keys;
+        }
+        let list = ["EVAL_RO", "redis.call('SELECT', 1) return redis.call('KEYS', '*')", "0"];
+        for node in 0..self.state.nodes.len() {
+            let reply =
+                self.cluster.command(self.state.name(node), list).expect("the node is in the scenario");
+            let Some(Reply::Array(items)) = reply else { continue };
+            for item in items.iter() {
+                if let Reply::Bulk(key) = item {
+                    keys.insert((node, String::from_utf8_lossy(key).into_owned()));
+                }
+            }
+        }
+        keys
+    }
+
     fn start_node(&mut self, node: usize) {
         let has_process = |world: &dyn WorldView| world.node(Place(node as u32)).is_some();
         if !has_process(&self.cluster.look()) {
@@ -197,7 +238,7 @@ impl<'a> Trial<'a> {
             if sample.holders(self.state, &self.case).contains(&node) {
                 // `--cluster fix` gives an open slot to the node with most keys, which is the riskier way (CL-23).
                 let count = if matches!(sample.data, Data::Moved(_)) { "5" } else { "1" };
-                self.command(node, ["DEBUG", "POPULATE", count, &sample.prefix]);
+                self.in_database_of(sample, node, ["DEBUG", "POPULATE", count, &sample.prefix]);
             }
         }
     }
@@ -216,13 +257,14 @@ impl<'a> Trial<'a> {
         whole_after
     }
 
-    fn outcome(&self, settled_after: Option<Span>) -> Outcome {
+    fn outcome(&mut self, settled_after: Option<Span>) -> Outcome {
+        let other_keys = self.other_keys();
         let world = self.cluster.look();
         let promoted =
             self.cluster.records().iter().filter(|record| matches!(record.event, Event::Promoted { .. }));
         Outcome {
             end: EndState::of(self.state, &world),
-            fates: fates(self.state, &self.case, self.samples, &world),
+            fates: fates(self.state, &self.case, self.samples, &world, &other_keys),
             promotions: promoted
                 .filter_map(|it| Some((it.place?.index(), Span::from_nanos(it.at_ns))))
                 .collect(),

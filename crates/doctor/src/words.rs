@@ -52,6 +52,15 @@ pub(crate) fn listed(names: &[String]) -> String {
     }
 }
 
+/// An amount of memory, in the units of redis.conf.
+pub(crate) fn bytes(amount: u64) -> String {
+    let (unit, name) = [(1 << 30, "GB"), (1 << 20, "MB")]
+        .into_iter()
+        .find(|(unit, _)| amount >= *unit)
+        .unwrap_or((1 << 10, "kB"));
+    format!("{}.{} {name}", amount / unit, amount % unit * 10 / unit)
+}
+
 /// A duration as people say it.
 pub(crate) fn about(span: Span) -> String {
     match span.as_millis().div_ceil(1_000) {

@@ -1,5 +1,7 @@
 //! The state of the cluster bus between running members, as far as their views show it.
 
+use std::collections::BTreeMap;
+
 use super::KnownNode;
 use crate::view::RecordedView;
 
@@ -21,8 +23,10 @@ impl Links {
         let members: Vec<usize> =
             (0..nodes.len()).filter(|it| nodes[*it].runs() && !nodes[*it].is_outside).collect();
         let mut links = Links::default();
+        let viewers: BTreeMap<usize, usize> =
+            nodes.iter().enumerate().filter_map(|(index, node)| Some((node.view?, index))).collect();
         for (index, view) in views.iter().enumerate() {
-            let viewer = nodes.iter().position(|node| node.view == Some(index));
+            let viewer = viewers.get(&index).copied();
             if viewer.is_some_and(|viewer| nodes[viewer].is_outside) {
                 continue;
             }

@@ -8,18 +8,25 @@ use rcsim_protocol::{Epoch, NodeFlags, NodeId, Slot, SlotSet};
 use rcsim_scenario::Span;
 
 use super::{KnownNode, Status};
+use crate::input::Silence;
 use crate::view::{RecordedView, Source};
 
 /// A line about a node, with the view that it is in.
 type Mention<'a> = (&'a RecordedView, &'a SavedNode);
 
 /// The nodes: masters by their first slots, then their replicas in the same order, then the rest.
-pub(super) fn known_nodes(views: &[RecordedView], refused: &[(String, u16)]) -> Vec<KnownNode> {
+pub(super) fn known_nodes(
+    views: &[RecordedView],
+    silences: &BTreeMap<(String, u16), Silence>,
+) -> Vec<KnownNode> {
     let mut mentions: BTreeMap<NodeId, Vec<Mention<'_>>> = BTreeMap::new();
     for view in views {
         view.nodes.iter().for_each(|line| mentions.entry(line.id).or_default().push((view, line)));
     }
-    let mut nodes: Vec<KnownNode> = mentions.values().map(|lines| known(lines, views, refused)).collect();
+    let own_views: BTreeMap<NodeId, usize> =
+        views.iter().enumerate().rev().filter_map(|(index, view)| Some((view.me()?.id, index))).collect();
+    let mut nodes: Vec<KnownNode> =
+        mentions.values().map(|lines| known(lines, &own_views, silences)).collect();
     mark_outsiders(&mut nodes, &mentions);
     guess_missing_hosts(&mut nodes);
     mark_replaced(&mut nodes);
@@ -27,19 +34,25 @@ pub(super) fn known_nodes(views: &[RecordedView], refused: &[(String, u16)]) -> 
     if !views.iter().any(|view| view.is_partial || view.source == Source::Check) {
         add_forgotten_masters(&mut nodes, views);
     }
+    mark_known_to_voters(&mut nodes, views);
     name(&mut nodes);
+    find_successors(&mut nodes);
     nodes
 }
 
-fn known(mentions: &[Mention<'_>], views: &[RecordedView], refused: &[(String, u16)]) -> KnownNode {
+fn known(
+    mentions: &[Mention<'_>],
+    own_views: &BTreeMap<NodeId, usize>,
+    silences: &BTreeMap<(String, u16), Silence>,
+) -> KnownNode {
     // A node knows itself best. Of the others, a view that hears it is current, and a greater epoch is newer.
     let trust = |(view, line): &&Mention<'_>| {
         (line.flags.any(NodeFlags::MYSELF), view.hears(line), line.config_epoch)
     };
     let (view, line) = mentions.iter().max_by_key(trust).expect("a node is known from a line");
     let (host, port, cport) = address(mentions);
-    let is_refusing = refused.contains(&(host.clone(), port));
-    let status = status(mentions, is_refusing);
+    let silence = silences.get(&(host.clone(), port)).copied();
+    let status = status(mentions, silence == Some(Silence::Refused));
     let in_any_view = || mentions.iter().fold(SlotSet::empty(), |all, (_, line)| all.union(&line.slots));
     let is_own = line.flags.any(NodeFlags::MYSELF);
     let slots = match status {
@@ -61,12 +74,17 @@ fn known(mentions: &[Mention<'_>], views: &[RecordedView], refused: &[(String, u
         master: line.master,
         slots,
         epoch: line.config_epoch,
-        view: views.iter().position(|view| view.me().is_some_and(|me| me.id == line.id)),
+        view: own_views.get(&line.id).copied(),
         status,
         silent_for: silent_for(mentions),
         never_fails_over: line.flags.any(NodeFlags::NOFAILOVER),
         is_outside: false,
-        is_refusing,
+        is_listed: true,
+        is_listed_as_owner: mentions.iter().any(|(_, line)| !line.slots.is_empty()),
+        is_known_to_voters: false,
+        is_back: mentions.iter().any(|(view, line)| line.flags.any(NodeFlags::FAIL) && view.hears(line)),
+        successor: None,
+        silence,
     }
 }
 
@@ -185,10 +203,9 @@ fn add_forgotten_masters(nodes: &mut Vec<KnownNode>, views: &[RecordedView]) {
     if gaps.is_empty() {
         return;
     }
+    let ids: BTreeSet<NodeId> = nodes.iter().map(|node| node.id).collect();
     let is_orphan = |node: &KnownNode| {
-        node.runs()
-            && node.is_replica
-            && node.master.map_or(node.view.is_none(), |id| nodes.iter().all(|it| it.id != id))
+        node.runs() && node.is_replica && node.master.map_or(node.view.is_none(), |id| !ids.contains(&id))
     };
     let orphans: Vec<usize> = (0..nodes.len()).filter(|index| is_orphan(&nodes[*index])).collect();
     // With more orphans than gaps, some are of one shard.
@@ -207,6 +224,9 @@ fn add_forgotten_masters(nodes: &mut Vec<KnownNode>, views: &[RecordedView]) {
             master,
             view,
             status,
+            is_listed: false,
+            is_listed_as_owner: false,
+            is_back: false,
             ..replica
         });
     }
@@ -219,6 +239,29 @@ fn add_forgotten_masters(nodes: &mut Vec<KnownNode>, views: &[RecordedView]) {
     let shares = gaps.chunks(gaps.len().div_ceil(owners.len().max(1)));
     for (owner, runs) in owners.into_iter().zip(shares) {
         owner.slots = runs.iter().fold(SlotSet::empty(), |all, run| all.union(&SlotSet::range(run.0, run.1)));
+    }
+}
+
+fn mark_known_to_voters(nodes: &mut [KnownNode], views: &[RecordedView]) {
+    let voters: Vec<usize> =
+        nodes.iter().filter(|it| !it.slots.is_empty() && !it.is_outside).filter_map(|it| it.view).collect();
+    for node in nodes {
+        node.is_known_to_voters =
+            node.is_listed && voters.iter().all(|view| views[*view].node(node.id).is_some());
+    }
+}
+
+fn find_successors(nodes: &mut [KnownNode]) {
+    let running = || nodes.iter().enumerate().filter(|(_, node)| node.runs());
+    let outsider = running().find(|(_, node)| node.is_outside).map(|(index, _)| index);
+    let listeners: BTreeMap<(String, u16), usize> =
+        running().rev().map(|(index, node)| ((node.host.clone(), node.port), index)).collect();
+    for node in nodes.iter_mut().filter(|node| node.status == Status::Replaced) {
+        node.successor = if node.has_address() {
+            listeners.get(&(node.host.clone(), node.port)).copied()
+        } else {
+            outsider
+        };
     }
 }
 

@@ -1,7 +1,9 @@
 //! Sorts the views into clusters, and leaves out those that a later one outdates.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
+use petgraph::unionfind::UnionFind;
 use rcsim_protocol::{NodeId, SLOT_COUNT};
 use rcsim_scenario::Span;
 
@@ -13,21 +15,19 @@ const SAME_MOMENT_MS: i64 = 600_000;
 
 /// The views of each cluster, the largest first. Nodes that know only themselves count towards the largest.
 pub(super) fn clusters(views: Vec<RecordedView>) -> Vec<Vec<RecordedView>> {
-    let mut clusters: Vec<Vec<(usize, RecordedView)>> = Vec::new();
-    for (index, view) in views.into_iter().enumerate().filter(|(_, view)| !view.nodes.is_empty()) {
-        let overlaps = |cluster: &Vec<(usize, RecordedView)>| {
-            cluster.iter().any(|(_, other)| view.nodes.iter().any(|line| other.node(line.id).is_some()))
-        };
-        let (same, others): (Vec<_>, Vec<_>) = clusters.into_iter().partition(overlaps);
-        clusters = others;
-        // The first cluster grows in place, because a copy for each view would be quadratic.
-        let mut same = same.into_iter();
-        let mut joined = same.next().unwrap_or_default();
-        joined.extend(same.flatten().chain([(index, view)]));
-        clusters.push(joined);
+    let (mut joined, mut first_views) = (UnionFind::new(views.len()), BTreeMap::new());
+    for (index, view) in views.iter().enumerate() {
+        for line in &view.nodes {
+            joined.union(*first_views.entry(line.id).or_insert(index), index);
+        }
     }
+    let mut by_root: BTreeMap<usize, Vec<(usize, RecordedView)>> = BTreeMap::new();
+    for (index, view) in views.into_iter().enumerate().filter(|(_, view)| !view.nodes.is_empty()) {
+        by_root.entry(joined.find_mut(index)).or_default().push((index, view));
+    }
+    let mut clusters: Vec<_> = by_root.into_values().collect();
     let size = |cluster: &Vec<(usize, RecordedView)>| cluster.iter().map(|(_, view)| view.nodes.len()).max();
-    clusters.sort_by_key(|cluster| Reverse(size(cluster)));
+    clusters.sort_by_cached_key(|cluster| (Reverse(size(cluster)), cluster.last().map(|(index, _)| *index)));
     let proper = clusters.iter().filter(|cluster| size(cluster) > Some(1)).count().max(1);
     let lone: Vec<_> = clusters.drain(proper.min(clusters.len())..).flatten().collect();
     if let Some(largest) = clusters.first_mut() {
@@ -54,13 +54,14 @@ pub(super) fn current(all: &[RecordedView]) -> (Vec<RecordedView>, Vec<String>) 
     {
         views.insert(0, summary.clone());
     }
-    for id in outdated(&views) {
-        notes.push(format!(
+    let outdated = outdated(&views);
+    notes.extend(outdated.iter().map(|id| {
+        format!(
             "the output of {}… was not used: the other nodes have since lost contact with that node",
             id.short()
-        ));
-        views.retain(|view| view.me().is_none_or(|me| me.id != id));
-    }
+        )
+    }));
+    views.retain(|view| view.me().is_none_or(|me| !outdated.contains(&me.id)));
     notes.extend(time_gap(&views));
     if views.iter().any(|view| view.source == Source::File) {
         notes.push(
@@ -90,11 +91,11 @@ pub(super) fn doubt_completeness(views: &mut [RecordedView]) -> Option<String> {
 }
 
 fn latest_of_each_node(all: &[RecordedView], notes: &mut Vec<String>) -> Vec<RecordedView> {
-    let mut views: Vec<RecordedView> = Vec::new();
+    let (mut views, mut positions) = (Vec::<RecordedView>::new(), BTreeMap::new());
     for view in all {
         let Some(me) = view.me() else { continue };
-        let Some(earlier) = views.iter_mut().find(|known| known.me().is_some_and(|known| known.id == me.id))
-        else {
+        let position = *positions.entry(me.id).or_insert(views.len());
+        let Some(earlier) = views.get_mut(position) else {
             views.push(view.clone());
             continue;
         };
@@ -128,17 +129,19 @@ fn substance(view: &RecordedView) -> Vec<(NodeId, Option<NodeId>, u16, bool)> {
 }
 
 /// The nodes whose output is from before they were lost: it shows a working link to a node that has missed them since.
-fn outdated(views: &[RecordedView]) -> Vec<NodeId> {
-    let is_outdated = |view: &RecordedView, id: NodeId| {
-        views.iter().filter(|later| later.source == Source::Nodes).any(|later| {
-            let Some(line) = later.node(id).filter(|line| !later.hears(line)) else { return false };
+fn outdated(views: &[RecordedView]) -> BTreeSet<NodeId> {
+    let own: BTreeMap<NodeId, &RecordedView> =
+        views.iter().filter_map(|view| Some((view.me()?.id, view))).collect();
+    let mut outdated = BTreeSet::new();
+    for later in views.iter().filter(|later| later.source == Source::Nodes) {
+        for line in later.nodes.iter().filter(|line| !later.hears(line)) {
+            let Some(view) = own.get(&line.id) else { continue };
             let heard_it = later.me().and_then(|me| view.node(me.id)).is_some_and(|line| view.hears(line));
             let is_earlier = view.written_ms() <= line.ping_sent && line.ping_sent < later.written_ms();
-            heard_it && (is_earlier || view.source == Source::File)
-        })
-    };
-    let own = views.iter().filter_map(|view| Some((view.me()?.id, view)));
-    own.filter(|(id, view)| is_outdated(view, *id)).map(|(id, _)| id).collect()
+            outdated.extend((heard_it && (is_earlier || view.source == Source::File)).then_some(line.id));
+        }
+    }
+    outdated
 }
 
 fn time_gap(views: &[RecordedView]) -> Option<String> {

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Gathers the input for `rcsim doctor` from every node of a cluster. It only reads, and prints no keys or passwords.
-# Its arguments are the command that reaches one node:
+# Gathers the input for `rcsim doctor` from every node of a cluster. It changes no key and no setting, and prints no keys
+# or passwords. Its arguments are the command that reaches one node:
 #   sh collect.sh redis-cli -h 10.0.0.1 -p 6379 --tls --cacert ca.crt > cluster.txt
 #   sh collect.sh kubectl exec redis-0 -- redis-cli > cluster.txt
 # NODES='10.0.0.7:6379 10.0.0.8:6379' adds nodes that are new, or at an address that the others do not know.
@@ -8,6 +8,54 @@ set -f
 [ $# -gt 0 ] || set -- redis-cli
 limit=
 if command -v timeout >/dev/null; then limit='timeout 10'; fi
+settings='CONFIG GET save stop-writes-on-bgsave-error min-replicas-to-write replica-ignore-maxmemory import-mode
+  proto-max-bulk-len client-query-buffer-limit'
+
+# Writes nothing. But without the flag no-writes, a node refuses or delays this script whenever it would a write.
+write_test='#!lua
+return "accepted"'
+
+# Counts a master's keys in slots that it neither owns nor imports, in all databases. It is a script so that no write
+# comes between the counts; it blocks the node for some milliseconds for each database that has keys.
+count_keys='local own, foreign, slots = {}, 0, {}
+local line = redis.call("CLUSTER", "NODES"):match("myself%S* %S+ %S+ %S+ %S+ %S+([^\n]*)")
+for word in line:gmatch("%S+") do
+  local first = word:match("^%d+") or word:match("^%[(%d+)%-<")
+  if first then for slot = tonumber(first), tonumber(word:match("^%d+%-(%d+)") or first) do own[slot] = true end end
+end
+for db, keys in redis.call("INFO", "keyspace"):gmatch("db(%d+):keys=(%d+)") do
+  redis.call("SELECT", db)
+  for slot in pairs(own) do keys = keys - redis.call("CLUSTER", "COUNTKEYSINSLOT", slot) end
+  foreign = foreign + keys
+  for slot = 0, tonumber(keys) == 0 and -1 or 16383 do
+    local count = own[slot] and 0 or redis.call("CLUSTER", "COUNTKEYSINSLOT", slot)
+    if count ~= 0 then table.insert(slots, slot .. "=" .. count) end
+  end
+end
+return "\nrcsim_foreign_keys:" .. foreign .. "\nrcsim_foreign_slots:" .. table.concat(slots, ",") .. "\n"'
+
+ask() {
+  $limit "$@" 2>&1 </dev/null
+}
+
+# The arguments are the command that reaches the node.
+# shellcheck disable=SC2086 # $command holds several words
+ask_node() {
+  table=$(ask "$@" CLUSTER NODES)
+  status=$?
+  printf '%s\n' "$table"
+  [ "$status" -eq 0 ] || return 0
+  for command in 'CLUSTER INFO' INFO 'CONFIG GET cluster-*' "$settings"; do
+    ask "$@" $command || return 0
+  done
+  ask "$@" ACL LIST | sed 's/ #[0-9a-f]*//g'
+  case $table in *myself,master*) ;; *) return 0 ;; esac
+  ask "$@" EVAL_RO "$count_keys" 0
+  # Without a time limit, a node that has paused writes would stop the script.
+  [ -n "$limit" ] || return 0
+  printf 'rcsim_write_test:%s\n' "$({ ask "$@" EVAL "$write_test" 0 || echo "exit $?"; } | tr '\r\n' '  ')"
+}
+
 asked=' '
 next="first ${NODES:-}"
 while [ -n "$next" ]; do
@@ -18,10 +66,8 @@ while [ -n "$next" ]; do
     asked="$asked$node "
     where=
     [ "$node" = first ] || where="-h ${node%:*} -p ${node##*:}"
-    reply=$(for command in 'CLUSTER NODES' 'CLUSTER INFO' INFO 'CONFIG GET cluster-*'; do
-      # shellcheck disable=SC2086 # these variables hold several words
-      $limit "$@" $where $command 2>&1 </dev/null || break
-    done | tr -d '\r')
+    # shellcheck disable=SC2086 # $where holds several words
+    reply=$(ask_node "$@" $where | tr -d '\r')
     printf '=== rcsim node %s\n%s\n' "$node" "$reply"
     next="$next$(printf '%s\n' "$reply" | awk '
       length($1) == 40 && NF >= 8 && $2 !~ /^:/ && $3 !~ /handshake/ { sub(/[@,].*/, "", $2); printf " %s", $2 }

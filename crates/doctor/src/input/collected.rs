@@ -1,8 +1,5 @@
 //! The script of `rcsim doctor --collect`, and the sections of its output: one for each address that it asked.
 
-use rcsim_report::escape::in_line;
-
-use super::Input;
 use super::text::{Line, host_and_port};
 
 /// A read-only shell script that asks every node with the user's own redis-cli.
@@ -11,6 +8,41 @@ pub const COLLECT_SCRIPT: &str = include_str!("collect.sh");
 /// The script prints this before the replies of each node.
 const HEADING: &str = "=== rcsim node ";
 
+/// Why an address gave no node table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Silence {
+    /// No process listens there.
+    Refused,
+    /// Nothing came before the script's time limit.
+    NoReply,
+    Loading,
+    /// A script has run for longer than `busy-reply-threshold`.
+    Busy,
+    TooManyClients,
+    ProtectedMode,
+    /// The password or the command was refused.
+    Denied,
+    NoCluster,
+    Other,
+}
+
+impl Silence {
+    /// The rest of a sentence that begins with the node or its address.
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Silence::Refused => "refused the connection",
+            Silence::NoReply => "did not answer within 10 s",
+            Silence::Loading => "is still loading its data: wait until it has finished, and collect again",
+            Silence::Busy => "is busy with a script, and refuses all other commands (BUSY)",
+            Silence::TooManyClients => "refuses new connections, because it has reached maxclients",
+            Silence::ProtectedMode => "refuses clients of other hosts, because of protected-mode",
+            Silence::Denied => "refused the password or the command",
+            Silence::NoCluster => "runs without `cluster-enabled yes`",
+            Silence::Other => "returned no CLUSTER NODES output",
+        }
+    }
+}
+
 /// The replies from one address, or a text that does not come from the script.
 pub(super) struct Section<'a> {
     pub(super) address: Option<(String, u16)>,
@@ -18,23 +50,32 @@ pub(super) struct Section<'a> {
 }
 
 impl Section<'_> {
-    /// Records why an address gave no node table.
-    pub(super) fn note_silence(&self, input: &mut Input) {
-        let Some((host, port)) = &self.address else { return };
-        let has = |words: &str| self.lines.iter().any(|line| line.text.contains(words));
-        let why = if has("onnection refused") {
-            input.refused.push((host.clone(), *port));
-            "refused the connection"
-        } else if has("LOADING") {
-            "is still loading its data: wait until it has finished, and collect again"
-        } else if has("NOAUTH") || has("NOPERM") || has("WRONGPASS") {
-            "refused the password or the command"
-        } else if has("cluster support disabled") {
-            "runs without `cluster-enabled yes`"
-        } else {
-            "returned no CLUSTER NODES output"
-        };
-        input.notes.push(format!("{}:{port} {why}", in_line(host)));
+    /// Whether the script has written it. Its first section has no address.
+    pub(super) fn is_collected(&self) -> bool {
+        self.lines[0].text.trim_start().starts_with(HEADING)
+    }
+
+    /// The reason of a section that has no node table.
+    pub(super) fn silence(&self) -> Silence {
+        const SIGNS: [(&str, Silence); 9] = [
+            ("onnection refused", Silence::Refused),
+            ("LOADING", Silence::Loading),
+            ("BUSY ", Silence::Busy),
+            ("max number of clients", Silence::TooManyClients),
+            ("protected mode", Silence::ProtectedMode),
+            ("NOAUTH", Silence::Denied),
+            ("NOPERM", Silence::Denied),
+            ("WRONGPASS", Silence::Denied),
+            ("cluster support disabled", Silence::NoCluster),
+        ];
+        let sign = SIGNS.iter().find(|(words, _)| self.lines.iter().any(|line| line.text.contains(words)));
+        // redis-cli warns of a password on its command line.
+        let is_no_reply = |line: &Line| line.text.trim().is_empty() || line.text.starts_with("Warning: ");
+        match sign {
+            Some((_, silence)) => *silence,
+            None if self.lines[1..].iter().all(is_no_reply) => Silence::NoReply,
+            None => Silence::Other,
+        }
     }
 }
 

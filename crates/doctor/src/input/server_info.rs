@@ -1,7 +1,10 @@
-//! Reads a node's INFO, CLUSTER INFO and `CONFIG GET cluster-*`.
+//! Reads a node's INFO, CLUSTER INFO, CONFIG GET and ACL LIST, and the results of the collect script's own tests.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use rcsim_node::nodes_conf::SavedNode;
-use rcsim_protocol::{Epoch, NodeFlags, ServerFamily, Version};
+use rcsim_protocol::{Epoch, NodeFlags, ServerFamily, Slot, Version};
 
 use super::text::Line;
 
@@ -13,6 +16,23 @@ const SETTINGS: [&str; 5] = [
     "cluster-migration-barrier",
     "cluster-allow-replica-migration",
 ];
+
+/// The settings that only the checks of a node's health need.
+const HEALTH_SETTINGS: [&str; 10] = [
+    "save",
+    "stop-writes-on-bgsave-error",
+    "min-replicas-to-write",
+    "replica-ignore-maxmemory",
+    "import-mode",
+    "proto-max-bulk-len",
+    "client-query-buffer-limit",
+    "cluster-databases",
+    "cluster-preferred-endpoint-type",
+    "cluster-announce-hostname",
+];
+/// A node's replies have each of these fields once.
+const SINGLE_FIELDS: [&str; 6] =
+    ["role", "cluster_state", "db0", "redis_version", "used_memory", "rdb_last_bgsave_status"];
 
 /// The facts about a node that its table does not show. A field is `None` if the input lacks it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -33,6 +53,10 @@ pub(crate) struct ServerInfo {
     pub(crate) current_epoch: Epoch,
     /// The values of [`SETTINGS`].
     pub(crate) settings: Vec<(String, String)>,
+    /// The rules of each ACL user, without passwords.
+    pub(crate) users: BTreeMap<String, String>,
+    /// All fields, and the values of [`HEALTH_SETTINGS`]. Shared, because each simulated case copies the views.
+    fields: Arc<BTreeMap<String, String>>,
     /// The text has the replies of several nodes or moments, so they cannot be attributed.
     is_ambiguous: bool,
 }
@@ -40,15 +64,18 @@ pub(crate) struct ServerInfo {
 impl ServerInfo {
     pub(super) fn read(lines: &[Line]) -> ServerInfo {
         let texts: Vec<&str> = lines.iter().map(|line| line.text.trim()).collect();
-        let values = |name: &str| -> Vec<&str> {
-            texts.iter().filter_map(|text| text.strip_prefix(name)?.strip_prefix(':')).collect()
-        };
-        let field = |name: &str| values(name).first().copied();
+        let (mut fields, mut is_ambiguous) = (health_settings(&texts), false);
+        for (name, value) in texts.iter().filter_map(|text| name_and_value(text)) {
+            is_ambiguous |= SINGLE_FIELDS.contains(&name) && fields.contains_key(name);
+            fields.entry(name.to_owned()).or_insert_with(|| value.to_owned());
+        }
+        let field = |name: &str| fields.get(name).map(String::as_str);
         let number = |name: &str| field(name).and_then(|value| value.parse::<i64>().ok());
         let has_all_keys = texts.contains(&"# Keyspace") && field("loading") != Some("1");
         ServerInfo {
             version: version(field("valkey_version"), field("redis_version")),
-            keys: has_all_keys.then(|| texts.iter().filter_map(|text| keys_of_database(text)).sum()),
+            keys: has_all_keys
+                .then(|| texts.iter().filter_map(|text| keys_of_database(text)).fold(0, u64::saturating_add)),
             now_ms: number("server_time_usec").map(|micros| micros / 1_000),
             is_master: field("role").map(|role| role == "master"),
             is_link_up: field("master_link_status").map(|status| status == "up"),
@@ -58,8 +85,24 @@ impl ServerInfo {
             known_nodes: field("cluster_known_nodes").and_then(|count| count.parse().ok()),
             current_epoch: Epoch(field("cluster_current_epoch").and_then(|it| it.parse().ok()).unwrap_or(0)),
             settings: settings(&texts),
-            is_ambiguous: ["role", "cluster_state", "db0"].iter().any(|name| values(name).len() > 1),
+            users: texts.iter().filter_map(|text| user(text)).collect(),
+            is_ambiguous,
+            fields: Arc::new(fields),
         }
+    }
+
+    /// The replies of several nodes, one after the other: the next one begins where a field comes again.
+    pub(super) fn read_several(lines: &[Line]) -> Vec<ServerInfo> {
+        let (mut infos, mut start, mut seen) = (Vec::new(), 0, BTreeSet::new());
+        for (index, line) in lines.iter().enumerate() {
+            let Some((name, _)) = name_and_value(line.text.trim()) else { continue };
+            if !seen.insert(name) {
+                infos.push(ServerInfo::read(&lines[start..index]));
+                (start, seen) = (index, BTreeSet::from([name]));
+            }
+        }
+        infos.extend((!seen.is_empty()).then(|| ServerInfo::read(&lines[start..])));
+        infos
     }
 
     /// Whether these replies can be from the node with this line.
@@ -70,8 +113,78 @@ impl ServerInfo {
 
     /// The value of a setting.
     pub(crate) fn setting(&self, name: &str) -> Option<&str> {
-        self.settings.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+        let simulated = self.settings.iter().find(|(known, _)| known == name);
+        simulated.map(|(_, value)| value.as_str()).or_else(|| self.field(name))
     }
+
+    /// A field of INFO or CLUSTER INFO.
+    pub(crate) fn field(&self, name: &str) -> Option<&str> {
+        self.fields.get(name).map(String::as_str)
+    }
+
+    /// A field or setting that is a number, or has the form `count=7`.
+    pub(crate) fn number(&self, name: &str) -> Option<u64> {
+        let value = self.setting(name)?;
+        value.strip_prefix("count=").unwrap_or(value).parse().ok()
+    }
+
+    /// The release, such as `7.0.15`.
+    pub(crate) fn release(&self) -> Option<&str> {
+        self.field("valkey_version").or(self.field("redis_version"))
+    }
+
+    /// The lines of `INFO keyspace`: the number of each database that has keys, and its counts.
+    pub(crate) fn databases(&self) -> impl Iterator<Item = (u32, &str)> {
+        let fields = self.fields.range("db0".to_owned().."db:".to_owned());
+        fields.filter_map(|(name, counts)| Some((name[2..].parse().ok()?, counts.as_str())))
+    }
+
+    /// The number of a master's keys in slots that it neither owns nor imports, and the number in each such slot as far
+    /// as the server shows it (DV-120). `None` during an atomic slot migration, whose keys would be among them.
+    pub(crate) fn foreign_keys(&self) -> Option<(u64, BTreeMap<Slot, u64>)> {
+        let all = self.number("rcsim_foreign_keys").filter(|_| !self.is_migrating_atomically())?;
+        let mut slots: BTreeMap<Slot, u64> = BTreeMap::new();
+        for pair in self.field("rcsim_foreign_slots").unwrap_or_default().split_terminator(',') {
+            let (slot, keys) = pair.split_once('=')?;
+            let sum = slots.entry(Slot::new(slot.parse().ok()?)?).or_default();
+            *sum = sum.saturating_add(keys.parse::<u32>().ok()?.into());
+        }
+        Some((all, slots))
+    }
+
+    /// Whether an atomic slot migration is bringing keys to the node, or deleting those that have left it.
+    pub(crate) fn is_migrating_atomically(&self) -> bool {
+        let signs = [
+            "cluster_slot_migration_active_tasks",
+            "cluster_slot_migration_active_trim_running",
+            "mem_cluster_slot_import",
+        ];
+        signs.iter().any(|name| self.number(name) > Some(0))
+    }
+}
+
+/// The parts of a line such as `role:master`.
+fn name_and_value(text: &str) -> Option<(&str, &str)> {
+    let is_name = |name: &str| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    text.split_once(':').filter(|(name, value)| is_name(name) && !value.starts_with(' '))
+}
+
+/// An item of a list, without the number and the quotes that it has at a terminal.
+fn item(text: &str) -> &str {
+    let numbered = text.split_once(") \"").filter(|(number, _)| number.parse::<u32>().is_ok());
+    numbered.map_or(text, |(_, quoted)| quoted.trim_end_matches('"'))
+}
+
+fn health_settings(texts: &[&str]) -> BTreeMap<String, String> {
+    let pairs = texts.windows(2).filter(|pair| HEALTH_SETTINGS.contains(&item(pair[0])));
+    pairs.map(|pair| (item(pair[0]).to_owned(), item(pair[1]).to_owned())).collect()
+}
+
+/// The name and the rules in a line of ACL LIST. A pasted line may still have the hashes of passwords.
+fn user(text: &str) -> Option<(String, String)> {
+    let (name, rules) = item(text).strip_prefix("user ")?.split_once(' ')?;
+    let rules: Vec<&str> = rules.split(' ').filter(|rule| !rule.starts_with(['#', '>'])).collect();
+    matches!(rules[..], ["on" | "off", ..]).then(|| (name.to_owned(), rules.join(" ")))
 }
 
 /// The number of keys in a line such as `db0:keys=1005,expires=0`.

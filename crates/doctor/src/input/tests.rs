@@ -185,6 +185,7 @@ fn a_text_without_nodes_is_refused_with_what_it_is() {
         ("ERR This instance has cluster support disabled", "not part of a cluster"),
         ("cluster_state:fail\ncluster_slots_assigned:16384", "this is CLUSTER INFO"),
         ("{ \"name\": \"x\" }", "no line describes a node"),
+        ("=== rcsim node first\nBUSY Redis is busy", "another node to begin with: this one is busy"),
         ("1111… 10.0.0.1:6379 master - 0 0 1 connected", "line 1 is not a whole line"),
     ] {
         assert!(error(text).contains(expected) && error(text).contains("CLUSTER NODES"), "{}", error(text));
@@ -199,5 +200,8 @@ fn too_many_nodes_or_lines_are_refused() {
     let line = |number: usize| format!("{number:040x} 10.0.0.1:6379@16379 master - 0 0 1 connected\n");
     let mut input = input(&(1..=MOST_NODES).map(line).collect::<String>());
     assert_eq!(input.add("second", &line(MOST_NODES + 1)), Err(PasteError::TooManyNodes));
+    let tables: String =
+        (0..=MOST_TABLES).map(|number| line(number).replace("master", "myself,master") + "\n").collect();
+    assert_eq!(Input::default().add("paste", &tables), Err(PasteError::TooManyTables));
     assert_eq!(Input::default().add("paste", &"\n".repeat(MOST_LINES + 1)), Err(PasteError::TooManyLines));
 }

@@ -1,15 +1,7 @@
 //! One test for each kind of broken cluster.
 
-use crate::tables::{answer, assert_says, beside_two_masters, id, table};
+use crate::tables::{WHOLE, answer, assert_says, beside_two_masters, id, table};
 
-const WHOLE: [&str; 6] = [
-    "1 master - 0-5460",
-    "2 master - 5461-10922",
-    "3 master - 10923-16383",
-    "4 slave 1",
-    "5 slave 2",
-    "6 slave 3",
-];
 const FAILED_WITH_REPLICA: [&str; 2] = ["1 master,fail - 0-5460", "4 slave 1"];
 
 /// The collected section of replica 4, whose master has been down for 600 s.
@@ -28,8 +20,8 @@ fn a_master_without_an_address_is_replaced_by_its_replica_and_not_by_fix() {
     let steps = [
         "never marked FAIL",
         "repair 1: promote n4",
-        "-h 10.0.0.4 -p 6379 DBSIZE",
-        "DANGER: if n4 is empty (DBSIZE 0), all keys of slots 0-5460 are lost",
+        "-h 10.0.0.4 -p 6379 INFO keyspace",
+        "DANGER: if n4 is empty, all keys of slots 0-5460 are lost",
         "-h 10.0.0.4 -p 6379 CLUSTER FAILOVER FORCE",
         "CLUSTER FORGET",
     ];
@@ -43,8 +35,8 @@ fn an_overdue_takeover_is_not_promised_and_each_repair_names_the_copy_that_it_ca
         "repair 1: bring back n1 (only if n1 has its data files)",
         "if n1 starts without its data, all keys of slots 0-5460 are lost: n4 deletes any copy",
         "repair 2: promote n4, bring back n1 (only if n4 has keys)",
-        "DBSIZE",
-        "if n4 is empty (DBSIZE 0), all keys of slots 0-5460 are lost: n1 deletes any copy that it has when started again",
+        "INFO keyspace",
+        "if n4 is empty, all keys of slots 0-5460 are lost: n1 deletes any copy that it has when started again",
         "FAILOVER FORCE",
     ];
     let text = answer(&beside_two_masters(60, &FAILED_WITH_REPLICA));
@@ -102,7 +94,7 @@ fn an_empty_master_may_have_been_the_replica_and_gets_the_slots() {
     let text = answer(&beside_two_masters(60, &["1 master,fail - 0-5460", "4 master -"]));
     let steps = [
         "repair 2",
-        "-h 10.0.0.4 -p 6379 DBSIZE",
+        "-h 10.0.0.4 -p 6379 INFO keyspace",
         "if n4 is empty",
         "-h 10.0.0.4 -p 6379 CLUSTER ADDSLOTS $(seq 0 5460)",
     ];
@@ -114,7 +106,7 @@ fn the_replica_of_a_forgotten_master_takes_over_and_fix_is_not_advised() {
     let text = answer(&beside_two_masters(60, &["4 slave -"]));
     assert_says(
         &text,
-        &["CLUSTER FORGET while it had slots", "DBSIZE", "FAILOVER TAKEOVER"],
+        &["CLUSTER FORGET while it had slots", "INFO keyspace", "FAILOVER TAKEOVER"],
         &["--cluster fix", "no key is lost"],
     );
 }

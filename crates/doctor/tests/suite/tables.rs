@@ -3,6 +3,14 @@
 use rcsim_doctor::{ClusterState, Input, report};
 
 const NOW_MS: i64 = 1_700_000_000_000;
+pub(crate) const WHOLE: [&str; 6] = [
+    "1 master - 0-5460",
+    "2 master - 5461-10922",
+    "3 master - 10923-16383",
+    "4 slave 1",
+    "5 slave 2",
+    "6 slave 3",
+];
 
 pub(crate) fn id(number: u8) -> String {
     format!("{number:02x}").repeat(20)

@@ -1,0 +1,112 @@
+//! Losses that the input shows, but that the simulation of a repair cannot: it has neither the real nodes' memory limits
+//! nor their real keys.
+
+use crate::cluster_state::{ClusterState, Status};
+use crate::health::{Memory, may_have_only_copy};
+use crate::step::Step;
+use crate::words::{agreeing, counted, slots_text};
+
+/// A sentence for each way in which these steps may lose keys.
+pub(crate) fn hazards(state: &ClusterState, steps: &[Step]) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for step in steps {
+        match step {
+            Step::Drain { source: from, target: to, .. } | Step::Return { holder: from, owner: to, .. } => {
+                sentences.extend(eviction_by_move(state, *from, *to));
+            }
+            Step::Force(heir) | Step::Takeover(heir) => sentences.extend(eviction_by_promotion(state, *heir)),
+            Step::Wait(_) => {
+                let heirs = state.missing_masters().into_iter().flat_map(|it| state.running_replicas(it));
+                sentences.extend(heirs.filter_map(|heir| eviction_by_promotion(state, heir)));
+            }
+            Step::Start(nodes) => sentences.extend(unseen_majority(state, nodes)),
+            Step::Backup(nodes) => {
+                sentences.extend(nodes.iter().filter_map(|node| dropped_copy(state, *node)))
+            }
+            _ => {}
+        }
+    }
+    sentences.sort();
+    sentences.dedup();
+    sentences
+}
+
+/// The running nodes that these steps may rob of keys which no other node has.
+pub(crate) fn nodes_to_back_up(state: &ClusterState, steps: &[Step]) -> Vec<usize> {
+    let mut nodes: Vec<usize> = state.rivals.iter().flat_map(|rivals| rivals.losers(state)).collect();
+    nodes.extend((0..state.nodes.len()).filter(|node| may_have_only_copy(state, *node)));
+    for step in steps {
+        let Step::Replicate(pairs) = step else { continue };
+        // A replica of a replica has the keys of a living shard.
+        let master_of = |node: usize| state.nodes[node].master.and_then(|id| state.index_of(id));
+        let has_own_keys = |node: &usize| {
+            state.keys(*node) > Some(0) && master_of(*node).is_none_or(|it| !state.nodes[it].is_replica)
+        };
+        nodes.extend(pairs.iter().map(|(node, _)| *node).filter(has_own_keys));
+    }
+    nodes.retain(|node| state.keys(*node) != Some(0));
+    nodes.sort_unstable();
+    nodes.dedup();
+    nodes
+}
+
+/// The loss of a master that is backed up comes from the simulation.
+fn dropped_copy(state: &ClusterState, node: usize) -> Option<String> {
+    let keys = state.keys(node).filter(|_| state.nodes[node].is_replica)?;
+    let master = state.nodes[node].master.and_then(|id| state.index_of(id));
+    let slots = master.map(|master| &state.nodes[master].slots).filter(|slots| !slots.is_empty());
+    Some(format!(
+        "the keys{} that only {name} has are lost: {name} drops its {} when it syncs with a master",
+        slots.map(|slots| format!(" of {}", slots_text(slots))).unwrap_or_default(),
+        counted(keys as usize, "key"),
+        name = state.name(node),
+    ))
+}
+
+/// The size of the keys to be moved is unknown, but they are no larger than all data of their node.
+fn eviction_by_move(state: &ClusterState, from: usize, to: usize) -> Option<String> {
+    let memory = Memory::of(state.info(to)?).filter(|memory| memory.may_evict)?;
+    let most = state.info(from).and_then(|info| info.number("used_memory")).unwrap_or(u64::MAX);
+    (memory.used.saturating_add(most) > memory.limit).then(|| {
+        format!(
+            "any keys on {name} may be lost: it uses {}, and evicts keys if those from {} do not fit. Raise its \
+             maxmemory first",
+            memory.text(),
+            state.name(from),
+            name = state.name(to),
+        )
+    })
+}
+
+/// A replica ignores its `maxmemory` until it is promoted.
+fn eviction_by_promotion(state: &ClusterState, heir: usize) -> Option<String> {
+    let (name, info) = (state.name(heir), state.info(heir)?);
+    let memory = Memory::of(info).filter(|memory| memory.may_evict)?;
+    match info.number("evicted_keys").filter(|keys| *keys > 0 && info.setting("replica-ignore-maxmemory") == Some("no")) {
+        Some(keys) => Some(format!("any keys on {name} may be lost: it has evicted {}", counted(keys as usize, "key"))),
+        None => memory.reaches(100).then(|| {
+            format!(
+                "any keys on {name} may be lost: it uses {}, and evicts keys as soon as it is a master. Raise its \
+                 maxmemory first",
+                memory.text()
+            )
+        }),
+    }
+}
+
+/// After a TAKEOVER in a minority, the replaced masters may still take writes on their side of a partition.
+fn unseen_majority(state: &ClusterState, started: &[usize]) -> Option<String> {
+    let unseen = state.select(|node| {
+        matches!(node.status, Status::Silent | Status::Down) && !node.is_replica && !node.is_refusing()
+    });
+    let is_replaced = |node: &usize| state.nodes[*node].slots.is_empty() && started.contains(node);
+    let replaced: Vec<usize> = unseen.iter().copied().filter(is_replaced).collect();
+    (!replaced.is_empty() && unseen.len() >= state.quorum()).then(|| {
+        format!(
+            "if {} still {} behind a partition, that side has enough masters to take writes, and these writes are \
+             lost. If PING gets an answer, stop here, and give doctor the output of that side too",
+            state.names(&replaced),
+            agreeing(replaced.len(), "runs", "run")
+        )
+    })
+}

@@ -1,0 +1,132 @@
+//! Replicas that receive no writes, and keys that no client can reach.
+
+use rcsim_report::shell;
+
+use super::{Fault, infos};
+use crate::advice::Instruction;
+use crate::cluster_state::ClusterState;
+use crate::commands::Commands;
+use crate::words::counted;
+
+/// Marks each foreign slot that has keys as importing, because only then does the server count them (DV-120).
+const FIND_HIDDEN_KEYS: &str = "local found = {} for slot = 0, 16383 do \
+    local function keys() return redis.call(\"CLUSTER\", \"COUNTKEYSINSLOT\", slot) end \
+    if not string.find(ARGV[2], \" \" .. slot .. \" \") and keys() == 0 \
+    and not redis.pcall(\"CLUSTER\", \"SETSLOT\", slot, \"IMPORTING\", ARGV[1]).err then \
+    if keys() == 0 then redis.call(\"CLUSTER\", \"SETSLOT\", slot, \"STABLE\") else table.insert(found, slot) end \
+    end end return found";
+
+/// The master of a replica whose link is down, if it runs.
+fn unlinked_master(state: &ClusterState, replica: usize) -> Option<usize> {
+    let master = state.index_of(state.nodes[replica].master?).filter(|master| state.nodes[*master].runs())?;
+    (state.info(replica)?.is_link_up == Some(false)).then_some(master)
+}
+
+/// Whether a replica may have keys that its running master has lost, and would drop them at its next sync: it has more
+/// keys, or the master has restarted since their link broke.
+pub(crate) fn may_have_only_copy(state: &ClusterState, replica: usize) -> bool {
+    let Some(master) = unlinked_master(state, replica) else { return false };
+    let down_s = state.info(replica).and_then(|info| u64::try_from(info.link_down_s?).ok());
+    let uptime_s = state.info(master).and_then(|info| info.number("uptime_in_seconds"));
+    let has_restarted = uptime_s.zip(down_s).is_some_and(|(uptime_s, down_s)| uptime_s <= down_s + 2);
+    state
+        .keys(replica)
+        .zip(state.keys(master))
+        .is_some_and(|(own, its)| own > its || (own > 0 && has_restarted))
+}
+
+pub(super) fn only_copies(state: &ClusterState) -> Vec<Fault> {
+    let of_replica = |(replica, _)| {
+        let master = unlinked_master(state, replica).filter(|_| may_have_only_copy(state, replica))?;
+        let keys = |node: usize| counted(state.keys(node).unwrap_or(0) as usize, "key");
+        let (name, of_master) = (state.name(replica), state.name(master));
+        Some(Fault {
+            text: format!(
+                "the replication link of {name} is down, and it may have keys that its master has lost: {name} has {}, \
+                 {of_master} has {}",
+                keys(replica),
+                keys(master)
+            ),
+            remedy: vec![
+                Instruction::sentence(format!(
+                    "DANGER: as soon as its link works, {name} deletes all its keys and copies those of {of_master}."
+                )),
+                Instruction {
+                    text: format!(
+                        "Before anything else, save the keys of {name}, and copy the file out of its folder."
+                    ),
+                    commands: Commands(state).backup(replica),
+                },
+                Instruction::with_command(
+                    format!(
+                        "Then, to keep the keys of {name}, promote it. DANGER: {of_master} then deletes its own keys, \
+                         with all writes since the link broke, so save those in the same way first. To keep the keys \
+                         of {of_master}, leave this command out, and remove the cause that the log of {name} names."
+                    ),
+                    Commands(state).at(replica, "CLUSTER FAILOVER FORCE"),
+                ),
+            ],
+        })
+    };
+    infos(state).filter_map(of_replica).collect()
+}
+
+/// Without those that a broken network or a master without slots explains.
+pub(super) fn broken_links(state: &ClusterState) -> Vec<Fault> {
+    let of_replica = |(replica, info): (usize, &crate::input::ServerInfo)| {
+        let master = unlinked_master(state, replica).filter(|_| !may_have_only_copy(state, replica))?;
+        let is_heard = state
+            .view_of(replica)
+            .is_some_and(|view| view.node(state.nodes[master].id).is_some_and(|it| view.hears(it)));
+        if !is_heard || state.nodes[master].is_replica {
+            return None;
+        }
+        let (name, master) = (state.name(replica), state.name(master));
+        let text = match info.number("master_sync_in_progress") {
+            Some(1) => format!(
+                "{name} is in a full sync with {master}, and does not have its latest writes until that ends"
+            ),
+            _ => format!("the replication link of {name} is down: it gets no writes from {master}"),
+        };
+        let remedy = format!(
+            "If the link of {name} stays down, its log and that of {master} have the cause: usually masterauth, a closed \
+             client port, a snapshot that it cannot store or load, or full syncs that repl-timeout or \
+             client-output-buffer-limit cut off. Do not promote {name} or restart {master} before the link is up."
+        );
+        let command = Commands(state).at(replica, "INFO replication | grep master_link");
+        Some(Fault { text, remedy: vec![Instruction::with_command(remedy, command)] })
+    };
+    infos(state).filter_map(of_replica).collect()
+}
+
+/// Keys outside a master's slots whose slots are unknown. Where they are known, a simulated repair moves them.
+pub(super) fn hidden_keys(state: &ClusterState) -> Vec<Fault> {
+    let (masters, mut faults) = (state.masters(), Vec::new());
+    for stray in state.stray_keys.iter().filter(|stray| stray.hidden > 0) {
+        let name = state.name(stray.node);
+        let danger =
+            format!("DANGER: {name} may delete these keys when it restarts, or is replaced by a replica.");
+        let mut remedy = vec![Instruction::sentence(danger)];
+        // The keys of slots without an owner appear when the repair gives these slots to the node.
+        if let Some(other) =
+            masters.iter().find(|it| **it != stray.node).filter(|_| state.unowned_slots().is_empty())
+        {
+            let marks = state.open_slots.iter().filter(|mark| mark.node == stray.node);
+            let open: String = marks.map(|mark| format!(" {} ", mark.slot.number())).collect();
+            let words = ["EVAL", FIND_HIDDEN_KEYS, "0", &state.nodes[*other].id.to_string(), &open];
+            remedy.push(Instruction::with_command(
+                format!(
+                    "This release shows the slots of such keys only while it imports them. Have {name} mark these slots \
+                     as importing, which moves no key. Then collect again: doctor offers the repairs for the open slots."
+                ),
+                Commands(state).at(stray.node, &shell::command(&words)),
+            ));
+        }
+        let keys = counted(stray.hidden as usize, "key");
+        faults.push(Fault {
+            text: format!("{name} has {keys} outside its own slots, where no client can reach them"),
+            remedy,
+        });
+    }
+    faults
+}

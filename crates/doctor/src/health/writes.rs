@@ -1,0 +1,242 @@
+//! Why a master refuses writes although it serves its slots.
+
+use super::{Fault, infos};
+use crate::advice::Instruction;
+use crate::cluster_state::ClusterState;
+use crate::commands::Commands;
+use crate::input::ServerInfo;
+use crate::words::{bytes, counted};
+
+/// A node that refuses writes hovers around its limit, because the buffers of clients come and go.
+const FULL_PERCENT: u64 = 98;
+
+/// A reason to refuse writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Refusal {
+    FailedSave,
+    FailedAppend,
+    Memory,
+    TooFewReplicas,
+    Paused,
+    Loading,
+}
+
+/// The memory of a node that has a `maxmemory`, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Memory {
+    /// Without the buffers that do not count towards the limit.
+    pub(crate) used: u64,
+    pub(crate) limit: u64,
+    /// Its policy allows it to delete keys.
+    pub(crate) may_evict: bool,
+}
+
+impl Memory {
+    pub(crate) fn of(info: &ServerInfo) -> Option<Memory> {
+        let uncounted = info.number("mem_not_counted_for_evict").unwrap_or(0);
+        Some(Memory {
+            used: info.number("used_memory")?.saturating_sub(uncounted),
+            limit: info.number("maxmemory").filter(|limit| *limit > 0)?,
+            may_evict: info.field("maxmemory_policy").is_some_and(|policy| policy != "noeviction"),
+        })
+    }
+
+    pub(crate) fn reaches(self, percent: u64) -> bool {
+        self.used >= self.limit / 100 * percent
+    }
+
+    /// `7.8 MB of its maxmemory of 6.3 MB`.
+    pub(crate) fn text(self) -> String {
+        format!("{} of its maxmemory of {}", bytes(self.used), bytes(self.limit))
+    }
+}
+
+/// The reasons for which a node refuses writes, or would as a master.
+pub(crate) fn refusals(info: &ServerInfo) -> Vec<Refusal> {
+    let test = info.field("rcsim_write_test").unwrap_or_default();
+    let has_failed = |field: &str| info.field(field) == Some("err");
+    let stops_on_error = info.setting("stop-writes-on-bgsave-error") != Some("no")
+        && info.setting("save").is_none_or(|points| points.starts_with(|it: char| it.is_ascii_digit()));
+    let good_replicas = info.number("min_slaves_good_slaves");
+    let lacks_replicas =
+        good_replicas.is_some_and(|good| good < info.number("min-replicas-to-write").unwrap_or(1));
+    let is_paused = info.field("paused_actions").is_some_and(|actions| actions != "none");
+    // The exit codes of `timeout`: of GNU's, and of BusyBox's.
+    let is_unanswered = test.contains("exit 124") || test.contains("exit 143");
+    let is_refused =
+        |code: &str, is_shown: bool| test.contains(code) || (is_shown && !test.contains("accepted"));
+    let append_fails = has_failed("aof_last_write_status");
+    let reasons = [
+        (Refusal::FailedSave, is_refused("MISCONF", stops_on_error) && has_failed("rdb_last_bgsave_status")),
+        (
+            Refusal::FailedAppend,
+            append_fails || (test.contains("MISCONF") && !has_failed("rdb_last_bgsave_status")),
+        ),
+        (Refusal::Memory, test.contains("OOM") || is_full(info)),
+        (Refusal::TooFewReplicas, is_refused("NOREPLICAS", lacks_replicas)),
+        (Refusal::Paused, is_unanswered || (is_paused && !test.contains("accepted"))),
+        (Refusal::Loading, info.number("loading") == Some(1)),
+    ];
+    reasons.into_iter().filter_map(|(reason, holds)| holds.then_some(reason)).collect()
+}
+
+/// Whether the node has `min-replicas-to-write`. INFO has the count of good replicas only then.
+pub(crate) fn needs_replicas(info: &ServerInfo) -> bool {
+    info.field("min_slaves_good_slaves").is_some()
+}
+
+/// Whether the node is at its limit, and has no key that it may evict.
+fn is_full(info: &ServerInfo) -> bool {
+    let is_volatile = info.field("maxmemory_policy").is_some_and(|policy| policy.starts_with("volatile"));
+    let has_no_ttl = info.keys.is_some() && info.databases().all(|(_, counts)| counts.contains("expires=0"));
+    Memory::of(info)
+        .is_some_and(|it| it.reaches(FULL_PERCENT) && (!it.may_evict || (is_volatile && has_no_ttl)))
+}
+
+pub(super) fn faults(state: &ClusterState) -> Vec<Fault> {
+    let mut faults = Vec::new();
+    for (node, info) in infos(state) {
+        let subject = Subject { name: state.name(node), info, commands: Some((Commands(state), node)) };
+        faults.extend(subject.faults(state.nodes[node].is_replica));
+    }
+    for info in &state.loose_infos {
+        let subject = Subject { name: "a node whose INFO is in the input", info, commands: None };
+        faults.extend(subject.faults(info.is_master == Some(false)));
+    }
+    faults
+}
+
+/// A node, or an INFO reply whose node is unknown.
+struct Subject<'a> {
+    name: &'a str,
+    info: &'a ServerInfo,
+    commands: Option<(Commands<'a>, usize)>,
+}
+
+impl Subject<'_> {
+    fn faults(&self, is_replica: bool) -> Vec<Fault> {
+        let refusals = refusals(self.info);
+        let is_of_disk = |it: &Refusal| matches!(it, Refusal::FailedAppend | Refusal::Loading);
+        let present = refusals.into_iter().filter(|it| !is_replica || is_of_disk(it));
+        let mut reasons: Vec<(Refusal, bool)> = present.map(|reason| (reason, !is_replica)).collect();
+        // A failed save endangers the data even where writes go on.
+        if self.info.field("rdb_last_bgsave_status") == Some("err")
+            && !reasons.contains(&(Refusal::FailedSave, true))
+        {
+            reasons.insert(0, (Refusal::FailedSave, false));
+        }
+        let fault =
+            |(reason, refuses)| Fault { text: self.text(reason, refuses), remedy: self.remedy(reason) };
+        reasons.into_iter().map(fault).collect()
+    }
+
+    fn text(&self, reason: Refusal, refuses: bool) -> String {
+        let (name, info) = (self.name, self.info);
+        let is_tested = |code: &str| info.field("rcsim_write_test").is_some_and(|test| test.contains(code));
+        match reason {
+            Refusal::FailedSave if !refuses => {
+                format!("the last save of {name} has failed: its snapshot is out of date")
+            }
+            Refusal::FailedSave => {
+                let is_sure = is_tested("MISCONF") || info.setting("stop-writes-on-bgsave-error").is_some();
+                let unless =
+                    if is_sure { "" } else { ", unless stop-writes-on-bgsave-error is no or save is empty" };
+                format!("the last save of {name} has failed, so it refuses writes (MISCONF){unless}")
+            }
+            Refusal::FailedAppend if !refuses => format!("{name} cannot write its append-only file"),
+            Refusal::FailedAppend => {
+                format!("{name} cannot write its append-only file, so it refuses writes (MISCONF)")
+            }
+            Refusal::Memory => match Memory::of(info) {
+                Some(memory) if memory.used < memory.limit && !is_tested("OOM") => format!(
+                    "{name} uses {} and can evict no key: it is about to refuse writes, or does so at times (OOM)",
+                    memory.text()
+                ),
+                Some(memory) => {
+                    format!("{name} uses {} and can evict no key, so it refuses writes (OOM)", memory.text())
+                }
+                None => format!("{name} has reached its maxmemory, so it refuses writes (OOM)"),
+            },
+            Refusal::TooFewReplicas => format!(
+                "{name} has {} in sync, fewer than min-replicas-to-write, so it refuses writes (NOREPLICAS)",
+                counted(info.number("min_slaves_good_slaves").unwrap_or(0) as usize, "replica")
+            ),
+            Refusal::Paused => {
+                format!(
+                    "{name} holds back all writes: CLIENT PAUSE, a failover or a shutdown has paused them"
+                )
+            }
+            Refusal::Loading => {
+                format!("{name} is loading its data, and refuses commands until then (LOADING)")
+            }
+        }
+    }
+
+    fn remedy(&self, reason: Refusal) -> Vec<Instruction> {
+        let name = self.name;
+        let step = |text: String, commands: &[&str]| {
+            let lines =
+                self.commands.iter().flat_map(|(at, node)| commands.iter().map(|it| at.at(*node, it)));
+            Instruction { text, commands: lines.collect() }
+        };
+        let no_restart = || {
+            let text = format!(
+                "DANGER: a restart of {name} before its data is on disk loses all writes since the last good save, \
+                 and a master's replicas then drop them too."
+            );
+            step(text, &[])
+        };
+        match reason {
+            Refusal::FailedSave => vec![
+                no_restart(),
+                step(
+                    format!(
+                        "The log of {name} has the cause: usually a full disk, a folder that it may not write to, or \
+                         no memory for a fork. Remove that, and save again. The status must then be ok."
+                    ),
+                    &[
+                        "BGSAVE",
+                        "INFO persistence | grep -e rdb_bgsave_in_progress -e rdb_last_bgsave_status",
+                    ],
+                ),
+            ],
+            Refusal::FailedAppend => vec![
+                no_restart(),
+                step(
+                    format!(
+                        "Make room on the disk of {name}, or remove the other cause that its log names. It retries by \
+                         itself, and the status must then be ok."
+                    ),
+                    &["INFO persistence | grep aof_last_write_status"],
+                ),
+            ],
+            Refusal::Memory => vec![step(
+                format!(
+                    "Raise the maxmemory of {name} and its replicas, if their hosts have the memory. Otherwise delete \
+                     keys that you do not need, or add a shard. An eviction policy would also end the errors, but by \
+                     deleting keys."
+                ),
+                &["CONFIG SET maxmemory NEW-LIMIT"],
+            )],
+            Refusal::TooFewReplicas => vec![step(
+                format!(
+                    "Give {name} enough replicas with a working link and little lag; this command lists them. Lowering \
+                     min-replicas-to-write would also end the errors, but a failure of {name} could then lose more writes."
+                ),
+                &["INFO replication"],
+            )],
+            Refusal::Paused => vec![step(
+                format!(
+                    "Unless a failover, a shutdown or a backup of {name} is still running, end the pause."
+                ),
+                &["CLIENT UNPAUSE"],
+            )],
+            Refusal::Loading => vec![step(
+                format!(
+                    "Wait until {name} has loaded its data, and collect again. A restart would begin the load anew."
+                ),
+                &["INFO persistence | grep loading"],
+            )],
+        }
+    }
+}
