@@ -7,10 +7,12 @@
 //! | `night` | random faults, and the logs that the servers write |
 //! | `logs` | compares the inferred faults with the real ones |
 //! | `damage` | a cluster with keys, broken at random |
+//! | `ailment` | faults that no node table shows |
 //! | `advice` | reads doctor's answer as an operator would |
 //! | `doctor` | carries out the first repair, and counts the keys |
 
 mod advice;
+mod ailment;
 mod damage;
 mod doctor;
 mod logs;

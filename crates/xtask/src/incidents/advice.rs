@@ -28,6 +28,15 @@ pub(super) fn short_ids(answer: &str) -> Vec<(&str, &str)> {
         .collect()
 }
 
+/// The nodes of which the answer says that they refuse writes.
+pub(super) fn refusing(answer: &str) -> Vec<String> {
+    let items = answer.split("\n  * ").map(|item| item.split("\n\n").next().unwrap_or(item));
+    let items = items.map(|item| item.split_whitespace().collect::<Vec<_>>().join(" "));
+    let claims =
+        items.filter(|item| item.contains("so it refuses writes") || item.contains("holds back all writes"));
+    claims.filter_map(|item| names(&item).first().map(|name| (*name).to_owned())).collect()
+}
+
 pub(super) fn repairs(answer: &str) -> Vec<Repair> {
     let parse = |section: &str| {
         let mut lines = section.lines();
@@ -76,6 +85,7 @@ impl Repair {
         let (mut conditions, mut named) = (Vec::new(), Vec::new());
         for word in text.split([' ', ',']) {
             match word {
+                "takes" | "take" => named.clear(),
                 "has" | "have" | "is" | "are" => {
                     conditions.extend(named.drain(..).map(|name| (name, word.starts_with('h'))))
                 }
@@ -85,10 +95,31 @@ impl Repair {
         conditions
     }
 
+    /// The nodes of the condition "n1 and n2 take writes again", which is the last one.
+    pub(super) fn must_take_writes(&self) -> Vec<&str> {
+        let before = self
+            .title
+            .split_once("(only if ")
+            .and_then(|(_, it)| it.split_once(" take"))
+            .map_or("", |it| it.0);
+        let words = before.rsplit([' ', ',']).filter(|word| !matches!(*word, "" | "and"));
+        words.take_while(|word| is_name(word)).collect()
+    }
+
+    /// The nodes whose answer to PING means that doctor must be asked again.
+    pub(super) fn must_be_down(&self) -> Vec<&str> {
+        let checks =
+            self.instructions.iter().filter(|it| it.text.contains(" still run") && !it.commands.is_empty());
+        checks.flat_map(|check| names(&check.text)).collect()
+    }
+
     /// The slots that each DANGER line names, with the nodes that must be empty for the loss to happen.
     pub(super) fn dangers(&self) -> impl Iterator<Item = (SlotSet, Vec<&str>)> {
         self.instructions.iter().filter_map(|instruction| {
             let text = instruction.text.strip_prefix("DANGER: ")?;
+            if text.starts_with("any keys") {
+                return Some((SlotSet::range(Slot::FIRST, Slot::LAST), Vec::new()));
+            }
             let (before, slots) = text.split_once(" slot")?;
             let if_empty = if before.starts_with("if ") { names(before) } else { Vec::new() };
             Some((parse_slots(slots.trim_start_matches('s')), if_empty))
@@ -115,8 +146,8 @@ mod tests {
     use super::*;
 
     const ANSWER: &str = "2 nodes, as seen by n2\n  n1   01010101  10.0.0.1:6379  master of 0-5460, failed\n\n\
-        repair 1: promote n4 (only if n4 and n5 have keys and n1 is gone for good)\n  \
-        DANGER: if n4 is empty (DBSIZE 0), all keys of slots 0-5460, 7000 are lost: n1 deletes any copy\n     that it has.\n  \
+        repair 1: promote n4 (only if n4 and n5 have keys and n1 is gone for good and n2 takes writes again)\n  \
+        DANGER: if n4 is empty, all keys of slots 0-5460, 7000 are lost: n1 deletes any copy\n     that it has.\n  \
         1. Have the masters elect n4.\n        redis-cli CLUSTER FAILOVER FORCE\n        sleep 5\n\nafterwards\n";
 
     #[test]
@@ -124,6 +155,7 @@ mod tests {
         assert_eq!(short_ids(ANSWER), [("n1", "01010101")]);
         let [repair] = &repairs(ANSWER)[..] else { panic!("one repair") };
         assert_eq!(repair.conditions(), [("n4", true), ("n5", true), ("n1", false)]);
+        assert_eq!(repair.must_take_writes(), ["n2"]);
         let dangers: Vec<_> = repair.dangers().map(|(slots, if_empty)| (slots.len(), if_empty)).collect();
         assert_eq!(dangers, [(5462, vec!["n4"])]);
         assert_eq!(repair.instructions[1].commands, ["redis-cli CLUSTER FAILOVER FORCE", "sleep 5"]);

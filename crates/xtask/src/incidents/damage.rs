@@ -14,7 +14,9 @@ use crate::random::pick;
 
 /// The number of slots with keys; each has three.
 const TAGS: u32 = 24;
-const DAMAGES: [&str; 14] = [
+/// Where a cluster has two databases, the keys with these last letters are in database 1.
+const OTHER_DATABASE: [char; 2] = ['y', 'z'];
+const DAMAGES: [&str; 19] = [
     "crash",
     "crash",
     "crash-shard",
@@ -26,6 +28,11 @@ const DAMAGES: [&str; 14] = [
     "move-all",
     "isolate",
     "open-slot",
+    "open-slot",
+    "key-on-both",
+    "drop-marks",
+    "takeover",
+    "flush-unlinked",
     "forget",
     "delete-slots",
     "reset",
@@ -46,6 +53,7 @@ pub(super) struct Patient {
     pub gone: BTreeSet<String>,
     /// The nodes that have a new address.
     pub moved: BTreeSet<String>,
+    has_databases: bool,
     pub timeout: Span,
     /// The damages and commands so far.
     pub history: String,
@@ -54,18 +62,29 @@ pub(super) struct Patient {
 impl Patient {
     /// Starts a cluster whose keys are on all replicas and disks.
     pub(super) fn start(servers: &Servers, seed: u64, random: &mut Stream) -> Result<Patient, String> {
-        let (masters, replicas) = pick(random, &[(3, 1), (3, 1), (3, 1), (3, 2), (4, 1), (3, 0)]);
+        let (masters, replicas) = pick(random, &[(3, 1), (3, 1), (3, 1), (3, 2), (4, 1), (3, 0), (1, 1)]);
         let timeout_ms = pick(random, &[1_000, 1_000, 2_000]);
         let settings = json!({
             "cluster-node-timeout": format!("{timeout_ms}ms"),
             "appendonly": pick(random, &["no", "yes"]),
             "repl-diskless-sync-delay": "0",
         });
-        let shape = json!({ "masters": masters, "replicas": replicas, "settings": settings });
-        let scenario =
-            parse_scenario(&json!({ "name": "a cluster to break", "cluster": shape, "until": "1h" }));
-        let cluster =
-            Simulation::from_scenario_with(&scenario, seed, servers).map_err(|error| error.to_string())?;
+        let mut shape = json!({ "masters": masters, "replicas": replicas, "settings": settings });
+        let start = |shape: &Value| {
+            let scenario =
+                parse_scenario(&json!({ "name": "a cluster to break", "cluster": shape, "until": "1h" }));
+            let cluster = Simulation::from_scenario_with(&scenario, seed, servers);
+            cluster.map(|cluster| (scenario, cluster)).map_err(|error| error.to_string())
+        };
+        let (mut scenario, mut cluster) = start(&shape)?;
+        let setting =
+            cluster.command("n1", ["CONFIG", "GET", "cluster-databases"]).expect("n1 is in the scenario");
+        let has_databases =
+            matches!(setting, Some(Reply::Array(items)) if !items.is_empty()) && random.below(3) > 0;
+        if has_databases {
+            (shape["version"], shape["settings"]["cluster-databases"]) = (json!("valkey-9.0"), json!("2"));
+            (scenario, cluster) = start(&shape)?;
+        }
         let mut patient = Patient {
             cluster: cluster.reporting_panics(false),
             nodes: scenario.node_names(),
@@ -74,15 +93,34 @@ impl Patient {
             disks: BTreeMap::new(),
             gone: BTreeSet::new(),
             moved: BTreeSet::new(),
+            has_databases,
             timeout: Span::from_millis(timeout_ms),
             history: format!("{shape}\n"),
         };
-        for key in (0..TAGS).flat_map(|tag| ["a", "b", "c"].map(|name| format!("{{{tag}}}{name}"))) {
+        for key in (0..TAGS).flat_map(|tag| patient.keys_of_tag(tag)).collect::<Vec<_>>() {
             let owner = patient.owner_of(&key).ok_or("a slot of the new cluster has no owner")?;
-            patient.ask(&owner, &format!("SET {key} 1"));
+            patient.set(&owner, &key);
         }
         patient.wait_ms(100);
         Ok(patient)
+    }
+
+    /// With two databases, a slot has keys in the first, in the second, or in both.
+    fn keys_of_tag(&self, tag: u32) -> [String; 3] {
+        let mixes = [["a", "b", "c"], ["a", "y", "z"], ["y", "z", "c"], ["y", "z", "zz"]];
+        mixes[if self.has_databases { tag as usize % mixes.len() } else { 0 }]
+            .map(|name| format!("{{{tag}}}{name}"))
+    }
+
+    /// Writes a key, and returns the reply.
+    fn set(&mut self, node: &str, key: &str) -> String {
+        match key.ends_with(OTHER_DATABASE) {
+            true => self.ask(
+                node,
+                &format!("EVAL redis.call('SELECT',1);return(redis.call('SET',KEYS[1],1)) 1 {key}"),
+            ),
+            false => self.ask(node, &format!("SET {key} 1")),
+        }
     }
 
     /// Applies a random damage. Before it every running node saves its keys, so that no write is "not yet saved".
@@ -111,7 +149,9 @@ impl Patient {
                 running.iter().for_each(|node| self.restart(node, "kept", "new"));
             }
             "isolate" => self.act(json!({ "partition": [node, "*"] })),
-            "open-slot" => self.begin_migration(random),
+            "flush-unlinked" => self.flush_unlinked(&node),
+            "takeover" => self.take_over(&node),
+            "open-slot" | "key-on-both" | "drop-marks" => self.begin_migration(random, damage),
             "forget" => {
                 let id = self.ids.iter().find(|(_, name)| **name == victim).map(|(id, _)| id.clone());
                 let command = format!("CLUSTER FORGET {}", id.unwrap_or_default());
@@ -125,8 +165,31 @@ impl Patient {
         }
     }
 
-    /// Stops a migration after one or two of the three keys of a slot.
-    fn begin_migration(&mut self, random: &mut Stream) {
+    /// A replica that is cut off promotes itself, and the old master goes on taking writes. These are saved on every copy
+    /// that they reach, so that only the partition can lose them.
+    fn take_over(&mut self, node: &str) {
+        let master = self.cluster.nodes().into_iter().find(|it| it.name == node).and_then(|it| it.master);
+        let Some(master) = master else { return };
+        self.act(json!({ "partition": [node, "*"] }));
+        self.ask(node, "CLUSTER FAILOVER TAKEOVER");
+        (0..TAGS).for_each(|tag| _ = self.set(&master, &format!("{{{tag}}}late")));
+        self.wait_ms(100);
+        self.running().iter().for_each(|node| _ = self.ask(node, "SAVE"));
+    }
+
+    /// A master loses its keys, and a wrong password keeps its replicas from copying that.
+    fn flush_unlinked(&mut self, node: &str) {
+        for replica in self.shard_of(node).iter().filter(|other| *other != node) {
+            self.ask(replica, "CONFIG SET masteruser nobody masterauth wrong");
+        }
+        self.ask(node, "CLIENT KILL TYPE replica");
+        self.ask(node, "FLUSHALL");
+        self.wait_ms(100);
+    }
+
+    /// Stops a migration after one or two of the three keys of a slot. The last of them may stay on the source too, and
+    /// both ends may drop their marks.
+    fn begin_migration(&mut self, random: &mut Stream, damage: &str) {
         let tag = random.below(TAGS);
         let (slot, source) = (key_slot(tag.to_string().as_bytes()), self.owner_of(&tag.to_string()));
         let masters =
@@ -136,8 +199,19 @@ impl Patient {
         let target = pick(random, &targets);
         self.ask(&target, &format!("CLUSTER SETSLOT {slot} IMPORTING id-of:{source}"));
         self.ask(&source, &format!("CLUSTER SETSLOT {slot} MIGRATING id-of:{target}"));
-        for name in &["a", "b"][..pick(random, &[1, 2])] {
-            self.ask(&source, &format!("MIGRATE ip-of:{target} port-of:{target} {{{tag}}}{name} 0 500"));
+        let moved = pick(random, &[1, 2]);
+        for (number, key) in self.keys_of_tag(tag).iter().enumerate().take(moved) {
+            let database = u8::from(key.ends_with(OTHER_DATABASE));
+            let copy = if damage == "key-on-both" && number + 1 == moved { "COPY" } else { "" };
+            let address = format!("$(getent hosts {target} | cut -d ' ' -f 1) 6379");
+            self.run_script(&format!(
+                "redis-cli -h {source} -n {database} MIGRATE {address} '{key}' {database} 500 {copy}"
+            ));
+        }
+        if damage == "drop-marks" {
+            [source, target]
+                .iter()
+                .for_each(|node| _ = self.ask(node, &format!("CLUSTER SETSLOT {slot} STABLE")));
         }
         self.wait_ms(100);
     }
@@ -194,15 +268,34 @@ impl Patient {
 
     /// The keys in the memory of a running node, or else on its disk.
     pub(super) fn keys_of(&mut self, node: &str) -> Keys {
-        match self.disks.get(node) {
-            Some(keys) => keys.clone(),
-            None => self
-                .ask(node, "KEYS *")
-                .lines()
-                .filter(|line| line.starts_with('{'))
-                .map(str::to_owned)
-                .collect(),
+        if let Some(keys) = self.disks.get(node) {
+            return keys.clone();
         }
+        let mut keys = self.ask(node, "KEYS *");
+        if self.has_databases {
+            keys += &self.ask(node, "EVAL_RO redis.call('SELECT',1);return(redis.call('KEYS','*')) 0");
+        }
+        keys.lines().filter(|line| line.starts_with('{')).map(str::to_owned).collect()
+    }
+
+    /// Whether each running master accepts a write in its own slots. The write changes nothing: its key does not exist.
+    pub(super) fn try_writes(&mut self) -> BTreeMap<String, bool> {
+        let mut replies = BTreeMap::new();
+        for node in self.cluster.nodes().into_iter().filter(|it| it.role == "master" && !it.slots.is_empty())
+        {
+            // Higher tags than those with keys, so that the slot is not open.
+            let key = (TAGS..200)
+                .map(|tag| format!("{{{tag}}}"))
+                .find(|it| node.slots.contains(key_slot(it.as_bytes())));
+            if let Some(key) = key.filter(|_| !self.disks.contains_key(&node.name)) {
+                let reply = self
+                    .cluster
+                    .command(&node.name, ["SET", &key, "1", "XX"])
+                    .expect("it is in the scenario");
+                replies.insert(node.name, reply.is_some_and(|reply| !matches!(reply, Reply::Error(_))));
+            }
+        }
+        replies
     }
 
     /// Sends a command, and returns the reply as redis-cli prints it into a pipe; empty if the node is down.

@@ -9,9 +9,14 @@ use rcsim_protocol::{SlotSet, key_slot};
 use serde_json::json;
 
 use super::advice::{self, Instruction, Repair};
+use super::ailment::afflict;
 use super::damage::{Keys, Patient};
 use super::keep_file;
 use crate::random::pick;
+
+/// The forms of input; 0 is the table of one node.
+const ALL_TABLES: u32 = 1;
+const COLLECTED: u32 = 2;
 
 /// The result for one broken cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,29 +26,41 @@ pub(super) enum Score {
     NothingLost,
     LostAsAnnounced,
     LostUnannounced,
+    /// Doctor had the collected state, and found no fault, although a master refused a write.
+    CalledWell,
+    /// Doctor said that a master refuses writes, and it accepted one.
+    FalseAlarm,
+    /// The fault keeps a repair from being carried out, so only the diagnosis was judged.
+    DiagnosisOnly,
 }
 
 pub(super) fn judge(servers: &Servers, seed: u64) -> Result<Score, String> {
     let random = &mut Streams::new(seed).stream("damage", &[]);
     let mut patient = Patient::start(servers, seed, random)?;
     let timeout_ms = patient.timeout.as_millis();
-    for _ in 0..pick(random, &[1, 2, 2, 3, 3]) {
+    for _ in 0..pick(random, &[0, 1, 1, 2, 2, 3, 3]) {
         patient.damage(random);
         patient.wait_ms(pick(random, &[10, 10, 3 * timeout_ms + 1_000]));
     }
     patient.wait_ms(random.between(2 * timeout_ms, 5 * timeout_ms + 2_000));
     patient.note_ids();
-    let (text, mut input) = (gather_input(&mut patient, random), Input::default());
-    if input.add("cluster.txt", &text).is_err() {
-        return Ok(Score::NoRepairOffered);
+    let allows_repair = random.below(5) > 1 || afflict(&mut patient, random);
+    let mut operator =
+        Operator { patient, names: BTreeMap::new(), input: String::new(), answer: String::new() };
+    let is_collected = operator.consult(random.below(4).min(COLLECTED), random);
+    if let Some(score) = operator.wrong_diagnosis(is_collected) {
+        return operator.keep_report(seed, &format!("{score:?}")).map(|()| score);
     }
-    let answer = rcsim_doctor::report(&ClusterState::all_of(input));
-    let real_name = |(name, id): (&str, &str)| {
-        Some((name.to_owned(), patient.ids.iter().find(|(whole, _)| whole.starts_with(id))?.1.clone()))
-    };
-    let names = advice::short_ids(&answer).into_iter().filter_map(real_name).collect();
-    let mut operator = Operator { patient, names };
-    let repairs = advice::repairs(&answer);
+    if !allows_repair {
+        return Ok(Score::DiagnosisOnly);
+    }
+    let mut repairs = advice::repairs(&operator.answer);
+    let running = operator.patient.running();
+    let answers_ping = |name: &str| operator.nodes_in(name).iter().any(|node| running.contains(node));
+    if repairs.first().is_some_and(|repair| repair.must_be_down().into_iter().any(answers_ping)) {
+        operator.consult(ALL_TABLES, random);
+        repairs = advice::repairs(&operator.answer);
+    }
     let Some(repair) = repairs.iter().find(|repair| operator.can_follow(repair)) else {
         return Ok(if repairs.is_empty() { Score::NoRepairOffered } else { Score::NoConditionHolds });
     };
@@ -55,22 +72,20 @@ pub(super) fn judge(servers: &Servers, seed: u64) -> Result<Score, String> {
     if lost.iter().all(|key| announced.contains(key_slot(key.as_bytes()))) {
         return Ok(if lost.is_empty() { Score::NothingLost } else { Score::LostAsAnnounced });
     }
-    let report = format!("{text}\n{answer}\n{}\nlost: {lost:?}\n", operator.patient.history);
-    let path = keep_file(&format!("doctor-{seed}"), "report.txt", &report)?;
-    println!("seed {seed}: repair {} lost {} keys; see {}", repair.title, lost.len(), path.display());
+    operator.keep_report(seed, &format!("repair {} lost {lost:?}", repair.title))?;
     Ok(Score::LostUnannounced)
 }
 
 /// One node's table, the tables of all nodes, or the output of the collect script.
-fn gather_input(patient: &mut Patient, random: &mut Stream) -> String {
+fn gather_input(patient: &mut Patient, form: u32, random: &mut Stream) -> String {
     let running = patient.running();
     if running.is_empty() {
         return String::new();
     }
     let witness = pick(random, &running);
-    match random.below(3) {
+    match form {
         0 => patient.ask(&witness, "CLUSTER NODES"),
-        1 => running.iter().map(|node| patient.ask(node, "CLUSTER NODES") + "\n").collect(),
+        ALL_TABLES => running.iter().map(|node| patient.ask(node, "CLUSTER NODES") + "\n").collect(),
         _ => {
             let output = patient
                 .run_script(&format!("set -- redis-cli -h {witness}\n{}", rcsim_doctor::COLLECT_SCRIPT));
@@ -86,9 +101,51 @@ struct Operator {
     patient: Patient,
     /// The node of each name in the answer.
     names: BTreeMap<String, String>,
+    input: String,
+    /// Empty if doctor has refused the input.
+    answer: String,
 }
 
 impl Operator {
+    /// Asks doctor. Returns whether it got the output of the collect script.
+    fn consult(&mut self, form: u32, random: &mut Stream) -> bool {
+        self.input = gather_input(&mut self.patient, form, random);
+        let mut input = Input::default();
+        let answer = input
+            .add("cluster.txt", &self.input)
+            .map(|()| rcsim_doctor::report(&ClusterState::all_of(input)));
+        self.answer = answer.unwrap_or_default();
+        let real_name = |(name, id): (&str, &str)| {
+            Some((
+                name.to_owned(),
+                self.patient.ids.iter().find(|(whole, _)| whole.starts_with(id))?.1.clone(),
+            ))
+        };
+        self.names = advice::short_ids(&self.answer).into_iter().filter_map(real_name).collect();
+        form == COLLECTED
+    }
+
+    /// Holds the answer against a write to each master.
+    fn wrong_diagnosis(&mut self, is_collected: bool) -> Option<Score> {
+        let accepts = self.patient.try_writes();
+        let blamed = advice::refusing(&self.answer);
+        if blamed.iter().flat_map(|name| self.nodes_in(name)).any(|node| accepts.get(&node) == Some(&true)) {
+            return Some(Score::FalseAlarm);
+        }
+        // A node that the cluster does not list is none of doctor's business.
+        let refuses = self.names.values().any(|node| accepts.get(node) == Some(&false));
+        let is_called_well = self.answer.contains("nothing is wrong")
+            && (is_collected || !self.answer.contains("writes may still fail"));
+        (refuses && is_called_well).then_some(Score::CalledWell)
+    }
+
+    fn keep_report(&self, seed: u64, what: &str) -> Result<(), String> {
+        let report = format!("{}\n{}\n{}\n{what}\n", self.input, self.answer, self.patient.history);
+        let path = keep_file(&format!("doctor-{seed}"), "report.txt", &report)?;
+        println!("seed {seed}: {what}; see {}", path.display());
+        Ok(())
+    }
+
     fn nodes_in(&self, text: &str) -> Vec<String> {
         advice::names(text).into_iter().filter_map(|name| self.names.get(name)).cloned().collect()
     }
@@ -101,7 +158,11 @@ impl Operator {
         let started =
             repair.instructions.iter().flat_map(|instruction| self.nodes_in(started_nodes(instruction)));
         let can_start = started.into_iter().all(|node| !self.patient.gone.contains(&node));
+        let accepts = self.patient.try_writes();
+        let needed = repair.must_take_writes().into_iter().flat_map(|name| self.nodes_in(name));
+        let can_move = needed.into_iter().all(|node| accepts.get(&node) == Some(&true));
         can_start
+            && can_move
             && repair.conditions().into_iter().all(|(name, needs_data)| match needs_data {
                 true => self.has_data(name),
                 false => self.nodes_in(name).iter().all(|node| self.patient.gone.contains(node)),
@@ -121,12 +182,26 @@ impl Operator {
         for node in self.patient.nodes.clone() {
             let table = self.patient.ask(&node, "CLUSTER NODES");
             let keys = self.patient.keys_of(&node);
+            let is_up = table.contains("myself,master")
+                && self.patient.ask(&node, "CLUSTER INFO").contains("state:ok");
             let is_imported = |key: &str| {
                 table.contains("myself,master")
                     && table.contains(&format!("[{}-<-", key_slot(key.as_bytes())))
             };
+            // Behind a partition, clients may read from a master that another one has replaced.
+            let own = self
+                .patient
+                .cluster
+                .nodes()
+                .into_iter()
+                .find(|it| it.name == node && is_up)
+                .map(|it| it.slots);
+            let is_served =
+                |key: &str| own.as_ref().is_some_and(|slots| slots.contains(key_slot(key.as_bytes())));
             let is_kept = |key: &String| {
-                self.patient.owner_of(key).is_none_or(|owner| owner == node) || is_imported(key)
+                self.patient.owner_of(key).is_none_or(|owner| owner == node)
+                    || is_imported(key)
+                    || is_served(key)
             };
             found.extend(keys.into_iter().filter(is_kept));
         }
@@ -156,8 +231,12 @@ impl Operator {
                 blocks.iter().for_each(|block| self.patient.act(block.clone()));
             }
             let mut output = String::new();
-            for command in
-                commands.iter().flat_map(|command| self.fill_in_addresses(command)).collect::<Vec<_>>()
+            // The simulated redis-cli has no --rdb. A backup does not count as keeping a key.
+            for command in commands
+                .iter()
+                .filter(|command| !command.contains("--rdb"))
+                .flat_map(|command| self.fill_in_addresses(command))
+                .collect::<Vec<_>>()
             {
                 output = self.patient.run_script(&command);
                 self.patient.history += &output;
@@ -196,11 +275,14 @@ pub(super) fn summarise(scores: &[Score]) -> Result<(), String> {
         (Score::NothingLost, "the repair lost no key"),
         (Score::LostAsAnnounced, "the repair lost keys, as announced"),
         (Score::LostUnannounced, "the repair lost keys that it had not announced"),
+        (Score::DiagnosisOnly, "only the diagnosis could be judged, and it was not wrong"),
+        (Score::CalledWell, "doctor found no fault, but a master refused a write"),
+        (Score::FalseAlarm, "doctor said that a master refuses writes, but it accepted one"),
     ] {
         println!("{:>5} of {}: {text}", count(score), scores.len());
     }
-    match count(Score::LostUnannounced) {
+    match [Score::LostUnannounced, Score::CalledWell, Score::FalseAlarm].map(count).iter().sum::<usize>() {
         0 => Ok(()),
-        lost => Err(format!("{lost} repairs lost more than doctor said")),
+        wrong => Err(format!("{wrong} answers of doctor were wrong")),
     }
 }
