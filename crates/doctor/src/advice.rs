@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use rcsim_protocol::{SLOT_COUNT, SlotSet};
 use rcsim_report::escape::in_line;
 
-use crate::cluster_state::{ClusterState, Status};
+use crate::cluster_state::{ClusterState, KnownNode, Status};
 use crate::commands::Commands;
 use crate::health::{Refusal, needs_replicas, refusals};
 use crate::loss::Severity;
@@ -48,9 +48,7 @@ impl Adviser<'_> {
             | Step::ListOpenSlots
             | Step::Close { .. } => None,
             Step::Backup(nodes) => Some(format!("save the keys of {}", state.names(nodes))),
-            Step::Return { slots, .. } if state.open_slots.iter().any(|mark| slots.contains(mark.slot)) => {
-                Some("undo the migration".to_owned())
-            }
+            Step::Return { undoes: true, .. } => Some("undo the migration".to_owned()),
             Step::Return { .. } => Some("move the keys to their owners".to_owned()),
             Step::Reconnect => Some("restore the network".to_owned()),
             Step::Start(nodes) => Some(format!("bring back {}", state.names(nodes))),
@@ -185,6 +183,24 @@ impl Adviser<'_> {
                 format!("Check first: count the keys outside their own slots on {}.", state.names(&masters));
             check(text, masters.iter().map(|master| commands.stray_keys(*master)).collect());
         }
+        let is_unseen = |node: &KnownNode| {
+            node.status == Status::Replaced && node.successor.is_none() && node.is_listed_as_owner
+        };
+        if let unseen @ [_, ..] = &state.select(is_unseen)[..] {
+            checks.push(Instruction::sentence(format!(
+                "Check first whether a server listens at the old address of {}: it may have all the keys. If so, stop, and \
+                 give doctor its output too: `NODES=IP:PORT sh collect.sh …` adds it.",
+                state.names(unseen)
+            )));
+        }
+        let resyncing = resyncing(state, repair);
+        if !resyncing.is_empty() {
+            checks.push(Instruction::sentence(format!(
+                "Copy the data files of {} to a safe place first. A node that returns as a replica replaces them, and any \
+                 key that only they have is lost.",
+                state.names(&resyncing)
+            )));
+        }
         if !missing.is_empty() {
             checks.push(Instruction::sentence(format!(
                 "Check first whether {} {} data files (dump.rdb, appendonlydir or appendonly.aof), and copy them to a \
@@ -274,7 +290,7 @@ impl Adviser<'_> {
                     .to_owned()
             }
             Step::Drain { source, target, slots } => self.drain(*source, *target, slots),
-            Step::Return { holder, owner, slots } => self.return_keys(*holder, *owner, slots),
+            Step::Return { holder, owner, slots, undoes } => self.return_keys(*holder, *owner, slots, *undoes),
             Step::Close { holder, slots } => format!("Close {} on {}.", slots_text(slots), state.name(*holder)),
             Step::Fix { assigns: false } => "Close the open slots.".to_owned(),
             Step::Create => "Create the cluster. The command refuses nodes that have keys.".to_owned(),
@@ -348,7 +364,8 @@ impl Adviser<'_> {
             unserved => format!("up to {unserved} of {SLOT_COUNT} slots are still not served"),
         }];
         let loses_nothing = repair.losses.is_empty() && repair.hazards.is_empty();
-        parts.extend(loses_nothing.then(|| "no key is lost".to_owned()));
+        let whose = if resyncing(state, repair).is_empty() { "" } else { " that a running node has" };
+        parts.extend(loses_nothing.then(|| format!("no key is lost{whose}")));
         parts.extend(self.remaining_refusals(repair));
         parts.extend(end.has_open_slots.then(|| "slots may stay open".to_owned()));
         parts.extend(end.has_disagreement.then(|| "the nodes may still disagree about slots".to_owned()));
@@ -455,6 +472,13 @@ impl Adviser<'_> {
 fn forgotten(repair: &Repair) -> Vec<usize> {
     let nodes = |step: &Step| if let Step::Forget(nodes) = step { nodes.clone() } else { Vec::new() };
     repair.steps.iter().flat_map(nodes).collect()
+}
+
+/// The nodes without slots that a repair starts, and whose files no loss mentions. Nothing shows what these files hold.
+fn resyncing(state: &ClusterState, repair: &Repair) -> Vec<usize> {
+    let is_mentioned =
+        |node: &usize| repair.losses.iter().any(|it| !it.is_of_unowned_slots() && it.copies.contains(node));
+    started(repair).filter(|node| state.nodes[*node].slots.is_empty() && !is_mentioned(node)).collect()
 }
 
 fn started(repair: &Repair) -> impl Iterator<Item = usize> {

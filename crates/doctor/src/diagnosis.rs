@@ -293,6 +293,17 @@ fn open_slots(state: &ClusterState) -> Vec<String> {
         };
         let is = agreeing(slots.len().into(), "is", "are");
         let (from, to) = (end("from", source, true), end("to", target, false));
+        if !marked(true)
+            && !is_check
+            && state.index_of(source).is_some_and(|it| state.nodes[it].view.is_some())
+        {
+            return format!(
+                "{} {is} open on {name} only: a migration{from} has not begun or was given up, or {name} has started with \
+                 keys that are not its own",
+                slots_text(&slots),
+                name = state.name_of(target)
+            );
+        }
         format!("{} {is} open: the migration{from}{to} is unfinished", slots_text(&slots))
     };
     let marked = importing.union(&migrating);

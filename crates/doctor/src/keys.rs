@@ -139,7 +139,7 @@ fn data_of(state: &ClusterState, slots: &SlotSet) -> Vec<(Data, Vec<usize>)> {
     data.push((Data::Shard, copies));
     data.extend(owners.iter().map(|owner| (Data::LastWrites(*owner), vec![*owner])));
     if let Some(mark) = state.open_slots.iter().find(|mark| slots.contains(mark.slot)) {
-        let target = if mark.is_source { state.index_of(mark.peer) } else { Some(mark.node) };
+        let target = state.target_of(mark);
         let target = target.filter(|target| !owners.contains(target) && !state.nodes[*target].is_replica);
         data.extend(target.map(|target| (Data::Moved(target), with_replicas(state, target))));
     }

@@ -321,8 +321,7 @@ impl<'a> Planner<'a> {
     fn migrations(&self) -> BTreeMap<(usize, usize), SlotSet> {
         let (mut moves, mut seen) = (BTreeMap::<(usize, usize), SlotSet>::new(), SlotSet::empty());
         for mark in &self.state.open_slots {
-            let target = if mark.is_source { self.state.index_of(mark.peer) } else { Some(mark.node) };
-            let ends = self.owner(mark.slot).zip(target.and_then(|target| self.serving(target)));
+            let ends = self.owner(mark.slot).zip(self.state.target_of(mark).and_then(|it| self.serving(it)));
             if let Some(ends) = ends.filter(|(source, target)| source != target && seen.insert(mark.slot)) {
                 moves.entry(ends).or_insert_with(SlotSet::empty).insert(mark.slot);
             }
@@ -330,22 +329,30 @@ impl<'a> Planner<'a> {
         moves
     }
 
-    fn return_keys(&mut self, holder: usize, owner: usize, slots: SlotSet) {
-        self.steps
-            .extend([Step::Return { holder, owner, slots: slots.clone() }, Step::Close { holder, slots }]);
+    fn return_keys(&mut self, holder: usize, owner: usize, slots: SlotSet, undoes: bool) {
+        self.steps.extend([
+            Step::Return { holder, owner, slots: slots.clone(), undoes },
+            Step::Close { holder, slots },
+        ]);
     }
 
     /// Sends the keys outside their slots to the owners. `new_owners` has the slots that earlier steps have given away.
     fn return_stray_keys(&mut self, new_owners: &[(usize, SlotSet)]) {
         for stray in &self.state.stray_keys {
             let mut shares: BTreeMap<usize, SlotSet> = BTreeMap::new();
-            for slot in stray.slots().iter() {
+            let without_returned = |slots: SlotSet, step: &Step| match step {
+                Step::Return { holder, slots: returned, .. } if *holder == stray.node => {
+                    slots.without(returned)
+                }
+                _ => slots,
+            };
+            for slot in self.steps.iter().fold(stray.slots(), without_returned).iter() {
                 let new = new_owners.iter().rfind(|(_, slots)| slots.contains(slot)).map(|(owner, _)| *owner);
                 if let Some(owner) = new.or_else(|| self.owner(slot)).filter(|owner| *owner != stray.node) {
                     shares.entry(owner).or_insert_with(SlotSet::empty).insert(slot);
                 }
             }
-            shares.into_iter().for_each(|(owner, slots)| self.return_keys(stray.node, owner, slots));
+            shares.into_iter().for_each(|(owner, slots)| self.return_keys(stray.node, owner, slots, false));
         }
     }
 
@@ -370,7 +377,7 @@ impl<'a> Planner<'a> {
         for ((source, target), slots) in self.migrations() {
             if undoes {
                 unclosed = unclosed.without(&slots);
-                self.return_keys(target, source, slots);
+                self.return_keys(target, source, slots, true);
             } else {
                 // `--cluster fix` alone can destroy keys: if the target has more keys of an open slot, it claims the slot,
                 // and the source deletes its keys when it hears that before they were moved (CL-23).

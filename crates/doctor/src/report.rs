@@ -259,7 +259,16 @@ fn gaps(state: &ClusterState, has_work: bool, is_well: bool) -> Vec<String> {
         gaps.push(format!("the facts for these checks: {}", joined(&unchecked, "and")));
     }
     let is_tested = state.views.iter().any(|view| view.info.field("rcsim_write_test").is_some());
-    if !gaps.is_empty() || !unchecked.is_empty() {
+    let spared: Vec<usize> = (0..state.nodes.len())
+        .filter(|node| state.info(*node).is_some_and(|info| info.field("rcsim_spared").is_some()))
+        .collect();
+    if !spared.is_empty() {
+        gaps.push(format!(
+            "the tests of {}, which would have evicted some keys to run them; EVEN_IF_FULL=yes makes the collect script \
+             run them all the same",
+            state.names(&spared)
+        ));
+    } else if !gaps.is_empty() || !unchecked.is_empty() {
         gaps.push(if is_tested { COLLECT_NEEDS } else { COLLECT }.to_owned());
     }
     gaps

@@ -42,8 +42,8 @@ pub(crate) enum Step {
     Assign { told: usize, owner: usize, slots: SlotSet },
     /// The source of a migration sends the rest of its keys to the target.
     Drain { source: usize, target: usize, slots: SlotSet },
-    /// A master sends its keys of slots that it does not own to their owner. This undoes a migration.
-    Return { holder: usize, owner: usize, slots: SlotSet },
+    /// A master sends its keys of slots that it does not own to their owner. That may undo a migration.
+    Return { holder: usize, owner: usize, slots: SlotSet, undoes: bool },
     /// The sender of [`Step::Return`] removes its marks.
     Close { holder: usize, slots: SlotSet },
     /// The user continues only if at least this many slots have an owner.
@@ -131,7 +131,7 @@ impl Step {
                 });
                 calls.chain([Call::Migrate(*source, slots.clone(), host, port)]).collect()
             }
-            Step::Return { holder, owner, slots } => {
+            Step::Return { holder, owner, slots, .. } => {
                 let (host, port, _) = address(*owner);
                 // An owner that is migrating a slot redirects the keys that it lacks, and a node sends only keys of
                 // slots that it owns or imports.

@@ -23,23 +23,22 @@ impl Adviser<'_> {
         )
     }
 
-    pub(super) fn return_keys(self, holder: usize, owner: usize, slots: &SlotSet) -> String {
+    pub(super) fn return_keys(self, holder: usize, owner: usize, slots: &SlotSet, undoes: bool) -> String {
         let (from, to) = (self.0.name(holder), self.0.name(owner));
-        let is_open = self.0.open_slots.iter().any(|mark| slots.contains(mark.slot));
-        let (before, instead) = match is_open {
+        let (before, instead) = match undoes {
             true => (
                 "Stop any reshard, and the clients of these slots: until this step ends, they miss the keys that have moved.",
                 "To go on with the migration instead, run doctor again, and take the repair that finishes it.",
             ),
             false => (
                 "A key that clients have deleted meanwhile comes back in this step.",
-                "To stop here, go to the next step all the same: the keys that are left stay where they were.",
+                "To give up instead, do the next step all the same: the keys that are left stay where they were.",
             ),
         };
         format!(
             "{}{before} Move the keys of {} from {from} to their owner {to}{} {GUARD}. {} BUSYKEY: both nodes have the \
              key, and clients see the one on {to}; to drop the one on {from}, send it ASKING and DEL over one \
-             connection, or add REPLACE after 60000 to keep it. {instead}",
+             connection, or add REPLACE after 60000, which destroys what clients have written to it on {to}. {instead}",
             self.guessed_target(owner, holder, slots).unwrap_or_default(),
             slots_text(slots),
             self.preconditions(owner),

@@ -29,9 +29,16 @@ pub(super) fn faults(state: &ClusterState) -> Vec<Fault> {
             remedy,
         ));
     }
-    for text in WRITE_LIMITS.iter().filter_map(|name| different_setting(state, &masters, name)) {
-        let remedy = "Give all nodes the greatest of these values. A setting that needs a restart is changed on the \
-                      replicas first, and on a master only after a failover.";
+    for name in WRITE_LIMITS {
+        let Some(text) = different_setting(state, &masters, name) else { continue };
+        let remedy = match name {
+            "cluster-databases" => {
+                "DANGER: a node with too few databases has put replicated keys into a wrong one. Before you start or \
+                 restart any node, copy its data files: they may be the only correct copy. Then restart the nodes that \
+                 have too few with the greatest value; a master must save first."
+            }
+            _ => "Give all nodes the greatest of these values, with CONFIG SET.",
+        };
         faults.push(fault(format!("{text}: one master refuses some writes that another accepts"), remedy));
     }
     faults
@@ -94,7 +101,7 @@ fn remedy_for_silence(
         ),
         Silence::Busy => format!(
             "End the script on {names}; a function needs FUNCTION KILL. If the reply is UNKILLABLE, the script has \
-             written, and must run to its end."
+             written, and cannot be ended."
         ),
         Silence::TooManyClients => format!(
             "Stop the clients that hold the connections to {names}, or raise maxclients over a connection that is still open."
@@ -122,7 +129,28 @@ fn remedy_for_silence(
     );
     let invites_a_restart = matches!(silence, Silence::NoReply | Silence::Busy | Silence::TooManyClients);
     let danger = invites_a_restart.then(|| Instruction::sentence(danger));
-    danger.into_iter().chain([Instruction { text, commands: kills.collect() }]).collect()
+    let failovers =
+        nodes.iter().filter(|_| silence == Silence::Busy).filter_map(|node| leave_script(state, *node));
+    danger.into_iter().chain([Instruction { text, commands: kills.collect() }]).chain(failovers).collect()
+}
+
+/// A master in an endless script still answers on the bus, so no replica takes over by itself.
+fn leave_script(state: &ClusterState, master: usize) -> Option<Instruction> {
+    let offset = |replica: &usize| state.info(*replica).and_then(|info| info.offset);
+    let filled = state.running_replicas(master).into_iter().filter(|replica| state.keys(*replica) > Some(0));
+    let replica = filled.max_by_key(offset)?;
+    let (name, heir) = (state.name(master), state.name(replica));
+    Some(Instruction {
+        text: format!(
+            "If such a script never ends, promote {heir}. Cost: the script's writes are lost, and all that {name} had not \
+             sent to {heir}. Only if the last command prints \"master\", end {name} with SHUTDOWN NOSAVE, and start it again."
+        ),
+        commands: vec![
+            Commands(state).at(replica, "CLUSTER FAILOVER FORCE"),
+            "sleep 5".to_owned(),
+            Commands(state).at(replica, "ROLE | head -n 1"),
+        ],
+    })
 }
 
 /// Only in collected output: in a paste, the addresses may have been made unrecognisable.

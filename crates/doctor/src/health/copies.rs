@@ -57,18 +57,33 @@ pub(super) fn only_copies(state: &ClusterState) -> Vec<Fault> {
                     ),
                     commands: Commands(state).backup(replica),
                 },
-                Instruction::with_command(
-                    format!(
-                        "Then, to keep the keys of {name}, promote it. DANGER: {of_master} then deletes its own keys, \
-                         with all writes since the link broke, so save those in the same way first. To keep the keys \
-                         of {of_master}, leave this command out, and remove the cause that the log of {name} names."
-                    ),
-                    Commands(state).at(replica, "CLUSTER FAILOVER FORCE"),
-                ),
+                choice_of_copy(state, replica, master),
             ],
         })
     };
     infos(state).filter_map(of_replica).collect()
+}
+
+/// A promotion is offered only for the one node of the shard that has the most keys.
+fn choice_of_copy(state: &ClusterState, replica: usize, master: usize) -> Instruction {
+    let (name, of_master) = (state.name(replica), state.name(master));
+    let fullest =
+        state.running_replicas(master).into_iter().rev().chain([master]).max_by_key(|it| state.keys(*it));
+    let otherwise = format!(
+        "remove the cause that the log of {name} names. Keys that the shard lacks can be copied from a server without \
+         cluster mode that has loaded the file"
+    );
+    match fullest == Some(replica) {
+        false => Instruction::sentence(format!("Then {otherwise}.")),
+        true => Instruction::with_command(
+            format!(
+                "Then, to keep the keys of {name}, promote it. DANGER: {of_master} then deletes its own keys, with all \
+                 writes since the link broke, so save those in the same way first. To keep the keys of {of_master}, \
+                 leave this command out, and {otherwise}."
+            ),
+            Commands(state).at(replica, "CLUSTER FAILOVER FORCE"),
+        ),
+    }
 }
 
 /// Without those that a broken network or a master without slots explains.

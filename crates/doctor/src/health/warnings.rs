@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_protocol::SLOT_COUNT;
 use rcsim_report::escape::in_line;
 
 use super::access::{WRITE_LIMITS, different_setting, different_users};
@@ -12,6 +13,8 @@ use crate::input::ServerInfo;
 use crate::words::{agreeing, counted, listed};
 
 const NEARLY_FULL_PERCENT: u64 = 90;
+/// Fewer keys than this differ much by chance.
+const FEWEST_COMPARED: u64 = 200;
 /// The default of `min-replicas-max-lag`.
 const LONG_LAG_S: u64 = 10;
 /// The fields of INFO that count refusals and losses since the start, with what they count.
@@ -49,7 +52,7 @@ const SIGNS: [Sign; 9] = [
         |info| {
             info.is_master == Some(true) && is_nearly_full(info) && !refusals(info).contains(&Refusal::Memory)
         },
-        "over 90 % of maxmemory is used; at the limit keys are evicted or writes refused",
+        "over 90 % of maxmemory is used; at the limit keys are evicted or writes refused. Unless this is a cache, raise it",
     ),
     (
         |info| info.is_master == Some(false) && Memory::of(info).is_some_and(|memory| memory.reaches(100)),
@@ -92,6 +95,7 @@ pub(crate) fn warnings(state: &ClusterState) -> Vec<String> {
         sentences.extend((!nodes.is_empty()).then(|| format!("on {}, {text}", state.names(&nodes))));
     }
     sentences.extend(infos(state).filter_map(|(node, info)| short_replica(state, node, info)));
+    sentences.extend(sparse_masters(state));
     for (field, what) in COUNTERS {
         let count = |(node, info): (usize, &ServerInfo)| {
             Some(format!("{} on {}", info.number(field).filter(|count| *count > 0)?, state.name(node)))
@@ -126,6 +130,31 @@ fn short_replica(state: &ClusterState, replica: usize, info: &ServerInfo) -> Opt
             state.name(master)
         )
     })
+}
+
+/// Keys spread evenly over the slots, unless hash tags gather them. So a master with a quarter of the usual share may have
+/// lost its data.
+fn sparse_masters(state: &ClusterState) -> Vec<String> {
+    let keys_for_all_slots = |node: usize| {
+        let slots = u64::from(state.nodes[node].slots.len());
+        Some((state.keys(node)?.saturating_mul(SLOT_COUNT.into()) / slots, node))
+    };
+    let mut shares: Vec<(u64, usize)> = state.masters().into_iter().filter_map(keys_for_all_slots).collect();
+    shares.sort_unstable();
+    let Some(&(usual, other)) = shares.get(shares.len() / 2) else { return Vec::new() };
+    let sentence = |(share, node): (u64, usize)| {
+        let expected = usual.saturating_mul(state.nodes[node].slots.len().into()) / u64::from(SLOT_COUNT);
+        (expected >= FEWEST_COMPARED && share < usual / 4).then(|| {
+            format!(
+                "{name} has {}; with as many for each slot as {} it would have {expected}. Unless hash tags explain that, \
+                 it has lost data: copy the data files of {name} and its replicas now, before a save or a sync replaces them",
+                counted(state.keys(node).unwrap_or(0) as usize, "key"),
+                state.name(other),
+                name = state.name(node),
+            )
+        })
+    };
+    shares.into_iter().filter_map(sentence).collect()
 }
 
 /// Differences that are no fault yet, because the masters agree or the setting refuses no write.

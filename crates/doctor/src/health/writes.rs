@@ -130,6 +130,10 @@ impl Subject<'_> {
         reasons.into_iter().map(fault).collect()
     }
 
+    fn is_shutting_down(&self) -> bool {
+        self.info.field("shutdown_in_milliseconds").is_some()
+    }
+
     fn text(&self, reason: Refusal, refuses: bool) -> String {
         let (name, info) = (self.name, self.info);
         let is_tested = |code: &str| info.field("rcsim_write_test").is_some_and(|test| test.contains(code));
@@ -161,6 +165,11 @@ impl Subject<'_> {
                 "{name} has {} in sync, fewer than min-replicas-to-write, so it refuses writes (NOREPLICAS)",
                 counted(info.number("min_slaves_good_slaves").unwrap_or(0) as usize, "replica")
             ),
+            Refusal::Paused if self.is_shutting_down() => {
+                format!(
+                    "{name} holds back all writes: it is shutting down, and waits for its replicas to catch up"
+                )
+            }
             Refusal::Paused => {
                 format!(
                     "{name} holds back all writes: CLIENT PAUSE, a failover or a shutdown has paused them"
@@ -224,6 +233,13 @@ impl Subject<'_> {
                      min-replicas-to-write would also end the errors, but a failure of {name} could then lose more writes."
                 ),
                 &["INFO replication"],
+            )],
+            Refusal::Paused if self.is_shutting_down() => vec![step(
+                format!(
+                    "{name} exits as soon as its replicas have caught up, or at its shutdown-timeout without them. To \
+                     keep it running, cancel the shutdown."
+                ),
+                &["SHUTDOWN ABORT"],
             )],
             Refusal::Paused => vec![step(
                 format!(

@@ -1,9 +1,11 @@
 #!/bin/sh
-# Gathers the input for `rcsim doctor` from every node of a cluster. It changes no key and no setting, and prints no keys
-# or passwords. Its arguments are the command that reaches one node:
+# Gathers the input for `rcsim doctor` from every node of a cluster. It writes nothing, and prints no keys or
+# passwords. Its arguments are the command that reaches one node:
 #   sh collect.sh redis-cli -h 10.0.0.1 -p 6379 --tls --cacert ca.crt > cluster.txt
 #   sh collect.sh kubectl exec redis-0 -- redis-cli > cluster.txt
 # NODES='10.0.0.7:6379 10.0.0.8:6379' adds nodes that are new, or at an address that the others do not know.
+# A node that evicts keys at its maxmemory does so to make room for any command. Such a node gets only the first three
+# commands, unless EVEN_IF_FULL=yes.
 set -f
 [ $# -gt 0 ] || set -- redis-cli
 limit=
@@ -34,20 +36,33 @@ for db, keys in redis.call("INFO", "keyspace"):gmatch("db(%d+):keys=(%d+)") do
 end
 return "\nrcsim_foreign_keys:" .. foreign .. "\nrcsim_foreign_slots:" .. table.concat(slots, ",") .. "\n"'
 
+# Whether the node has less room than the scripts above take at their first run, and would evict keys for them.
+# shellcheck disable=SC2016 # a program of awk
+is_nearly_full='$1 == "used_memory" { used = $2 } $1 == "maxmemory" { most = $2 } $1 == "maxmemory_policy" { policy = $2 }
+  $1 == "role" { role = $2 }
+  END { exit !(role == "master" && most > 0 && policy != "noeviction" && used + 1000000 > most) }'
+
 ask() {
   $limit "$@" 2>&1 </dev/null
 }
 
 # The arguments are the command that reaches the node.
-# shellcheck disable=SC2086 # $command holds several words
+# shellcheck disable=SC2086 # $settings holds several words
 ask_node() {
   table=$(ask "$@" CLUSTER NODES)
   status=$?
   printf '%s\n' "$table"
   [ "$status" -eq 0 ] || return 0
-  for command in 'CLUSTER INFO' INFO 'CONFIG GET cluster-*' "$settings"; do
-    ask "$@" $command || return 0
-  done
+  info=$(ask "$@" CLUSTER INFO && ask "$@" INFO)
+  status=$?
+  printf '%s\n' "$info"
+  [ "$status" -eq 0 ] || return 0
+  if [ "${EVEN_IF_FULL:-}" != yes ] && printf '%s\n' "$info" | tr -d '\r' | awk -F : "$is_nearly_full"; then
+    echo rcsim_spared:yes
+    return 0
+  fi
+  ask "$@" CONFIG GET 'cluster-*' || return 0
+  ask "$@" $settings || return 0
   ask "$@" ACL LIST | sed 's/ #[0-9a-f]*//g'
   case $table in *myself,master*) ;; *) return 0 ;; esac
   ask "$@" EVAL_RO "$count_keys" 0

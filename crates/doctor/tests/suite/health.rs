@@ -250,13 +250,14 @@ fn a_replica_without_a_link_is_a_fault_and_is_saved_if_its_master_has_lost_keys(
         &["DANGER"],
     );
     for master in ["db0:keys=3,expires=0\n", "uptime_in_seconds:40\n"] {
-        let steps = [
-            "may have keys that its master has lost",
-            "DANGER",
-            "-h 10.0.0.4 -p 6379 SAVE",
-            "FAILOVER FORCE",
-        ];
-        assert_says(&collected(false, &[(1, master), (4, unlinked)]), &steps, &["masterauth"]);
+        let steps = ["may have keys that its master has lost", "DANGER", "-h 10.0.0.4 -p 6379 SAVE"];
+        let text = collected(false, &[(1, master), (4, unlinked)]);
+        assert_says(&text, &steps, &["masterauth"]);
+        assert_eq!(
+            text.contains("FAILOVER FORCE"),
+            master.starts_with("db0"),
+            "only the fuller copy is promoted"
+        );
     }
 }
 
@@ -271,23 +272,93 @@ fn a_frozen_master_is_not_to_be_restarted() {
     );
 }
 
-#[test]
-fn the_collect_script_finds_stray_keys_and_a_pause_and_prints_no_password() {
-    let damage = "redis-cli -h n2 -n 1 DEBUG POPULATE 3 '{b}'\nredis-cli -h n3 CLIENT PAUSE 99000 WRITE\n\
-                  for n in n1 n2 n3; do redis-cli -h $n ACL SETUSER app on '>hunter2'; done\nset -- redis-cli -h n1\n";
-    let script = format!("{:?}", format!("{damage}{COLLECT_SCRIPT}"));
+/// The output of these commands and then the collect script, in a simulated cluster of three masters.
+fn collect_after(commands: &str) -> String {
+    let script = format!("{:?}", format!("{commands}\nset -- redis-cli -h n1\n{COLLECT_SCRIPT}"));
     let settings = r#"{"cluster-databases": "2", "enable-debug-command": "yes"}"#;
     let scenario = format!(
         r#"{{"name": "x", "cluster": {{"version": "valkey-9.1", "replicas": 0, "settings": {settings}}},
             "timeline": [{{"at": "1s", "sh": {script}}}], "until": "15s"}}"#
     );
     let run = rcsim::run(&rcsim::parse(&scenario).expect("it is valid"), &rcsim::Options::seeded(1));
-    let output: String =
-        run.programs[0].output.iter().map(|said| format!("{}\n", said.text.trim_end())).collect();
+    run.programs[0].output.iter().map(|said| format!("{}\n", said.text.trim_end())).collect()
+}
+
+#[test]
+fn the_collect_script_finds_stray_keys_and_a_pause_and_prints_no_password() {
+    let output = collect_after(
+        "redis-cli -h n2 -n 1 DEBUG POPULATE 3 '{b}'; redis-cli -h n3 CLIENT PAUSE 99000 WRITE\n\
+         for n in n1 n2 n3; do redis-cli -h $n ACL SETUSER app on '>hunter2'; done",
+    );
     assert_says(&output, &["user app on"], &["hunter2", " #"]);
     assert_says(
         &answer(&output),
         &["n2 has 3 keys in slot 3300", "n3 holds back all writes", "move the keys"],
         &[],
+    );
+}
+
+#[test]
+fn the_collect_script_spares_a_node_that_would_evict_keys_for_its_tests() {
+    let full = "redis-cli -h n2 CONFIG SET maxmemory 1000 maxmemory-policy allkeys-lru";
+    assert_says(
+        &answer(&collect_after(full)),
+        &["would be accepted (n2)", "the tests of n2", "EVEN_IF_FULL"],
+        &[],
+    );
+    assert_says(&collect_after(&format!("{full}; EVEN_IF_FULL=yes")), &[], &["rcsim_spared"]);
+}
+
+#[test]
+fn a_node_that_returns_as_a_replica_has_its_files_copied_first() {
+    let rows = [&WHOLE[..5], &["6 slave,fail 3"]].concat();
+    let steps = [
+        "repair 1: bring back n6",
+        "Copy the data files of n6",
+        "1. Start n6",
+        "no key is lost that a running node has",
+    ];
+    assert_says(&answer(&table(1, 60, &rows)), &steps, &[]);
+}
+
+#[test]
+fn a_master_with_far_fewer_keys_than_the_others_may_have_lost_them() {
+    let few = "db0:keys=100,expires=0\n";
+    assert_says(
+        &collected(false, &[(3, few), (6, few)]),
+        &["n3 has 100 keys", "copy the data files of n3"],
+        &[],
+    );
+}
+
+#[test]
+fn an_endless_script_is_left_by_a_failover_and_a_shutdown_can_be_cancelled() {
+    let steps =
+        ["SCRIPT KILL", "promote n5", "SHUTDOWN NOSAVE", "-h 10.0.0.5 -p 6379 CLUSTER FAILOVER FORCE"];
+    assert_says(&collected(false, &[(2, "!BUSY Redis is busy")]), &steps, &[]);
+    let waiting = "rcsim_write_test:exit 124\nshutdown_in_milliseconds:9000\n";
+    assert_says(
+        &collected(false, &[(2, waiting)]),
+        &["n2 holds back", "shutting down", "SHUTDOWN ABORT"],
+        &["UNPAUSE"],
+    );
+}
+
+#[test]
+fn the_server_at_a_lost_address_is_asked_before_its_slots_are_given_up() {
+    let text = answer(&table(2, 60, &["1 master,noaddr - 0-5460", WHOLE[1], WHOLE[2]]));
+    assert_says(&text, &["repair 1", "the old address of n1", "NODES=", "DANGER"], &[]);
+}
+
+#[test]
+fn a_migration_goes_on_to_the_replica_that_has_replaced_its_target() {
+    let rows = [WHOLE[0], "2 master,fail -", WHOLE[2], "5 master - 5461-10922"];
+    let source = format!("{} [7->-{}]", WHOLE[0], id(2));
+    let text = section(1, &[&source, rows[1], rows[2], rows[3]], "")
+        + &section(5, &rows, "rcsim_foreign_keys:9\nrcsim_foreign_slots:7=9\n");
+    assert_says(
+        &answer(&text),
+        &["finish the migration", "MIGRATE 10.0.0.5"],
+        &["MIGRATE 10.0.0.2", "DANGER"],
     );
 }

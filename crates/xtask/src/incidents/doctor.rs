@@ -87,8 +87,10 @@ fn gather_input(patient: &mut Patient, form: u32, random: &mut Stream) -> String
         0 => patient.ask(&witness, "CLUSTER NODES"),
         ALL_TABLES => running.iter().map(|node| patient.ask(node, "CLUSTER NODES") + "\n").collect(),
         _ => {
-            let output = patient
-                .run_script(&format!("set -- redis-cli -h {witness}\n{}", rcsim_doctor::COLLECT_SCRIPT));
+            let output = patient.run_script(&format!(
+                "EVEN_IF_FULL=yes; set -- redis-cli -h {witness}\n{}",
+                rcsim_doctor::COLLECT_SCRIPT
+            ));
             patient.history.truncate(patient.history.rfind("{\"sh\"").unwrap_or_default());
             patient.history += "the collect script\n";
             output
