@@ -33,7 +33,7 @@ pub(super) fn faults(state: &ClusterState) -> Vec<Fault> {
         let Some(text) = different_setting(state, &masters, name) else { continue };
         let remedy = match name {
             "cluster-databases" => {
-                "DANGER: a node with too few databases has put replicated keys into a wrong one. Before you start or \
+                "DANGER: a node with too few databases may have put replicated keys into a wrong one. Before you start or \
                  restart any node, copy its data files: they may be the only correct copy. Then restart the nodes that \
                  have too few with the greatest value; a master must save first."
             }
