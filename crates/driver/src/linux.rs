@@ -2,6 +2,7 @@
 
 mod executable;
 mod kernel;
+mod letter;
 mod queries;
 mod server;
 // Processes, shared memory and futexes have no safe interface.

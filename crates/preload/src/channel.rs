@@ -4,6 +4,9 @@
 //! process. The process runs until it needs an answer, appends that call to [`Mailbox::calls`], and passes the baton back.
 //! Calls whose result follows from a [`Shortcut`] are appended without waiting, so a typical iteration of the event loop
 //! needs one round trip.
+//!
+//! That is the protocol, but a server with a bug can write anything here at any time. The driver therefore works on
+//! copies, and checks them.
 
 use core::sync::atomic::AtomicU32;
 
@@ -26,7 +29,9 @@ pub const SHORTCUTS: usize = 1024;
 /// The maximum number of bytes that one call reads or writes.
 pub const LARGEST_TRANSFER: usize = 4 << 20;
 /// The size of each byte area. Pages that are never used take no memory.
-const AREA: usize = 2 * LARGEST_TRANSFER;
+pub const AREA: usize = 2 * LARGEST_TRANSFER;
+/// The value of a futex word that passes the baton.
+pub const BATON: u32 = 1;
 
 /// The content of `/proc/self/stat`, with a resident size of 16 MiB. Servers read it ten times a second.
 pub const PROCESS_STATUS: &[u8] =
@@ -41,15 +46,15 @@ pub struct Channel {
     pub mailbox: Mailbox,
 }
 
-/// Futex words. The receiver of the baton finds 1 in its word, and resets it to 0.
+/// Futex words. The receiver of the baton finds [`BATON`] in its word, and resets it to 0.
 #[repr(C)]
 pub struct Batons {
     /// The word of the driver.
     pub driver: AtomicU32,
     /// The word of each slot.
     pub processes: [AtomicU32; SLOTS],
-    /// The real process ID of each slot; Linux writes it during a fork.
-    pub real_ids: [AtomicU32; SLOTS],
+    /// The real process ID of a new child in each slot. Linux writes it during the fork, but so can the server.
+    pub claimed_ids: [AtomicU32; SLOTS],
 }
 
 /// The messages in both directions.
@@ -88,8 +93,10 @@ pub struct Mailbox {
 /// A byte buffer with a fixed capacity.
 #[repr(C)]
 pub struct Area {
-    length: usize,
-    bytes: [u8; AREA],
+    /// The number of bytes in use.
+    pub length: usize,
+    /// The buffer.
+    pub bytes: [u8; AREA],
 }
 
 impl Area {

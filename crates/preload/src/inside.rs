@@ -5,6 +5,11 @@
 //!
 //! A process has one real thread. The threads of the server are stacks between which the library switches (`threads`),
 //! so nothing here needs a lock, and no state depends on the scheduler of Linux.
+//!
+//! The library shares its address space with the server. So every SAFETY comment below this module assumes that the
+//! server has not overwritten the library's variables, its stacks or the channel. If it has, the process may do anything
+//! to itself, but not to the machine: the filter limits even the library's own system calls, and the driver trusts
+//! nothing in the channel.
 
 mod baton;
 mod clock;

@@ -4,7 +4,15 @@ use rcsim_binary::{BinaryError, Query};
 use rcsim_preload::channel::{Order, query, request};
 
 use super::kernel::{Call, Calls, Kernel};
-use super::system::{Loss, Processes};
+use super::letter::Letter;
+use super::system::{Loss, Processes, overwritten};
+
+/// The most system calls in a query. The watchdog does not see a loop that makes calls, as one over a corrupt list may.
+const CALLS_PER_QUERY: u32 = 20_000;
+/// The same for a snapshot, which may sleep after each key.
+const CALLS_PER_SNAPSHOT: u32 = 4_000_000;
+/// The size in bytes at which a snapshot is given up.
+const LARGEST_SNAPSHOT: usize = 1 << 30;
 
 /// A [`Query`] in the form of the channel.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,8 +50,8 @@ impl Queries {
         self.answers.clear();
     }
 
-    pub(super) fn keep_node_flags(&mut self, answer: Option<&[u8]>) {
-        self.answers.push((Query::NodeFlags.into(), answer.map(<[u8]>::to_vec)));
+    pub(super) fn keep_node_flags(&mut self, answer: Option<Vec<u8>>) {
+        self.answers.push((Query::NodeFlags.into(), answer));
     }
 
     pub(super) fn known_answer(&self, question: &Question) -> Option<&Option<Vec<u8>>> {
@@ -55,24 +63,23 @@ impl Queries {
         question: Question,
         kernel: &mut Kernel,
         processes: &mut Processes,
+        letter: &mut Letter,
     ) -> Result<Option<Vec<u8>>, BinaryError> {
-        let mailbox = processes.mailbox();
-        mailbox.text.clear();
-        mailbox.text.push(&question.argument);
-        if question.kind == query::NODE_FLAGS {
-            mailbox.wants_node_flags = 1;
-        }
+        processes.set_text(&question.argument);
+        letter.wants_node_flags |= question.kind == query::NODE_FLAGS;
         let order = Order { query: question.kind, ..Order::default() };
-        let has_answer = converse(0, order, kernel, processes, |_| None).map_err(|loss| match loss {
+        let has_answer = converse(0, order, kernel, processes, letter, |_| None).map_err(|loss| match loss {
             Loss::Failed(error) => error,
             Loss::Spinning | Loss::StackOverflow => BinaryError::System(
-                "the server did not survive a query; please report this with its version".into(),
+                "the server crashed or hung in a query; unless it has overwritten its own memory, please report this \
+                 with its version"
+                    .into(),
             ),
         })?;
         if question.kind == query::SNAPSHOT {
-            return Ok(has_answer.then(|| collect_snapshot(kernel, processes)).flatten());
+            return Ok(has_answer.then(|| collect_snapshot(kernel, processes, letter)).flatten());
         }
-        let answer = has_answer.then(|| processes.mailbox().text.bytes().to_vec());
+        let answer = has_answer.then(|| processes.text());
         // Some fields of INFO depend on the time, or on background threads.
         if question.kind != query::INFO {
             self.answers.push((question, answer.clone()));
@@ -82,14 +89,15 @@ impl Queries {
 }
 
 /// Lets the forked copy write its RDB file, and kills it.
-fn collect_snapshot(kernel: &mut Kernel, processes: &mut Processes) -> Option<Vec<u8>> {
+fn collect_snapshot(kernel: &mut Kernel, processes: &mut Processes, letter: &mut Letter) -> Option<Vec<u8>> {
     const SNAPSHOT_DESCRIPTOR: i64 = 1000;
     const OTHER_DESCRIPTOR: i64 = 1001;
     let mut snapshot = Vec::new();
-    let is_saved = converse(query::SNAPSHOT_SLOT, Order::default(), kernel, processes, |call| {
+    let is_saved = converse(query::SNAPSHOT_SLOT, Order::default(), kernel, processes, letter, |call| {
         Some(match call.number {
             libc::SYS_open | libc::SYS_openat if call.inputs[0].ends_with(b".rdb") => SNAPSHOT_DESCRIPTOR,
             libc::SYS_open | libc::SYS_openat => OTHER_DESCRIPTOR,
+            libc::SYS_write if snapshot.len() > LARGEST_SNAPSHOT => (-libc::ENOSPC).into(),
             libc::SYS_write => {
                 if call.arguments[0] as i64 == SNAPSHOT_DESCRIPTOR {
                     snapshot.extend_from_slice(call.inputs[0]);
@@ -104,8 +112,7 @@ fn collect_snapshot(kernel: &mut Kernel, processes: &mut Processes) -> Option<Ve
         })
     });
     processes.kill(query::SNAPSHOT_SLOT);
-    processes.mailbox().calls.clear();
-    is_saved.ok()?.then_some(snapshot)
+    (is_saved.ok()? && snapshot.len() <= LARGEST_SNAPSHOT).then_some(snapshot)
 }
 
 /// Gives an order to a process, and answers its calls until the query ends. `intercept` may answer before the kernel.
@@ -114,21 +121,20 @@ fn converse(
     mut order: Order,
     kernel: &mut Kernel,
     processes: &mut Processes,
+    letter: &mut Letter,
     mut intercept: impl FnMut(&Call<'_>) -> Option<i64>,
 ) -> Result<bool, Loss> {
-    loop {
-        kernel.fill_mailbox_for_query(order, processes.mailbox());
-        processes.resume(slot)?;
-        let mailbox = processes.mailbox();
+    for _ in 0..if slot == query::SNAPSHOT_SLOT { CALLS_PER_SNAPSHOT } else { CALLS_PER_QUERY } {
+        kernel.write_letter_for_query(order, letter);
+        processes.resume(slot, letter)?;
         // A query takes no shortcuts, so there is exactly one call.
-        let call = Calls::new(mailbox.calls.bytes()).next().unwrap_or_default();
+        let call = Calls::new(processes.calls()).next().filter(|_| Calls::are_complete(processes.calls()));
+        let call = call.ok_or_else(|| Loss::Failed(overwritten("a system call of a query is malformed")))?;
         if call.number == request::ANSWER {
-            let has_answer = call.arguments[0] != 0;
-            mailbox.calls.clear();
-            return Ok(has_answer);
+            return Ok(call.arguments[0] != 0);
         }
         let result = intercept(&call).unwrap_or_else(|| kernel.execute_for_query(&call));
         order = Order { result, ..Order::default() };
-        mailbox.calls.clear();
     }
+    Err(Loss::Spinning)
 }

@@ -8,8 +8,9 @@ use rcsim_preload::channel::{CallHeader, request};
 
 use super::executable::Executable;
 use super::kernel::{Calls, Kernel};
+use super::letter::Letter;
 use super::queries::{Queries, Question};
-use super::system::{Loss, Processes};
+use super::system::{Loss, Processes, overwritten};
 
 pub(super) struct Server {
     executable: Arc<Executable>,
@@ -22,6 +23,7 @@ pub(super) struct Server {
 struct State {
     kernel: Kernel,
     processes: Processes,
+    letter: Letter,
     queries: Queries,
     /// Whether the library has yet to report that it is ready.
     is_loading: bool,
@@ -53,6 +55,7 @@ impl Server {
         let state = State {
             kernel,
             processes,
+            letter: Letter::default(),
             queries: Queries::default(),
             is_loading: true,
             failure: None,
@@ -106,7 +109,7 @@ impl BinaryProcess for Server {
         }
         state.kernel.move_outputs_to(outputs);
         if let Some(error) = &state.failure {
-            state.processes.kill_all();
+            state.processes.abort();
             return Err(error.clone());
         }
         Ok(state.kernel.wait())
@@ -128,7 +131,7 @@ impl BinaryProcess for Server {
     }
 
     fn real_process_id(&self) -> u32 {
-        self.lock().processes.real_id(0)
+        self.lock().processes.server_id()
     }
 }
 
@@ -160,8 +163,8 @@ impl State {
             if turn.is_main_thread() {
                 self.queries.forget_answers();
             }
-            self.kernel.fill_mailbox(&turn, self.processes.mailbox());
-            let outcome = self.processes.resume(turn.slot);
+            self.kernel.write_letter(&turn, &mut self.letter);
+            let outcome = self.processes.resume(turn.slot, &self.letter);
             self.receive(turn.slot, outcome)?;
             if self.kernel.has_just_reported_polling() {
                 return Ok(());
@@ -171,15 +174,16 @@ impl State {
 
     /// Executes the calls that the process in a slot has left in the mailbox.
     fn receive(&mut self, slot: usize, outcome: Result<(), Loss>) -> Result<(), BinaryError> {
-        let mailbox = self.processes.mailbox();
-        for call in Calls::new(mailbox.calls.bytes()) {
-            if call.number == request::NODE_FLAGS {
-                self.queries.keep_node_flags((call.arguments[0] != 0).then(|| mailbox.text.bytes()));
+        if outcome.is_ok() && !Calls::are_complete(self.processes.calls()) {
+            return Err(overwritten("a system call is malformed, or its buffer is not readable"));
+        }
+        for call in Calls::new(self.processes.calls()) {
+            if call.number == request::NODE_FLAGS && call.predicted != CallHeader::WAITS {
+                self.queries.keep_node_flags((call.arguments[0] != 0).then(|| self.processes.text()));
             } else if outcome.is_ok() || call.predicted != CallHeader::WAITS {
                 self.kernel.execute(&call)?;
             }
         }
-        mailbox.calls.clear();
         match outcome {
             Ok(()) => {}
             Err(Loss::Spinning) => self.kernel.end_process(0, Exit::Spinning),
@@ -197,7 +201,9 @@ impl State {
             return answer.clone();
         }
         self.record(|| Step::Ask(question.clone()));
-        self.queries.ask(question, &mut self.kernel, &mut self.processes).unwrap_or_else(|error| {
+        let answer = self.queries.ask(question, &mut self.kernel, &mut self.processes, &mut self.letter);
+        answer.unwrap_or_else(|error| {
+            self.processes.abort();
             self.failure = Some(error);
             None
         })

@@ -1,6 +1,11 @@
 //! The real processes of one server: passing the baton to them, watching them, and killing them.
+//!
+//! A server can overwrite the shared memory at any moment, also while it does not hold the baton. So nothing that is
+//! read from there is trusted: `shared_memory` only copies, `family` checks process IDs, and no wait is endless.
 
 mod affinity;
+mod family;
+mod real;
 mod shared_memory;
 mod spawn;
 
@@ -10,34 +15,52 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use rcsim_binary::BinaryError;
-use rcsim_preload::channel::{Mailbox, SLOTS, Setup};
+use rcsim_preload::channel::{BATON, SLOTS, Setup};
 
 use super::executable::Executable;
+use super::letter::Letter;
 use affinity::Placement;
+use family::{ChildState, Family, ProcessId};
+use real::Linux;
 use shared_memory::SharedMemory;
 
 /// The real time between two checks of a process that holds the baton.
-const CHECK_INTERVAL: libc::timespec = libc::timespec { tv_sec: 0, tv_nsec: 50_000_000 };
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+/// The most bytes of the standard error that an error quotes.
+const LONGEST_QUOTE: u64 = 4096;
 
 /// A server's process and its children. Dropping this kills and reaps them.
 #[derive(Debug)]
 pub(super) struct Processes {
     memory: SharedMemory,
+    family: Family<Linux>,
+    /// Whether a child may exist whose ID is unknown.
+    has_strays: bool,
+    /// A copy of the calls that the last process has left in the mailbox.
+    calls: Vec<u8>,
     /// The real standard error, to which only the dynamic loader and the library write.
     errors: File,
     placement: Placement,
     spin_limit: Duration,
 }
 
-/// The reason why a process did not return the baton. The process no longer exists.
+/// The reason why a process did not return the baton. It cannot run any further.
 #[derive(Debug)]
 pub(super) enum Loss {
     /// It used too much processor time.
     Spinning,
     /// Its stack overflowed, so that no signal handler could run.
     StackOverflow,
-    /// Something outside the simulation ended it.
+    /// Something outside the simulation ended it, or it has overwritten the shared memory.
     Failed(BinaryError),
+}
+
+/// The error for a content of the shared memory that the library cannot have written.
+pub(super) fn overwritten(symptom: &str) -> BinaryError {
+    BinaryError::System(format!(
+        "the server seems to have overwritten the memory that it shares with rcsim ({symptom}); look for an invalid \
+         pointer in the server, for example with `--debug-at`"
+    ))
 }
 
 impl Processes {
@@ -48,104 +71,170 @@ impl Processes {
         virtual_id: i32,
     ) -> io::Result<Self> {
         let (mut memory, channel) = SharedMemory::create()?;
-        let mailbox = memory.mailbox();
-        mailbox.setup = Setup { driver_id: std::process::id().into(), functions: executable.functions };
-        mailbox.process_id = virtual_id;
+        memory.write_setup(Setup { driver_id: std::process::id().into(), functions: executable.functions });
+        memory.write_letter(&Letter { process_id: virtual_id, ..Letter::default() });
         let errors = shared_memory::create_file(c"rcsim-errors")?;
         let id = spawn::spawn(&executable.file, &channel, &errors, arguments)?;
-        memory.batons().real_ids[0].store(id, Ordering::Relaxed);
-        Ok(Self { memory, errors, placement: Placement::default(), spin_limit: executable.spin_limit })
+        Ok(Self {
+            memory,
+            family: Family::new(Linux, ProcessId::new(id).expect("a new process has an ID above 1")),
+            has_strays: false,
+            calls: Vec::new(),
+            errors,
+            placement: Placement::default(),
+            spin_limit: executable.spin_limit,
+        })
     }
 
-    /// The mailbox. It must not be used between [`Processes::start`] and the first [`Processes::wait`].
-    pub(super) fn mailbox(&mut self) -> &mut Mailbox {
-        self.memory.mailbox()
+    /// The calls that the last process has made. They may be garbage.
+    pub(super) fn calls(&self) -> &[u8] {
+        &self.calls
     }
 
-    /// The real process ID in a slot, or 0.
-    pub(super) fn real_id(&self, slot: usize) -> u32 {
-        self.memory.batons().real_ids[slot].load(Ordering::Relaxed)
+    /// The answer to a query.
+    pub(super) fn text(&self) -> Vec<u8> {
+        self.memory.read_text()
+    }
+
+    /// Sets the argument of the next query.
+    pub(super) fn set_text(&mut self, text: &[u8]) {
+        self.memory.write_text(text);
+    }
+
+    /// The real process ID of the server; 0 after its end.
+    pub(super) fn server_id(&self) -> u32 {
+        self.family.id(0).map_or(0, |id| id.get() as u32)
     }
 
     /// Lets the process in a slot run until it returns the baton.
-    pub(super) fn resume(&mut self, slot: usize) -> Result<(), Loss> {
-        self.placement.share_core_with(slot, self.real_id(slot));
+    pub(super) fn resume(&mut self, slot: usize, letter: &Letter) -> Result<(), Loss> {
+        let Some(id) = self.identify(slot).filter(|_| !self.has_strays) else {
+            self.calls.clear();
+            return Err(Loss::Failed(overwritten("the process ID of a forked child is wrong")));
+        };
+        self.placement.share_core_with(slot, id);
+        self.memory.write_letter(letter);
         let word = &self.memory.batons().processes[slot];
-        word.store(1, Ordering::Release);
+        word.store(BATON, Ordering::Release);
         futex(word, libc::FUTEX_WAKE, 1);
         self.wait(slot)
     }
 
     /// Waits for the baton from the process in a slot.
     pub(super) fn wait(&mut self, slot: usize) -> Result<(), Loss> {
-        let mut first_usage = None;
-        while self.memory.batons().driver.swap(0, Ordering::Acquire) == 0 {
-            let word = &self.memory.batons().driver;
-            futex(word, libc::FUTEX_WAIT, 0);
-            if word.load(Ordering::Relaxed) != 0 {
-                continue;
-            }
-            if let Some(status) = self.reap(slot, libc::WNOHANG) {
-                return Err(self.explain_death(status));
-            }
-            // Unlike real time, processor time stands still on a loaded machine and under a debugger.
-            let usage = processor_time(self.real_id(slot));
-            if usage.saturating_sub(*first_usage.get_or_insert(usage)) > self.spin_limit {
-                self.kill(slot);
-                return Err(Loss::Spinning);
-            }
+        let outcome = self.watch(slot);
+        if outcome.is_err() {
+            self.family.kill(slot);
         }
-        Ok(())
+        self.memory.read_calls(&mut self.calls);
+        outcome
     }
 
-    /// Kills and reaps the process in a slot, if there is one.
+    /// Kills and reaps the process in a slot. The children of the server end with it.
     pub(super) fn kill(&mut self, slot: usize) {
-        let id = self.real_id(slot);
-        if id != 0 {
-            // SAFETY: the process is an unreaped child, so its ID cannot belong to another process.
-            unsafe { libc::kill(id as i32, libc::SIGKILL) };
-            while self.reap(slot, 0).is_none() {}
+        if slot == 0 {
+            return self.kill_all();
+        }
+        self.identify(slot);
+        self.family.remove(slot);
+        self.placement.forget(slot);
+        let batons = self.memory.batons();
+        for word in [&batons.processes[slot], &batons.driver] {
+            word.store(0, Ordering::Relaxed);
         }
     }
 
-    /// Kills and reaps the server and its children.
-    pub(super) fn kill_all(&mut self) {
-        (0..SLOTS).for_each(|slot| self.kill(slot));
+    /// Kills and reaps all processes after an error, which may have come between a fork and the child's first turn.
+    pub(super) fn abort(&mut self) {
+        self.has_strays = true;
+        self.kill_all();
+    }
+
+    fn kill_all(&mut self) {
+        if self.family.id(0).is_none() {
+            return;
+        }
+        // A dead server forks no more.
+        self.family.kill(0);
+        for slot in 1..SLOTS {
+            if self.memory.batons().claimed_ids[slot].load(Ordering::Relaxed) != 0 {
+                self.identify(slot);
+            }
+        }
+        if self.has_strays {
+            self.family.remove_strays();
+        }
+        self.family.remove(0);
         self.placement = Placement::default();
     }
 
-    /// Frees the slot and returns the wait status, if the process has ended.
-    fn reap(&mut self, slot: usize, options: i32) -> Option<i32> {
-        let (id, mut status) = (self.real_id(slot), 0);
-        // SAFETY: the pointer is valid. An empty slot is not passed, since 0 would mean any child.
-        let result = if id == 0 { 1 } else { unsafe { libc::waitpid(id as i32, &raw mut status, options) } };
-        if result == 0 || result < 0 && io::Error::last_os_error().kind() == io::ErrorKind::Interrupted {
-            return None;
+    /// The ID of the process in a slot that should have one. A new child is adopted first.
+    fn identify(&mut self, slot: usize) -> Option<ProcessId> {
+        if self.family.id(slot).is_none() {
+            let claim = self.memory.batons().claimed_ids[slot].swap(0, Ordering::Relaxed);
+            self.has_strays |= !self.family.adopt(slot, claim);
         }
-        let batons = self.memory.batons();
-        for word in [&batons.real_ids[slot], &batons.processes[slot], &batons.driver] {
-            word.store(0, Ordering::Relaxed);
-        }
-        self.placement.forget(slot);
-        Some(status)
+        self.family.id(slot)
     }
 
-    fn explain_death(&mut self, status: i32) -> Loss {
-        let mut text = String::new();
+    fn watch(&mut self, slot: usize) -> Result<(), Loss> {
+        let id = self.family.id(slot).expect("only a known process gets the baton");
+        let (mut first_usage, mut last_usage, mut sleep) = (None, Duration::ZERO, Duration::ZERO);
+        loop {
+            let word = &self.memory.batons().driver;
+            if word.load(Ordering::Relaxed) == 0 {
+                futex(word, libc::FUTEX_WAIT, 0);
+            }
+            match word.swap(0, Ordering::Acquire) {
+                0 => {}
+                BATON => return Ok(()),
+                _ => return Err(Loss::Failed(overwritten("the futex of rcsim has an invalid value"))),
+            }
+            match self.family.state(slot) {
+                Some(ChildState::Alive) => {}
+                end => return Err(self.explain_death(end)),
+            }
+            // Unlike real time, processor time stands still on a loaded machine and under a debugger.
+            let usage = real::processor_time(id);
+            if usage.saturating_sub(*first_usage.get_or_insert(usage)) > self.spin_limit {
+                return Err(Loss::Spinning);
+            }
+            // The library sleeps only after it has returned the baton.
+            let is_asleep = std::mem::replace(&mut last_usage, usage) == usage && real::is_asleep(id);
+            sleep = if is_asleep { sleep + CHECK_INTERVAL } else { Duration::ZERO };
+            if sleep > self.spin_limit {
+                return Err(Loss::Failed(overwritten("the server and rcsim wait for each other")));
+            }
+        }
+    }
+
+    fn explain_death(&mut self, end: Option<ChildState>) -> Loss {
+        let mut bytes = Vec::new();
         // Without the text the status is still reported.
-        let _ = self.errors.rewind().and_then(|()| self.errors.read_to_string(&mut text));
-        Loss::Failed(BinaryError::System(match libc::WIFSIGNALED(status).then(|| libc::WTERMSIG(status)) {
-            Some(libc::SIGSEGV) => return Loss::StackOverflow,
-            Some(signal) => format!(
+        let _ =
+            self.errors.rewind().and_then(|()| (&self.errors).take(LONGEST_QUOTE).read_to_end(&mut bytes));
+        let text = String::from_utf8_lossy(&bytes);
+        Loss::Failed(BinaryError::System(match end {
+            Some(ChildState::Signalled(libc::SIGSEGV)) => return Loss::StackOverflow,
+            Some(ChildState::Signalled(libc::SIGSYS)) => {
+                "Linux ended the server's process, because it made a system call that bypassed the simulation; use a \
+                 build without a sanitizer, or look for an invalid pointer in the server"
+                    .to_owned()
+            }
+            Some(ChildState::Signalled(signal)) => format!(
                 "the server's process was ended from outside the simulation, by signal {signal}; check that the machine \
                  has enough memory"
             ),
             // The dynamic loader and the library fail with this status.
-            None if libc::WEXITSTATUS(status) != 127 => format!(
+            Some(ChildState::Exited(127)) => format!("the server's process cannot run: {}", text.trim_end()),
+            Some(_) => format!(
                 "the server's process ran without the preloaded library, as it does with file capabilities (see \
- `getcap`); it printed {text:?}"
+                 `getcap`); it printed {text:?}"
             ),
-            None => format!("the server's process cannot run: {}", text.trim_end()),
+            None => format!(
+                "the server's process has ended, and its status is lost; do not ignore SIGCHLD in the program that \
+                 starts rcsim; the server printed {text:?}"
+            ),
         }))
     }
 }
@@ -157,19 +246,7 @@ impl Drop for Processes {
 }
 
 fn futex(word: &AtomicU32, operation: i32, value: u32) {
-    let timeout = CHECK_INTERVAL;
+    let timeout = libc::timespec { tv_sec: 0, tv_nsec: CHECK_INTERVAL.subsec_nanos().into() };
     // SAFETY: the word and the timeout are valid during the call. Callers check the word again, so errors do not matter.
     unsafe { libc::syscall(libc::SYS_futex, word.as_ptr(), operation, value, &raw const timeout) };
-}
-
-/// The processor time that a process has used; zero if it has ended.
-fn processor_time(id: u32) -> Duration {
-    let (mut clock, mut time) = (0, libc::timespec { tv_sec: 0, tv_nsec: 0 });
-    // SAFETY: both pointers are valid.
-    unsafe {
-        if libc::clock_getcpuclockid(id as i32, &raw mut clock) == 0 {
-            libc::clock_gettime(clock, &raw mut time);
-        }
-    }
-    Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
 }

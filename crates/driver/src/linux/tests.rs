@@ -5,3 +5,4 @@ mod host;
 mod programs;
 mod refusals;
 mod servers;
+mod stray_writes;

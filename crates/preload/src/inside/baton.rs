@@ -5,7 +5,11 @@ use core::sync::atomic::Ordering;
 
 use super::Global;
 use super::linux::{self, system_call};
-use crate::channel::{Batons, CHANNEL_DESCRIPTOR, Channel, Mailbox};
+use crate::channel::{BATON, Batons, CHANNEL_DESCRIPTOR, Channel, Mailbox};
+
+/// CLONE_PARENT, CLONE_PARENT_SETTID and SIGCHLD. The child becomes a child of the driver, which can thus check its ID,
+/// and reap it even after the server has been killed.
+pub(super) const FORK_FLAGS: u64 = 0x8000 | 0x10_0000 | 17;
 
 static CHANNEL: Global<*mut Channel> = Global::new(null_mut());
 static SLOT: Global<usize> = Global::new(0);
@@ -32,7 +36,8 @@ pub(super) fn is_connected() -> bool {
 
 /// Lends the mailbox. `action` must neither pass the baton nor call this function.
 pub(super) fn with_mailbox<T>(action: impl FnOnce(&mut Mailbox) -> T) -> T {
-    // SAFETY: the channel stays mapped, and code of this process only runs while the process holds the baton.
+    // SAFETY: the channel stays mapped, and the others leave it alone while this process holds the baton. Code of this
+    // process runs only then, unless the server has overwritten a futex word.
     action(unsafe { &mut (*CHANNEL.get()).mailbox })
 }
 
@@ -45,7 +50,7 @@ fn batons() -> &'static Batons {
 pub(super) fn pass() {
     const FUTEX_WAKE: u64 = 1;
     let word = &batons().driver;
-    word.store(1, Ordering::Release);
+    word.store(BATON, Ordering::Release);
     // SAFETY: the address is that of a futex word.
     unsafe { system_call(linux::FUTEX, [word.as_ptr() as u64, FUTEX_WAKE, 1]) };
     wait();
@@ -54,7 +59,7 @@ pub(super) fn pass() {
 fn wait() {
     const FUTEX_WAIT: u64 = 0;
     let word = &batons().processes[SLOT.get()];
-    while word.swap(0, Ordering::Acquire) == 0 {
+    while word.swap(0, Ordering::Acquire) != BATON {
         // SAFETY: the address is that of a futex word.
         unsafe { system_call(linux::FUTEX, [word.as_ptr() as u64, FUTEX_WAIT, 0]) };
     }
@@ -62,14 +67,9 @@ fn wait() {
 
 /// Forks into a free slot. Returns `false` in the parent, and `true` in the child once that has got the baton.
 pub(super) fn fork(slot: usize) -> bool {
-    // The child becomes a child of the driver, which can thus reap it even after the server has been killed.
-    const CLONE_PARENT: u64 = 0x8000;
-    const CLONE_PARENT_SETTID: u64 = 0x10_0000;
-    const SIGCHLD: u64 = 17;
-    let real_id = batons().real_ids[slot].as_ptr() as u64;
+    let real_id = batons().claimed_ids[slot].as_ptr() as u64;
     // SAFETY: the child gets a copy of the memory, and Linux writes its ID to an atomic.
-    let result =
-        unsafe { system_call(linux::CLONE, [CLONE_PARENT | CLONE_PARENT_SETTID | SIGCHLD, 0, real_id]) };
+    let result = unsafe { system_call(linux::CLONE, [FORK_FLAGS, 0, real_id]) };
     if result < 0 {
         linux::fail("the operating system refused to fork the server");
     }
@@ -82,9 +82,8 @@ pub(super) fn fork(slot: usize) -> bool {
 }
 
 fn die_with_driver() {
-    const PR_SET_PDEATHSIG: u64 = 1;
     const SIGKILL: u64 = 9;
-    linux::set_attribute(PR_SET_PDEATHSIG, SIGKILL);
+    linux::set_attribute(linux::PR_SET_PDEATHSIG, SIGKILL);
     // SAFETY: the call has no arguments.
     if unsafe { system_call(linux::GETPPID, []) } as u64 != DRIVER_ID.get() {
         linux::fail("rcsim has ended");

@@ -65,10 +65,10 @@ system_calls! {
 
 #[cfg_attr(preloaded, unsafe(no_mangle))]
 pub extern "C" fn getpid() -> i64 {
-    // SAFETY: the call has no arguments.
     if baton::is_connected() {
         with_mailbox(|mailbox| mailbox.process_id.into())
     } else {
+        // SAFETY: the call has no arguments.
         unsafe { call(linux::GETPID, []) }
     }
 }

@@ -24,6 +24,7 @@ impl Interruption {
 /// # Safety
 /// The arguments must be valid for the call.
 pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interruption) -> i64 {
+    // Before the library's constructor. If a stray write leads here later, the filter ends the process.
     if !baton::is_connected() {
         // SAFETY: the caller vouches for the arguments.
         return unsafe { linux::system_call(number, arguments) };
@@ -133,7 +134,8 @@ fn apply_stores(mut stores: &[u8]) {
         && let Some((length, rest)) = rest.split_first_chunk()
     {
         let (bytes, rest) = rest.split_at(usize::from_ne_bytes(*length));
-        // SAFETY: the driver writes only to the buffers that the call has named, as Linux would.
+        // SAFETY: the driver names only the buffers that the server has passed. An invalid one is a crash here, where
+        // Linux would return EFAULT.
         unsafe {
             copy_nonoverlapping(bytes.as_ptr(), usize::from_ne_bytes(*address) as *mut u8, bytes.len())
         };

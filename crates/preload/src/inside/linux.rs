@@ -72,6 +72,8 @@ pub(super) const SECCOMP: i64 = 317;
 pub(super) const GETRANDOM: i64 = 318;
 pub(super) const CLOSE_RANGE: i64 = 436;
 
+pub(super) const PR_SET_PDEATHSIG: u64 = 1;
+
 pub(super) const EAGAIN: i64 = 11;
 pub(super) const EEXIST: i64 = 17;
 
@@ -117,7 +119,7 @@ pub(super) fn pad<const N: usize>(arguments: [u64; N]) -> [u64; 6] {
     core::array::from_fn(|index| arguments.get(index).copied().unwrap_or(0))
 }
 
-/// The address after the one `syscall` instruction that the seccomp filter lets through.
+/// The address after the one `syscall` instruction that the seccomp filter accepts from the library.
 pub(super) fn permitted_address() -> u64 {
     enter_kernel as *const () as u64 + 32
 }

@@ -52,34 +52,74 @@ fn set_handler(signal: i32, handler: extern "C" fn(i32, *mut SignalInfo, *mut Co
 #[repr(C)]
 struct Instruction(u16, u8, u8, u32);
 
+const LOAD: u16 = 0x20;
+const JUMP_IF_EQUAL: u16 = 0x15;
+const JUMP_IF_SET: u16 = 0x45;
+const RETURN: u16 = 0x06;
+const ALLOW: Instruction = Instruction(RETURN, 0, 0, 0x7fff_0000);
+const TRAP: Instruction = Instruction(RETURN, 0, 0, 0x3_0000);
+const KILL: Instruction = Instruction(RETURN, 0, 0, 0x8000_0000);
+
+/// The real calls of the library, each with a test of one argument. It makes no others, unless a stray write has changed
+/// its variables; then a call such as `kill` or `unlink` must not reach the machine.
+const OWN_CALLS: [(i64, Option<(u32, u16, u64)>); 8] = [
+    (linux::FUTEX, None),
+    (linux::ARCH_PRCTL, None),
+    (linux::GETPPID, None),
+    (linux::EXIT_GROUP, None),
+    (linux::MMAP, Some((3, JUMP_IF_SET, memory::MAP_ANONYMOUS))),
+    (linux::CLONE, Some((0, JUMP_IF_EQUAL, baton::FORK_FLAGS))),
+    (linux::PRCTL, Some((0, JUMP_IF_EQUAL, linux::PR_SET_PDEATHSIG))),
+    (linux::WRITE, Some((0, JUMP_IF_EQUAL, 2))),
+];
+
+/// Returns the program and its length.
+fn filter_program() -> ([Instruction; 64], usize) {
+    // The offsets in `seccomp_data`.
+    const NUMBER: u32 = 0;
+    const ARCHITECTURE: u32 = 4;
+    const ADDRESS: u32 = 8;
+    const ARGUMENTS: u32 = 16;
+    const X86_64: u32 = 0xc000_003e;
+
+    let (mut program, mut length) = ([KILL; _], 0);
+    let mut append = |instructions: &[Instruction]| {
+        program[length..][..instructions.len()].copy_from_slice(instructions);
+        length += instructions.len();
+    };
+    let load = |offset: u32| Instruction(LOAD, 0, 0, offset);
+    let require = |offset: u32, test: u16, value: u32, otherwise: Instruction| {
+        [load(offset), Instruction(test, 1, 0, value), otherwise]
+    };
+    // Under `int 0x80` the numbers of the harmless calls mean `unlink` and `execve`.
+    append(&require(ARCHITECTURE, JUMP_IF_EQUAL, X86_64, KILL));
+    append(&[load(NUMBER)]);
+    for number in HARMLESS {
+        append(&[Instruction(JUMP_IF_EQUAL, 0, 1, number as u32), ALLOW]);
+    }
+    let address = linux::permitted_address();
+    append(&require(ADDRESS, JUMP_IF_EQUAL, address as u32, TRAP));
+    append(&require(ADDRESS + 4, JUMP_IF_EQUAL, (address >> 32) as u32, TRAP));
+    append(&[load(NUMBER)]);
+    for (number, condition) in OWN_CALLS {
+        append(&[Instruction(JUMP_IF_EQUAL, 0, if condition.is_some() { 4 } else { 1 }, number as u32)]);
+        if let Some((index, test, value)) = condition {
+            append(&require(ARGUMENTS + 8 * index, test, value as u32, KILL));
+        }
+        append(&[ALLOW]);
+    }
+    append(&[KILL]);
+    (program, length)
+}
+
 fn install_filter() {
-    const LOAD: u16 = 0x20;
-    const JUMP_IF_EQUAL: u16 = 0x15;
-    const RETURN: u16 = 0x06;
-    const ALLOW: Instruction = Instruction(RETURN, 0, 0, 0x7fff_0000);
-    const TRAP: Instruction = Instruction(RETURN, 0, 0, 0x3_0000);
     const PR_SET_NO_NEW_PRIVS: u64 = 38;
     const SET_MODE_FILTER: u64 = 1;
     // The filter is no security boundary, so it need not turn on the slow mitigations of speculative execution.
     const SPEC_ALLOW: u64 = 4;
 
-    let address = linux::permitted_address();
-    let mut program = [TRAP; 8 + HARMLESS.len()];
-    // The offsets are those of `seccomp_data`: the instruction pointer at 8, and the call's number at 0.
-    program[..6].copy_from_slice(&[
-        Instruction(LOAD, 0, 0, 8),
-        Instruction(JUMP_IF_EQUAL, 0, 3, address as u32),
-        Instruction(LOAD, 0, 0, 12),
-        Instruction(JUMP_IF_EQUAL, 0, 1, (address >> 32) as u32),
-        ALLOW,
-        Instruction(LOAD, 0, 0, 0),
-    ]);
-    for (index, number) in HARMLESS.into_iter().enumerate() {
-        program[6 + index] = Instruction(JUMP_IF_EQUAL, (HARMLESS.len() - index) as u8, 0, number as u32);
-    }
-    program[7 + HARMLESS.len()] = ALLOW;
-
-    let description = [program.len() as u64, program.as_ptr() as u64];
+    let (program, length) = filter_program();
+    let description = [length as u64, program.as_ptr() as u64];
     linux::set_attribute(PR_SET_NO_NEW_PRIVS, 1);
     // SAFETY: `description` has the layout of `sock_fprog`.
     if unsafe { system_call(linux::SECCOMP, [SET_MODE_FILTER, SPEC_ALLOW, description.as_ptr() as u64]) } != 0

@@ -1,7 +1,7 @@
 //! A system call, its outcome, and the memory that it writes.
 
 use rcsim_binary::{BinaryError, RequestId};
-use rcsim_preload::channel::CallHeader;
+use rcsim_preload::channel::{CallHeader, LARGEST_TRANSFER};
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::linux) struct Call<'a> {
@@ -30,12 +30,22 @@ impl Call<'_> {
     }
 }
 
-/// The calls in a mailbox.
+/// The most input of one call: a buffer, and a small structure such as a timeout.
+const LARGEST_INPUT: usize = LARGEST_TRANSFER + 64;
+
+/// The calls in a mailbox, up to the first that is malformed.
 pub(in crate::linux) struct Calls<'a>(&'a [u8]);
 
 impl<'a> Calls<'a> {
     pub(in crate::linux) fn new(bytes: &'a [u8]) -> Self {
         Self(bytes)
+    }
+
+    /// Whether the bytes are what the library writes before it returns the baton: whole calls, of which exactly the
+    /// last one waits.
+    pub(in crate::linux) fn are_complete(bytes: &'a [u8]) -> bool {
+        let mut calls = Self(bytes);
+        calls.any(|call| call.predicted == CallHeader::WAITS) && calls.0.is_empty()
     }
 }
 
@@ -47,6 +57,9 @@ impl<'a> Iterator for Calls<'a> {
         let CallHeader { number, arguments, predicted, input_lengths } = CallHeader::decode(header);
         let (first, rest) = rest.split_at_checked(input_lengths[0])?;
         let (second, rest) = rest.split_at_checked(input_lengths[1])?;
+        if first.len() + second.len() > LARGEST_INPUT {
+            return None;
+        }
         self.0 = rest;
         Some(Call { number, arguments, predicted, inputs: [first, second] })
     }

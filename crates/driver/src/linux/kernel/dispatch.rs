@@ -10,6 +10,7 @@ use rcsim_preload::channel::{LARGEST_TRANSFER, Order, request};
 use super::Kernel;
 use super::call::{Blocker, Call, Outcome, Stop, timespec_ns, timeval_ns};
 use super::descriptors::Object;
+use super::files::check_position;
 use super::polling::{Poller, milliseconds};
 
 /// The time that `sched_yield` lets pass, so that other threads run.
@@ -150,9 +151,9 @@ impl Kernel {
             }
             SYS_lseek => self.seek(call),
             SYS_fsync | SYS_fdatasync => self.change_file(descriptor, |file| FileRequest::Sync { file }),
-            SYS_ftruncate => {
-                self.change_file(descriptor, |file| FileRequest::Truncate { file, length: second })
-            }
+            SYS_ftruncate => check_position(second).and_then(|length| {
+                self.change_file(descriptor, |file| FileRequest::Truncate { file, length })
+            }),
             SYS_truncate => self.truncate_path(input, second),
             SYS_fstat => self.fstat(descriptor, second),
             SYS_newfstatat if input.is_empty() && call.int(3) & AT_EMPTY_PATH != 0 => {

@@ -12,6 +12,9 @@ use super::descriptors::{Handle, Object};
 use super::pseudo_files::{self, PseudoFile};
 use super::scheduler::Answer;
 
+/// The disk keeps files in memory and has no holes, so a garbage offset or length would exhaust the machine's memory.
+const FARTHEST_POSITION: u64 = 1 << 30;
+
 pub(super) struct DiskFile {
     id: FileId,
     path: String,
@@ -60,7 +63,9 @@ impl Kernel {
             libc::AT_FDCWD => &self.process().directory,
             _ => &self.disk_file(self.handle(directory)?)?.path,
         };
-        Ok(join(base, &path))
+        Some(join(base, &path))
+            .filter(|path| path.len() < libc::PATH_MAX as usize)
+            .ok_or(Stop::Errno(libc::ENAMETOOLONG))
     }
 
     fn disk_file(&mut self, handle: Handle) -> Outcome<&mut DiskFile> {
@@ -115,6 +120,7 @@ impl Kernel {
 
     /// Writes at a position, or else at the file's offset.
     pub(super) fn write_file(&mut self, handle: Handle, bytes: &[u8], position: Option<u64>) -> Outcome {
+        position.map(check_position).transpose()?;
         let file = self.disk_file(handle)?;
         let offset = (!file.appends).then_some(position.unwrap_or(file.offset));
         let request = FileRequest::Write { file: file.id, offset, bytes: bytes.to_vec() };
@@ -141,6 +147,7 @@ impl Kernel {
             _ => return fail(libc::EINVAL),
         };
         let offset = base.checked_add_signed(call.arguments[1] as i64).ok_or(Stop::Errno(libc::EINVAL))?;
+        check_position(offset.saturating_sub(base))?;
         *self.offset_mut(handle)? = offset;
         Ok(offset as i64)
     }
@@ -182,7 +189,7 @@ impl Kernel {
 
     /// `truncate`, which takes two requests: the host keeps the file open between them.
     pub(super) fn truncate_path(&mut self, path: &[u8], length: u64) -> Outcome {
-        let path = self.path(libc::AT_FDCWD, path)?;
+        let (path, length) = (self.path(libc::AT_FDCWD, path)?, check_position(length)?);
         if let FileAnswer::Opened(file) =
             self.ask_disk(FileRequest::Open { path, mode: OpenMode::default() })?
         {
@@ -260,6 +267,18 @@ impl Kernel {
         }
         self.stores.put(call.arguments[1], &entries);
         Ok(entries.len() as i64)
+    }
+}
+
+/// Refuses an offset or a length that the server has passed, if it is too large.
+pub(super) fn check_position(position: u64) -> Outcome<u64> {
+    match position {
+        ..=FARTHEST_POSITION => Ok(position),
+        _ if (position as i64) < 0 => fail(libc::EINVAL),
+        _ => Err(Stop::Refused(BinaryError::Unsupported(format!(
+            "the server passed the file offset or length {position}, but at most 1 GiB is simulated; use less data, or \
+             look for a corrupt value in the server"
+        )))),
     }
 }
 

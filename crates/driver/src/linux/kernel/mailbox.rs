@@ -1,39 +1,42 @@
-//! Writes an order into the mailbox, with the shortcuts that spare the process further round trips.
+//! Prepares an order for the mailbox, with the shortcuts that spare the process further round trips.
 
 use std::net::SocketAddr;
 
-use rcsim_preload::channel::{Mailbox, Order, SHORTCUTS, Shortcut};
+use rcsim_preload::channel::{Order, SHORTCUTS, Shortcut};
 
 use super::descriptors::Object;
 use super::scheduler::Turn;
 use super::{Kernel, address};
+use crate::linux::letter::Letter;
 
 /// The most bytes that are copied ahead for one socket, and for all. A server reads 16 KiB at a time.
 const READ_AHEAD: usize = 32 << 10;
 const TOTAL_READ_AHEAD: usize = 128 << 10;
 
 impl Kernel {
-    pub(in crate::linux) fn fill_mailbox(&mut self, turn: &Turn, mailbox: &mut Mailbox) {
-        self.fill_mailbox_for_query(turn.order, mailbox);
-        mailbox.process_id = self.process().id;
-        mailbox.reports_steps = self.reports_steps.into();
-        self.describe_descriptors(mailbox);
+    pub(in crate::linux) fn write_letter(&mut self, turn: &Turn, letter: &mut Letter) {
+        self.write_letter_for_query(turn.order, letter);
+        letter.process_id = self.process().id;
+        letter.reports_steps = self.reports_steps;
+        self.describe_descriptors(letter);
         if turn.is_main_thread() {
-            self.describe_readable_sockets(mailbox);
+            self.describe_readable_sockets(letter);
         }
     }
 
-    /// Like [`Kernel::fill_mailbox`], but without shortcuts, which a query does not take.
-    pub(in crate::linux) fn fill_mailbox_for_query(&mut self, order: Order, mailbox: &mut Mailbox) {
-        mailbox.process_id = self.server_id();
-        mailbox.order = order;
-        (mailbox.monotonic_ns, mailbox.wall_ns) = (self.clock.monotonic_ns, self.clock.wall_ns);
-        mailbox.stores.clear();
-        mailbox.stores.push(self.stores.bytes());
+    /// Like [`Kernel::write_letter`], but without shortcuts, which a query does not take.
+    pub(in crate::linux) fn write_letter_for_query(&mut self, order: Order, letter: &mut Letter) {
+        letter.process_id = self.server_id();
+        letter.order = order;
+        (letter.monotonic_ns, letter.wall_ns) = (self.clock.monotonic_ns, self.clock.wall_ns);
+        letter.stores.clear();
+        letter.stores.extend_from_slice(self.stores.bytes());
         self.stores.clear();
+        letter.shortcuts.clear();
+        letter.read_ahead.clear();
     }
 
-    fn describe_descriptors(&self, mailbox: &mut Mailbox) {
+    fn describe_descriptors(&self, letter: &mut Letter) {
         let handles = self.process().descriptors.as_slice();
         let poller = self.event_loop.descriptor().and_then(|descriptor| {
             match &self.open_files[self.handle(descriptor).ok()?].object {
@@ -41,9 +44,8 @@ impl Kernel {
                 _ => None,
             }
         });
-        mailbox.poller = poller.map_or(u64::MAX, |(descriptor, _)| descriptor as u64);
-        mailbox.shortcut_count = handles.len().min(SHORTCUTS);
-        for (shortcut, handle) in mailbox.shortcuts.iter_mut().zip(handles) {
+        letter.poller = poller.map_or(u64::MAX, |(descriptor, _)| descriptor as u64);
+        for handle in handles.iter().take(SHORTCUTS) {
             let (flags, write_room) = match handle.map(|handle| &self.open_files[handle].object) {
                 Some(Object::Log) => (0, u32::MAX),
                 Some(Object::Socket(socket)) => {
@@ -52,11 +54,11 @@ impl Kernel {
                 }
                 _ => (0, 0),
             };
-            *shortcut = Shortcut { flags, write_room, ..Shortcut::default() };
+            letter.shortcuts.push(Shortcut { flags, write_room, ..Shortcut::default() });
         }
         for (descriptor, handle) in poller.iter().flat_map(|(_, poller)| poller.watched()) {
             if handles.get(descriptor as usize) == Some(&Some(handle))
-                && let Some(shortcut) = mailbox.shortcuts.get_mut(descriptor as usize)
+                && let Some(shortcut) = letter.shortcuts.get_mut(descriptor as usize)
             {
                 shortcut.flags = shortcut.flags & !Shortcut::UNWATCHED | Shortcut::WATCHED;
             }
@@ -64,13 +66,12 @@ impl Kernel {
     }
 
     /// Prepares for the calls that a server makes on the sockets that `epoll_wait` has reported as readable.
-    fn describe_readable_sockets(&self, mailbox: &mut Mailbox) {
-        mailbox.read_ahead.clear();
+    fn describe_readable_sockets(&self, letter: &mut Letter) {
         for descriptor in self.event_loop.readable() {
             let Ok(file) = self.handle(descriptor).map(|handle| &self.open_files[handle]) else { continue };
             let Object::Socket(socket) = &file.object else { continue };
             let Some((connection, shortcut)) =
-                socket.connection().zip(mailbox.shortcuts.get_mut(descriptor as usize))
+                socket.connection().zip(letter.shortcuts.get_mut(descriptor as usize))
             else {
                 continue;
             };
@@ -78,10 +79,10 @@ impl Kernel {
                 shortcut.peer = address::encode_v4(peer);
                 shortcut.flags |= Shortcut::HAS_PEER;
             }
-            let (start, (front, _)) = (mailbox.read_ahead.bytes().len(), connection.unread().as_slices());
+            let (start, (front, _)) = (letter.read_ahead.len(), connection.unread().as_slices());
             let bytes = &front[..front.len().min(READ_AHEAD).min(TOTAL_READ_AHEAD - start)];
             (shortcut.read_start, shortcut.read_length) = (start as u32, bytes.len() as u32);
-            mailbox.read_ahead.push(bytes);
+            letter.read_ahead.extend_from_slice(bytes);
             if bytes.len() == connection.unread().len() {
                 let is_then_empty = file.is_nonblocking && connection.can_receive();
                 shortcut.flags |= Shortcut::COMPLETE | if is_then_empty { Shortcut::THEN_EMPTY } else { 0 };

@@ -46,7 +46,7 @@ pub(super) fn move_bytes(
     let (front, back) = queue.as_slices();
     let from_front = length.min(front.len());
     stores.put(address, &front[..from_front]);
-    stores.put(address + from_front as u64, &back[..length - from_front]);
+    stores.put(address.wrapping_add(from_front as u64), &back[..length - from_front]);
     queue.drain(..length);
     length
 }

@@ -152,7 +152,7 @@ impl Kernel {
             let mut event = [0; size_of::<libc::epoll_event>()];
             event[..4].copy_from_slice(&watch.events.to_ne_bytes());
             event[4..].copy_from_slice(&watch.data);
-            self.stores.put(call.arguments[1] + (index * event.len()) as u64, &event);
+            self.stores.put(call.arguments[1].wrapping_add((index * event.len()) as u64), &event);
         }
         if is_main {
             let event_loop = &mut self.event_loop;

@@ -6,6 +6,7 @@ use rcsim_preload::channel::query::SNAPSHOT_SLOT;
 use super::Kernel;
 use super::call::{Blocker, Call, Outcome, Stop, fail};
 use super::descriptors::Descriptors;
+use super::machine::MEMORY;
 use super::signals::ProcessSignals;
 
 pub(super) struct Process {
@@ -94,11 +95,11 @@ impl Kernel {
         self.processes.ended_slots.pop()
     }
 
-    /// Lets the host charge the time of a fork.
+    /// Lets the host charge the time of a fork. `memory` is a counter of the server, which a bug can make absurd.
     pub(super) fn prepare_fork(&mut self, memory: u64) -> Outcome {
         match self.threads.take_answer() {
             Some(_) => Ok(0),
-            None => self.ask_host(|request| Output::Fork { request, memory }),
+            None => self.ask_host(|request| Output::Fork { request, memory: memory.min(MEMORY) }),
         }
     }
 

@@ -22,6 +22,9 @@ const ALLOCATOR_THREAD: &[u8] = b"jemalloc_bg_thd";
 
 const NO_THREAD: usize = usize::MAX;
 
+/// No run reaches this time (146 years), and the host can add to any earlier one without an overflow.
+const NEVER_NS: u64 = 1 << 62;
+
 pub(super) struct Thread {
     pub(super) id: i32,
     /// The slot of its process.
@@ -263,7 +266,8 @@ impl Kernel {
             Err(Stop::Errno(errno)) if i64::from(-errno) == call.predicted => Ok(()),
             Err(Stop::Refused(error)) => Err(error),
             _ => Err(BinaryError::System(format!(
-                "system call {} returned {} in the server, but {outcome:?} in the simulation; please report this",
+                "system call {} returned {} in the server, but {outcome:?} in the simulation; unless the server has \
+                 overwritten memory, please report this",
                 call.number, call.predicted
             ))),
         }
@@ -381,7 +385,7 @@ impl Kernel {
         });
         let main = self.threads.iter().find(|thread| thread.task() == Task::MainThread);
         Wait {
-            until_ns: wake_times.chain(self.next_alarm()).min(),
+            until_ns: wake_times.chain(self.next_alarm()).min().filter(|&ns| ns < NEVER_NS),
             is_polling: main.is_some_and(|main| matches!(main.state, State::Blocked(Blocker::EventLoop, _))),
         }
     }

@@ -151,6 +151,9 @@ impl Kernel {
 
     /// An instruction has raised a signal, which can be neither blocked nor ignored.
     pub(super) fn fault(&mut self, signal: i32) -> Outcome {
+        if !(1..=SIGNALS as i32).contains(&signal) {
+            return fail(libc::EINVAL);
+        }
         let thread = self.threads.current();
         let has_handler = self.process().signals.actions[signal as usize].handler > SIG_IGN as u64;
         if !has_handler || thread.signals.mask & bit(signal) != 0 {

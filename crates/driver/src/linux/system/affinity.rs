@@ -15,6 +15,8 @@ use std::sync::{Arc, Weak};
 use libc::{SCHED_BATCH, SCHED_OTHER, cpu_set_t};
 use rcsim_preload::channel::SLOTS;
 
+use super::family::ProcessId;
+
 /// The number of round trips between two releases of a thread.
 const RELEASE_INTERVAL: u32 = 8192;
 
@@ -28,15 +30,15 @@ pub(super) struct Placement {
 
 impl Placement {
     /// Pins the calling thread, and moves a process to the same core. If Linux refuses, the run is merely slower.
-    pub(super) fn share_core_with(&mut self, slot: usize, process_id: u32) {
+    pub(super) fn share_core_with(&mut self, slot: usize, process_id: ProcessId) {
         // The thread-local variable is gone while the thread ends.
         let core = THREAD.try_with(|thread| thread.borrow_mut().choose_core(&mut self.pin)).ok().flatten();
-        let Some(core) = core.filter(|&core| self.cores[slot] != Some(core) && process_id != 0) else {
+        let Some(core) = core.filter(|&core| self.cores[slot] != Some(core)) else {
             return;
         };
-        set_affinity(process_id as i32, &only(core));
+        set_affinity(process_id.get(), &only(core));
         if self.cores[slot].replace(core).is_none() {
-            change_policy(process_id as i32, SCHED_OTHER, SCHED_BATCH);
+            change_policy(process_id.get(), SCHED_OTHER, SCHED_BATCH);
         }
     }
 

@@ -66,7 +66,7 @@ pub(super) fn compile(definitions: &str, body: &str, flags: &[&str]) -> Temporar
     program
 }
 
-fn start_with(program: &Path, launch: Launch) -> Hosts {
+pub(super) fn start_with(program: &Path, launch: Launch) -> Hosts {
     let (executable, _) = Executable::open(program).unwrap();
     let executable = Arc::new(Executable { spin_limit: Duration::from_millis(200), ..executable });
     let mut hosts = Hosts::default();
@@ -436,7 +436,7 @@ fn a_server_outlives_its_thread_and_leaves_no_process_and_no_pin_behind() {
 }
 
 /// The processes in the group of a server.
-fn group_of(server: u32) -> Vec<u32> {
+pub(super) fn group_of(server: u32) -> Vec<u32> {
     let ids =
         fs::read_dir("/proc").unwrap().filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
     let group = |id: u32| {
