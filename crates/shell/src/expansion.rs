@@ -30,9 +30,9 @@ struct Field {
     has_wildcard: bool,
 }
 
-fn push_escaped(pattern: &mut String, text: &str) {
+pub(crate) fn push_escaped(pattern: &mut String, text: &str) {
     for letter in text.chars() {
-        if matches!(letter, '*' | '?' | '[' | ']' | '\\' | '!' | '^' | '-') {
+        if matches!(letter, '*' | '?' | '[' | ']' | '\\' | '!' | '^' | '-' | '(') {
             pattern.push('\\');
         }
         pattern.push(letter);
@@ -201,7 +201,7 @@ impl Interpreter {
         })
     }
 
-    fn compile_pattern(&self, text: &str) -> Pattern {
+    pub(crate) fn compile_pattern(&self, text: &str) -> Pattern {
         Pattern::new(text, self.dialect != Dialect::Dash)
     }
 

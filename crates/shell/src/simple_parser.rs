@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use crate::builtins::conditions::is_unary;
 use crate::machine::Dialect;
 use crate::parser::{Parsed, Parser};
 use crate::syntax::{
@@ -218,8 +219,16 @@ impl Parser<'_> {
             return if self.take(")") { Ok(inner) } else { Err(self.unexpected()) };
         }
         let first = self.test_word()?;
+        let plain = if let [Piece::Text(text, false)] = first.pieces.as_slice() { text.as_str() } else { "" };
+        // bash takes `2>1` for a redirection.
+        if self.is_bash() && plain.parse::<u32>().is_ok() && self.rest().starts_with(['<', '>']) {
+            return Err(self.unexpected());
+        }
         self.blanks();
         if self.next_is("]]") || self.rest().starts_with(['&', '|', ')', '\n']) {
+            if self.is_bash() && is_unary(plain) {
+                return Err(self.unexpected());
+            }
             return Ok(Test::Unary("-n".to_owned(), first));
         }
         if let [Piece::Text(operator, false)] = first.pieces.as_slice()

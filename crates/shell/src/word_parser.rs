@@ -206,7 +206,8 @@ impl Parser<'_> {
                 _ => self.name().to_owned(),
             };
             match name.as_str() {
-                "" => push_text(pieces, "$", true),
+                // Unquoted, this is an anchor after `=~`.
+                "" => push_text(pieces, "$", quoted),
                 _ => pieces.push(Piece::Parameter(
                     Parameter { name, index: None, operation: ParameterOperation::None },
                     quoted,

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use crate::expansion::push_escaped;
 use crate::files::PathKind;
 use crate::interpreter::{CommandOutcome, Flow, Interpreter, Running};
 use crate::limits::DEEPEST_SYNTAX;
@@ -16,7 +17,7 @@ const BINARY: [&str; 14] =
 /// Whether a condition holds; `None` after an error, which gives the status 2.
 type Verdict = Result<Option<bool>, Flow>;
 
-fn is_unary(word: &str) -> bool {
+pub(crate) fn is_unary(word: &str) -> bool {
     matches!(word.as_bytes(), [b'-', letter] if b"bcdefghknprstuvwxzGLNORS".contains(letter))
 }
 
@@ -29,6 +30,18 @@ fn satisfies(order: Ordering, operator: &str) -> bool {
         "-le" => order.is_le(),
         _ => order.is_ge(),
     }
+}
+
+fn has_quotes_in_set(word: &Word) -> bool {
+    let mut depth = 0_usize;
+    word.pieces.iter().any(|piece| match piece {
+        Piece::Text(text, false) => {
+            depth = (depth + text.matches('[').count()).saturating_sub(text.matches(']').count());
+            false
+        }
+        Piece::Text(_, true) | Piece::Parameter(_, true) => depth > 0,
+        _ => false,
+    })
 }
 
 pub(crate) fn test(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
@@ -57,8 +70,11 @@ impl Condition<'_> {
             [] => Ok(Some(false)),
             [word] => Ok(Some(!word.is_empty())),
             [left, operator, right] if BINARY.contains(&operator) => self.compare(left, operator, right),
+            // bash and dash negate all of `! a -o b`, and BusyBox only `a`.
             ["!", ref rest @ ..]
-                if words.len() <= 4 && !matches!(rest, ["-a" | "-o", _] | [_, "-a" | "-o", _]) =>
+                if words.len() <= 4
+                    && !matches!(rest, ["-a" | "-o", _])
+                    && !(self.shell.dialect == Dialect::Ash && matches!(rest, [_, "-a" | "-o", _])) =>
             {
                 Ok(self.judge(rest)?.map(|holds| !holds))
             }
@@ -159,6 +175,7 @@ impl Interpreter {
             "-v" if self.is_bash() && crate::variables::is_name(operand) => {
                 self.variables.text(operand).is_some()
             }
+            "-e" | "-r" | "-w" if operand == "/dev/null" => true,
             "-f" => self.known_kind(operand)? == PathKind::File,
             "-d" => self.known_kind(operand)? == PathKind::Folder,
             "-e" | "-r" | "-w" => self.known_kind(operand)? != PathKind::Missing,
@@ -208,7 +225,17 @@ impl Interpreter {
                 Ok(self.pattern(&pattern).await?.matches(&left, self.meter())? == (operator != "!="))
             }
             "=" | "==" | "!=" => {
-                Ok(self.pattern(right).await?.matches(&left, self.meter())? == (operator != "!="))
+                let text = self.text_with(right, push_escaped).await?;
+                // bash always has extended globs here. The parser refuses those that come from no variable.
+                if ["?(", "*(", "+(", "@(", "!("].iter().any(|start| text.contains(start)) {
+                    return Err(self.refuse(format_args!("the extended glob \"{text}\"")));
+                }
+                Ok(self.compile_pattern(&text).matches(&left, self.meter())? == (operator != "!="))
+            }
+            // The backslash that escapes such a letter would become a member of the set.
+            "=~" if !is_ash && left.contains('\\') && has_quotes_in_set(right) => {
+                Err(self
+                    .refuse("a regular expression with quoted letters in [ ], on a text with a backslash"))
             }
             "=~" => {
                 let escape =

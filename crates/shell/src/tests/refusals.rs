@@ -64,6 +64,8 @@ fn a_refusal_names_its_cause() {
         ("date +%j", "%j"),
         ("echo aa | grep '\\(a\\)\\1'", "regular expression"),
         ("echo ab | grep -oE 'a|ab'", "alternatives"),
+        ("p='+([0-9])'; [[ 12 == $p ]]", "extended glob"),
+        (r"[[ 'a\b' =~ a[\.]b ]]", "quoted letters"),
         ("echo a | sed 'N;P'", "N;P"),
         ("echo a | awk '{ print > \"f\" }'", "awk program"),
         ("echo /etc/*", "/etc"),

@@ -177,3 +177,25 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn conditions_have_the_results_of_bash() {
+    for (condition, status) in [
+        ("[[ a12 =~ ^a([0-9]+)$ && ${BASH_REMATCH[1]} == 12 ]]", 0),
+        ("[[ a12x =~ ^a([0-9]+)$ ]]", 1),
+        ("[[ ab =~ (a$|b$) ]]", 0),
+        ("[[ 'a$' =~ a$ ]]", 1),
+        (r#"[[ 'a$$' =~ a\$"$" && 'a$' == a$ ]]"#, 0),
+        (r"[[ 1.2 =~ ^[0-9\.]+$ ]]", 0),
+        (r#"[[ 'f(x)' == *"("* && 'f(x)' == *\(* ]]"#, 0),
+        ("[[ -e /dev/null ]]", 0),
+        ("[ ! a -a '' ]", 0),
+        ("[ ! a -o a ]", 1),
+    ] {
+        assert_eq!(run(&format!("{condition}; echo $?")).printed, format!("{status}\n"), "{condition}");
+    }
+    assert_eq!(run_in(Dialect::Ash, "[ ! a -o a ]; echo $?").printed, "0\n");
+    for invalid in ["[[ -n ]]", "[[ 2>1 ]]"] {
+        assert!(crate::parse(invalid).is_err(), "{invalid}");
+    }
+}
