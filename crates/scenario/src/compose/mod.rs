@@ -154,8 +154,13 @@ impl Imported {
     /// Replaces the passwords by placeholders, and adds a note. A password stays if one of the later `changes` of the
     /// scenario uses it, such as `cluster.settings.masterauth=x`.
     pub fn replace_passwords(&mut self, changes: &[String]) {
+        self.replace_passwords_among(&BTreeSet::new(), changes);
+    }
+
+    /// `words` are passwords that the project also uses as names.
+    fn replace_passwords_among(&mut self, words: &BTreeSet<String>, changes: &[String]) {
         let typed = Passwords::of(changes.iter().map(String::as_str)).values;
-        self.notes.extend(placeholders::replace(&mut self.scenario, &mut self.creation, &typed));
+        self.notes.extend(placeholders::replace(&mut self.scenario, &mut self.creation, &typed, words));
     }
 }
 
@@ -258,7 +263,7 @@ impl ComposeProject {
         let mut imported =
             scenario.map(|scenario| Imported { scenario, ignored, notes, conditions, creation });
         if let Some(imported) = imported.as_mut().filter(|_| !self.keeps_passwords) {
-            imported.replace_passwords(&self.typed);
+            imported.replace_passwords_among(&passwords.words, &self.typed);
         }
         (imported, diagnostics)
     }

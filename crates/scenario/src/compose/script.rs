@@ -151,6 +151,22 @@ pub(super) fn with_prefix(prefix: &str, text: &str) -> String {
     format!("{first}{prefix}{rest}")
 }
 
+/// Whether a text seems to start a server. An option such as `--server=a`, a comment, a message and the host of a client
+/// do not count.
+pub(super) fn mentions_server(text: &str) -> bool {
+    let only_names_things = |word: &str| {
+        ["echo", "printf", "ping", "nc", "getent", "apt-get", "apk"].contains(&word)
+            || ["-cli", "-benchmark", "_benchmark"].iter().any(|end| word.ends_with(end))
+    };
+    let is_server = |word: &str| !word.starts_with('-') && word.contains("-server");
+    let joined = text.replace("\\\n", " ");
+    let lines = joined.lines().filter(|line| !line.trim_start().starts_with('#'));
+    lines.flat_map(|line| line.split([';', '|', '&'])).any(|command| {
+        let words = command.split_whitespace().map(|word| word.trim_matches(['"', '\'']));
+        words.take_while(|word| !only_names_things(word) && !word.starts_with('#')).any(is_server)
+    })
+}
+
 /// Whether a line that is no comment names a command that joins nodes or gives them slots.
 pub(super) fn mentions_forming(text: &str) -> bool {
     let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));

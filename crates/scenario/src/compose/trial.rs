@@ -40,7 +40,9 @@ pub(super) fn play(container: &mut Container<'_>, host_lines: &str, import: &mut
     let whole = rehearsal.files.values().fold(text.clone(), |all, file| all + "\n" + file);
     let is_of_others =
         is_foreign || ["sentinel", "replicaof", "slaveof"].iter().any(|word| whole.contains(word));
-    let is_benchmark = whole.contains("-benchmark") && !whole.contains("-server");
+    let is_benchmark = ["-benchmark", "_benchmark"].iter().any(|name| whole.contains(name))
+        && rehearsal.servers.is_empty()
+        && !script::mentions_server(&whole);
     let is_beside = is_benchmark || (is_of_others && !whole.to_ascii_lowercase().contains("cluster"));
     let is_optional = is_beside && !script::mentions_forming(&whole);
     if is_optional && (Script::new(&text).is_err() || rehearsal.refusal().is_some()) {
@@ -163,7 +165,7 @@ fn failure(
         return None;
     }
     let is_undone = (script::mentions_forming(whole) && !rehearsal.forms_a_cluster())
-        || (whole.contains("-server") && rehearsal.servers.is_empty() && rehearsal.calls.is_empty());
+        || (script::mentions_server(whole) && rehearsal.servers.is_empty() && rehearsal.calls.is_empty());
     // Lines with a `+` are the trace of `set -x`.
     let mut errors = rehearsal.errors.lines().filter(|line| !line.starts_with('+'));
     let error = match rehearsal.status().filter(|_| is_undone)? {

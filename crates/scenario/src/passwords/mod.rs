@@ -1,7 +1,8 @@
 //! Recognises passwords in the user's files, and hides them in messages.
 //!
 //! A *distinctive* password is recognised wherever it appears. Others, such as `redis` or `1`, are ordinary words as well,
-//! so they count only where the words before them make them a password.
+//! so they count only where the words before them make them a password. That includes a word which the files also use as
+//! a name: stars in `image: postgres:16` would give the password away.
 
 pub(crate) mod placeholders;
 mod scan;
@@ -22,7 +23,7 @@ const SETTINGS: [&str; 6] = [
     "sentinel-pass",
 ];
 /// Words that are popular as passwords, and that scripts, replies and messages also contain.
-const ORDINARY: [&str; 26] = [
+const ORDINARY: [&str; 35] = [
     "valkey",
     "cluster",
     "master",
@@ -49,6 +50,15 @@ const ORDINARY: [&str; 26] = [
     "redis-cluster",
     "valkey-cli",
     "valkey-cluster",
+    "service",
+    "services",
+    "script",
+    "program",
+    "command",
+    "container",
+    "address",
+    "simulated",
+    "simulation",
 ];
 /// The length from which a password can be distinctive.
 const DISTINCTIVE: usize = 6;
@@ -70,6 +80,8 @@ pub(crate) fn is_distinctive(password: &str) -> bool {
 /// The passwords of some texts.
 pub(crate) struct Passwords {
     pub(crate) values: BTreeSet<String>,
+    /// The passwords that are also words in a name of the texts.
+    pub(crate) words: BTreeSet<String>,
     /// The variables that are used as passwords.
     variables: BTreeSet<String>,
 }
@@ -79,8 +91,14 @@ impl Passwords {
     pub(crate) fn of<'t>(texts: impl Iterator<Item = &'t str>) -> Passwords {
         let lines = texts.flat_map(str::lines).filter(|line| !line.trim_start().starts_with('#'));
         let (all, mut variables) = (lines.collect::<Vec<_>>().join("\n"), BTreeSet::new());
-        let values = scan(&all, &mut variables).into_iter().map(|found| found.value).collect();
-        Passwords { values, variables }
+        let values: BTreeSet<String> =
+            scan(&all, &mut variables).into_iter().map(|found| found.value).collect();
+        let names = all.lines().flat_map(names_in).collect::<Vec<_>>().join("\n");
+        let is_word =
+            |value: &&String| value.bytes().all(|byte| byte.is_ascii_alphabetic() || b"-_".contains(&byte));
+        let searched = values.iter().filter(|value| is_distinctive(value)).take(MOST_SEARCHED);
+        let words = searched.filter(is_word).filter(|value| names.contains(*value)).cloned().collect();
+        Passwords { values, words, variables }
     }
 
     /// The text with a star for each byte of a password, so that positions in it stay valid.
@@ -109,9 +127,28 @@ impl Passwords {
         let named =
             scan(text, &mut self.variables.clone()).into_iter().filter(|found| self.is_known(&found.value));
         let distinctive = self.values.iter().filter(|value| is_distinctive(value)).take(MOST_SEARCHED);
+        let distinctive = distinctive.filter(|value| !self.words.contains(*value));
         let anywhere = distinctive.flat_map(|value| occurrences(text, value)).map(|occurrence| occurrence.at);
         named.map(|found| found.at).chain(anywhere).collect()
     }
+}
+
+/// The names in a line of YAML or of an env file: its key, and its value if that names an image, a host, a user or a
+/// database.
+fn names_in(line: &str) -> impl Iterator<Item = &str> {
+    const NAMING: [&str; 8] = ["image", "name", "hostname", "host", "user", "username", "db", "database"];
+    let is_made_of =
+        |text: &str, signs: &str| text.chars().all(|it| it.is_ascii_alphanumeric() || signs.contains(it));
+    let line = line.trim_start_matches([' ', '-', '"', '\'']);
+    let (key, rest) = line.split_at(line.find([':', '=']).unwrap_or(0));
+    let value = rest.get(1..).unwrap_or_default().trim().trim_matches(['"', '\'']);
+    // The line `secret=` may be all of a file with a password.
+    let is_key = (rest == ":" || rest.starts_with(": ")) && is_made_of(key, "_-.");
+    let kind = key.rsplit('_').next().unwrap_or_default().to_ascii_lowercase();
+    // A user with a colon may include the password.
+    let is_name =
+        NAMING.contains(&kind.as_str()) && is_made_of(value, if kind == "image" { "_-./:" } else { "_-." });
+    is_key.then_some(key).into_iter().chain(is_name.then_some(value))
 }
 
 /// A password as a text spells it.

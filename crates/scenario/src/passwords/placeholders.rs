@@ -18,11 +18,13 @@ const MOST_TRIED_MIB: usize = 8;
 const TRIAL_BYTES: usize = 2_048;
 
 /// Replaces the passwords of a scenario and of a command that is printed with it, and returns the notes for the user. The
-/// passwords in `typed` stay, because the command line brings them into the run.
+/// passwords in `typed` stay, because the command line brings them into the run. Those in `words` are names too,
+/// and are replaced only where they are used as passwords.
 pub(crate) fn replace(
     scenario: &mut Scenario,
     command: &mut Option<String>,
     typed: &BTreeSet<String>,
+    words: &BTreeSet<String>,
 ) -> Vec<String> {
     let whole = scenario.to_json();
     let nodes = &scenario.cluster.nodes;
@@ -43,7 +45,7 @@ pub(crate) fn replace(
         let Some(placeholder) = placeholder else { continue };
         let result = match typed.contains(password) {
             true => Err("your command line uses it".to_owned()),
-            false => texts.replace(password, &placeholder),
+            false => texts.replace(password, &placeholder, words.contains(password)),
         };
         match result {
             Ok(()) => _ = replaced.insert(password.clone(), placeholder),
@@ -158,8 +160,8 @@ impl<'s> Texts<'s> {
     }
 
     /// Replaces a password everywhere, or nowhere.
-    fn replace(&mut self, password: &str, placeholder: &str) -> Result<(), String> {
-        let is_unique = is_distinctive(password) && !self.has_other_meaning(password);
+    fn replace(&mut self, password: &str, placeholder: &str, is_word: bool) -> Result<(), String> {
+        let is_unique = !is_word && is_distinctive(password) && !self.has_other_meaning(password);
         let mut changed = Vec::new();
         self.effort.spend(TRIAL_BYTES).ok_or_else(too_many)?;
         for (index, used) in self.scripts.iter().enumerate() {

@@ -347,3 +347,21 @@ fn no_path_of_a_container_leads_out_of_its_mount() {
         }
     }
 }
+
+#[test]
+fn a_benchmark_is_left_out_unless_it_also_starts_a_server() {
+    let main =
+        node("x") + "  load: {image: 'redis:7.0', command: sh /load.sh, volumes: ['./load.sh:/load.sh']}\n";
+    let import =
+        |script| Folder(&[("compose.yaml", &main), ("load.sh", script)]).import(&ComposeProject::default());
+    for script in [
+        "redis-benchmark -h a\nmemtier_benchmark --server=a",
+        "redis-cli -h a ping\nmemtier_benchmark \\\n  --server redis-server",
+        "# needs redis-server\necho waiting for redis-server; redis-benchmark -h redis-server",
+    ] {
+        let imported = import(script).unwrap_or_else(|said| panic!("{said}"));
+        assert!(imported.ignored.iter().any(|it| it.what.contains("the service load")), "{script}");
+    }
+    let said = import("redis-benchmark -h a; exec redis-server --cluster-enabled yes").map(|_| ());
+    assert!(said.is_err_and(|said| said.contains("redis-benchmark")));
+}

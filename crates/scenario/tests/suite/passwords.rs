@@ -189,3 +189,28 @@ fn errors_show_no_password() {
         rcsim_scenario::fuzzer::import_fuzzer("{scenario_id: x, requirepass: Marker7f3a, seed: [}", "x.yaml");
     assert!(said.to_string().contains("requirepass: **********"), "{said}");
 }
+
+#[test]
+fn a_password_that_is_also_a_name_is_hidden_only_where_it_is_the_password() {
+    let import = |password: &str, more: &str| {
+        let main = format!(
+            "services:
+  a: {{image: 'redis:7.0', command: redis-server --cluster-enabled yes --requirepass {password}}}
+  job: {{image: 'redis:7.0', command: sh -c 'echo no postgres yet; redis-cli -h a -a {password} PING'}}
+  ledger: {{image: 'bitnami/postgresql:16', environment: {{POSTGRES_PASSWORD: {password}}}{more}}}"
+        );
+        Folder(&[("compose.yaml", &main)]).import(&ComposeProject::default())
+    };
+    for password in ["postgres", "ledger", "service", "Marker"] {
+        let imported = import(password, "").unwrap_or_else(|said| panic!("{said}"));
+        let sentence = "the service ledger, whose image is bitnami/postgresql:16";
+        assert!(imported.ignored.iter().any(|it| it.what.contains(sentence)), "{:?}", imported.ignored);
+        assert_eq!(shown(Ok(imported)), shown(import("x7Kq92mZ", "")), "{password}");
+        let said = import(password, ", unknown: 1").map(|_| ()).expect_err("the key is unknown");
+        let stars = "*".repeat(password.len());
+        assert!(
+            said.contains(&format!("postgresql:16', environment: {{POSTGRES_PASSWORD: {stars}")),
+            "{said}"
+        );
+    }
+}
