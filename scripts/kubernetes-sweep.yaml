@@ -5,7 +5,7 @@
 #   rcsim merge /mnt/sweep/part-* --out /mnt/sweep/whole      where the volume is mounted
 #
 # To be replaced: the image, and the claim of the volume (ReadWriteMany). A pod that is started again goes on where the
-# last one stopped.
+# last one stopped. If the volume has a sweep with another scenario or other seeds, the pods fail.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -24,7 +24,7 @@ spec:
             claimName: rcsim-sweep
       containers:
         - name: rcsim
-          image: registry.example/rcsim:0.1.0
+          image: registry.example/rcsim:VERSION
           resources:
             requests: { cpu: "4", memory: 1Gi }
             limits: { cpu: "4", memory: 4Gi }
@@ -38,12 +38,7 @@ spec:
           args:
             - |
               number=$((JOB_COMPLETION_INDEX + 1))
-              part=/sweep/part-$number
-              if [ -e "$part/sweep.json" ]; then
-                rcsim explore --resume "$part"
-              else
-                rcsim explore "$SCENARIO" --seeds "$SEEDS" --shard "$number/16" --out "$part"
-              fi
+              rcsim explore "$SCENARIO" --seeds "$SEEDS" --shard "$number/16" --out "/sweep/part-$number" --resume-if-same
               case $? in
                 0|1|3|4|5|6|70) exit 0 ;;
                 *) exit 1 ;;

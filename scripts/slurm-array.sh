@@ -5,7 +5,8 @@
 #   rcsim merge FOLDER/part-* --out FOLDER/whole        when all tasks are done
 #
 # FOLDER must be seen by all machines. Further options go to `rcsim explore`. RCSIM names the binary (default: rcsim).
-# A task that is started again, after a time limit or on another machine, goes on where it stopped.
+# A task that is started again, after a time limit or on another machine, goes on where it stopped. If FOLDER has a
+# sweep with another scenario, other seeds or other options, the task fails.
 #SBATCH --job-name=rcsim
 #SBATCH --requeue
 set -euo pipefail
@@ -18,20 +19,9 @@ shard=$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT
 jobs=${SLURM_CPUS_PER_TASK:-1}
 mkdir -p "$folder"
 
-# A folder does not store the paths of server binaries, so --resume needs them again.
-servers=() previous=
-for option in "$@"; do
-  if [ "$previous" = --server ]; then servers+=(--server "$option"); fi
-  if [[ $option == --server=* ]]; then servers+=("$option"); fi
-  previous=$option
-done
-
 code=0
-if [ -e "$part/sweep.json" ]; then
-  "$rcsim" explore --resume "$part" --jobs "$jobs" ${servers[@]+"${servers[@]}"} || code=$?
-else
-  "$rcsim" explore "$scenario" --seeds "$seeds" --shard "$shard" --jobs "$jobs" --out "$part" "$@" || code=$?
-fi
+"$rcsim" explore "$scenario" --seeds "$seeds" --shard "$shard" --jobs "$jobs" --out "$part" --resume-if-same "$@" ||
+  code=$?
 
 # A finding is a result, and no failure of the task: the merged sweep has the verdict (docs/exit-codes.md).
 case $code in

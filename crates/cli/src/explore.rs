@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use rcsim_explore::human::SweepInfo;
 use rcsim_explore::{
-    BinaryRecord, Control, EarlierResults, Folder, Method, NoNemesis, Seeds, SweepDefinition, SweepError,
-    SweepStop, Swept, VERSION, human, json,
+    BinaryRecord, Control, EarlierResults, Folder, FolderError, Method, NoNemesis, Seeds, SweepDefinition,
+    SweepError, SweepStop, Swept, VERSION, human, json,
 };
 use rcsim_report::{Plain, shell};
 use rcsim_runner::Servers;
@@ -100,14 +100,7 @@ fn prepare(
         let (_, stored) = Folder::open_to_read(path).map_err(because)?;
         check_same_binaries(path, &stored.binaries, &binaries)?;
         let servers = binaries.servers_for(&stored.scenario)?;
-        let (folder, description) = Folder::open(path).map_err(because)?;
-        if let Some(EarlierResults { version, path }) = folder.earlier() {
-            terminal.note(&format!(
-                "rcsim {version} began this sweep; runs of {VERSION} may differ, so every seed runs again; the old results are in {}",
-                path.display()
-            ));
-        }
-        return Ok((description, servers, Some(folder)));
+        return reopen(path, servers, terminal);
     }
     let source = source::find(arguments.scenario_name())?;
     let (scenario, first) = source::for_many_seeds(&source, &arguments.common, terminal)?;
@@ -141,8 +134,57 @@ fn prepare(
              scenario finds far more",
         );
     }
-    let folder = arguments.out.as_deref().map(|path| Folder::create(path, &description)).transpose();
-    Ok((description, servers, folder.map_err(because)?))
+    match arguments.out.as_deref().map(|path| Folder::create(path, &description)).transpose() {
+        Err(FolderError::Taken(path)) if arguments.resume_if_same => {
+            let (_, stored) = Folder::open_to_read(&path).map_err(because)?;
+            check_same_sweep(&path, &stored, &description)?;
+            check_same_binaries(&path, &stored.binaries, &binaries)?;
+            reopen(&path, servers, terminal)
+        }
+        folder => Ok((description, servers, folder.map_err(because)?)),
+    }
+}
+
+/// Opens a sweep to resume it.
+fn reopen(
+    path: &Path,
+    servers: Servers,
+    terminal: &Terminal,
+) -> Result<(SweepDefinition, Servers, Option<Folder>), CommandError> {
+    let (folder, description) = Folder::open(path).map_err(because)?;
+    if let Some(EarlierResults { version, path }) = folder.earlier() {
+        terminal.note(&format!(
+            "rcsim {version} began this sweep; runs of {VERSION} may differ, so every seed runs again; the old results are in {}",
+            path.display()
+        ));
+    }
+    Ok((description, servers, Some(folder)))
+}
+
+/// Refuses to resume a sweep that makes other runs than the command asks for.
+fn check_same_sweep(
+    folder: &Path,
+    stored: &SweepDefinition,
+    given: &SweepDefinition,
+) -> Result<(), CommandError> {
+    let parts = [
+        (stored.scenario.to_json() != given.scenario.to_json(), "the scenario"),
+        (stored.seeds != given.seeds, "the seeds"),
+        (stored.shard != given.shard, "--shard"),
+        (stored.method != given.method, "--swarm or --guided"),
+        (stored.known_weaknesses != given.known_weaknesses, "--known-weaknesses"),
+    ];
+    let different: Vec<&str> = parts.iter().filter(|(differs, _)| *differs).map(|(_, name)| *name).collect();
+    if different.is_empty() {
+        return Ok(());
+    }
+    Err(CommandError::Message(format!(
+        "the sweep in {} (scenario \"{}\", {} seeds) differs from this command in {}; choose another folder, or remove this one",
+        folder.display(),
+        stored.scenario.name,
+        stored.seeds.count(),
+        different.join(" and ")
+    )))
 }
 
 /// Refuses other servers than those that made the results in a folder.

@@ -163,6 +163,9 @@ pub(crate) struct ExploreArguments {
     /// Store results and failing scenarios in this folder
     #[arg(long, value_name = "FOLDER", conflicts_with = "resume")]
     pub(crate) out: Option<PathBuf>,
+    /// With --out: if the folder has this sweep already, resume it; another sweep there is an error
+    #[arg(long, requires = "out", conflicts_with_all = ["exhaustive", "resume"])]
+    pub(crate) resume_if_same: bool,
     /// Resume the interrupted search whose results are in this folder
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["set", "without"])]
     pub(crate) resume: Option<PathBuf>,

@@ -468,3 +468,50 @@ fn an_exhaustive_search_needs_an_election() {
     assert_eq!(ended.code, 2);
     assert!(ended.stderr.contains("no replica starts an election in this run"), "{}", ended.stderr);
 }
+
+#[cfg(unix)]
+#[test]
+fn the_batch_scripts_resume_their_own_sweep_and_refuse_another() {
+    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scripts");
+    let job = fs::read_to_string(scripts.join("kubernetes-sweep.yaml")).expect("the job");
+    let pod = job.split_once("- |\n").expect("its script").1.replace("/sweep/", "$VOLUME/");
+    let task = format!(r#"bash {}/slurm-array.sh "$SCENARIO" "$SEEDS" "$VOLUME" $MORE"#, path(&scripts));
+    let programs = Path::new(env!("CARGO_BIN_EXE_rcsim")).parent().expect("a folder");
+    let search_path = format!("{}:{}", path(programs), std::env::var("PATH").unwrap_or_default());
+    for (name, script) in [("pod", pod), ("task", task)] {
+        let volume = folder(&format!("volume-of-{name}"));
+        let run = |scenario: &str, seeds: &str, more: &str| -> CommandOutput {
+            let mut shell = std::process::Command::new("sh");
+            shell
+                .args(["-c", &script])
+                .env("PATH", &search_path)
+                .env("VOLUME", &volume)
+                .env_remove("RCSIM_SEED");
+            shell.envs([
+                ("SCENARIO", scenario),
+                ("SEEDS", seeds),
+                ("MORE", more),
+                ("JOB_COMPLETION_INDEX", "0"),
+            ]);
+            shell.envs([("SLURM_ARRAY_TASK_ID", "1"), ("SLURM_ARRAY_TASK_COUNT", "16")]);
+            shell.output().expect("the shell starts").into()
+        };
+        assert_eq!(run("lessons/hello", "16", "").code, 0);
+        let whole = contents(&volume.join("part-1"));
+        fs::write(volume.join("part-1/results.jsonl"), "").expect("the results are lost");
+        assert_eq!(run("lessons/hello", "16", "").code, 0);
+        let changes = [
+            ("lessons/kill-a-master", "16", "", "in the scenario"),
+            ("lessons/hello", "32", "", "in the seeds"),
+            ("lessons/hello", "16", "--set cluster.masters=4", "in the scenario"),
+            ("lessons/hello", "16", "--known-weaknesses fail", "in --known-weaknesses"),
+        ];
+        for (scenario, seeds, more, part) in
+            changes.into_iter().filter(|it| name == "task" || it.2.is_empty())
+        {
+            let ended = run(scenario, seeds, more);
+            assert!(ended.code != 0 && ended.stderr.contains(part), "{name}: {ended:?}");
+        }
+        assert_eq!(contents(&volume.join("part-1")), whole);
+    }
+}
