@@ -10,6 +10,16 @@ pub(crate) fn written(is_junit: bool, suite: &str, checks: &[Check]) -> String {
     if is_junit { junit(suite, checks) } else { annotations(checks) }
 }
 
+/// The file for a command that ends with an error before it has a result, if it was asked for JUnit: a CI service
+/// rejects an empty file, or shows no failure. The arguments are searched as typed, because they may be the error.
+pub(crate) fn junit_of_error(errors: &str) -> Option<String> {
+    let words: Vec<_> = std::env::args_os().collect();
+    let is_asked = words.windows(2).any(|pair| pair == ["--format", "junit"] || pair[1] == "--format=junit");
+    let message = errors.lines().find(|line| line.starts_with("error")).unwrap_or("error").to_owned();
+    let failure = Some(FailedCheck { kind: "error".to_owned(), message, details: errors.to_owned() });
+    is_asked.then(|| junit("rcsim", &[Check { name: "command".to_owned(), failure, ..Check::default() }]))
+}
+
 /// The report of a run or a sweep as a check. `verdict` is there if it failed. If it passed and `has_concerns`, its verdict
 /// line is a warning.
 pub(crate) fn of_run(

@@ -1,5 +1,6 @@
 //! Exit codes (`docs/exit-codes.md`), and the handling of panics.
 
+use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 
@@ -7,8 +8,8 @@ use rcsim_explore::RunConclusion;
 use rcsim_observe::Verdict;
 use rcsim_report::escape::{in_line, in_lines};
 
-use crate::reproduction;
 use crate::terminal::Terminal;
+use crate::{checks, reproduction};
 
 /// How the command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +77,10 @@ impl CommandError {
 
 /// Ends the process after invalid arguments or a request for help. The arguments in the message are escaped.
 pub(crate) fn refused(error: &clap::Error) -> ! {
+    if let Some(file) = checks::junit_of_error(&error.render().to_string()).filter(|_| error.use_stderr()) {
+        // The error goes to standard error in any case.
+        let _ = io::stdout().write_all(file.as_bytes());
+    }
     let words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
     if words.into_iter().all(|word| in_line(&word) == word) {
         error.exit();
@@ -86,7 +91,7 @@ pub(crate) fn refused(error: &clap::Error) -> ! {
 
 /// Runs a command and prints its error. After a panic, which is always a bug of rcsim, it asks the user to report it.
 pub(crate) fn guarded(terminal: &Terminal, command: impl FnOnce() -> Result<Exit, CommandError>) -> Exit {
-    match catch_unwind(AssertUnwindSafe(command)) {
+    let exit = match catch_unwind(AssertUnwindSafe(command)) {
         Ok(Ok(exit)) => exit,
         Ok(Err(CommandError::AlreadyPrinted)) => Exit::Usage,
         Ok(Err(CommandError::Message(what))) => {
@@ -95,7 +100,7 @@ pub(crate) fn guarded(terminal: &Terminal, command: impl FnOnce() -> Result<Exit
         }
         Ok(Err(CommandError::Detailed(what, lines))) => {
             terminal.error(&what);
-            lines.iter().for_each(|line| terminal.aside(&format!("{}\n", in_line(line))));
+            lines.iter().for_each(|line| terminal.error_detail(line));
             Exit::Usage
         }
         Err(_) => {
@@ -104,10 +109,16 @@ pub(crate) fn guarded(terminal: &Terminal, command: impl FnOnce() -> Result<Exit
                  scenario, and this command:",
                 env!("CARGO_PKG_VERSION"),
             ));
-            terminal.aside(&format!("{}\n", reproduction::as_typed()));
+            terminal.error_detail(&reproduction::as_typed());
             Exit::Bug
         }
+    };
+    let errors = terminal.errors_without_result().filter(|_| matches!(exit, Exit::Usage | Exit::Bug));
+    if let Some(file) = errors.as_deref().and_then(checks::junit_of_error) {
+        // The exit code already says that the command has failed.
+        let _ = terminal.exact(&file);
     }
+    exit
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@
 //! and whether it is a terminal. A closed pipe (`| head`) is not an error.
 
 use std::io::{self, IsTerminal, Write};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anstream::{AutoStream, ColorChoice};
 use anstyle::{AnsiColor, Effects};
@@ -32,6 +33,14 @@ pub(crate) struct Terminal {
     /// The level of detail; `None` for as little as possible.
     pub(crate) level: Option<Interest>,
     silent: bool,
+    printed: Arc<Mutex<Printed>>,
+}
+
+/// The output so far, for the JUnit file of a command that fails.
+#[derive(Debug, Default)]
+struct Printed {
+    errors: String,
+    has_result: bool,
 }
 
 impl Terminal {
@@ -48,12 +57,12 @@ impl Terminal {
             (false, 1) => Some(Interest::Detail),
             (false, _) => Some(Interest::Trace),
         };
-        Terminal { colour, level, silent: false }
+        Terminal { colour, level, silent: false, printed: Arc::default() }
     }
 
     /// An output that prints nothing.
     pub(crate) fn silent() -> Terminal {
-        Terminal { colour: ColorChoice::Never, level: None, silent: true }
+        Terminal { colour: ColorChoice::Never, level: None, silent: true, printed: Arc::default() }
     }
 
     /// Prints a result for users.
@@ -93,6 +102,7 @@ impl Terminal {
         &self,
         write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
     ) -> Result<(), CommandError> {
+        self.printed().has_result = true;
         if !io::stdout().is_terminal() {
             return self.write(&mut io::stdout().lock(), write);
         }
@@ -148,6 +158,24 @@ impl Terminal {
     /// Prints an error message.
     pub(crate) fn error(&self, text: &str) {
         self.aside(&format!("{}: {}\n", Ansi.paint(Style::Bad, "error"), in_line(text)));
+        self.printed().errors += &format!("error: {}\n", in_line(text));
+    }
+
+    /// Prints a further line of the last error.
+    pub(crate) fn error_detail(&self, line: &str) {
+        let line = format!("{}\n", in_line(line));
+        self.aside(&line);
+        self.printed().errors += &line;
+    }
+
+    /// The errors that were printed, unless there was a result for programs.
+    pub(crate) fn errors_without_result(&self) -> Option<String> {
+        let printed = self.printed();
+        (!printed.has_result).then(|| printed.errors.clone())
+    }
+
+    fn printed(&self) -> MutexGuard<'_, Printed> {
+        self.printed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Reports that Ctrl-C ended the command, and what is available of the results.
@@ -163,6 +191,9 @@ impl Terminal {
     /// Prints the diagnostics of a scenario.
     pub(crate) fn diagnostics(&self, diagnostics: &Diagnostics) {
         let diagnostics = diagnostics.shown_by(&|text| in_line(text).into_owned());
+        if diagnostics.has_errors() {
+            self.printed().errors += &diagnostics.render(Colour::Plain);
+        }
         // The renderer removes escape characters from quoted lines, so the remaining ones are its own colours.
         let rendered = diagnostics.render(Colour::Ansi);
         let pieces: Vec<_> = rendered.split('\u{1b}').map(in_lines).collect();

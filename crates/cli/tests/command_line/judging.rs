@@ -137,3 +137,22 @@ fn continuous_integration_can_show_a_run_a_sweep_and_a_wrong_file() {
     let checked = rcsim(&["check", file, "--format", "junit"]);
     assert!(checked.stdout.contains(r#"<failure type="RC0101" message="#), "{}", checked.stdout);
 }
+
+#[test]
+fn a_command_that_ends_with_an_error_writes_it_to_its_junit_file() {
+    let invalid = r#"{ "name": "x", "untill": "5s" }"#;
+    for (line, error) in [
+        ("run - --format junit", "error[RC0101]"),
+        ("explore - --format=junit", "error[RC0101]"),
+        ("run no-such.json --format junit", "no-such.json"),
+        ("run --seed seven --format junit", "seven"),
+        ("check no-such.json --format junit", "no-such.json"),
+        ("merge docs --out docs/none --format junit", "there is no sweep"),
+    ] {
+        let ended = crate::binary::rcsim_reading(invalid, &line.split(' ').collect::<Vec<_>>());
+        assert_eq!((ended.code, ended.stdout.matches("<testsuites ").count()), (2, 1), "{line}");
+        let failure = ended.stdout.lines().find(|it| it.contains(r#"<failure type="error" message="error"#));
+        assert!(failure.is_some_and(|it| it.contains(error)) && ended.stderr.contains(error), "{ended:?}");
+    }
+    assert_eq!(run_text(invalid, &["--format", "json"]).stdout, "");
+}
