@@ -173,6 +173,66 @@ fn a_liveness_probe_restarts_a_node_that_hangs_and_leaves_the_others_alone() {
     assert_eq!(events(&run, "crashed")[0].1 - events(&run, "probe-failed")[1].1, 3000);
 }
 
+/// Three masters with these settings and a fast probe.
+fn probed(settings: &str, check: &str, timeline: &str) -> Summary {
+    let text = format!(
+        r#"{{ "name": "x", "timeline": [{timeline}], "until": "8s", "cluster": {{ "replicas": 0,
+        "settings": {{ "cluster-node-timeout": "1s", {settings} }},
+        "liveness-probe": {{ "every": "1s", "check": "{check}" }} }} }}"#
+    );
+    rcsim_runner::run(&parse(&text, "x.json"), &Options { keep: Keep::All, ..Options::seeded(1) })
+}
+
+#[test]
+fn a_liveness_probe_logs_in() {
+    for settings in [
+        r#""requirepass": "x""#,
+        r#""requirepass": "x", "user": "default on >y ~* +@all""#,
+        r#""user": "default off\nops on >y ~* +@all""#,
+    ] {
+        for check in ["ping", "cluster-ok"] {
+            assert_eq!(nodes(&probed(settings, check, ""), "probe-failed"), "", "{settings}, {check}");
+        }
+    }
+}
+
+#[test]
+fn a_reply_that_fails_the_probe_is_quoted_without_the_password() {
+    let replies = |run: Summary| {
+        let reply =
+            |event: Event| if let Event::ProbeRejected { reply } = event { Some(reply) } else { None };
+        run.records
+            .iter()
+            .filter_map(|it| reply(it.event.clone()))
+            .map(|it| it.to_string())
+            .collect::<Vec<_>>()
+    };
+    // The error for an unknown command repeats its arguments.
+    let run = probed(r#""requirepass": "Marker", "rename-command": "auth login""#, "ping", "");
+    assert_eq!(replies(run), ["NOAUTH Authentication required."; 3]);
+    let run = probed(r#""requirepass": "Marker""#, "cluster-ok", r#"{ "at": "1s", "crash": "n1" }"#);
+    assert_eq!(replies(run), ["cluster_state:fail"; 2]);
+}
+
+#[test]
+fn a_server_without_usable_ports_does_not_start_bt_1() {
+    for ports in [r#""port": 0"#, r#""port": 55536"#, r#""port": 7000, "cluster-port": 7000"#] {
+        let rollout = format!(r#"{{ "at": "1s", "rollout": "all", "settings": {{ {ports} }} }}"#);
+        let run = run("", &format!(r#""timeline": [{rollout}], "until": "20s""#));
+        let exited = Event::Exited { why: rcsim_observe::reason::ExitCause::UnusablePort };
+        assert_eq!(run.records.iter().filter(|it| it.event == exited).count(), 1, "{ports}");
+        assert_eq!((nodes(&run, "started").as_str(), run.verdict), ("", Verdict::Vacuous), "{ports}");
+
+        let text = format!(r#"{{ "name": "x", "cluster": {{ "settings": {{ {ports} }} }} }}"#);
+        let (_, said) = rcsim_scenario::check(&text, "x.json", &rcsim_runner::vocabulary(), &[]);
+        assert!(said.to_string().contains("exits at once"), "{ports}: {said}");
+    }
+    let ports = r#""settings": { "port": 60000, "cluster-port": 7000 }"#;
+    let run =
+        run("", &format!(r#""timeline": [{{ "at": "1s", "rollout": "n6", {ports} }}], "until": "20s""#));
+    assert_eq!(nodes(&run, "started"), "n6");
+}
+
 #[test]
 fn the_time_limits_of_liveness_begin_when_a_node_has_loaded_its_data() {
     // The load takes just over the node timeout, so the node is marked as failed shortly before it responds.

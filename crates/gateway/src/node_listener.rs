@@ -164,6 +164,10 @@ pub(crate) fn with_listener_addresses(
             node.settings.push(("cluster-announce-ip".to_owned(), listener.ip.to_string()));
         }
         node.settings.push(("port".to_owned(), listener.port.to_string()));
+        // The system may choose a port so high that a server would not start without a bus port of its own.
+        if let Some(excess) = listener.port.checked_sub(55_535).filter(|&excess| excess > 0) {
+            node.settings.push(("cluster-port".to_owned(), excess.to_string()));
+        }
     }
     Ok(scenario)
 }

@@ -494,4 +494,6 @@ pub enum ExitCause {
     ImportIntoUsedSlot,
     /// Valkey stops on an assertion here: an atomic slot migration fails while the target's writes are paused (DV-59).
     ImportFailedWhilePaused,
+    /// The settings give the starting process no client port, or no bus port that it can use (BT-1).
+    UnusablePort,
 }

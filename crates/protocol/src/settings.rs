@@ -151,6 +151,17 @@ impl Settings {
         }
     }
 
+    /// The reason why a server with these ports exits at startup, if it does (BT-1).
+    pub fn port_conflict(&self) -> Option<&'static str> {
+        if self.port == 0 {
+            return (self.tls_port == 0).then_some("with \"port\" 0 it would listen nowhere");
+        }
+        if self.cluster_port == 0 && !self.tls_cluster && self.port.checked_add(BUS_PORT_DISTANCE).is_none() {
+            return Some("\"port\" is above 55535, and \"cluster-port\" is not set");
+        }
+        (self.port == self.cluster_port).then_some("\"port\" and \"cluster-port\" are equal")
+    }
+
     /// How long a node may be silent before it is pinged, in ms: `cluster-ping-interval`, or half of the node timeout
     /// (CR-6.3, DV-26).
     pub fn ping_interval(&self) -> i64 {

@@ -424,6 +424,7 @@ pub(crate) fn every_event() -> Vec<Event> {
         Event::ZoneAtRisk { zone: "b".into(), masters: 2, all_masters: 3, whole_shard: Some(node) },
         Event::ZoneRiskEnded { zone: "b".into() },
         Event::InvalidReply { client: "c1".into(), excerpt: "old-value\\r\\n".into() },
+        Event::ProbeRejected { reply: "NOAUTH Authentication required.".into() },
     ]
 }
 

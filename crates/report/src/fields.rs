@@ -253,6 +253,7 @@ pub fn fields(event: &Event, names: &Names) -> Map<String, Value> {
         ZoneAtRisk { zone, masters, all_masters, whole_shard }
         ZoneRiskEnded { zone }
         InvalidReply { client, excerpt }
+        ProbeRejected { reply }
     }
     fields.map
 }

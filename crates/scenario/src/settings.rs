@@ -104,10 +104,20 @@ fn warn_of_no_effect(
 
 /// Where a node with these settings listens: for clients, and for the cluster bus.
 pub(crate) fn ports(pairs: &[(String, String)]) -> [u16; 2] {
+    let settings = applied(pairs);
+    [settings.port, settings.bus_port()]
+}
+
+/// The reason why a server with these settings cannot listen.
+pub(crate) fn port_conflict(pairs: &[(String, String)]) -> Option<&'static str> {
+    pairs.iter().any(|(name, _)| name.ends_with("port")).then(|| applied(pairs).port_conflict())?
+}
+
+fn applied(pairs: &[(String, String)]) -> Settings {
     let mut settings = Settings { port: DEFAULT_PORT, ..DEFAULTS.clone() };
     // What is refused has been told.
     pairs.iter().for_each(|(name, value)| drop(settings.set(name, value)));
-    [settings.port, settings.bus_port()]
+    settings
 }
 
 /// A value as the scenario format likes to write it: durations with a unit.

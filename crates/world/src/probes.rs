@@ -2,9 +2,11 @@
 //!
 //! The probe's command reaches the process directly, so network faults do not affect it.
 
+use std::sync::Arc;
+
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{Event, Place};
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Command, Reply, Settings};
 use rcsim_scenario::{LivenessProbe, ProbeCheck};
 
 use crate::event::{ProbeStep, WorldEvent};
@@ -25,13 +27,15 @@ pub(crate) struct Probes {
     nodes: Vec<NodeProbe>,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct NodeProbe {
     /// The process that is probed, and the time at which it was first seen.
     process: Option<(u32, Nanos)>,
     /// The number of attempts so far, on all processes.
     attempts: u32,
     failures_in_a_row: u32,
+    /// The last failing reply, until the probe passes.
+    rejection: Option<Arc<str>>,
     /// The wait before the next restart.
     back_off: Span,
 }
@@ -85,7 +89,8 @@ impl NodeProbe {
             ProbeCheck::Ping | ProbeCheck::PingOrLoading => Command::new(["PING"]),
             ProbeCheck::ClusterOk => Command::new(["CLUSTER", "INFO"]),
         };
-        cx.host(place).send_probe(self.attempts, command);
+        let login = login(cx.hosts[place].machine().settings());
+        cx.host(place).send_probe(self.attempts, login, command);
         (probe.timeout, ProbeStep::Judge)
     }
 
@@ -101,8 +106,13 @@ impl NodeProbe {
             return (Span::ZERO, ProbeStep::Ask);
         }
         if reply.as_ref().is_some_and(|reply| passes(probe.check, reply)) {
-            self.failures_in_a_row = 0;
+            (self.failures_in_a_row, self.rejection) = (0, None);
             return (pause, ProbeStep::Ask);
+        }
+        if let Some(reply) = reply.as_ref().map(quotation)
+            && self.rejection.replace(Arc::clone(&reply)).as_ref() != Some(&reply)
+        {
+            cx.record(Some(place), Event::ProbeRejected { reply });
         }
         self.failures_in_a_row += 1;
         let (failures, restarts) = (self.failures_in_a_row, self.failures_in_a_row >= probe.failures);
@@ -136,6 +146,33 @@ impl NodeProbe {
 
 fn probe_of(io: &Io) -> LivenessProbe {
     io.scenario.cluster.liveness_probe.expect("only a scenario with a probe has its events")
+}
+
+/// The AUTH for the default user. If that user is off or its password is hashed, the first other user with a known
+/// password is taken.
+fn login(settings: &Settings) -> Option<Command> {
+    let users: Vec<Vec<&str>> = settings.user.0.iter().map(|line| line.split(' ').collect()).collect();
+    let Some(default) = users.iter().find(|rules| rules[0] == "default") else {
+        return (!settings.requirepass.is_empty()).then(|| Command::new(["AUTH", &settings.requirepass]));
+    };
+    if default.contains(&"on") && default.contains(&"nopass") {
+        return None;
+    }
+    std::iter::once(default).chain(&users).filter(|rules| rules.contains(&"on")).find_map(|rules| {
+        let password = rules.iter().rev().find_map(|rule| rule.strip_prefix('>'))?;
+        Some(Command::new(["AUTH", rules[0], password]))
+    })
+}
+
+/// The part of a failing reply that tells why. The reply to AUTH never gets here, so it has no password.
+fn quotation(reply: &Reply) -> Arc<str> {
+    if let Reply::Error(text) = reply {
+        return text.trim_end().into();
+    }
+    let text = reply.to_string();
+    let state = text.split_once("cluster_state:").map(|(_, rest)| rest);
+    let state: String = state.unwrap_or_default().chars().take_while(char::is_ascii_alphabetic).collect();
+    format!("cluster_state:{state}").into()
 }
 
 fn passes(check: ProbeCheck, reply: &Reply) -> bool {

@@ -134,6 +134,7 @@ const PATTERNS: &[(&str, Reader)] = &[
     ("Perform auto failover to replica {} on shutdown", |[name, ..], _| Some(S::HandedOver(name.to_owned()))),
     ("Freeing cluster link({}exceeding send buffer", |_, _| Some(S::SendBufferExceeded)),
 
+    ("Configured to not listen anywhere", |_, _| Some(S::Fatal(ExitCause::UnusablePort))),
     ("Fatal: can't update cluster config", |_, _| Some(S::Fatal(ExitCause::ConfigNotSaved))),
     ("Unrecoverable error: corrupted cluster config", |_, _| Some(S::Fatal(ExitCause::ConfigCorrupt))),
     ("Can't recover from AOF write error", |_, _| Some(S::Fatal(ExitCause::AofNotWritten))),

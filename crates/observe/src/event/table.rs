@@ -499,12 +499,16 @@ declare! {
             zone: Arc<str> = "The zone.",
         },
     }
-    /// The replies of server binaries.
+    /// Replies that are wrong: invalid RESP of server binaries, and replies that fail a probe.
     Replies {
         /// A server binary sent bytes that are not valid RESP, so the client drops the connection.
         "invalid-reply" InvalidReply {
             client: Arc<str> = "The name of the host that got the bytes, or `the console` for a `command` entry.",
             excerpt: Arc<str> = "The beginning of the invalid value, with escapes for unprintable bytes and quotes.",
+        },
+        /// The node gave its liveness probe a reply that fails the check. Equal replies in a row are recorded once.
+        "probe-rejected" ProbeRejected {
+            reply: Arc<str> = "The error, or the line of CLUSTER INFO with the state.",
         },
     }
 }

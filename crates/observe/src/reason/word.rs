@@ -229,5 +229,6 @@ words! {
         DeletionWhilePaused = "deletion-while-paused",
         ImportIntoUsedSlot = "import-into-used-slot",
         ImportFailedWhilePaused = "import-failed-while-paused",
+        UnusablePort = "unusable-port",
     }
 }

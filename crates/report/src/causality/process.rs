@@ -22,7 +22,7 @@ pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
                 |record| matches!(record.event, Event::FaultStarted { fault: other } if other == *fault),
             )
         }
-        Event::ProbeFailed { .. } => past
+        Event::ProbeFailed { .. } | Event::ProbeRejected { .. } => past
             .last_here(|event| {
                 matches!(event, Event::LoadingStarted { .. } | Event::StateFail { .. } | Event::Paused)
             })
@@ -61,6 +61,7 @@ fn exited(why: ExitCause, past: &Past<'_>) -> Vec<usize> {
             last(|event| matches!(event, Event::AofError)).max(past.struck_by(ActionKind::Disk))
         }
         ExitCause::UsersCorrupt => None,
+        ExitCause::UnusablePort => past.struck_by(ActionKind::Restart),
         ExitCause::Shutdown => {
             last(|event| matches!(event, Event::ShutdownWaits | Event::ProbeFailed { restarts: true, .. }))
                 .max(past.struck())

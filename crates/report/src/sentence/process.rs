@@ -53,6 +53,9 @@ pub(super) fn process(event: &Event, faults: &[FaultLedger]) -> Sentence {
             let why = format!("the connection is dropped at `{excerpt}`");
             say(Down, Story, "sends", format!("invalid RESP to {client}"), why)
         }
+        Event::ProbeRejected { reply } => {
+            say(Down, Story, "gives", "its liveness probe a failing reply", format!("`{reply}`"))
+        }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }
 }

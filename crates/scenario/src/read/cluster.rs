@@ -50,6 +50,7 @@ impl Reading<'_> {
         self.check_slots(overrides, &cluster);
         self.check_hosts(overrides, &cluster, &plain);
         self.check_versions(node, overrides, &cluster);
+        self.check_ports(node, overrides, &cluster, plain.len());
         Some(cluster)
     }
 
@@ -113,6 +114,23 @@ impl Reading<'_> {
             let version = name.and_then(|name| cluster.node(name)?.version).unwrap_or(cluster.version);
             if let Some(settings) = host.get("settings") {
                 settings::check_version(settings, version, self.diagnostics);
+            }
+        }
+    }
+
+    /// Checks that every server would start with its ports.
+    fn check_ports(&mut self, node: &TreeNode, overrides: &[TreeNode], cluster: &Cluster, count: usize) {
+        let own: Vec<&TreeNode> = overrides.iter().filter_map(|host| host.get("settings")).collect();
+        let common = node.get("settings").filter(|_| own.len() < count);
+        for place in common.into_iter().chain(own) {
+            let all = [cluster.settings.clone(), settings::read(place)].concat();
+            if let Some(why) = settings::port_conflict(&all) {
+                let message = format!("a server with these settings exits at once: {why}");
+                let error = self.diagnostics.error(code::BAD_SETTING, place.place, message);
+                error
+                    .at(&place.pointer)
+                    .help("use a \"port\" from 1 to 55535, or a separate \"cluster-port\"");
+                return;
             }
         }
     }

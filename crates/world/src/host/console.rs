@@ -66,6 +66,13 @@ impl Machine {
 }
 
 impl HostContext<'_> {
+    /// Whether the next reply on a connection is that to the AUTH of a probe. Like redis-cli, the probe continues whatever
+    /// that reply is.
+    pub(super) fn skip_login_reply(&mut self, connection: ConnectionId) -> bool {
+        let logins = &mut self.machine.probe_logins;
+        logins.iter().position(|it| *it == connection).map(|index| logins.remove(index)).is_some()
+    }
+
     /// Reports the reply to a console command. Returns `false` if the command was already answered.
     pub(super) fn answer_console(&mut self, connection: ConnectionId, reply: Reply) -> bool {
         if connection.0 >= FIRST_PROBE_CONNECTION {

@@ -108,12 +108,16 @@ impl<'a> HostHandle<'a> {
         }
         let connection = console_connection(serial);
         self.cx.machine.console_commands.insert(connection, pending);
-        self.call_process(|process, cx| process.run_console_command(connection, command, cx));
+        self.call_process(|process, cx| process.run_console_commands(connection, vec![command], cx));
     }
 
-    /// Sends the command of a liveness probe directly to the process. `attempt` must differ from command to command.
-    pub(crate) fn send_probe(&mut self, attempt: u32, command: Command) {
-        self.call_process(|process, cx| process.run_console_command(probe_connection(attempt), command, cx));
+    /// Sends the command of a liveness probe directly to the process, after its AUTH. `attempt` must differ from command
+    /// to command.
+    pub(crate) fn send_probe(&mut self, attempt: u32, login: Option<Command>, command: Command) {
+        let connection = probe_connection(attempt);
+        self.cx.machine.probe_logins.extend(login.is_some().then_some(connection));
+        let commands = login.into_iter().chain([command]).collect();
+        self.call_process(|process, cx| process.run_console_commands(connection, commands, cx));
     }
 
     // ---- starting a process -----------------------------------------------------------------------------------

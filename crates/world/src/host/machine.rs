@@ -57,6 +57,8 @@ pub(crate) struct Machine {
     pub(super) console_commands: LiteMap<ConnectionId, PendingCommand>,
     /// The last reply to the liveness probe, with its connection.
     pub(super) probe_reply: Option<Box<(ConnectionId, Reply)>>,
+    /// The connections of probes whose next reply is that to AUTH.
+    pub(super) probe_logins: Vec<ConnectionId>,
     /// `None` unless the host's binary starts from a redis.conf.
     pub(super) config_volume: Option<Box<ConfigVolume>>,
     /// The report of a binary that has crashed, until the next process boots.
@@ -146,6 +148,7 @@ impl Machine {
             last_stall_end: Nanos::ZERO,
             console_commands: LiteMap::new(),
             probe_reply: None,
+            probe_logins: Vec::new(),
             config_volume: None,
             crash_report: None,
         }

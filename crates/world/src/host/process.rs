@@ -36,8 +36,13 @@ pub(super) trait ServerProcess {
     /// Continues disk requests after a disk fault has ended. `fsyncs` has the completion time of each stalled fsync.
     fn resume_disk_requests(&mut self, fsyncs: &[(FsyncOp, Nanos)], cx: &mut HostContext<'_>);
 
-    /// Runs a command that bypasses the network. The process replies with [`HostContext::answer_console`].
-    fn run_console_command(&mut self, connection: ConnectionId, command: Command, cx: &mut HostContext<'_>);
+    /// Runs commands on a new connection that bypasses the network. The process replies with [`HostContext::answer_console`].
+    fn run_console_commands(
+        &mut self,
+        connection: ConnectionId,
+        commands: Vec<Command>,
+        cx: &mut HostContext<'_>,
+    );
 
     /// The node's view of the cluster, for checkers and reports. `None` while a binary has no node table yet.
     fn node_view(&self) -> Option<&dyn NodeView>;

@@ -34,7 +34,7 @@ pub(super) struct Connections {
     /// The console connections that wait for their reply.
     consoles: LiteMap<SocketId, (ConnectionId, Replies)>,
     /// Console commands that wait until the server listens.
-    queued_console_commands: Vec<(ConnectionId, Command)>,
+    queued_console_commands: Vec<(ConnectionId, Vec<Command>)>,
     /// The port on which the server accepts clients; `None` until it listens.
     client_port: Option<u16>,
     accepted_count: u32,
@@ -201,8 +201,8 @@ impl Connections {
 
     // ---- the console ------------------------------------------------------------------------------------------
 
-    pub(super) fn queue_console_command(&mut self, connection: ConnectionId, command: Command) {
-        self.queued_console_commands.push((connection, command));
+    pub(super) fn queue_console_commands(&mut self, connection: ConnectionId, commands: Vec<Command>) {
+        self.queued_console_commands.push((connection, commands));
     }
 
     /// Passes each queued console command on a new local connection, if the server listens. Returns whether it did so.
@@ -211,11 +211,13 @@ impl Connections {
             return false;
         };
         let [local, remote] = [port, CONSOLE_PORT].map(|port| (Ipv4Addr::LOCALHOST, port).into());
-        for (connection, command) in std::mem::take(&mut self.queued_console_commands) {
+        for (connection, commands) in std::mem::take(&mut self.queued_console_commands) {
             let (socket, mut bytes) = (self.next_accepted_socket(), Vec::new());
-            command.write_resp(&mut bytes);
             let mut replies = Replies::default();
-            replies.note_command(&command);
+            for command in &commands {
+                command.write_resp(&mut bytes);
+                replies.note_command(command);
+            }
             self.consoles.insert(socket, (connection, replies));
             server.push(Input::Accepted { socket, local, remote });
             server.record_writes_of(socket);
@@ -233,7 +235,11 @@ impl Connections {
     ) -> Result<Option<Input>, BinaryError> {
         let Some((connection, replies)) = self.consoles.get_mut(&socket) else { return Ok(None) };
         replies.feed(bytes);
-        match replies.decode() {
+        let mut decoded = replies.decode();
+        if matches!(decoded, Ok(Some(_))) && cx.skip_login_reply(*connection) {
+            decoded = replies.decode();
+        }
+        match decoded {
             Ok(None) => return Ok(None),
             Ok(Some(reply)) => _ = cx.answer_console(*connection, reply),
             Err(Unreadable::Invalid) => {

@@ -106,8 +106,13 @@ impl ServerProcess for HostedBinary {
         self.disk_requests.reschedule_stalled(fsyncs, cx);
     }
 
-    fn run_console_command(&mut self, connection: ConnectionId, command: Command, cx: &mut HostContext<'_>) {
-        self.connections.queue_console_command(connection, command);
+    fn run_console_commands(
+        &mut self,
+        connection: ConnectionId,
+        commands: Vec<Command>,
+        cx: &mut HostContext<'_>,
+    ) {
+        self.connections.queue_console_commands(connection, commands);
         self.connections.pass_console_commands(&mut self.server);
         self.run_until_blocked(cx);
     }

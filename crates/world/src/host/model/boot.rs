@@ -25,6 +25,10 @@ const FIRST_CRON_DELAY: Span = Span::from_millis(1);
 impl ModelProcess {
     /// Boots a node from the host's disk. Returns `None` if the process exits while booting.
     pub(in crate::host) fn boot(cx: &mut HostContext<'_>) -> Option<Box<ModelProcess>> {
+        if cx.machine.settings.port_conflict().is_some() {
+            cx.record(None, Event::Exited { why: rcsim_observe::reason::ExitCause::UnusablePort });
+            return None;
+        }
         let (now, ports, machine) = (cx.now(), cx.io.addresses.ports(cx.place()), &mut *cx.machine);
         let boot = Boot {
             settings: machine.settings.clone(),

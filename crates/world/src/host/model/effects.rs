@@ -247,7 +247,7 @@ impl ModelProcess {
     #[inline(never)]
     fn send_reply(&mut self, client: ConnectionId, reply: Reply, cx: &mut HostContext<'_>) {
         if is_console_connection(client) {
-            if cx.answer_console(client, reply) {
+            if !cx.skip_login_reply(client) && cx.answer_console(client, reply) {
                 self.console_input.push_back((client, ClientInput::Closed));
             }
         } else if let Some(&conn) = self.sockets.clients.get(&client) {

@@ -143,9 +143,16 @@ impl ServerProcess for ModelProcess {
         self.reschedule_stalled_disk_tasks(fsyncs, cx);
     }
 
-    fn run_console_command(&mut self, connection: ConnectionId, command: Command, cx: &mut HostContext<'_>) {
+    fn run_console_commands(
+        &mut self,
+        connection: ConnectionId,
+        commands: Vec<Command>,
+        cx: &mut HostContext<'_>,
+    ) {
         let remote = (std::net::Ipv4Addr::LOCALHOST, 0).into();
-        let inputs = [ClientInput::Opened { remote }, ClientInput::Command(command)];
+        let inputs = [ClientInput::Opened { remote }]
+            .into_iter()
+            .chain(commands.into_iter().map(ClientInput::Command));
         self.console_input.extend(inputs.map(|input| (connection, input)));
         self.read_console_input(cx);
     }
