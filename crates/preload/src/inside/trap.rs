@@ -60,9 +60,12 @@ const ALLOW: Instruction = Instruction(RETURN, 0, 0, 0x7fff_0000);
 const TRAP: Instruction = Instruction(RETURN, 0, 0, 0x3_0000);
 const KILL: Instruction = Instruction(RETURN, 0, 0, 0x8000_0000);
 
+/// The index of an argument, a jump instruction, and its constant.
+type ArgumentTest = (u32, u16, u64);
+
 /// The real calls of the library, each with a test of one argument. It makes no others, unless a stray write has changed
 /// its variables; then a call such as `kill` or `unlink` must not reach the machine.
-const OWN_CALLS: [(i64, Option<(u32, u16, u64)>); 8] = [
+const OWN_CALLS: [(i64, Option<ArgumentTest>); 8] = [
     (linux::FUTEX, None),
     (linux::ARCH_PRCTL, None),
     (linux::GETPPID, None),
