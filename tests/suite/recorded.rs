@@ -118,6 +118,20 @@ pub(crate) fn exchanges(transcript: &str) -> Vec<(String, Option<Reply>)> {
     pieces(transcript).into_iter().filter_map(exchange).collect()
 }
 
+/// What a command line printed, without the descriptions if it asks for help: those are rcsim's own.
+pub(crate) fn without_descriptions(line: &str, printed: &str) -> String {
+    let lines: Vec<&str> = if line.ends_with("CLUSTER HELP") {
+        let unnumbered = printed.lines().map(|line| line.split_once(") ").map_or(line, |(_, text)| text));
+        unnumbered.filter(|text| !text.starts_with(' ')).collect()
+    } else if line.ends_with("--cluster help") {
+        printed.lines().take_while(|line| !line.is_empty()).collect()
+    } else {
+        return printed.to_owned();
+    };
+    assert!(lines.len() > 20, "{line}: {printed}");
+    lines.join("\n")
+}
+
 /// A command as a person writes it.
 pub(crate) fn words(line: &str) -> Command {
     command_of_line(line.as_bytes()).expect("its quotes match").expect("it has a name")

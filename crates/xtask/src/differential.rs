@@ -11,11 +11,14 @@
 //! | `simulated` | the simulated node, its connections and its disk |
 //! | `stream` | what both propagate to a replica |
 //! | `nature` | differences that cannot be avoided, and are not compared |
+//! | `decompressed` | DUMP payloads without their compression |
 //!
 //! Both are a master with all slots. The node uses the server's clock: TIME is sent to the server before each command.
 
 mod commands;
 mod coverage;
+#[path = "../../../tests/golden/decompressed.rs"]
+mod decompressed;
 mod forms;
 mod nature;
 mod real;

@@ -7,7 +7,7 @@ use rcsim_protocol::Version;
 use rcsim_scenario::Distribution;
 
 use super::same::NOBODY;
-use crate::recorded::{CastMember, RecordedOutput, TranscriptPiece, words};
+use crate::recorded::{CastMember, RecordedOutput, TranscriptPiece, without_descriptions, words};
 
 /// No program takes longer than this.
 const LIMIT: Span = Span::from_secs(600);
@@ -206,7 +206,9 @@ impl Stage {
         let status = run.ended.unwrap_or_else(|| panic!("{line} does not end")).status;
         let ends = output.status.map(|theirs| [status, theirs].map(|status| format!("[exit {status}]")));
         let [our_end, their_end] = ends.unwrap_or_default();
-        let text = |text: &str, end: String| [self.comparable(text), vec![end]].concat().join("\n");
+        let text = |text: &str, end: String| {
+            [self.comparable(&without_descriptions(&line, text)), vec![end]].concat().join("\n")
+        };
         [text(&run.shown(), our_end), text(&output.text, their_end)]
     }
 

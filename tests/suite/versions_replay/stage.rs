@@ -7,7 +7,7 @@ use rcsim_client::operator::redis_cli;
 use rcsim_protocol::Version;
 
 use super::transcript::{Step, steps, written};
-use crate::recorded::words;
+use crate::recorded::{without_descriptions, words};
 
 /// The port of the first node; the others follow.
 const FIRST_PORT: u16 = 7540;
@@ -147,7 +147,8 @@ impl VersionStage {
                 (format!("nodes.conf of {place}"), "CLUSTER NODES", file, text)
             }
         };
-        let [ours, theirs] = [&ours, theirs].map(|text| comparable(command, &self.masked(text)));
+        let [ours, theirs] = [&ours, theirs]
+            .map(|text| comparable(command, &self.masked(&without_descriptions(command, text))));
         Some((self.masked(&what), ours, theirs))
     }
 

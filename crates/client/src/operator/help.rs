@@ -26,7 +26,7 @@ redis-cli, simulated: redis-cli [options] [command [argument ...]]
 Without a command, lines are read as they are typed.
 ";
 
-/// The text for `--cluster help`.
+/// The text for `--cluster help`: the syntax of the original, with rcsim's own sentences.
 pub(crate) fn cluster(tool: &Tool) -> String {
     // The help of Valkey misspells this one.
     tool.with_own_options(CLUSTER).replace("--cluster-primary-id", "--cluster-primaries-id")
@@ -36,13 +36,13 @@ const CLUSTER: &str = "\
 Cluster Manager Commands:
   create         host1:port1 ... hostN:portN
                  --cluster-replicas <arg>
-  check          <host:port> or <host> <port> - separated by either colon or space
+  check          <host:port> or <host> <port>
                  --cluster-search-multiple-owners
-  info           <host:port> or <host> <port> - separated by either colon or space
-  fix            <host:port> or <host> <port> - separated by either colon or space
+  info           <host:port> or <host> <port>
+  fix            <host:port> or <host> <port>
                  --cluster-search-multiple-owners
                  --cluster-fix-with-unreachable-masters
-  reshard        <host:port> or <host> <port> - separated by either colon or space
+  reshard        <host:port> or <host> <port>
                  --cluster-from <arg>
                  --cluster-to <arg>
                  --cluster-slots <arg>
@@ -50,7 +50,7 @@ Cluster Manager Commands:
                  --cluster-timeout <arg>
                  --cluster-pipeline <arg>
                  --cluster-replace
-  rebalance      <host:port> or <host> <port> - separated by either colon or space
+  rebalance      <host:port> or <host> <port>
                  --cluster-weight <node1=w1...nodeN=wN>
                  --cluster-use-empty-masters
                  --cluster-timeout <arg>
@@ -75,10 +75,10 @@ Cluster Manager Commands:
                  --cluster-replace
   backup         host:port backup_directory
   help           \n
-For check, fix, reshard, del-node, set-timeout, info, rebalance, call, import, backup you can specify the host and port of any working node in the cluster.
+One reachable node is enough as the address: the other nodes are learned from it.
 
 Cluster Manager Options:
-  --cluster-yes  Automatic yes to cluster commands prompts
+  --cluster-yes  Goes ahead without asking for confirmation
 
 ";
 

@@ -26,7 +26,7 @@ pub(super) const ACL: &[Declaration] = &[
     server("acl|getuser", 3, "admin noscript loading stale", |node, command, _| {
         Ok(node.server.acl_getuser(command))
     }),
-    server("acl|help", 2, "loading stale", |node, _, _| Ok(help(acl::HELP, node.version()))),
+    server("acl|help", 2, "loading stale", |_, _, _| Ok(help(acl::HELP))),
     server("acl|list", 2, "admin noscript loading stale", |node, _, _| Ok(node.server.acl_list())),
     session("acl|load", 2, "admin noscript loading stale", |node, client, _, cx| {
         node.with_server(|server, parts| server.acl_load(client, parts, cx))
@@ -52,9 +52,7 @@ pub(super) const CLIENT: &[Declaration] = &[
     session("client|getredir", 2, "noscript loading stale @connection", |node, client, _, _| {
         node.server.client_getredir(client)
     }),
-    server("client|help", 2, "loading stale @connection", |node, _, _| {
-        Ok(help(client::HELP, node.version()))
-    }),
+    server("client|help", 2, "loading stale @connection", |_, _, _| Ok(help(client::HELP))),
     session("client|id", 2, "noscript loading stale @connection", |node, client, _, _| {
         node.server.client_id(client)
     }),
@@ -161,7 +159,7 @@ pub(super) const CONFIG: &[Declaration] = &[
     server("config|get", -3, "admin noscript loading stale", |node, command, _| {
         node.server.config_get(command)
     }),
-    server("config|help", 2, "loading stale", |node, _, _| Ok(help(config::HELP, node.version()))),
+    server("config|help", 2, "loading stale", |_, _, _| Ok(help(config::HELP))),
     server("config|resetstat", 2, "admin noscript loading stale", |node, _, _| {
         node.cluster.reset_statistics();
         node.server.config_resetstat(&mut node.data)
@@ -183,9 +181,7 @@ pub(super) const FUNCTION: &[Declaration] = &[
         node.server.change_functions(command, &mut node.data)
     })
     .tips("request_policy:all_shards response_policy:all_succeeded"),
-    server("function|help", 2, "loading stale @scripting", |node, _, _| {
-        Ok(scripts::help::function_help(node.version()))
-    }),
+    server("function|help", 2, "loading stale @scripting", |_, _, _| Ok(help(scripts::help::FUNCTION))),
     server("function|kill", 2, "noscript allow_busy @scripting", |node, command, _| {
         node.server.script_kill(command)
     })
@@ -215,9 +211,7 @@ pub(super) const LATENCY: &[Declaration] = &[
         node.server.latency_graph(command)
     })
     .tips(LATENCY_TIPS),
-    server("latency|help", 2, "loading stale", |node, _, _| {
-        Ok(help(monitoring::LATENCY_HELP, node.version()))
-    }),
+    server("latency|help", 2, "loading stale", |_, _, _| Ok(help(monitoring::LATENCY_HELP))),
     server("latency|histogram", -2, "admin noscript loading stale", |node, command, _| {
         node.server.latency_histogram(command)
     })
@@ -241,7 +235,7 @@ pub(super) const MEMORY: &[Declaration] = &[
         Ok(Reply::verbatim("The memory of a simulated node is never fragmented: there is nothing to mend.\n"))
     })
     .tips(MEMORY_TIPS),
-    server("memory|help", 2, "loading stale", |node, _, _| Ok(help(memory::HELP, node.version()))),
+    server("memory|help", 2, "loading stale", |_, _, _| Ok(help(memory::HELP))),
     // The text of a server without jemalloc, in the type that the usual builds answer with.
     server("memory|malloc-stats", 2, "", |_, _, _| {
         Ok(Reply::verbatim("Stats not supported for the current allocator"))
@@ -255,7 +249,7 @@ pub(super) const MEMORY: &[Declaration] = &[
 ];
 
 pub(super) const MODULE: &[Declaration] = &[
-    server("module|help", 2, "loading stale", |node, _, _| Ok(help(module::HELP, node.version()))),
+    server("module|help", 2, "loading stale", |_, _, _| Ok(help(module::HELP))),
     server("module|list", 2, "admin noscript", |_, _, _| Ok(Reply::Array(Vec::new())))
         .tips("nondeterministic_output_order"),
     server("module|load", -3, "admin noscript no_async_loading", |_, _, _| Err(module::load_error())),
@@ -269,7 +263,7 @@ pub(super) const PUBSUB: &[Declaration] = &[
     server("pubsub|channels", -2, "pubsub loading stale", |node, command, _| {
         node.server.list_channels(Channel, command)
     }),
-    server("pubsub|help", 2, "loading stale", |node, _, _| Ok(help(pubsub::HELP, node.version()))),
+    server("pubsub|help", 2, "loading stale", |_, _, _| Ok(help(pubsub::HELP))),
     server("pubsub|numpat", 2, "pubsub loading stale", |node, _, _| node.server.pubsub_numpat()),
     server("pubsub|numsub", -2, "pubsub loading stale", |node, command, _| {
         Ok(node.server.count_subscribers(Channel, command))
@@ -304,9 +298,7 @@ pub(super) const SCRIPT: &[Declaration] = &[
 pub(super) const SLOWLOG: &[Declaration] = &[
     server("slowlog|get", -2, "admin loading stale", |node, command, _| node.server.slowlog_get(command))
         .tips("request_policy:all_nodes nondeterministic_output"),
-    server("slowlog|help", 2, "loading stale", |node, _, _| {
-        Ok(help(monitoring::SLOWLOG_HELP, node.version()))
-    }),
+    server("slowlog|help", 2, "loading stale", |_, _, _| Ok(help(monitoring::SLOWLOG_HELP))),
     server("slowlog|len", 2, "admin loading stale", |node, _, _| Ok(node.server.slowlog_len()))
         .tips("request_policy:all_nodes response_policy:agg_sum nondeterministic_output"),
     server("slowlog|reset", 2, "admin loading stale", |node, _, _| Ok(node.server.slowlog_reset()))
@@ -318,7 +310,7 @@ const COMMAND_LOG_FLAGS: &str = "admin loading stale";
 pub(super) const COMMANDLOG: &[Declaration] = &[
     server("commandlog|get", 4, COMMAND_LOG_FLAGS, |node, command, _| node.server.commandlog_get(command))
         .tips("request_policy:all_nodes nondeterministic_output"),
-    server("commandlog|help", 2, "loading stale", |node, _, _| Ok(help(command_log::HELP, node.version()))),
+    server("commandlog|help", 2, "loading stale", |_, _, _| Ok(help(command_log::HELP))),
     server("commandlog|len", 3, COMMAND_LOG_FLAGS, |node, command, _| node.server.commandlog_len(command))
         .tips("request_policy:all_nodes response_policy:agg_sum nondeterministic_output"),
     server("commandlog|reset", 3, COMMAND_LOG_FLAGS, |node, command, _| {
@@ -330,7 +322,7 @@ pub(super) const COMMANDLOG: &[Declaration] = &[
 pub(super) const HOTKEYS: &[Declaration] = &[
     server("hotkeys|get", 2, "admin noscript", |node, _, _| Ok(node.server.hotkeys_get(&node.cluster)))
         .tips("nondeterministic_output request_policy:special response_policy:special"),
-    server("hotkeys|help", 2, "loading stale", |node, _, _| Ok(help(hot_keys::HELP, node.version()))),
+    server("hotkeys|help", 2, "loading stale", |_, _, _| Ok(help(hot_keys::HELP))),
     server("hotkeys|reset", 2, "admin noscript", |node, _, _| node.server.hotkeys_reset())
         .tips("request_policy:special"),
     server("hotkeys|start", -2, "admin noscript", |node, command, _| {

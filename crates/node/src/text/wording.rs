@@ -24,14 +24,12 @@ impl Wording {
 }
 
 /// Builds the reply to a HELP subcommand: these lines, followed by the entry for HELP itself.
-pub(crate) fn help(lines: &[&'static str], version: Version) -> Reply {
-    let all = lines.iter().copied().chain(["HELP", HELP_OF_HELP.of(version)]);
+///
+/// Syntax lines are those of real servers. The indented descriptions must be rcsim's own.
+pub(crate) fn help(lines: &[&'static str]) -> Reply {
+    let all = lines.iter().copied().chain(["HELP", "    This list."]);
     Reply::Array(all.map(Reply::simple).collect())
 }
-
-/// The last line of each HELP.
-const HELP_OF_HELP: Wording =
-    Wording::new("    Prints this help.", Change::TextsAreRevised, "    Print this help.");
 
 /// The error of CLUSTER MEET for an invalid client port.
 pub(crate) const WRONG_BASE_PORT: Wording =

@@ -7,6 +7,7 @@ use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{Command, Reply, RespVersion, Settings};
 
+use super::recorded::without_descriptions;
 use super::support::Bench;
 
 const TRANSCRIPT: &str = include_str!("../../../../tests/data/golden/acl.txt");
@@ -61,6 +62,7 @@ fn replies_are_those_of_a_real_server() {
         }
         let (command, expected) = (words(line), lines.next().expect("a reply"));
         let reply = node.ask_command_as(client, Command::new(&command));
+        let reply = without_descriptions(&Command::new(&command), reply);
         let reply = if line == "acl log" { first_fields(reply) } else { reply };
         let reply = reply.as_received(RespVersion::Resp2).to_string();
         let padded = [command.clone(), vec![String::new()]].concat();

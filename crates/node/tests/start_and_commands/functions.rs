@@ -9,8 +9,9 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{Command, Offset, ReplicationId, Reply, RespVersion, Settings, Version};
 
 use super::data::{attach_replica, master, master_as, stream};
+use super::decompressed::decompressed;
 use super::following::{from_master, in_transfer, loading};
-use super::recorded::replies;
+use super::recorded::{replies, without_descriptions};
 use super::snapshots::snapshot_of;
 use super::support::Bench;
 
@@ -53,7 +54,8 @@ fn cm_33_dv_81_functions_answer_as_on_the_server() {
             // A server of 9.1.2 ends when a library logs while it loads.
             let is_unknown = version == Version::Valkey91 && command.contains("\\nredis.log(");
             let words: Vec<String> = command.split(" | ").map(|word| word.replace("\\n", "\n")).collect();
-            let reply = node.ask_command(Command::new(&words)).as_received(RespVersion::Resp2).to_string();
+            let reply = without_descriptions(&Command::new(&words), node.ask_command(Command::new(&words)));
+            let reply = reply.as_received(RespVersion::Resp2).to_string();
             if !is_counter && !is_unknown {
                 let reply = reply.replace('\n', "\\n");
                 assert_eq!(reply.trim_end(), expected.trim_end(), "{version}: {command}");
@@ -182,7 +184,8 @@ fn cm_33_a_rewritten_append_only_file_begins_with_the_libraries() {
 #[test]
 fn cm_33_payloads_are_those_of_the_server() {
     let mut node = shop();
-    assert_eq!(node.ask("FUNCTION DUMP"), Reply::bulk(PAYLOAD));
+    let Reply::Bulk(ours) = node.ask("FUNCTION DUMP") else { panic!("a payload") };
+    assert_eq!(decompressed(&ours), decompressed(PAYLOAD));
     let restore = |node: &mut Bench, policy: &str| {
         let words = [b"FUNCTION", &b"RESTORE"[..], PAYLOAD, policy.as_bytes()];
         node.ask_command(Command::new(words)).to_string()

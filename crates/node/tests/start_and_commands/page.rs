@@ -34,7 +34,7 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ),
     (
         "commandlog",
-        "COMMANDLOG does not measure the reply size of a command that blocked. In a transaction, COMMANDLOG measures each command's reply separately. COMMANDLOG HELP has rcsim's own wording.",
+        "COMMANDLOG does not measure the reply size of a command that blocked. In a transaction, COMMANDLOG measures each command's reply separately.",
     ),
     (
         "debug",
@@ -42,7 +42,7 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ),
     (
         "dump",
-        "In the output of DUMP, the [encoding](host-data.md#formats) of a list or HyperLogLog depends only on its content, not on the commands that built it.",
+        "In the output of DUMP, the [encoding](host-data.md#formats) of a list or HyperLogLog depends only on its content, not on the commands that built it. Compressed strings have other bytes than a real server's, here and in FUNCTION DUMP; each side restores the other's payloads.",
     ),
     (
         "flushall",
@@ -51,6 +51,10 @@ const DIFFERENCES: &[(&str, &str)] = &[
     (
         "function",
         "FUNCTION LIST sorts libraries and functions by name; see [rule CM-33](rules/17-commands.md#CM-33).",
+    ),
+    (
+        "geosearch",
+        "Without ASC or DESC, GEOSEARCH and the GEORADIUS commands return members in the order of their scores, and COUNT with ANY takes the first ones in that order. Real servers use another order, also among members at equal distances.",
     ),
     (
         "hello",
@@ -210,7 +214,7 @@ fn page() -> String {
     for (name, ..) in OTHER_GAPS {
         let _ = writeln!(text, "* {name}");
     }
-    text + "\nMost HELP subcommands return the help text of Redis 7.0, whatever the node's version.\n"
+    text + "\nHELP subcommands describe each subcommand in rcsim's own words. Most list the syntax of Redis 7.0, whatever the node's version.\n"
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Replies of real servers: those of 7.0.15, and what later versions answer to the same commands.
 
-use rcsim_protocol::{Reply, RespVersion, Version};
+use rcsim_protocol::{Command, Reply, RespVersion, Version};
 
 use super::data::{attach_replica, master_as, stream};
 
@@ -19,6 +19,16 @@ pub(super) fn replies(
     let replies = replies.collect();
     assert_eq!(own.next(), None, "each reply of {version} is to a command that was asked");
     replies
+}
+
+/// A reply as a recording has it: that of a HELP subcommand without the descriptions, which are indented.
+pub(super) fn without_descriptions(command: &Command, mut reply: Reply) -> Reply {
+    if let Reply::Array(lines) = &mut reply
+        && command.is(1, "help")
+    {
+        lines.retain(|line| !line.to_string().starts_with(' '));
+    }
+    reply
 }
 
 fn part_of(later: &'static str, version: Version) -> &'static str {

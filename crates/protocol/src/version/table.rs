@@ -245,7 +245,7 @@ changes! {
 
     // Texts and fields of replies.
     TextsAreRevised        "DV-74" Redis74 Valkey81 "Some errors are reworded, and CLUSTER HELP has another order."
-    TextsSayValkey         "DV-74" -       Valkey81 "Errors, HELP, INFO and scripts name Valkey or the server instead of Redis."
+    TextsSayValkey         "DV-74" -       Valkey81 "Errors, INFO and scripts name Valkey or the server instead of Redis."
     ScriptErrorSaysValkey  "DV-81" -       Valkey90 "The error about a command that scripts may not run names Valkey."
     UnknownCommandIsShort  "DV-74" Redis8  -        "The error about an unknown command without arguments ends after its name."
     CursorsAreUnsigned     "DV-74" Redis74 Valkey81 "The cursor of a scan may be neither negative nor empty."

@@ -1,8 +1,12 @@
 //! Unavoidable differences between two processes: their own numbers and ids, times, and the order of tables.
+//!
+//! rcsim also has its own compressor, its own order of unsorted geo searches, and its own sentences in HELP.
 
 use rcsim_node::keyspace::{Bytes, HashValue, Value};
 use rcsim_node::rdb;
 use rcsim_protocol::{Command, Reply, Version};
+
+use super::decompressed::decompressed;
 
 /// Maximum time between the same command to one side and to the other, in ms.
 const LATE_MS: i64 = 5_000;
@@ -105,7 +109,13 @@ pub(super) fn alike(command: &Command, queued: &[Command], ours: &Reply, theirs:
             // Libraries come in the order of a hash table.
             let [mine, other] =
                 [ours, theirs].map(|payload| rdb::restore_functions(payload, Version::Redis8));
-            ours.len() == theirs.len() && mine.is_ok() && mine == other
+            decompressed(ours).len() == decompressed(theirs).len() && mine.is_ok() && mine == other
+        }
+        (Reply::Array(ours), Reply::Array(theirs)) if is_unsorted_search(command) => {
+            is_same_members(command, ours, theirs)
+        }
+        (Reply::Array(ours), Reply::Array(theirs)) if command.is(1, "help") && !is_one_of(command, OWN) => {
+            syntax_lines(ours) == syntax_lines(theirs)
         }
         _ if is_one_of(command, OWN) || draws(command) => kind(ours) == kind(theirs),
         _ if is_one_of(command, &["xpending", "xinfo", "xreadgroup"]) => is_same_but_times(ours, theirs),
@@ -138,6 +148,30 @@ fn draws(command: &Command) -> bool {
         || is_one_of(command, &["hrandfield", "srandmember", "zrandmember"]) && !command.is(2, "100")
 }
 
+/// Whether it is a geo search that returns members in the order in which it finds them.
+fn is_unsorted_search(command: &Command) -> bool {
+    const SEARCHES: &[&str] =
+        &["geosearch", "georadius", "georadius_ro", "georadiusbymember", "georadiusbymember_ro"];
+    let is_sorted = ["asc", "desc", "count"].iter().any(|option| has_word(command, option));
+    is_one_of(command, SEARCHES) && (!is_sorted || has_word(command, "any"))
+}
+
+/// Whether two searches found the same members. One that ANY has cut short may have found any of them.
+fn is_same_members(command: &Command, ours: &[Reply], theirs: &[Reply]) -> bool {
+    let is_count = |index| command.is(index, "count") && command.is(index + 1, &ours.len().to_string());
+    let is_cut = has_word(command, "any") && (2..command.len()).any(is_count);
+    ours.len() == theirs.len() && (is_cut || theirs.iter().all(|member| ours.contains(member)))
+}
+
+fn has_word(command: &Command, word: &str) -> bool {
+    (2..command.len()).any(|index| command.is(index, word))
+}
+
+/// The lines of a HELP reply without the descriptions, which are indented.
+fn syntax_lines(help: &[Reply]) -> Vec<&Reply> {
+    help.iter().filter(|line| !matches!(line, Reply::Simple(text) if text.starts_with(' '))).collect()
+}
+
 /// Whether it is a SORT that does not sort, on a key that may hold a set: any but the lists `{t}q` and `{t}r`.
 fn may_list_a_table(command: &Command) -> bool {
     let is_constant =
@@ -146,9 +180,8 @@ fn may_list_a_table(command: &Command) -> bool {
     is_one_of(command, &["sort", "sort_ro"]) && !is_list && (2..command.len()).any(is_constant)
 }
 
-/// Whether two payloads have the same elements in the order of a hash table.
+/// Whether two payloads are equal once decompressed, or have the same elements in the order of a hash table.
 fn is_same_table(ours: &[u8], theirs: &[u8]) -> bool {
-    const FOOTER: usize = 10;
     const TABLES: [u8; 2] = [2, 4];
     const STREAMS: [u8; 4] = [15, 19, 21, 26];
     let restore = |payload| {
@@ -165,10 +198,12 @@ fn is_same_table(ours: &[u8], theirs: &[u8]) -> bool {
     let is_unlike =
         ours.first().is_some_and(|kind| TABLES.contains(kind) || STREAMS.contains(kind) && has_groups);
     // The profile of Redis 8 writes the version of 8.6 behind the value, and 8.8 another one.
-    let is_same_value =
-        ours.len() == theirs.len() && ours[..ours.len() - FOOTER] == theirs[..ours.len() - FOOTER];
-    let is_of_redis_8 = ours[ours.len() - FOOTER] == 13;
-    is_same_value && is_of_redis_8 || is_unlike && ours.first() == theirs.first() && mine == other
+    let plain = [ours, theirs].map(decompressed);
+    let [(our_value, our_version), (their_value, their_version)] =
+        plain.each_ref().map(|payload| payload.split_at(payload.len() - 2));
+    let is_same_version = our_version == their_version || our_version[0] == 13;
+    our_value == their_value && is_same_version
+        || is_unlike && ours.first() == theirs.first() && mine == other
 }
 
 /// Whether two hashes have the same fields, whose times differ by no more than a delay. The delay also decides the order of

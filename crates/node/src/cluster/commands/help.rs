@@ -1,4 +1,4 @@
-//! CLUSTER HELP, as each version prints it.
+//! CLUSTER HELP, with the subcommands of each version in its order.
 
 use rcsim_protocol::Change;
 
@@ -6,200 +6,168 @@ use crate::cluster::Cluster;
 use crate::text::arguments::ReplyResult;
 use crate::text::wording::help;
 
-/// The help text of Redis 7.0.15.
-const FIRST: &[&str] = &[
-    "CLUSTER <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-    "ADDSLOTS <slot> [<slot> ...]",
-    "    Assign slots to current node.",
-    "ADDSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
-    "    Assign slots which are between <start-slot> and <end-slot> to current node.",
-    "BUMPEPOCH",
-    "    Advance the cluster config epoch.",
-    "COUNT-FAILURE-REPORTS <node-id>",
-    "    Return number of failure reports for <node-id>.",
-    "COUNTKEYSINSLOT <slot>",
-    "    Return the number of keys in <slot>.",
-    "DELSLOTS <slot> [<slot> ...]",
-    "    Delete slots information from current node.",
-    "DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
-    "    Delete slots information which are between <start-slot> and <end-slot> from current node.",
-    "FAILOVER [FORCE|TAKEOVER]",
-    "    Promote current replica node to being a master.",
-    "FORGET <node-id>",
-    "    Remove a node from the cluster.",
-    "GETKEYSINSLOT <slot> <count>",
-    "    Return key names stored by current node in a slot.",
-    "FLUSHSLOTS",
-    "    Delete current node own slots information.",
-    "INFO",
-    "    Return information about the cluster.",
-    "KEYSLOT <key>",
-    "    Return the hash slot for <key>.",
-    "MEET <ip> <port> [<bus-port>]",
-    "    Connect nodes into a working cluster.",
-    "MYID",
-    "    Return the node id.",
-    "NODES",
-    "    Return cluster configuration seen by node. Output format:",
-    "    <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
-    "REPLICATE <node-id>",
-    "    Configure current node as replica to <node-id>.",
-    "RESET [HARD|SOFT]",
-    "    Reset current node (default: soft).",
-    "SET-CONFIG-EPOCH <epoch>",
-    "    Set config epoch of current node.",
-    "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)",
-    "    Set slot state.",
-    "REPLICAS <node-id>",
-    "    Return <node-id> replicas.",
-    "SAVECONFIG",
-    "    Force saving cluster configuration on disk.",
-    "SLOTS",
-    "    Return information about slots range mappings. Each range is made of:",
-    "    start, end, master and replicas IP addresses, ports and ids",
-    "SHARDS",
-    "    Return information about slot range mappings and the nodes associated with them.",
-    "LINKS",
-    "    Return information about all network links between this node and its peers.",
-    "    Output format is an array where each array element is a map containing attributes of a link",
-];
-
-/// The help text of later versions, in sections. A version prints a section if it has the section's change.
-const LATER: &[(Change, &[&str])] = &[
+/// The lines of each subcommand, after the change that adds it, in the order of later versions.
+const ENTRIES: &[(Option<Change>, &[&str])] = &[
+    (None, &["COUNTKEYSINSLOT <slot>", "    How many keys of this slot are stored on this node."]),
     (
-        Change::TextsAreRevised,
+        None,
         &[
-            "CLUSTER <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-            "COUNTKEYSINSLOT <slot>",
-            "    Return the number of keys in <slot>.",
             "GETKEYSINSLOT <slot> <count>",
-            "    Return key names stored by current node in a slot.",
-            "INFO",
-            "    Return information about the cluster.",
-            "KEYSLOT <key>",
-            "    Return the hash slot for <key>.",
-            "MYID",
-            "    Return the node id.",
-            "MYSHARDID",
-            "    Return the node's shard id.",
+            "    Up to <count> of the keys that this node stores for the slot.",
+        ],
+    ),
+    (None, &["INFO", "    Whether this node considers the cluster up, with slot, epoch and message counts."]),
+    (None, &["KEYSLOT <key>", "    The slot, from 0 to 16383, to which a key of this name belongs."]),
+    (None, &["MYID", "    The 40 characters by which other nodes know this one."]),
+    (
+        Some(Change::TextsAreRevised),
+        &["MYSHARDID", "    The ID that this node shares with its master and replicas."],
+    ),
+    (
+        None,
+        &[
             "NODES",
-            "    Return cluster configuration seen by node. Output format:",
+            "    One line per known node: ID, address, flags, master, PING and PONG times, epoch,",
+            "    link state and slots.",
         ],
     ),
+    (None, &["REPLICAS <node-id>", "    The lines of CLUSTER NODES for the nodes that follow this master."]),
+    (None, &["SLOTS", "    Each run of slots with the addresses that serve it, the master's first."]),
     (
-        Change::TextsAreRevised,
-        &[
-            "    <id> <ip:port@bus-port[,hostname]> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
-        ],
+        Some(Change::SlotsAreCounted),
+        &["SLOT-STATS", "    Key counts and load, slot by slot, for the slots of this shard."],
     ),
+    (None, &["SHARDS", "    Each shard with its slots, and the role, offset and health of its nodes."]),
+    (None, &["ADDSLOTS <slot> [<slot> ...]", "    Makes this node the owner of slots that have none."]),
     (
-        Change::TextsAreRevised,
+        None,
         &[
-            "REPLICAS <node-id>",
-            "    Return <node-id> replicas.",
-            "SLOTS",
-            "    Return information about slots range mappings. Each range is made of:",
-        ],
-    ),
-    (Change::TextsAreRevised, &["    start, end, master and replicas IP addresses, ports and ids"]),
-    (
-        Change::SlotsAreCounted,
-        &[
-            "SLOT-STATS",
-            "    Return an array of slot usage statistics for slots assigned to the current node.",
-        ],
-    ),
-    (
-        Change::TextsAreRevised,
-        &[
-            "SHARDS",
-            "    Return information about slot range mappings and the nodes associated with them.",
-            "ADDSLOTS <slot> [<slot> ...]",
-            "    Assign slots to current node.",
             "ADDSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
-            "    Assign slots which are between <start-slot> and <end-slot> to current node.",
-            "BUMPEPOCH",
-            "    Advance the cluster config epoch.",
-            "COUNT-FAILURE-REPORTS <node-id>",
-            "    Return number of failure reports for <node-id>.",
-            "DELSLOTS <slot> [<slot> ...]",
-            "    Delete slots information from current node.",
-            "DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
-            "    Delete slots information which are between <start-slot> and <end-slot> from current node.",
-            "FAILOVER [FORCE|TAKEOVER]",
-            "    Promote current replica node to being a master.",
-            "FORGET <node-id>",
-            "    Remove a node from the cluster.",
-            "FLUSHSLOTS",
-            "    Delete current node own slots information.",
-            "MEET <ip> <port> [<bus-port>]",
-            "    Connect nodes into a working cluster.",
-            "REPLICATE <node-id>",
-            "    Configure current node as replica to <node-id>.",
-            "RESET [HARD|SOFT]",
-            "    Reset current node (default: soft).",
-            "SET-CONFIG-EPOCH <epoch>",
-            "    Set config epoch of current node.",
-            "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)",
-            "    Set slot state.",
-            "SAVECONFIG",
-            "    Force saving cluster configuration on disk.",
-            "LINKS",
-            "    Return information about all network links between this node and its peers.",
-            "    Output format is an array where each array element is a map containing attributes of a link",
+            "    Like ADDSLOTS, for ranges that include both ends.",
         ],
     ),
     (
-        Change::TargetsFetchSlots,
+        None,
+        &[
+            "BUMPEPOCH",
+            "    Takes a new highest epoch without a vote, unless this node has the highest already.",
+        ],
+    ),
+    (
+        None,
+        &[
+            "COUNT-FAILURE-REPORTS <node-id>",
+            "    How many other masters have lately called that node unreachable.",
+        ],
+    ),
+    (
+        None,
+        &[
+            "DELSLOTS <slot> [<slot> ...]",
+            "    Leaves these slots without an owner, in this node's view only.",
+        ],
+    ),
+    (
+        None,
+        &[
+            "DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
+            "    Like DELSLOTS, for ranges that include both ends.",
+        ],
+    ),
+    (
+        None,
+        &[
+            "FAILOVER [FORCE|TAKEOVER]",
+            "    Makes this replica take its master's place. FORCE does not wait for the master, and",
+            "    TAKEOVER skips the election too; both can lose writes.",
+        ],
+    ),
+    (
+        None,
+        &[
+            "FORGET <node-id>",
+            "    Drops a node from this node's table, and ignores gossip about it for a minute.",
+        ],
+    ),
+    (None, &["FLUSHSLOTS", "    Gives up every slot of this node, which must have no keys."]),
+    (
+        None,
+        &[
+            "MEET <ip> <port> [<bus-port>]",
+            "    Starts a handshake with the node at this address; gossip then introduces the others.",
+        ],
+    ),
+    (None, &["REPLICATE <node-id>", "    Makes this node follow that master, whose data replaces its own."]),
+    (
+        None,
+        &[
+            "RESET [HARD|SOFT]",
+            "    Forgets all other nodes and all slots. HARD also zeroes the epochs and picks a new ID.",
+        ],
+    ),
+    (
+        None,
+        &["SET-CONFIG-EPOCH <epoch>", "    Gives a new node its first epoch, before it has met any other."],
+    ),
+    (
+        None,
+        &[
+            "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)",
+            "    The steps of a slot move: IMPORTING opens it at the target, MIGRATING at the source,",
+            "    and NODE names the new owner. STABLE closes it without a change of owner.",
+        ],
+    ),
+    (None, &["SAVECONFIG", "    Writes nodes.conf now."]),
+    (None, &["LINKS", "    Each bus connection with its direction, peer, creation time and buffer sizes."]),
+    (
+        Some(Change::TargetsFetchSlots),
         &[
             "MIGRATION IMPORT <start-slot end-slot [start-slot end-slot ...]> |",
             "          STATUS [ID <task-id> | ALL] | CANCEL [ID <task-id> | ALL]",
-            "    Start, monitor and cancel slot migration.",
+            "    IMPORT fetches whole slots from their owner, as a task that STATUS follows and",
+            "    CANCEL abandons.",
         ],
     ),
     (
-        Change::SlotsMoveWhole,
+        Some(Change::SlotsMoveWhole),
         &[
             "MIGRATESLOTS SLOTSRANGE start-slot end-slot [start-slot end-slot ...] NODE node-id [SLOTSRANGE \
-             start-slot end-slot [start-slot end-slot ...] NODE node-id ...]",
-            "    Migrate the specified slot ranges from this node to the specified node.",
+         start-slot end-slot [start-slot end-slot ...] NODE node-id ...]",
+            "    Sends whole slots of this node to other masters, in the background.",
+        ],
+    ),
+    (
+        Some(Change::SlotsMoveWhole),
+        &[
             "CANCELSLOTMIGRATIONS ALL",
-            "    Cancel all migrations.",
+            "    Abandons what MIGRATESLOTS has started here and not yet finished.",
+        ],
+    ),
+    (
+        Some(Change::SlotsMoveWhole),
+        &[
             "GETSLOTMIGRATIONS",
-            "    Get information about ongoing and recently finished slot imports and exports.",
+            "    The state of each move of whole slots from or to this node, ended ones included.",
         ],
     ),
 ];
 
-/// Lines of `LATER`, each with its replacement in Valkey.
-const VALKEY_LINES: [(&str, &str); 2] = [
-    (
-        "    <id> <ip:port@bus-port[,hostname]> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
-        "    <id> <ip:port@bus-port[,hostname]> <flags> <primary> <pings> <pongs> <epoch> <link> <slot> ...",
-    ),
-    (
-        "    start, end, master and replicas IP addresses, ports and ids",
-        "    start, end, primary and replicas IP addresses, ports and ids",
-    ),
-];
+/// The order of the subcommands before [`Change::TextsAreRevised`].
+const FIRST_ORDER: &str = "ADDSLOTS ADDSLOTSRANGE BUMPEPOCH COUNT-FAILURE-REPORTS COUNTKEYSINSLOT DELSLOTS \
+    DELSLOTSRANGE FAILOVER FORGET GETKEYSINSLOT FLUSHSLOTS INFO KEYSLOT MEET MYID NODES REPLICATE RESET \
+    SET-CONFIG-EPOCH SETSLOT REPLICAS SAVECONFIG SLOTS SHARDS LINKS";
 
 impl Cluster {
     pub(super) fn help_command(&self) -> ReplyResult {
         let version = self.behaviour.version;
+        let known = ENTRIES.iter().filter(|(change, _)| change.is_none_or(|change| version.has(change)));
+        let mut entries: Vec<&[&str]> = known.map(|(_, lines)| *lines).collect();
         if !version.has(Change::TextsAreRevised) {
-            return Ok(help(FIRST, version));
+            entries.sort_by_key(|lines| {
+                FIRST_ORDER.split(' ').position(|name| lines[0].split(' ').next() == Some(name))
+            });
         }
-        let reworded = |line: &&'static str| match VALKEY_LINES.iter().find(|(of_redis, _)| of_redis == line)
-        {
-            Some((_, of_valkey)) if version.has(Change::TextsSayValkey) => *of_valkey,
-            _ => *line,
-        };
-        let lines: Vec<&str> = LATER
-            .iter()
-            .filter(|(change, _)| version.has(*change))
-            .flat_map(|row| row.1)
-            .map(reworded)
-            .collect();
-        Ok(help(&lines, version))
+        entries.insert(0, &["CLUSTER <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"]);
+        Ok(help(&entries.concat()))
     }
 }

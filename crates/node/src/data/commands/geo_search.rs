@@ -12,7 +12,7 @@ use crate::text::arguments::{ReplyResult, argument_for_error, required_integer, 
 use crate::text::numbers::float;
 
 /// The area to search; all lengths are in meters.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 enum Shape {
     Circle { radius: f64 },
     Box { width: f64, height: f64 },
@@ -62,15 +62,12 @@ struct Found {
 }
 
 impl Shape {
-    /// The bounding box, and the largest distance from the center in meters.
-    fn bounds(&self, middle: Coordinates) -> (MapArea, f64) {
+    /// A bounding box.
+    fn bounds(&self, middle: Coordinates) -> MapArea {
         match *self {
-            Shape::Circle { radius } => (middle.bounding_box(radius, radius), radius),
-            Shape::Box { width, height } => {
-                let (aside, up) = (width / 2.0, height / 2.0);
-                (middle.bounding_box(aside, up), (aside * aside + up * up).sqrt())
-            }
-            Shape::Polygon(ref polygon) => polygon.bounds(middle),
+            Shape::Circle { radius } => middle.surroundings(radius, radius),
+            Shape::Box { width, height } => middle.surroundings(width / 2.0, height / 2.0),
+            Shape::Polygon(ref polygon) => polygon.bounds(),
         }
     }
 
@@ -334,15 +331,14 @@ impl SearchOptions {
     }
 }
 
-/// Finds the members within an area, cell by cell; at most `most`, unless that is 0.
+/// Finds the members within an area, in the order of their scores; at most `most`, unless that is 0.
 fn find_members_in_shape(
     set: &SortedSetValue,
     middle: Coordinates,
     shape: &Shape,
     most: usize,
 ) -> Vec<Found> {
-    let (area, reach) = shape.bounds(middle);
-    let cells = Cell::covering(middle, reach, area).into_iter();
+    let cells = Cell::covering(shape.bounds(middle), middle).into_iter();
     let members = cells.flat_map(|cell| {
         let scores = cell.scores();
         let ranks = set.count_before(|score, _| score < scores.start)
@@ -354,4 +350,99 @@ fn find_members_in_shape(
         Some(Found { member: member.clone(), score, meters })
     });
     found.take(if most == 0 { usize::MAX } else { most }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::data::keyspace::PackLimits;
+
+    fn set_of(places: impl IntoIterator<Item = Coordinates>) -> SortedSetValue {
+        let mut set = SortedSetValue::default();
+        for (index, place) in places.into_iter().enumerate() {
+            set.set(index.to_string().as_bytes(), place.score(), PackLimits { entries: 128, value: 64 });
+        }
+        set
+    }
+
+    fn scores_found(set: &SortedSetValue, middle: Coordinates, shape: &Shape) -> Vec<f64> {
+        find_members_in_shape(set, middle, shape, 0).iter().map(|found| found.score).collect()
+    }
+
+    /// Degrees from `-end` to `end`, often near these ends.
+    fn degrees(end: f64) -> impl Strategy<Value = f64> {
+        let near_end = (-7.0..1.0, prop::sample::select(&[-1.0, 1.0][..]))
+            .prop_map(move |(power, sign)| sign * (end - libm::pow(10.0, power)));
+        prop_oneof![-end..end, near_end, Just(0.0), Just(-end)]
+    }
+
+    fn any_place() -> impl Strategy<Value = Coordinates> {
+        (degrees(180.0), degrees(85.051_128))
+            .prop_map(|(longitude, latitude)| Coordinates { longitude, latitude })
+    }
+
+    /// From centimeters to more than the equator.
+    fn meters() -> impl Strategy<Value = f64> {
+        let powers = |range: std::ops::Range<f64>| range.prop_map(|power| libm::pow(10.0, power));
+        prop_oneof![5 => powers(-2.0..8.0), 5 => powers(5.5..7.7), 1 => Just(0.0), 1 => Just(f64::INFINITY)]
+    }
+
+    fn any_shape() -> impl Strategy<Value = Shape> {
+        let polygon = prop::collection::vec(any_place(), 3..6).prop_map(|corners| {
+            let numbers = corners.iter().flat_map(|it| [it.longitude, it.latitude]).map(|it| it.to_string());
+            let command = Command::new([corners.len().to_string()].into_iter().chain(numbers));
+            Shape::Polygon(Polygon::parse(&command, 0).expect("the corners are on the map"))
+        });
+        let rectangle = (meters(), meters()).prop_map(|(width, height)| Shape::Box { width, height });
+        prop_oneof![meters().prop_map(|radius| Shape::Circle { radius }), rectangle, polygon]
+    }
+
+    proptest! {
+        #[test]
+        fn a_search_finds_what_a_check_of_every_member_finds(
+            middle in any_place(),
+            shape in any_shape(),
+            far in prop::collection::vec(any_place(), 50),
+            offsets in prop::collection::vec((-1.5..1.5, -1.5..1.5), 100),
+        ) {
+            let (aside, up) = match shape {
+                Shape::Circle { radius } => (radius, radius),
+                Shape::Box { width, height } => (width / 2.0, height / 2.0),
+                Shape::Polygon(_) => (1e7, 1e7),
+            };
+            // Members around the outline of the shape. A degree of latitude is about 111 km.
+            let near = offsets.iter().map(|(east, north): &(f64, f64)| {
+                let latitude = (middle.latitude + north * up.min(2e7) / 111e3).clamp(-85.05, 85.05);
+                let turn = east * aside.min(2e7) / 111e3 / libm::cos(latitude.to_radians());
+                Coordinates { longitude: (middle.longitude + turn + 180.0).rem_euclid(360.0) - 180.0, latitude }
+            });
+            let set = set_of(near.chain(far).filter(|place| place.longitude < 180.0));
+            let all = set.range(0..set.len()).map(|(_, score)| score);
+            let inside = all.filter(|score| shape.distance(middle, Coordinates::of_score(*score)).is_some());
+            prop_assert_eq!(scores_found(&set, middle, &shape), inside.collect::<Vec<_>>());
+        }
+    }
+
+    #[test]
+    fn a_small_search_reads_a_small_part_of_the_map_also_at_the_date_line() {
+        for (longitude, latitude) in [(13.0, 38.0), (0.0, 0.0), (179.9999, 0.0), (-180.0, -85.0)] {
+            let middle = Coordinates { longitude, latitude };
+            let cells = Cell::covering(Shape::Circle { radius: 1000.0 }.bounds(middle), middle);
+            for area in cells.iter().map(|cell| cell.area()) {
+                assert!(area.east - area.west < 0.1, "{middle:?}: {area:?}");
+            }
+        }
+    }
+
+    /// As seen on Redis 7.0.15.
+    #[test]
+    fn a_member_at_longitude_180_is_only_found_from_there() {
+        let edge = Coordinates { longitude: 180.0, latitude: 0.0 };
+        let (set, circle) = (set_of([edge]), Shape::Circle { radius: 1e5 });
+        assert_eq!(Coordinates::of_score(edge.score()).longitude, 180.0);
+        assert_eq!(scores_found(&set, edge, &circle), [edge.score()]);
+        assert_eq!(scores_found(&set, Coordinates { longitude: 179.9, ..edge }, &circle), [0.0; 0]);
+    }
 }

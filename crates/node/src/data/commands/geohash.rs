@@ -1,14 +1,16 @@
 //! Geohashes: the bits of longitude and latitude, interleaved. Positions with the same leading bits lie in the same cell
 //! of the map, so a range of scores finds nearby members.
 
+use std::f64::consts::PI;
+
 /// The number of geohash bits per coordinate.
 pub(super) const STEPS: u32 = 26;
 /// The radius of the earth, in meters.
 const EARTH_RADIUS: f64 = 6_372_797.560856;
-/// Half of the equator on the map, in meters.
-const HALF_EQUATOR: f64 = 20_037_726.37;
 /// The highest latitude of the Web Mercator map, in degrees.
 const NORTH_END: f64 = 85.05112878;
+/// The most cells that a search reads. More cells fit its area better, but each costs two lookups.
+const MAX_CELLS: i64 = 16;
 const LETTERS: &[u8; 32] = b"0123456789bcdefghjkmnpqrstuvwxyz";
 
 /// A position on the earth, in degrees.
@@ -26,7 +28,7 @@ pub(super) struct Cell {
     steps: u32,
 }
 
-/// A bounding box, in degrees.
+/// A bounding box, in degrees. It may extend beyond the map; longitudes then continue across the date line.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MapArea {
     pub(super) west: f64,
@@ -44,7 +46,11 @@ impl Coordinates {
     /// Decodes a score to the center of its geohash cell.
     pub(super) fn of_score(score: f64) -> Coordinates {
         let area = Cell::of_bits(score as u64, STEPS).area();
-        Coordinates { longitude: (area.west + area.east) / 2.0, latitude: (area.south + area.north) / 2.0 }
+        // A position on the east or north edge of the map is in a cell beyond that edge.
+        Coordinates {
+            longitude: ((area.west + area.east) / 2.0).min(180.0),
+            latitude: ((area.south + area.north) / 2.0).min(NORTH_END),
+        }
     }
 
     /// Encodes the position as the score of a sorted set.
@@ -68,16 +74,22 @@ impl Coordinates {
         EARTH_RADIUS * (other.latitude.to_radians() - self.latitude.to_radians()).abs()
     }
 
-    /// The bounding box around this position for a half width and a half height in meters, measured where it is widest.
-    pub(super) fn bounding_box(self, half_width: f64, half_height: f64) -> MapArea {
-        let up = (half_height / EARTH_RADIUS).to_degrees();
-        let towards_pole = if self.latitude < 0.0 { self.latitude - up } else { self.latitude + up };
-        let aside = (half_width / EARTH_RADIUS / libm::cos(towards_pole.to_radians())).to_degrees();
+    /// An area with every position that is at most `aside` meters to the east or west of this one, and at most `up`
+    /// meters to the north or south.
+    ///
+    /// By the haversine formula, two positions at a distance d, with latitudes no nearer to a pole than φ, have
+    /// sin(Δλ / 2) ≤ sin(d / 2R) / cos φ, where Δλ is the difference of their longitudes.
+    pub(super) fn surroundings(self, aside: f64, up: f64) -> MapArea {
+        let rise = (up / EARTH_RADIUS).to_degrees().min(180.0);
+        let nearest_to_pole = (self.latitude.abs() + rise).min(90.0).to_radians();
+        let sine = libm::sin((aside / EARTH_RADIUS).min(PI) / 2.0) / libm::cos(nearest_to_pole);
+        // Near 1, the arcsine magnifies rounding errors.
+        let turn = if sine < 0.999 { 2.0 * libm::asin(sine).to_degrees() } else { 180.0 };
         MapArea {
-            west: self.longitude - aside,
-            east: self.longitude + aside,
-            south: self.latitude - up,
-            north: self.latitude + up,
+            west: self.longitude - turn,
+            east: self.longitude + turn,
+            south: self.latitude - rise,
+            north: self.latitude + rise,
         }
     }
 
@@ -137,61 +149,36 @@ impl Cell {
         }
     }
 
-    /// The cell `east` columns and `north` rows away, wrapping around at the edges of the map.
-    fn neighbour(self, east: i32, north: i32) -> Cell {
-        let mask = (1 << self.steps) - 1;
-        Cell {
-            column: self.column.wrapping_add_signed(east) & mask,
-            row: self.row.wrapping_add_signed(north) & mask,
-            ..self
-        }
-    }
-
-    /// The cells that cover a search area around `middle`, in the order in which Redis scans them. `reach` is the area's
-    /// radius in meters.
-    pub(super) fn covering(middle: Coordinates, reach: f64, wanted: MapArea) -> Vec<Cell> {
-        let mut steps = precision_for_radius(reach, middle.latitude);
-        let is_too_small = |steps| {
-            let cell = Cell::containing(middle, steps);
-            cell.neighbour(0, 1).area().north < wanted.north
-                || cell.neighbour(0, -1).area().south > wanted.south
-                || cell.neighbour(1, 0).area().east < wanted.east
-                || cell.neighbour(-1, 0).area().west > wanted.west
+    /// The cells that overlap an area, in the finest grid that needs at most [`MAX_CELLS`], in the order of their scores.
+    ///
+    /// As on real servers, a position exactly on the east or north edge of the map is only found if `middle`, the center
+    /// of the search, is on that edge too.
+    pub(super) fn covering(area: MapArea, middle: Coordinates) -> Vec<Cell> {
+        // The first and last line of the finest grid, with one to spare against rounding errors.
+        let lines = |from: f64, to: f64, end: f64| {
+            let line = |degrees: f64| ((degrees + end) / (2.0 * end) * f64::from(1 << STEPS)).floor() as i64;
+            [line(from) - 1, line(to) + 1]
         };
-        if steps > 1 && is_too_small(steps) {
-            steps -= 1;
-        }
-        let cell = Cell::containing(middle, steps);
-        let area = cell.area();
-        let is_useful = |(east, north): &(i32, i32)| {
-            steps < 2
-                || !(*north < 0 && area.south < wanted.south
-                    || *north > 0 && area.north > wanted.north
-                    || *east < 0 && area.west < wanted.west
-                    || *east > 0 && area.east > wanted.east)
+        let columns = lines(area.west, area.east, 180.0);
+        let rows = lines(area.south, area.north, NORTH_END).map(|row| row.clamp(0, (1 << STEPS) - 1));
+        let in_grid = |lines: [i64; 2], steps: u32| lines.map(|line| line >> (STEPS - steps));
+        let count = |steps: u32| -> i64 {
+            [columns, rows]
+                .map(|it| in_grid(it, steps))
+                .iter()
+                .map(|[first, last]| last - first + 1)
+                .product()
         };
-        let around = [(0, 0), (0, 1), (0, -1), (1, 0), (-1, 0), (1, 1), (-1, 1), (1, -1), (-1, -1)];
-        let mut cells: Vec<Cell> =
-            around.into_iter().filter(is_useful).map(|(east, north)| cell.neighbour(east, north)).collect();
-        // On a coarse map neighbours may be the same cell.
+        let steps = (1..=STEPS).rev().find(|steps| count(*steps) <= MAX_CELLS).unwrap_or(0);
+        let ([west, east], [south, north]) = (in_grid(columns, steps), in_grid(rows, steps));
+        let mut cells = vec![Cell::containing(middle, steps)];
+        for column in (west..=east).map(|column| column.rem_euclid(1 << steps) as u32) {
+            cells.extend((south..=north).map(|row| Cell { column, row: row as u32, steps }));
+        }
+        cells.sort_by_key(|cell| cell.bits());
         cells.dedup();
         cells
     }
-}
-
-/// The finest precision, in bits per coordinate, at which a 3×3 block of cells covers this radius. Cells near the poles
-/// are narrower.
-fn precision_for_radius(reach: f64, latitude: f64) -> u32 {
-    if reach == 0.0 {
-        return STEPS;
-    }
-    let (mut reach, mut steps) = (reach, 1_i32);
-    while reach < HALF_EQUATOR {
-        reach *= 2.0;
-        steps += 1;
-    }
-    steps -= 2 + i32::from(latitude.abs() > 66.0) + i32::from(latitude.abs() > 80.0);
-    steps.clamp(1, STEPS as i32) as u32
 }
 
 #[cfg(test)]

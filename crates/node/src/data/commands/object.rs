@@ -34,17 +34,13 @@ const KEY: KeyPlaces = one_at(2, "RO");
 const HELP: &[&str] = &[
     "OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "ENCODING <key>",
-    "    Return the kind of internal representation used in order to store the value",
-    "    associated with a <key>.",
+    "    How the value is laid out in memory, such as listpack or hashtable.",
     "FREQ <key>",
-    "    Return the access frequency index of the <key>. The returned integer is",
-    "    proportional to the logarithm of the recent access frequency of the key.",
+    "    The counter by which an LFU eviction policy ranks this key.",
     "IDLETIME <key>",
-    "    Return the idle time of the <key>, that is the approximated number of",
-    "    seconds elapsed since the last access to the key.",
+    "    For how many seconds no command has touched this key; not under an LFU policy.",
     "REFCOUNT <key>",
-    "    Return the number of references of the value associated with the specified",
-    "    <key>.",
+    "    How many holders share the value.",
 ];
 
 /// The integers that Redis stores once and shares between all keys.
@@ -70,7 +66,7 @@ fn fits_listpack(list: &ListValue, limits: ListLimits) -> bool {
 
 impl Data {
     fn object_help(&mut self, _: &Command) -> ReplyResult {
-        Ok(help(HELP, self.behaviour.version))
+        Ok(help(HELP))
     }
 
     fn object_encoding(&mut self, command: &Command) -> ReplyResult {

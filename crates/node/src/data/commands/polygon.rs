@@ -9,7 +9,7 @@ use super::geohash::{Coordinates, MapArea};
 use crate::text::arguments::integer;
 
 /// The vertices of a polygon; at least three.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(super) struct Polygon(Vec<Coordinates>);
 
 impl Polygon {
@@ -46,8 +46,8 @@ impl Polygon {
         }
     }
 
-    /// The bounding box, and the distance in meters from `center` to its farthest corner.
-    pub(super) fn bounds(&self, center: Coordinates) -> (MapArea, f64) {
+    /// The bounding box.
+    pub(super) fn bounds(&self) -> MapArea {
         let span = |part: fn(&Coordinates) -> f64| {
             self.0
                 .iter()
@@ -55,10 +55,7 @@ impl Polygon {
                 .fold([f64::MAX, f64::MIN], |[least, most], it| [least.min(it), most.max(it)])
         };
         let ([west, east], [south, north]) = (span(|it| it.longitude), span(|it| it.latitude));
-        let corners = [(west, south), (west, north), (east, south), (east, north)];
-        let distances =
-            corners.map(|(longitude, latitude)| center.distance(Coordinates { longitude, latitude }));
-        (MapArea { west, east, south, north }, distances.into_iter().fold(0.0, f64::max))
+        MapArea { west, east, south, north }
     }
 
     /// Whether a position is inside, by the even-odd rule: a ray to the east crosses an odd number of edges.

@@ -32,19 +32,17 @@ const fn key(uses: &'static str) -> KeyPlaces {
 const HELP: &[&str] = &[
     "XGROUP <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "CREATE <key> <groupname> <id|$> [option]",
-    "    Create a new consumer group. Options are:",
-    "    * MKSTREAM",
-    "      Create the empty stream if it does not exist.",
-    "    * ENTRIESREAD entries_read",
-    "      Set the group's entries_read counter (internal use).",
+    "    Adds a group that reads the entries after this ID; $ is the stream's last ID.",
+    "    With MKSTREAM, a missing key becomes an empty stream. ENTRIESREAD <n> tells",
+    "    how many entries count as read, from which the lag is computed.",
     "CREATECONSUMER <key> <groupname> <consumer>",
-    "    Create a new consumer in the specified group.",
+    "    Adds a consumer before its first read.",
     "DELCONSUMER <key> <groupname> <consumer>",
-    "    Remove the specified consumer.",
+    "    Drops a consumer with its pending entries, and counts those.",
     "DESTROY <key> <groupname>",
-    "    Remove the specified group.",
+    "    Drops a group with its consumers and pending entries.",
     "SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]",
-    "    Set the current group ID and entries_read counter.",
+    "    Makes the group go on reading after this ID.",
 ];
 
 /// The NOGROUP error for a missing key or group.
@@ -78,7 +76,7 @@ fn parse_group_options(command: &Command, creates: bool) -> Result<(bool, Option
 
 impl Data {
     fn xgroup_help(&mut self, _: &Command) -> ReplyResult {
-        Ok(help(HELP, self.behaviour.version))
+        Ok(help(HELP))
     }
 
     /// Returns the stream that XGROUP names. Fails if the key is missing or, with `needs_group`, the group.

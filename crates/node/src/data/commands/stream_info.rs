@@ -26,11 +26,11 @@ const KEY: KeyPlaces = one_at(2, "RO access");
 const HELP: &[&str] = &[
     "XINFO <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "CONSUMERS <key> <groupname>",
-    "    Show consumers of <groupname>.",
+    "    Name, pending count and idle time of each consumer in one group.",
     "GROUPS <key>",
-    "    Show the stream consumer groups.",
+    "    Each group with its position, lag and pending count.",
     "STREAM <key> [FULL [COUNT <count>]",
-    "    Show information about the stream.",
+    "    Length, IDs, and the first and last entry. FULL lists entries and groups too.",
 ];
 
 fn map_reply(pairs: Vec<(&str, Reply)>) -> Reply {
@@ -60,7 +60,7 @@ fn count_radix_tree_nodes(keys: &[[u8; 16]], depth: usize) -> usize {
 
 impl Data {
     fn xinfo_help(&mut self, _: &Command) -> ReplyResult {
-        Ok(help(HELP, self.behaviour.version))
+        Ok(help(HELP))
     }
 
     fn look_up_xinfo_stream(&mut self, command: &Command) -> Result<&StreamValue, Reply> {

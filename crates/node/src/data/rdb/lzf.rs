@@ -1,165 +1,104 @@
-//! LZF compression of strings in RDB files. The output equals the server's byte for byte. The hash table is reused
-//! between strings without being cleared.
+//! LZF, the compression of long strings in snapshots and DUMP payloads.
+//!
+//! Compressed data is a sequence of three kinds of instructions:
+//!
+//! | bits | output |
+//! |---|---|
+//! | `000nnnnn`, then n + 1 bytes | these bytes (literals) |
+//! | `nnnddddd dddddddd`, n from 1 to 6 | n + 2 bytes, copied from d + 1 bytes before the end of the output |
+//! | `111ddddd nnnnnnnn dddddddd` | n + 9 bytes, copied likewise |
+//!
+//! A copy may overlap its own output. Many sequences give the same string, and real servers choose other ones.
 
-use litemap::LiteMap;
+use std::ops::Range;
 
-/// The width in bits of the hash that indexes three-byte sequences.
-const HASH_BITS: u32 = 16;
-/// The maximum distance of a back-reference, in bytes.
-const REACH: usize = 1 << 13;
-/// The maximum length of a back-reference, in bytes.
-const LONGEST_COPY: usize = (1 << 8) + (1 << 3);
-/// The most literal bytes in one run.
-const LONGEST_RUN: usize = 32;
+/// The limits of one instruction, in bytes.
+const MAX_LITERALS: usize = 32;
+const MAX_DISTANCE: usize = 1 << 13;
+const MIN_COPY: usize = 3;
+const MAX_COPY: usize = 255 + 9;
 
-/// Up to this many bytes in all are compressed without the hash table. Clearing its 512 KiB takes longer than compressing a
-/// small snapshot.
-const FEW_BYTES: u64 = 512;
+/// The number of equal bytes by which a repeat is recognised.
+const SEED: usize = size_of::<u32>();
 
-/// An LZF compressor. It is reused for many strings, so that its hash table is allocated once.
-pub(super) struct Compressor {
-    /// For each hash, the last position of such three bytes, counted across all strings so far.
-    seen: Vec<u64>,
-    /// The same for the first [`FEW_BYTES`], while `seen` is empty.
-    first_seen: LiteMap<u32, u64>,
-    /// The total length of all earlier strings; smaller positions in `seen` are outdated.
-    before: u64,
-    out: Vec<u8>,
+/// A part of the input that also occurs `distance` bytes earlier.
+struct Repeat {
+    span: Range<usize>,
+    distance: usize,
 }
 
-impl Compressor {
-    pub(super) fn new() -> Compressor {
-        Compressor { seen: Vec::new(), first_seen: LiteMap::new(), before: 1, out: Vec::new() }
+/// Compresses a string, in linear time. The result is longer than the input if too little repeats.
+pub(super) fn compress(input: &[u8]) -> Vec<u8> {
+    let mut seeds = Seeds::for_length(input.len());
+    let (mut out, mut done) = (Vec::new(), 0);
+    while let Some(repeat) = seeds.next_repeat(input, done) {
+        write_literals(&mut out, &input[done..repeat.span.start]);
+        write_copies(&mut out, &repeat);
+        done = repeat.span.end;
+    }
+    write_literals(&mut out, &input[done..]);
+    out
+}
+
+/// Where groups of [`SEED`] bytes were last seen, by their hash. An entry is only a guess, to be checked.
+struct Seeds(Vec<usize>);
+
+impl Seeds {
+    /// The table grows with the input, so that short strings stay cheap.
+    fn for_length(length: usize) -> Seeds {
+        Seeds(vec![0; length.min(MAX_DISTANCE)])
     }
 
-    /// Compresses a string; `None` unless that saves at least four bytes.
-    pub(super) fn compress(&mut self, input: &[u8]) -> Option<&[u8]> {
-        let limit = input.len().checked_sub(4).filter(|limit| *limit > 0)?;
-        if self.before + input.len() as u64 > FEW_BYTES {
-            self.seen.resize(1 << HASH_BITS, 0);
-        }
-        self.out.clear();
-        let fits = self.run(input, limit);
-        self.before += input.len() as u64;
-        (fits && !self.out.is_empty()).then_some(self.out.as_slice())
+    /// Finds the first seed from `done` on that was seen before, and widens it in both directions while the bytes agree.
+    fn next_repeat(&mut self, input: &[u8], done: usize) -> Option<Repeat> {
+        (done..).zip(input[done..].windows(SEED)).find_map(|(at, seed)| {
+            let earlier = std::mem::replace(self.entry(seed), at);
+            let distance = at - earlier;
+            ((1..=MAX_DISTANCE).contains(&distance) && input[earlier..].starts_with(seed)).then(|| {
+                let repeats = |index: &usize| input[*index] == input[index - distance];
+                let before = (done.max(distance)..at).rev().take_while(repeats).count();
+                let after = (at..input.len()).take_while(repeats).count();
+                Repeat { span: at - before..at + after, distance }
+            })
+        })
     }
 
-    /// Fills `out`; false if it gets longer than `limit`.
-    fn run(&mut self, input: &[u8], limit: usize) -> bool {
-        let mut at = 0;
-        let mut literals = LiteralRun::begin(&mut self.out);
-        while at + 2 < input.len() {
-            let seen = self.index_position(input, at);
-            if let Some(from) = seen.filter(|from| can_refer_back(input, *from, at)) {
-                if self.out.len() - usize::from(literals.is_empty()) + 4 >= limit {
-                    return false;
-                }
-                literals.end(&mut self.out);
-                let length = match_length(input, from, at);
-                write_back_reference(&mut self.out, at - from - 1, length - 2);
-                literals = LiteralRun::begin(&mut self.out);
-                at += length;
-                if at + 2 >= input.len() {
-                    break;
-                }
-                // After a back-reference, only its last two positions are added to the hash table.
-                self.index_position(input, at - 2);
-                self.index_position(input, at - 1);
-            } else {
-                if self.out.len() >= limit {
-                    return false;
-                }
-                literals.push(&mut self.out, input[at]);
-                at += 1;
-            }
-        }
-        if self.out.len() + 3 > limit {
-            return false;
-        }
-        for byte in &input[at..] {
-            literals.push(&mut self.out, *byte);
-        }
-        literals.end(&mut self.out);
-        true
-    }
-
-    /// Adds the three bytes at `at` to the hash table, and returns the previous position with the same hash.
-    fn index_position(&mut self, input: &[u8], at: usize) -> Option<usize> {
-        let value = u32::from_be_bytes([0, input[at], input[at + 1], input[at + 2]]);
-        let hash = (value >> (24 - HASH_BITS)).wrapping_sub(value.wrapping_mul(5)) & ((1 << HASH_BITS) - 1);
-        let position = self.before + at as u64;
-        let old = match self.seen.get_mut(hash as usize) {
-            Some(entry) => std::mem::replace(entry, position),
-            None => self.first_seen.insert(hash, position)?,
-        };
-        old.checked_sub(self.before).map(|old| old as usize)
+    fn entry(&mut self, seed: &[u8]) -> &mut usize {
+        let number = u32::from_le_bytes(seed.try_into().expect("a seed has four bytes"));
+        // Fibonacci hashing: the product is a fraction of 2^32, which is then scaled to the table.
+        let index = (u64::from(number.wrapping_mul(0x9e37_79b9)) * self.0.len() as u64) >> 32;
+        &mut self.0[index as usize]
     }
 }
 
-/// Whether the bytes at `at` can refer back to `from`. The server never refers to position 0, so neither does this.
-fn can_refer_back(input: &[u8], from: usize, at: usize) -> bool {
-    from > 0 && from < at && at - from - 1 < REACH && input[from..from + 3] == input[at..at + 3]
-}
-
-/// The length of the match between `from` and `at`; the caller has compared the first three bytes.
-fn match_length(input: &[u8], from: usize, at: usize) -> usize {
-    let most = (input.len() - at - 2).min(LONGEST_COPY);
-    // The server's matches may be up to 19 bytes long whenever more than 16 bytes remain.
-    let most = if most > 16 { most.max(19) } else { most.max(3) };
-    (3..most).find(|index| input[from + index] != input[at + index]).unwrap_or(most)
-}
-
-fn write_back_reference(out: &mut Vec<u8>, back: usize, length: usize) {
-    let (high, low) = ((back >> 8) as u8, back as u8);
-    if length < 7 {
-        out.push(high | (length as u8) << 5);
-    } else {
-        out.extend([high | 7 << 5, (length - 7) as u8]);
+fn write_literals(out: &mut Vec<u8>, bytes: &[u8]) {
+    for chunk in bytes.chunks(MAX_LITERALS) {
+        out.push(chunk.len() as u8 - 1);
+        out.extend_from_slice(chunk);
     }
-    out.push(low);
 }
 
-/// A run of literal bytes in the output, preceded by a length byte.
-struct LiteralRun {
-    head: usize,
-    length: usize,
-}
-
-impl LiteralRun {
-    fn begin(out: &mut Vec<u8>) -> LiteralRun {
-        out.push(0);
-        LiteralRun { head: out.len() - 1, length: 0 }
-    }
-
-    fn is_empty(&self) -> bool {
-        self.length == 0
-    }
-
-    fn push(&mut self, out: &mut Vec<u8>, byte: u8) {
-        out.push(byte);
-        self.length += 1;
-        if self.length == LONGEST_RUN {
-            out[self.head] = (LONGEST_RUN - 1) as u8;
-            *self = LiteralRun::begin(out);
+fn write_copies(out: &mut Vec<u8>, repeat: &Repeat) {
+    let [high, low] = (repeat.distance as u16 - 1).to_be_bytes();
+    let mut left = repeat.span.len();
+    while left > 0 {
+        // The rest must be long enough for another copy.
+        let length = if left <= MAX_COPY { left } else { MAX_COPY.min(left - MIN_COPY) };
+        match length.checked_sub(9) {
+            None => out.extend([(length as u8 - 2) << 5 | high, low]),
+            Some(more) => out.extend([0b111 << 5 | high, more as u8, low]),
         }
-    }
-
-    /// Ends the run: fills in its length byte, or removes that byte if the run is empty.
-    fn end(self, out: &mut Vec<u8>) {
-        match self.length {
-            0 => out.truncate(self.head),
-            length => out[self.head] = (length - 1) as u8,
-        }
+        left -= length;
     }
 }
 
 /// Decompresses LZF data; `None` unless the result has exactly `length` bytes.
-pub(super) fn expand(input: &[u8], length: usize) -> Option<Vec<u8>> {
+pub fn expand(input: &[u8], length: usize) -> Option<Vec<u8>> {
     let mut out = Vec::new();
     let mut rest = input;
     while let Some((&control, behind)) = rest.split_first() {
         rest = behind;
-        if usize::from(control) < LONGEST_RUN {
+        if usize::from(control) < MAX_LITERALS {
             let (run, behind) = rest.split_at_checked(usize::from(control) + 1)?;
             out.extend_from_slice(run);
             rest = behind;
@@ -182,4 +121,42 @@ pub(super) fn expand(input: &[u8], length: usize) -> Option<Vec<u8>> {
         }
     }
     (out.len() == length).then_some(out)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn round_trip(input: &[u8]) -> usize {
+        let packed = compress(input);
+        assert!(expand(&packed, input.len()).as_deref() == Some(input), "{} bytes", input.len());
+        packed.len()
+    }
+
+    #[test]
+    fn a_run_of_any_length_takes_three_bytes_for_each_longest_copy() {
+        for length in 0..3 * MAX_COPY {
+            assert!(round_trip(&vec![b'x'; length]) <= 5 + 3 * (length / MAX_COPY), "{length}");
+        }
+    }
+
+    #[test]
+    fn a_repeat_is_used_up_to_the_greatest_distance() {
+        let text = b"a sentence that occurs twice";
+        let [within, beyond] = [MAX_DISTANCE, MAX_DISTANCE + 1]
+            .map(|distance| round_trip(&[text, &vec![0; distance - text.len()][..], text].concat()));
+        assert_eq!(beyond - within, 1 + text.len() - 3, "literals instead of one copy");
+    }
+
+    proptest! {
+        #[test]
+        fn what_is_compressed_expands_again(
+            words in prop::collection::vec(prop::collection::vec(any::<u8>(), 1..50), 1..9),
+            order in prop::collection::vec(any::<prop::sample::Index>(), 0..300),
+        ) {
+            round_trip(&order.iter().flat_map(|index| index.get(&words).clone()).collect::<Vec<u8>>());
+        }
+    }
 }

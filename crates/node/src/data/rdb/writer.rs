@@ -2,12 +2,14 @@
 
 use rcsim_protocol::{Settings, Version};
 
-use super::lzf::Compressor;
+use super::lzf;
 use crate::data::limits::ListLimits;
 use crate::text::numbers::parse_canonical_integer;
 
 /// Strings longer than this are compressed.
 const SHORT: usize = 20;
+/// The most that the marker and the second length add to a compressed string, in bytes.
+const COMPRESSION_OVERHEAD: usize = 6;
 
 /// The settings that affect the RDB encoding. It converts from a `bool` for `rdbcompression`, with defaults for the rest.
 #[derive(Clone, Copy, Debug)]
@@ -35,14 +37,14 @@ pub(super) struct RdbWriter {
     /// The version of the server that writes.
     pub(super) server: Version,
     pub(super) list_limits: ListLimits,
-    compressor: Option<Compressor>,
+    compresses: bool,
 }
 
 impl RdbWriter {
     pub(super) fn new(server: Version, options: impl Into<RdbOptions>) -> RdbWriter {
         let RdbOptions { compresses, list_node_size } = options.into();
         let list_limits = ListLimits::new(list_node_size, server);
-        RdbWriter { out: Vec::new(), server, list_limits, compressor: compresses.then(Compressor::new) }
+        RdbWriter { out: Vec::new(), server, list_limits, compresses }
     }
 
     pub(super) fn byte(&mut self, byte: u8) {
@@ -61,13 +63,14 @@ impl RdbWriter {
             return;
         }
         if bytes.len() > SHORT
-            && let Some(compressor) = &mut self.compressor
-            && let Some(packed) = compressor.compress(bytes)
+            && self.compresses
+            && let packed = lzf::compress(bytes)
+            && packed.len() + COMPRESSION_OVERHEAD < bytes.len()
         {
             self.out.push(0xc3);
             encode_length(&mut self.out, packed.len() as u64);
             encode_length(&mut self.out, bytes.len() as u64);
-            self.out.extend_from_slice(packed);
+            self.out.extend_from_slice(&packed);
             return;
         }
         self.length(bytes.len() as u64);

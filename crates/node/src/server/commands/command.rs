@@ -4,7 +4,7 @@
 //! DOCS has the summary, group and first version, but no argument syntax. Rules: CM-1, RD-2.
 
 use rcsim_protocol::settings::RenamedCommands;
-use rcsim_protocol::{Change, Command, Reply, Version};
+use rcsim_protocol::{Command, Reply, Version};
 
 use crate::command_table::docs::documented;
 use crate::command_table::find::satisfies_arity;
@@ -19,46 +19,19 @@ use crate::text::wording::help;
 const HELP: &[&str] = &[
     "COMMAND <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "(no subcommand)",
-    "    Return details about all Redis commands.",
+    "    Same as COMMAND INFO without a name.",
     "COUNT",
-    "    Return the total number of commands in this Redis server.",
+    "    How many commands there are, not counting subcommands.",
     "LIST",
-    "    Return a list of all commands in this Redis server.",
+    "    Just the names, subcommands included.",
     "INFO [<command-name> ...]",
-    "    Return details about multiple Redis commands.",
-    "    If no command names are given, documentation details for all",
-    "    commands are returned.",
+    "    Arity, flags, key positions and ACL categories of these commands, or of every one.",
     "DOCS [<command-name> ...]",
-    "    Return documentation details about multiple Redis commands.",
-    "    If no command names are given, documentation details for all",
-    "    commands are returned.",
+    "    Summary, group and first version of these commands, or of every one.",
     "GETKEYS <full-command>",
-    "    Return the keys from a full Redis command.",
+    "    Which arguments of this command line are keys. Nothing is run.",
     "GETKEYSANDFLAGS <full-command>",
-    "    Return the keys and the access flags from a full Redis command.",
-];
-
-/// Valkey's COMMAND HELP, which does not mention Redis.
-const HELP_OF_VALKEY: &[&str] = &[
-    "COMMAND <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-    "(no subcommand)",
-    "    Return details about all commands.",
-    "COUNT",
-    "    Return the total number of commands in this server.",
-    "LIST",
-    "    Return a list of all commands in this server.",
-    "INFO [<command-name> ...]",
-    "    Return details about multiple commands.",
-    "    If no command names are given, documentation details for all",
-    "    commands are returned.",
-    "DOCS [<command-name> ...]",
-    "    Return documentation details about multiple commands.",
-    "    If no command names are given, documentation details for all",
-    "    commands are returned.",
-    "GETKEYS <full-command>",
-    "    Return the keys from a full command.",
-    "GETKEYSANDFLAGS <full-command>",
-    "    Return the keys and the access flags from a full command.",
+    "    Like GETKEYS, and adds how each key is read or written.",
 ];
 
 /// The FILTERBY condition of COMMAND LIST.
@@ -118,8 +91,7 @@ impl Server {
     }
 
     pub(crate) fn command_help(&self) -> ReplyResult {
-        let lines = if self.version().has(Change::TextsSayValkey) { HELP_OF_VALKEY } else { HELP };
-        Ok(help(lines, self.version()))
+        Ok(help(HELP))
     }
 
     /// The commands that COMMAND lists; cluster clients route only those. A renamed one keeps its usual name here, and a

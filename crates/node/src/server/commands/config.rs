@@ -20,13 +20,13 @@ use crate::text::pattern::matches;
 pub(crate) const HELP: &[&str] = &[
     "CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "GET <pattern>",
-    "    Return parameters matching the glob-like <pattern> and their values.",
+    "    Name and value of each setting that the pattern selects.",
     "SET <directive> <value>",
-    "    Set the configuration <directive> to <value>.",
+    "    Changes a setting of the running node.",
     "RESETSTAT",
-    "    Reset statistics reported by the INFO command.",
+    "    Puts the counters of INFO back to zero.",
     "REWRITE",
-    "    Rewrite the configuration file.",
+    "    Stores the present settings, so that they outlast a restart.",
 ];
 
 impl Server {

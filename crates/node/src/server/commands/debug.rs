@@ -17,26 +17,22 @@ use crate::text::wording::help;
 const HELP: &[&str] = &[
     "DEBUG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "CLUSTERLINK KILL <to|from|all> <node-id>",
-    "    Kills the link based on the direction to/from (both) with the provided node.",
+    "    Closes the outbound, inbound or both bus links to one node, or to ALL nodes.",
     "DIGEST",
-    "    Output a hex signature representing the current DB content.",
+    "    One checksum of all keys and values; equal data gives an equal checksum.",
     "DIGEST-VALUE <key> [<key> ...]",
-    "    Output a hex signature of the values of all the specified keys.",
+    "    One checksum per key, of its value.",
     "DROP-CLUSTER-PACKET-FILTER <packet-type>",
-    "    Drop all packets that match the filtered type. Set to -1 allow all packets.",
+    "    Ignores incoming bus messages of this type number; -1 ends that.",
     "LOG <message>",
-    "    Accepted and ignored: a simulated node has no log.",
+    "    Accepted and ignored, because a simulated node has no log.",
     "POPULATE <count> [<prefix>] [<size>]",
-    "    Create <count> string keys named key:<num>. If <prefix> is specified then",
-    "    it is used instead of the 'key' prefix. These are not propagated to",
-    "    replicas. Cluster slots are not respected so keys not belonging to the",
-    "    current node can be created in cluster mode.",
+    "    Adds the strings <prefix>:0, <prefix>:1 and so on, padded or cut to <size> bytes.",
+    "    The prefix defaults to `key`. Existing keys stay, and replicas get nothing.",
     "SET-ACTIVE-EXPIRE <0|1>",
-    "    Setting it to 0 disables expiring keys in background when they are not",
-    "    accessed (otherwise the Redis behavior). Setting it to 1 reenables back the",
-    "    default.",
+    "    With 0, an expired key stays until a command touches it. 1 is the normal state.",
     "SLEEP <seconds>",
-    "    Stop the server for <seconds>. Decimals allowed.",
+    "    Blocks the whole node for this long; 0.5 is half a second.",
 ];
 
 impl Server {
@@ -48,7 +44,7 @@ impl Server {
         cx: &mut Context<'_>,
     ) -> ReplyResult {
         match command.len() {
-            2 if command.is(1, "help") => return Ok(help(HELP, self.version())),
+            2 if command.is(1, "help") => return Ok(help(HELP)),
             2 if command.is(1, "digest") => {
                 return Ok(Reply::simple(digest_of_all(data.keyspace(), self.version())));
             }

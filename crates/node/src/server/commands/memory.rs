@@ -13,16 +13,16 @@ use crate::text::arguments::{ReplyResult, required_integer, word};
 pub(crate) const HELP: &[&str] = &[
     "MEMORY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "DOCTOR",
-    "    Return memory problems reports.",
+    "    Comments on the memory use in prose.",
     "MALLOC-STATS",
-    "    Return internal statistics report from the memory allocator.",
+    "    The allocator's own figures, where it has any.",
     "PURGE",
-    "    Attempt to purge dirty pages for reclamation by the allocator.",
+    "    Asks the allocator to give free pages back to the system.",
     "STATS",
-    "    Return information about the memory usage of the server.",
+    "    Memory use in bytes, broken down by purpose.",
     "USAGE <key> [SAMPLES <count>]",
-    "    Return memory in bytes used by <key> and its value. Nested values are",
-    "    sampled up to <count> times (default: 5, 0 means sample all).",
+    "    An estimate of the bytes that one key takes. SAMPLES limits how many elements count",
+    "    towards the estimate; with 0, every element does.",
 ];
 
 impl Server {

@@ -6,13 +6,13 @@ use rcsim_protocol::Reply;
 pub(crate) const HELP: &[&str] = &[
     "MODULE <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "LIST",
-    "    Return a list of loaded modules.",
+    "    Always empty: rcsim simulates no modules.",
     "LOAD <path> [<arg> ...]",
-    "    Load a module library from <path>, passing to it any optional arguments.",
+    "    Fails as if the file were missing.",
     "LOADEX <path> [[CONFIG NAME VALUE] [CONFIG NAME VALUE]] [ARGS ...]",
-    "    Load a module library from <path>, while passing it module configurations and optional arguments.",
+    "    Fails like LOAD.",
     "UNLOAD <name>",
-    "    Unload a module.",
+    "    Fails, because no module is ever loaded.",
 ];
 
 /// The error of MODULE LOAD for a missing file.

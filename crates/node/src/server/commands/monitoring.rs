@@ -14,32 +14,28 @@ const SHOWN: usize = 10;
 pub(crate) const SLOWLOG_HELP: &[&str] = &[
     "SLOWLOG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "GET [<count>]",
-    "    Return top <count> entries from the slowlog (default: 10, -1 mean all).",
-    "    Entries are made of:",
-    "    id, timestamp, time in microseconds, arguments array, client IP and port,",
-    "    client name",
+    "    The slow commands, newest first: ten unless <count> is given; -1 sets no limit.",
+    "    Each has an ID, its Unix time, the microseconds it took, its words, and who sent it.",
     "LEN",
-    "    Return the length of the slowlog.",
+    "    How many slow commands are on record.",
     "RESET",
-    "    Reset the slowlog.",
+    "    Forgets every recorded command.",
 ];
 
 pub(crate) const LATENCY_HELP: &[&str] = &[
     "LATENCY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "DOCTOR",
-    "    Sum up the recorded events in words.",
+    "    Sums up the recorded spikes in prose.",
     "GRAPH <event>",
-    "    Draw the samples of <event> as bars.",
+    "    Draws the spikes of one event as text.",
     "HISTORY <event>",
-    "    Return time-latency samples for the <event> class.",
+    "    When each spike of one event happened, and its milliseconds.",
     "LATEST",
-    "    Return the latest latency samples for all events.",
+    "    One row per event, with its newest and its worst spike.",
     "RESET [<event> ...]",
-    "    Reset latency data of one or more <event> classes.",
-    "    (default: reset all data for all event classes)",
+    "    Forgets the spikes of these events, or of every event if none is named.",
     "HISTOGRAM [COMMAND ...]",
-    "    Return a cumulative distribution of latencies in the format of a histogram for the specified command names.",
-    "    If no commands are specified then all histograms are replied.",
+    "    How many calls stayed within each duration, for these commands or for every one.",
 ];
 
 /// Parses the number of entries that SLOWLOG GET or COMMANDLOG GET is to show; -1 means all.

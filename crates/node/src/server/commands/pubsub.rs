@@ -15,16 +15,15 @@ use crate::text::pattern::matches;
 pub(crate) const HELP: &[&str] = &[
     "PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "CHANNELS [<pattern>]",
-    "    Return the currently active channels matching a <pattern> (default: '*').",
+    "    The channels that have a subscriber on this node; a pattern narrows the list.",
     "NUMPAT",
-    "    Return number of subscriptions to patterns.",
+    "    How many different patterns PSUBSCRIBE has registered here.",
     "NUMSUB [<channel> ...]",
-    "    Return the number of subscribers for the specified channels, excluding",
-    "    pattern subscriptions(default: no channels).",
+    "    Each of these channels with its SUBSCRIBE count on this node.",
     "SHARDCHANNELS [<pattern>]",
-    "    Return the currently active shard level channels matching a <pattern> (default: '*').",
+    "    Like CHANNELS, for SSUBSCRIBE.",
     "SHARDNUMSUB [<shardchannel> ...]",
-    "    Return the number of subscribers for the specified shard level channel(s)",
+    "    Like NUMSUB, for SSUBSCRIBE.",
 ];
 
 impl SubscriptionKind {
