@@ -348,7 +348,7 @@ impl Job {
     }
 }
 
-/// The slots that a command asks to migrate: as a set, and as the ranges that were given.
+/// The slots that a command asks to migrate: as a set, and as the ranges that replies show.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct AskedSlots {
     slots: SlotSet,

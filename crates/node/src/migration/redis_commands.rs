@@ -58,21 +58,24 @@ impl SlotMigrations {
         if command.len() < 5 || command.len().is_multiple_of(2) {
             return Err(wrong_arity(NAME));
         }
-        let mut asked = AskedSlots { slots: SlotSet::empty(), ranges: Vec::new() };
-        for index in (3..command.len()).step_by(2) {
-            let (first, last) =
-                (parse_slot_argument(command, index)?, parse_slot_argument(command, index + 1)?);
+        let parse_range =
+            |index| Ok((parse_slot_argument(command, index)?, parse_slot_argument(command, index + 1)?));
+        let mut ranges = (3..command.len()).step_by(2).map(parse_range).collect::<Result<Vec<_>, Reply>>()?;
+        ranges.sort_by_key(|(first, _)| *first);
+        let mut slots = SlotSet::empty();
+        for (first, last) in ranges {
             if first > last {
                 let text = format!("start slot number {first} is greater than end slot number {last}");
                 return Err(Reply::err(text));
             }
             let range = SlotSet::range(first, last);
-            if let Some(slot) = range.intersection(&asked.slots).iter().next() {
+            if let Some(slot) = range.intersection(&slots).iter().next() {
                 return Err(Reply::err(format_args!("Slot {slot} specified multiple times")));
             }
-            asked.slots = asked.slots.union(&range);
-            asked.ranges.push((first, last));
+            slots = slots.union(&range);
         }
+        // DV-60: the task has the ranges in order, and adjacent ones joined.
+        let asked = AskedSlots { ranges: slots.runs(), slots };
         let source = self.find_import_source(&asked, cluster)?;
         Ok((asked, source))
     }

@@ -338,3 +338,19 @@ fn dv_127_debug_drops_all_packets_closes_their_links_and_keeps_links_closed() {
     assert!(connects(&mut node));
     assert!(Bench::formed_as(0, Version::Redis8).ask("DEBUG DISABLE-CLUSTER-RECONNECTION 1").is_error());
 }
+
+#[test]
+fn dv_127_valkey_9_refuses_to_kill_the_links_to_itself() {
+    let refusal = Reply::err("Cannot free cluster link(s) to myself");
+    for (version, direction, expected) in [
+        (Version::Valkey90, "ALL", &refusal),
+        (Version::Valkey91, "TO", &refusal),
+        (Version::Valkey91, "sideways", &refusal),
+        (Version::Redis74, "FROM", &Reply::ok()),
+        (Version::Redis8, "ALL", &Reply::ok()),
+    ] {
+        let reply =
+            Bench::formed_as(0, version).ask(&format!("DEBUG CLUSTERLINK KILL {direction} {}", IDS[0]));
+        assert_eq!(&reply, expected, "{version}");
+    }
+}

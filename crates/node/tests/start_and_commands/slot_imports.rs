@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rcsim_node::replication::StreamChunk;
 use rcsim_node::{ClientInput, DiskStep, Input, rdb};
-use rcsim_protocol::{Command, Reply, Version};
+use rcsim_protocol::{Command, Reply, RespVersion, Version};
 
 use super::following::{begin_transfer, bulk, from_master, loading, stream};
 use crate::support::{Bench, IDS};
@@ -74,4 +74,22 @@ fn dv_118_info_names_the_reason_of_a_pause() {
     let fields =
         ["paused_reason", "paused_actions", "paused_timeout_milliseconds"].map(|field| node.info(field));
     assert_eq!(fields, ["client_pause", "write", "5000"]);
+}
+
+/// As seen on Redis 8.6.2.
+#[test]
+fn dv_60_an_import_has_its_ranges_sorted_and_joined() {
+    for (ranges, shown) in [
+        ("0 10 11 20", " slots 0-20 source "),
+        ("30 40 5 5 6 6 41 50 0 3", " slots 0-3 5-6 30-50 source "),
+        ("8 20 0 10 5 6", "-ERR Slot 5 specified multiple times"),
+        ("0 10 5 6 9 x", "-ERR Invalid or out of range slot"),
+    ] {
+        let mut node = Bench::formed_as(1, Version::Redis8);
+        let mut reply = node.ask(&format!("CLUSTER MIGRATION IMPORT {ranges}"));
+        if !reply.is_error() {
+            reply = node.ask("CLUSTER MIGRATION STATUS ALL").as_received(RespVersion::Resp2);
+        }
+        assert!(reply.to_string().contains(shown), "{ranges}: {reply}");
+    }
 }

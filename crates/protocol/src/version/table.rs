@@ -115,7 +115,7 @@ changes! {
     SlotsAreCounted        "DV-30" Redis8  Valkey81 "CLUSTER SLOT-STATS counts the keys of each slot."
     SlotUsageIsCounted     "DV-30" -       Valkey81 "CLUSTER SLOT-STATS can count the time and the bytes of each slot's commands."
     DebugDisturbsBus       "DV-127" -      Valkey81 "DEBUG can drop all packets, close their links, and stop the random PING."
-    DebugStopsReconnects   "DV-127" -      Valkey90 "DEBUG can keep a node from opening links."
+    DebugStopsReconnects   "DV-127" -      Valkey90 "DEBUG can keep a node from opening links, and refuses to kill its links to itself."
     LibrariesAreNamed      "DV-75" Redis74 Valkey81 "CLIENT SETINFO tells the library of a client."
     KeysAreLeftUntouched   "DV-75" Redis74 Valkey81 "After CLIENT NO-TOUCH a client does not use the keys that it reads."
     DisksAreWaitedFor      "DV-28" Redis74 Valkey81 "WAITAOF waits until a write is on disks, and replicas tell how far theirs are."

@@ -30,7 +30,7 @@ mod streamed;
 pub(crate) use slot_stats::SlotUsage;
 
 use rcsim_observe::reason::LinkDown;
-use rcsim_protocol::{Command, NodeId, NodeIx, Reply};
+use rcsim_protocol::{Change, Command, NodeId, NodeIx, Reply};
 
 use crate::cluster::{Cluster, ClusterHost};
 use crate::context::Context;
@@ -101,6 +101,9 @@ impl Cluster {
     /// DEBUG CLUSTERLINK KILL: closes the outbound link to a node, the inbound link, or both (CM-37).
     pub(crate) fn kill_links(&mut self, command: &Command, cx: &mut Context<'_>) -> Result<(), Reply> {
         let node = self.require_node_argument(command, 4, cx)?;
+        if node == self.me() && self.has(Change::DebugStopsReconnects) {
+            return Err(Reply::err("Cannot free cluster link(s) to myself"));
+        }
         let (to, from) = (self.view.peer(node).link(), self.view.inbound_link(node));
         let doomed = if command.is(3, "to") {
             [to, None]
