@@ -67,7 +67,7 @@ fn cm_1_command_answers_what_libraries_ask() {
     let lmove = shown("COMMAND INFO lmove");
     assert!(lmove.contains("flags=[RW access delete] begin_search=type=index spec=index=1"), "{lmove}");
     assert!(lmove.contains("flags=[RW insert] begin_search=type=index spec=index=2"), "{lmove}");
-    assert!(shown("COMMAND INFO set").contains("notes=RW and ACCESS due to the optional `GET` argument"));
+    assert!(shown("COMMAND INFO set").contains("notes=With GET, the caller also sees the old value"));
     assert_eq!(shown("COMMAND GETKEYS ping x"), "-ERR The command has no key arguments");
     assert_eq!(shown("COMMAND GETKEYS config get"), "-ERR The command has no key arguments");
     assert_eq!(shown("COMMAND GETKEYS nope x"), "-ERR Invalid command specified");

@@ -30,7 +30,7 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ),
     (
         "command",
-        "COMMAND DOCS returns summaries in rcsim's own wording, and does not describe the commands' arguments.",
+        "COMMAND DOCS returns summaries in rcsim's own wording, and does not describe the commands' arguments. The `notes` of key specs in COMMAND INFO have rcsim's own wording too.",
     ),
     (
         "commandlog",

@@ -1,6 +1,7 @@
 //! Unavoidable differences between two processes: their own numbers and ids, times, and the order of tables.
 //!
-//! rcsim also has its own compressor, its own order of unsorted geo searches, and its own sentences in HELP.
+//! rcsim also has its own compressor, its own order of unsorted geo searches, and its own sentences in HELP and
+//! COMMAND INFO.
 
 use rcsim_node::keyspace::{Bytes, HashValue, Value};
 use rcsim_node::rdb;
@@ -96,6 +97,8 @@ pub(super) fn alike(command: &Command, queued: &[Command], ours: &Reply, theirs:
     if ours == theirs {
         return true;
     }
+    let without_prose = command.is(0, "command").then(|| [ours, theirs].map(without_notes));
+    let [ours, theirs] = without_prose.as_ref().map_or([ours, theirs], <[Reply; 2]>::each_ref);
     match (ours, theirs) {
         // The server refuses it while it has not sent an earlier reply yet.
         (_, Reply::Error(text))
@@ -165,6 +168,24 @@ fn is_same_members(command: &Command, ours: &[Reply], theirs: &[Reply]) -> bool 
 
 fn has_word(command: &Command, word: &str) -> bool {
     (2..command.len()).any(|index| command.is(index, word))
+}
+
+/// A reply of COMMAND INFO without the texts of its key specs' `notes`.
+pub(super) fn without_notes(reply: &Reply) -> Reply {
+    let notes = Reply::bulk("notes");
+    let after = |name: &Reply, value: &Reply| if *name == notes { Reply::Null } else { without_notes(value) };
+    let list = |items: &[Reply]| -> Vec<Reply> {
+        let names = [&Reply::Null].into_iter().chain(items);
+        names.zip(items).map(|(name, value)| after(name, value)).collect()
+    };
+    match reply {
+        Reply::Array(items) => Reply::Array(list(items)),
+        Reply::Set(items) => Reply::Set(list(items)),
+        Reply::Map(pairs) => {
+            Reply::Map(pairs.iter().map(|(name, value)| (name.clone(), after(name, value))).collect())
+        }
+        single => single.clone(),
+    }
 }
 
 /// The lines of a HELP reply without the descriptions, which are indented.

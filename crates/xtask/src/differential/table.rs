@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use rcsim_protocol::{Command, Reply};
 
 use super::CommandSides;
+use super::nature::without_notes;
 
 /// The index of the subcommands in a reply of COMMAND INFO. They come in hash table order, and are compared one by one.
 const SUBCOMMANDS: usize = 9;
@@ -15,9 +16,9 @@ pub(super) fn compare(sides: &mut CommandSides) -> Result<(usize, Vec<String>), 
     let names: BTreeSet<String> = elements(ours).chain(elements(theirs)).map(|it| it.to_string()).collect();
     let (mut compared, mut differences) = (0, Vec::new());
     for name in names {
-        let [ours, theirs] = sides
-            .ask_both(&Command::new(["COMMAND", "INFO", &name]))?
-            .map(|reply| elements(reply).flat_map(elements).take(SUBCOMMANDS).collect::<Vec<Reply>>());
+        let [ours, theirs] = sides.ask_both(&Command::new(["COMMAND", "INFO", &name]))?.map(|reply| {
+            elements(without_notes(&reply)).flat_map(elements).take(SUBCOMMANDS).collect::<Vec<Reply>>()
+        });
         if theirs.get(2).is_some_and(|flags| elements(flags.clone()).any(|flag| flag.to_string() == "module"))
         {
             continue;

@@ -208,34 +208,28 @@ fn describe_key_specs(known: &Declaration) -> Vec<Reply> {
     known.keys.specs().enumerate().map(part).collect()
 }
 
-/// The `notes` of key specs in Redis 7.0.15: command name, index of the spec, and text.
+/// The key specs that have `notes` on real servers: command name, index of the spec, and rcsim's own text.
 const NOTES: &[(&str, usize, &str)] = &[
-    ("bitfield", 0, "This command allows both access and modification of the key"),
-    ("eval", 0, "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE"),
-    ("eval_ro", 0, "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"),
-    ("fcall", 0, "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE"),
-    ("fcall_ro", 0, "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"),
-    ("getex", 0, "RW and UPDATE because it changes the TTL"),
-    ("hgetex", 0, "RW and UPDATE because it changes the TTL"),
-    (
-        "pfcount",
-        0,
-        "RW because it may change the internal representation of the key, and propagate to replicas",
-    ),
-    ("set", 0, "RW and ACCESS due to the optional `GET` argument"),
+    ("bitfield", 0, "Read by GET, written by SET and INCRBY"),
+    ("eval", 0, MAY_WRITE),
+    ("eval_ro", 0, MAY_READ),
+    ("fcall", 0, MAY_WRITE),
+    ("fcall_ro", 0, MAY_READ),
+    ("getex", 0, SETS_EXPIRY),
+    ("hgetex", 0, SETS_EXPIRY),
+    ("pfcount", 0, "Counting stores its result in the value, and replicas get that write"),
+    ("set", 0, "With GET, the caller also sees the old value"),
     ("sort", 1, SORTED_BY),
-    (
-        "sort",
-        2,
-        "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument \
-         array",
-    ),
+    ("sort", 2, "The destination follows STORE, which has no fixed position"),
     ("sort_ro", 1, SORTED_BY),
-    ("xadd", 0, "UPDATE instead of INSERT because of the optional trimming feature"),
+    ("xadd", 0, "MAXLEN and MINID can remove older entries"),
 ];
 
-const SORTED_BY: &str = "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the \
-                         content of the key we sort";
+const MAY_WRITE: &str = "A script may read or write any key that it is given";
+const MAY_READ: &str = "A read-only script may read any key that it is given";
+const SETS_EXPIRY: &str = "Setting or removing an expiry counts as a write";
+const SORTED_BY: &str =
+    "BY and GET build key names from the elements, so only running the command reveals them";
 
 fn map(pairs: Vec<(&'static str, Reply)>) -> Reply {
     Reply::Map(pairs.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
