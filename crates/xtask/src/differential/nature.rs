@@ -110,8 +110,10 @@ pub(super) fn alike(command: &Command, queued: &[Command], ours: &Reply, theirs:
         (Reply::Bulk(ours), Reply::Bulk(theirs)) if command.is(0, "dump") => is_same_table(ours, theirs),
         (Reply::Bulk(ours), Reply::Bulk(theirs)) if is_one_of(command, &["function dump"]) => {
             // Libraries come in the order of a hash table.
-            let [mine, other] =
-                [ours, theirs].map(|payload| rdb::restore_functions(payload, Version::Redis8));
+            let [mine, other] = [ours, theirs].map(|payload| {
+                rdb::restore_functions(payload, Version::Valkey91)
+                    .or_else(|_| rdb::restore_functions(payload, Version::Redis8))
+            });
             decompressed(ours).len() == decompressed(theirs).len() && mine.is_ok() && mine == other
         }
         (Reply::Array(ours), Reply::Array(theirs)) if is_unsorted_search(command) => {
