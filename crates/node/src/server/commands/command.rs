@@ -4,7 +4,7 @@
 //! DOCS has the summary, group and first version, but no argument syntax. Rules: CM-1, RD-2.
 
 use rcsim_protocol::settings::RenamedCommands;
-use rcsim_protocol::{Change, Command, Reply, Version};
+use rcsim_protocol::{Command, Reply, Version};
 
 use crate::command_table::docs::documented;
 use crate::command_table::find::satisfies_arity;
@@ -19,46 +19,19 @@ use crate::text::wording::help;
 const HELP: &[&str] = &[
     "COMMAND <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     "(no subcommand)",
-    "    Return details about all Redis commands.",
+    "    Same as COMMAND INFO without a name.",
     "COUNT",
-    "    Return the total number of commands in this Redis server.",
+    "    How many commands there are, not counting subcommands.",
     "LIST",
-    "    Return a list of all commands in this Redis server.",
+    "    Just the names, subcommands included.",
     "INFO [<command-name> ...]",
-    "    Return details about multiple Redis commands.",
-    "    If no command names are given, documentation details for all",
-    "    commands are returned.",
+    "    Arity, flags, key positions and ACL categories of these commands, or of every one.",
     "DOCS [<command-name> ...]",
-    "    Return documentation details about multiple Redis commands.",
-    "    If no command names are given, documentation details for all",
-    "    commands are returned.",
+    "    Summary, group and first version of these commands, or of every one.",
     "GETKEYS <full-command>",
-    "    Return the keys from a full Redis command.",
+    "    Which arguments of this command line are keys. Nothing is run.",
     "GETKEYSANDFLAGS <full-command>",
-    "    Return the keys and the access flags from a full Redis command.",
-];
-
-/// Valkey's COMMAND HELP, which does not mention Redis.
-const HELP_OF_VALKEY: &[&str] = &[
-    "COMMAND <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-    "(no subcommand)",
-    "    Return details about all commands.",
-    "COUNT",
-    "    Return the total number of commands in this server.",
-    "LIST",
-    "    Return a list of all commands in this server.",
-    "INFO [<command-name> ...]",
-    "    Return details about multiple commands.",
-    "    If no command names are given, documentation details for all",
-    "    commands are returned.",
-    "DOCS [<command-name> ...]",
-    "    Return documentation details about multiple commands.",
-    "    If no command names are given, documentation details for all",
-    "    commands are returned.",
-    "GETKEYS <full-command>",
-    "    Return the keys from a full command.",
-    "GETKEYSANDFLAGS <full-command>",
-    "    Return the keys and the access flags from a full command.",
+    "    Like GETKEYS, and adds how each key is read or written.",
 ];
 
 /// The FILTERBY condition of COMMAND LIST.
@@ -118,8 +91,7 @@ impl Server {
     }
 
     pub(crate) fn command_help(&self) -> ReplyResult {
-        let lines = if self.version().has(Change::TextsSayValkey) { HELP_OF_VALKEY } else { HELP };
-        Ok(help(lines, self.version()))
+        Ok(help(HELP))
     }
 
     /// The commands that COMMAND lists; cluster clients route only those. A renamed one keeps its usual name here, and a
@@ -236,34 +208,28 @@ fn describe_key_specs(known: &Declaration) -> Vec<Reply> {
     known.keys.specs().enumerate().map(part).collect()
 }
 
-/// The `notes` of key specs in Redis 7.0.15: command name, index of the spec, and text.
+/// The key specs that have `notes` on real servers: command name, index of the spec, and rcsim's own text.
 const NOTES: &[(&str, usize, &str)] = &[
-    ("bitfield", 0, "This command allows both access and modification of the key"),
-    ("eval", 0, "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE"),
-    ("eval_ro", 0, "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"),
-    ("fcall", 0, "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE"),
-    ("fcall_ro", 0, "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"),
-    ("getex", 0, "RW and UPDATE because it changes the TTL"),
-    ("hgetex", 0, "RW and UPDATE because it changes the TTL"),
-    (
-        "pfcount",
-        0,
-        "RW because it may change the internal representation of the key, and propagate to replicas",
-    ),
-    ("set", 0, "RW and ACCESS due to the optional `GET` argument"),
+    ("bitfield", 0, "Read by GET, written by SET and INCRBY"),
+    ("eval", 0, MAY_WRITE),
+    ("eval_ro", 0, MAY_READ),
+    ("fcall", 0, MAY_WRITE),
+    ("fcall_ro", 0, MAY_READ),
+    ("getex", 0, SETS_EXPIRY),
+    ("hgetex", 0, SETS_EXPIRY),
+    ("pfcount", 0, "Counting stores its result in the value, and replicas get that write"),
+    ("set", 0, "With GET, the caller also sees the old value"),
     ("sort", 1, SORTED_BY),
-    (
-        "sort",
-        2,
-        "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument \
-         array",
-    ),
+    ("sort", 2, "The destination follows STORE, which has no fixed position"),
     ("sort_ro", 1, SORTED_BY),
-    ("xadd", 0, "UPDATE instead of INSERT because of the optional trimming feature"),
+    ("xadd", 0, "MAXLEN and MINID can remove older entries"),
 ];
 
-const SORTED_BY: &str = "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the \
-                         content of the key we sort";
+const MAY_WRITE: &str = "A script may read or write any key that it is given";
+const MAY_READ: &str = "A read-only script may read any key that it is given";
+const SETS_EXPIRY: &str = "Setting or removing an expiry counts as a write";
+const SORTED_BY: &str =
+    "BY and GET build key names from the elements, so only running the command reveals them";
 
 fn map(pairs: Vec<(&'static str, Reply)>) -> Reply {
     Reply::Map(pairs.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
