@@ -5,16 +5,42 @@ use std::collections::BTreeSet;
 use crate::fault::{Fault, FaultKind, list};
 use crate::log::{Log, Unused};
 use crate::night::Night;
+use crate::said::LogStatement;
 use crate::stated::StatedEvent;
+use crate::sync_loop::{FoundLoop, SyncLoop};
 
 /// A fault explains the events within this time.
 const NEAR_MS: i64 = 60_000;
 /// A longer list of nodes is counted.
 const MOST_NAMES: usize = 4;
+/// The events of a replication link that fails.
+const LINK_EVENTS: [&str; 4] = ["master-lost", "master-silent", "replica-lost", "master-unreachable"];
 
 /// All open questions: those about the incident first, then those about the logs.
-pub(crate) fn open_questions(night: &Night, events: &[StatedEvent], faults: &[Fault]) -> Vec<String> {
-    let mut questions = causes(night, events, faults);
+pub(crate) fn open_questions(
+    night: &Night,
+    events: &[StatedEvent],
+    faults: &[Fault],
+    loops: &[FoundLoop],
+) -> Vec<String> {
+    let is_round = |event: &StatedEvent| {
+        LINK_EVENTS.contains(&event.word)
+            && loops.iter().any(|found| {
+                (found.fault.at_ms - NEAR_MS..=found.last_ms + NEAR_MS).contains(&event.at_ms)
+                    && event.nodes.iter().any(|node| found.ends.contains(node))
+            })
+    };
+    let mut questions = causes(night, events, faults, is_round);
+    let without_cause =
+        faults.iter().filter(|fault| matches!(fault.kind, FaultKind::SyncLoop(SyncLoop { cause: None, .. })));
+    questions.extend(names(night, without_cause.flat_map(|fault| fault.nodes.clone())).map(|nodes| {
+        format!("the cause of the loop of syncs at {nodes}: often only one end logs it, so give the logs of both master and replica")
+    }));
+    questions.extend(
+        names(night, (0..night.members.len()).filter(|node| ends_without_link(night, *node))).map(|nodes| {
+            format!("whether {nodes} synced again: no sync follows the last loss of the replication link")
+        }),
+    );
     questions.extend(identities(night));
     let unlinked = (0..night.members.len()).filter(|node| night.members[*node].clock.is_guessed);
     questions.extend(names(night, unlinked).map(|nodes| {
@@ -35,15 +61,32 @@ fn names(night: &Night, nodes: impl Iterator<Item = usize>) -> Option<String> {
     }
 }
 
-fn causes(night: &Night, events: &[StatedEvent], faults: &[Fault]) -> Vec<String> {
+/// Whether a replica's last word about its link is a loss. Equal events are joined in the answer, which hides their order.
+fn ends_without_link(night: &Night, node: usize) -> bool {
+    let newest_first = night.members[node].moments().iter().rev().map(|moment| &moment.said);
+    let mut of_role = newest_first.take_while(|said| !said.changes_role());
+    night.is_master(node, i64::MAX) == Some(false)
+        && of_role.find(|said| matches!(said, LogStatement::Synced(_) | LogStatement::MasterLost))
+            == Some(&LogStatement::MasterLost)
+}
+
+fn causes(
+    night: &Night,
+    events: &[StatedEvent],
+    faults: &[Fault],
+    is_round: impl Fn(&StatedEvent) -> bool,
+) -> Vec<String> {
     let is_near = |event: &StatedEvent, at_ms: i64| (event.at_ms - at_ms).abs() < NEAR_MS;
     let unexplained = |words: &[&str], causes: &[&str]| {
         let causes: Vec<&StatedEvent> = events.iter().filter(|event| causes.contains(&event.word)).collect();
         let is_explained = |event: &StatedEvent| {
             let during =
                 |fault: &Fault| (fault.at_ms..=fault.until_ms.unwrap_or(fault.at_ms)).contains(&event.at_ms);
-            let mut faults = faults.iter().filter(|fault| !matches!(fault.kind, FaultKind::Disk(_)));
-            faults.any(|fault| is_near(event, fault.at_ms) || during(fault))
+            let mut faults = faults
+                .iter()
+                .filter(|fault| !matches!(fault.kind, FaultKind::Disk(_) | FaultKind::SyncLoop(_)));
+            is_round(event)
+                || faults.any(|fault| is_near(event, fault.at_ms) || during(fault))
                 || causes.iter().any(|cause| {
                     is_near(event, cause.at_ms) || (cause.at_ms..cause.last_ms).contains(&event.at_ms)
                 })
@@ -81,7 +124,7 @@ fn causes(night: &Night, events: &[StatedEvent], faults: &[Fault]) -> Vec<String
              masters or a network fault"
             )
         }),
-        unexplained(&["master-lost", "master-silent", "replica-lost", "master-unreachable"], &dropped)
+        unexplained(&LINK_EVENTS, &dropped)
             .map(|nodes| format!("why replication failed at {nodes}: rcsim found no cause in these lines")),
         unexplained(
             &["election-won", "election-lost", "election-started", "reconfigured", "vote"],

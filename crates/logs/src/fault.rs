@@ -2,6 +2,7 @@
 
 use crate::night::Night;
 use crate::said::{Takeover, Trouble};
+use crate::sync_loop::SyncLoop;
 
 /// What broke, or was done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,6 +31,8 @@ pub enum FaultKind {
     Failover(Takeover, Outcome),
     /// The disk failed or was slow.
     Disk(Trouble),
+    /// A replica synced again and again, or tried to.
+    SyncLoop(SyncLoop),
 }
 
 /// The result of a manual failover.
@@ -54,6 +57,12 @@ impl FaultKind {
         matches!(self, FaultKind::Crash | FaultKind::Stop | FaultKind::PowerOff)
     }
 
+    /// Whether it is a state that lasts until a recovery. A process that is gone has a restart instead.
+    pub(crate) const fn is_lasting(self) -> bool {
+        self.is_noticed_late()
+            || matches!(self, FaultKind::ReplicationCut | FaultKind::Disk(_) | FaultKind::SyncLoop(_))
+    }
+
     /// The word in JSON.
     pub const fn word(self) -> &'static str {
         match self {
@@ -70,6 +79,7 @@ impl FaultKind {
             FaultKind::Failover(Takeover::Forced, _) => "failover-force",
             FaultKind::Failover(Takeover::Taken, _) => "failover-takeover",
             FaultKind::Disk(_) => "disk",
+            FaultKind::SyncLoop(_) => "sync-loop",
         }
     }
 }
@@ -103,8 +113,10 @@ pub struct Fault {
     pub at_ms: i64,
     /// By how much that may be wrong.
     pub within_ms: i64,
-    /// When it was over, if it was and the logs show it.
+    /// When it was over, if a line shows that. The last error is no such line.
     pub until_ms: Option<i64>,
+    /// When the scenario ends it although no line shows an end, because the logs would be different had it lasted.
+    pub assumed_until_ms: Option<i64>,
     /// What it was.
     pub kind: FaultKind,
     /// Its nodes, as indexes of [`Night::members`].
@@ -133,6 +145,7 @@ impl Fault {
             at_ms,
             within_ms: 0,
             until_ms: None,
+            assumed_until_ms: None,
             kind,
             nodes: vec![node],
             sides: Vec::new(),
@@ -183,6 +196,8 @@ impl Fault {
             }
             FaultKind::Disk(Trouble::SaveFailed) => format!("{nodes} could not save its data"),
             FaultKind::Disk(Trouble::AofFailed) => format!("{nodes} could not write its append-only file"),
+            FaultKind::Disk(Trouble::FsyncFailed) => format!("{nodes} could not fsync its append-only file"),
+            FaultKind::SyncLoop(sync_loop) => sync_loop.text(&nodes),
             FaultKind::Disk(Trouble::SlowDisk) => {
                 format!("an fsync of the AOF of {nodes} took more than two seconds")
             }

@@ -4,13 +4,8 @@ use crate::fault::{Certainty, Fault, FaultKind};
 use crate::isolation::{isolations, rejoin_delay_ms};
 use crate::night::Night;
 use crate::outage::outages;
-use crate::said::{LogStatement, Trouble};
 use crate::stated::{self, StatedEvent};
-use crate::time::clock;
-use crate::{doubts, links, partition, process, replication, requests, standstill, timeout};
-
-/// The same trouble within this time is one fault.
-const SAME_TROUBLE_MS: i64 = 60_000;
+use crate::{disk, doubts, links, partition, process, replication, requests, standstill, sync_loop, timeout};
 
 /// What explains the logs.
 #[derive(Clone, Debug, Default)]
@@ -48,8 +43,10 @@ impl NightExplanation {
         faults.extend(requests::faults(night));
         faults.extend(partition::faults(night, &outages, &faults, timeout_ms));
         faults.extend(standstill::faults(night, &outages, &faults, timeout_ms));
-        faults.extend(troubles(night));
-        let cuts = replication::faults(night, &faults);
+        faults.extend(disk::faults(night));
+        let loops = sync_loop::loops(night, &faults);
+        let mut cuts = replication::faults(night, &faults);
+        cuts.retain(|cut| !loops.iter().any(|found| found.includes(cut)));
         // A master that was gone was missed for that reason.
         let is_gone = |fault: &Fault| {
             cuts.iter().any(|cut| {
@@ -63,6 +60,7 @@ impl NightExplanation {
         });
         faults.extend(cuts);
         faults.extend(links::faults(night, &outages, &faults, timeout_ms));
+        faults.extend(loops.iter().map(|found| found.fault.clone()));
         match (inferred, allowed) {
             (Some(_), _) => {}
             (None, Some(_)) => widen_beginnings(&mut faults, timeout_ms),
@@ -72,7 +70,7 @@ impl NightExplanation {
         doubt_clocks(night, &mut faults);
         faults.sort_by_key(|fault| (fault.at_ms, fault.kind, fault.nodes.clone()));
         let events = stated::events(night, &faults);
-        let open_questions = doubts::open_questions(night, &events, &faults);
+        let open_questions = doubts::open_questions(night, &events, &faults, &loops);
         let is_timeout_known = inferred.is_some();
         NightExplanation { events, open_questions, faults, timeout_ms, is_timeout_known, is_timeout_given }
     }
@@ -124,40 +122,4 @@ fn doubt_beginnings(faults: &mut [Fault], timeout_ms: i64) {
             fault.because.push("the start time depends on the node timeout, which is unknown".to_owned());
         }
     }
-}
-
-/// What disks refused.
-fn troubles(night: &Night) -> Vec<Fault> {
-    let mut faults: Vec<Fault> = Vec::new();
-    for (node, member) in night.members.iter().enumerate() {
-        for moment in member.moments() {
-            let LogStatement::Trouble(trouble, ref error) = moment.said else { continue };
-            let kind = FaultKind::Disk(trouble);
-            let is_same = |other: &&mut Fault| {
-                other.kind == kind
-                    && other.nodes == [node]
-                    && moment.at_ms - other.until_ms.unwrap_or(other.at_ms) < SAME_TROUBLE_MS
-            };
-            if let Some(same) = faults.iter_mut().rfind(is_same) {
-                same.until_ms = same.until_ms.max(Some(moment.last_ms));
-                if same.because.len() == 1 && !error.is_empty() {
-                    same.because.push(format!("the error is: {error}"));
-                }
-                continue;
-            }
-            let what = match trouble {
-                Trouble::SaveFailed => "that a snapshot could not be saved",
-                Trouble::AofFailed => "that its append-only file cannot be written",
-                Trouble::SlowDisk => "that an fsync takes too long",
-            };
-            let because = format!("its log says {what}, at {}", clock(moment.at_ms));
-            // The server waits two seconds before it says that a disk is slow.
-            let waited_ms = if trouble == Trouble::SlowDisk { 2_000 } else { 0 };
-            let mut fault = Fault::said(moment.at_ms - waited_ms, kind, node, because);
-            fault.until_ms = (moment.count > 1).then_some(moment.last_ms);
-            fault.because.extend((!error.is_empty()).then(|| format!("the error is: {error}")));
-            faults.push(fault);
-        }
-    }
-    faults
 }

@@ -63,7 +63,7 @@ fn of_member(node: usize, member: &NightMember) -> Vec<Isolation> {
             }
             LogStatement::Starting | LogStatement::Identity(..) => {
                 failed.clear();
-                (since, is_joining) = (None, true);
+                (since, heard_ms, is_joining) = (None, None, true);
             }
             LogStatement::InMinority if !is_joining => {
                 since.get_or_insert(at_ms);

@@ -3,14 +3,14 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `lines`, [`mod@line`], [`time`], [`id`] | the lines of a file, and their heads |
+//! | `lines`, `wrapping`, [`mod@line`], [`time`], [`id`] | the lines of a file, and their heads |
 //! | `pattern`, `said`, [`notice`] | the meaning of their messages |
 //! | `reader`, `speaker`, `segments`, `nodes` | which lines of a file are of which node |
 //! | [`log`] | the log of one server, reduced to what tells of faults |
 //! | `identity`, `syncs`, [`clocks`] | whose log it is, the node's address, and how far its clock is from the others |
 //! | [`night`] | the cluster as all logs show it |
 //! | [`stated`] | the events that the logs state outright |
-//! | `outage`, `isolation`, `process`, `standstill`, `replication`, `links`, `requests`, `timeout` | the traces of each kind of fault |
+//! | `outage`, `isolation`, `process`, `standstill`, `replication`, [`sync_loop`], `disk`, `links`, `requests`, `timeout` | the traces of each kind of fault |
 //! | [`fault`], [`inference`] | the faults with their reasons |
 //! | `doubts` | the questions that the logs leave open |
 //! | `recorded_scenario`, [`comparison`] | a scenario with these faults, and its run beside the logs |
@@ -19,6 +19,7 @@
 pub mod answer;
 pub mod clocks;
 pub mod comparison;
+mod disk;
 mod doubts;
 pub mod fault;
 pub mod id;
@@ -48,10 +49,12 @@ mod sides;
 mod speaker;
 mod standstill;
 pub mod stated;
+pub mod sync_loop;
 mod syncs;
 pub mod time;
 mod timeout;
 mod unique_names;
+mod wrapping;
 
 pub use fault::{Certainty, Fault, FaultKind};
 pub use inference::NightExplanation;

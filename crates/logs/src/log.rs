@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::id::LoggedId;
 use crate::line::{LogLine, LoggedRole};
 use crate::notice::Effect;
-use crate::said::LogStatement;
+use crate::said::{LogStatement, Trouble};
 
 /// Lines that follow each other within this time count as one stretch of activity.
 const STRETCH_MS: i64 = 1000;
@@ -66,6 +66,10 @@ pub struct Log {
     pub moments: Vec<TimedStatement>,
     /// When it wrote anything at all: first and last line of each stretch.
     pub activity: Vec<(i64, i64)>,
+    /// When a trouble of its disk was over, in order: the first success of each part of the log, and the first after each error.
+    pub recoveries: Vec<(i64, Trouble)>,
+    /// The troubles of which the last line so far shows a success.
+    pub(crate) recovered: BTreeSet<Trouble>,
     /// When it became a master or a replica.
     pub roles: Vec<(i64, LoggedRole)>,
     /// Names and addresses of nodes.
@@ -159,16 +163,35 @@ impl Log {
         if let Some((id, address)) = LogStatement::unreachable_address(line.text) {
             self.names.entry(id).or_insert(address);
         }
-        let Some(said) = said else { return false };
+        let Some(said) = said else {
+            self.note_recovery(line);
+            return false;
+        };
         for (id, name) in LogStatement::names(line.text) {
             self.names.entry(id).or_insert_with(|| name.to_owned());
         }
         self.note(line.at_ms, said)
     }
 
+    /// Notes a line of the server or of its child, if it shows that a trouble is over.
+    pub(crate) fn note_recovery(&mut self, line: &LogLine<'_>) {
+        if let Some(trouble) = Trouble::ended_by(line.text).filter(|trouble| self.recovered.insert(*trouble))
+        {
+            self.recoveries.push((line.at_ms, trouble));
+        }
+    }
+
     /// Adds a statement. Returns whether it is kept as a moment: a replica that finds no master says so every second.
     pub(crate) fn note(&mut self, at_ms: i64, said: LogStatement) -> bool {
+        let mut recovery_ms = None;
+        if let LogStatement::Trouble(trouble, _) = said {
+            self.recovered.remove(&trouble);
+            // With coarse timestamps, a success before this error would seem to follow it.
+            self.recoveries.pop_if(|(success_ms, ended)| *ended == trouble && *success_ms >= at_ms);
+            recovery_ms = self.recoveries.last().map(|(at_ms, _)| *at_ms);
+        }
         let recent = self.moments.iter_mut().rev().take(LOOP_MESSAGES);
+        let recent = recent.take_while(|moment| Some(moment.last_ms) > recovery_ms);
         let mut in_loop = recent.take_while(|moment| is_retried(&moment.said));
         match in_loop.find(|moment| moment.said == said && (0..LOOP_MS).contains(&(at_ms - moment.last_ms))) {
             Some(same) => {
@@ -204,6 +227,7 @@ impl Log {
             (moment.at_ms, moment.last_ms) = (moment.at_ms + by_ms, moment.last_ms + by_ms);
         }
         self.activity.iter_mut().for_each(|(from, to)| (*from, *to) = (*from + by_ms, *to + by_ms));
+        self.recoveries.iter_mut().for_each(|(at_ms, _)| *at_ms += by_ms);
         self.roles.iter_mut().for_each(|(at_ms, _)| *at_ms += by_ms);
     }
 
@@ -211,6 +235,7 @@ impl Log {
     pub(crate) fn append(&mut self, other: Log) {
         self.moments.extend(other.moments);
         self.activity.extend(other.activity);
+        self.recoveries.extend(other.recoveries);
         self.roles.extend(other.roles);
         self.names.extend(other.names);
         self.lines += other.lines;
@@ -234,6 +259,7 @@ impl Log {
         }
         self.moments = kept;
         self.activity.sort_unstable();
+        self.recoveries.sort_unstable();
         self.roles.sort_by_key(|(at_ms, _)| *at_ms);
         self.roles.dedup_by_key(|(_, role)| *role);
     }

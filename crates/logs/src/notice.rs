@@ -2,6 +2,7 @@
 
 use crate::id::LoggedId;
 use crate::pattern::{captures, in_common_words, quotable};
+use crate::sync_loop::SyncCause;
 
 const NO_ROUTE: &str =
     "the host may be down, have a new address (as a restarted pod does), or be behind a firewall";
@@ -41,6 +42,14 @@ pub struct NoticeKind {
     sentence: &'static str,
     /// The meaning, or the next step; may be empty.
     pub help: &'static str,
+    /// The loop of syncs that it can explain.
+    pub cause: Option<SyncCause>,
+}
+
+impl NoticeKind {
+    const fn explains(self, cause: SyncCause) -> NoticeKind {
+        NoticeKind { cause: Some(cause), ..self }
+    }
 }
 
 /// A message of a known kind.
@@ -58,6 +67,11 @@ impl Notice {
     /// Stands for the crash report of a forked child.
     pub(crate) fn of_crashed_child() -> Notice {
         Notice { kind: &CRASHED_CHILD, sentence: CRASHED_CHILD.sentence.to_owned(), about: None }
+    }
+
+    /// The address of the replica, if it says that a master has sent all its data.
+    pub(crate) fn synced_replica(&self) -> Option<&str> {
+        self.sentence.rsplit(' ').next().filter(|_| self.kind.word == "replica-synced")
     }
 
     pub(crate) fn parse(text: &str) -> Option<Notice> {
@@ -87,7 +101,8 @@ pub(crate) fn is_harmless(text: &str) -> bool {
         "Lua script killed", "Script killed", "Failed to write PID", "AOF write error looks solved", "Sentinel ",
         "Server started", "No shutdown in progress", "Failed to configure LOCALE",
         "Failed to test the kernel", "!!! ", "---", "DB saved on disk", "Handshake error: we already know",
-        "Master replication ID changed", "Replica bio thread: Error", "Replica main thread detected", "Connection with replica (rdb",
+        "Master replication ID changed", "Replica bio thread: Error", "Failed to load RDB", "Background RDB transfer terminated by signal 10",
+        "Replica main thread detected", "Connection with replica (rdb",
     ];
     let text = in_common_words(text);
     text.is_empty()
@@ -102,7 +117,7 @@ const fn kind(
     sentence: &'static str,
     help: &'static str,
 ) -> NoticeKind {
-    NoticeKind { word, effect, patterns, sentence, help }
+    NoticeKind { word, effect, patterns, sentence, help, cause: None }
 }
 
 use Effect::{
@@ -178,31 +193,40 @@ static KINDS: &[NoticeKind] = &[
     // ---- replication
     kind("output-buffer-overflow", DropsReplica, &["Client {} flags=S{}output buffer limits", "Client {} cmd=psync{}output buffer limits", "Client {} cmd=sync{}output buffer limits"],
         "closed the connection of a replica whose output buffer overflowed",
-        "the limit is client-output-buffer-limit replica; writes during a full sync must fit into it"),
+        "the limit is client-output-buffer-limit replica; writes during a full sync must fit into it").explains(SyncCause::BufferOverflow),
     kind("output-buffer-overflow", Trouble, &["Client {} flags=P{}output buffer limits"],
         "closed the connection of a Pub/Sub client whose output buffer overflowed", BUFFER_HELP),
     kind("output-buffer-overflow", Trouble, &["Client {}output buffer limits"],
         "closed a connection whose output buffer overflowed", BUFFER_HELP),
     kind("replica-timed-out", DropsReplica, &["Disconnecting timedout replica{}: {}"],
-        "closed the connection of its replica {1}, which was silent for longer than repl-timeout", ""),
+        "closed the connection of its replica {1}, which was silent for longer than repl-timeout", "").explains(SyncCause::Timeout),
     kind("backlog-too-small", Trouble, &["Unable to partial resync with replica {} for lack of backlog"],
         "could not continue replication for {0}: the requested offset was not in its backlog",
-        "a full sync follows; the backlog's size is repl-backlog-size"),
+        "a full sync follows; the backlog's size is repl-backlog-size").explains(SyncCause::Backlog),
     kind("replica-ahead", Trouble, &["Warning: replica {} tried to PSYNC with an offset", "Partial resynchronization not accepted: Requested offset for second"],
         "refused a partial resync: the replica was ahead of this master", "a full sync discards the difference, which may be writes or only replication PINGs"),
     kind("other-history", Routine, &["Partial resynchronization not accepted: Replication ID mismatch", "Partial resynchronization not accepted: Runid mismatch"],
         "refused a partial resync: the replica asked for another replication ID", ""),
     kind("replica-synced", Routine, &["Synchronization with replica {} succeeded"], "sent all its data to its replica {0}", ""),
     kind("auth-failed", Trouble, &["Unable to AUTH to MASTER: {}without any password", "Unable to AUTH to MASTER: {}no password is set"],
-        "could not authenticate with its master: it sent a password, but the master has none", AUTH_HELP),
+        "could not authenticate with its master: it sent a password, but the master has none", AUTH_HELP).explains(SyncCause::Authentication),
     kind("auth-failed", Trouble, &["Unable to AUTH to MASTER: -WRONGPASS", "Unable to AUTH to MASTER: -ERR invalid password"],
-        "could not authenticate with its master: wrong password or user", AUTH_HELP),
-    kind("auth-failed", Trouble, &["Unable to AUTH to MASTER"], "could not authenticate with its master", ""),
+        "could not authenticate with its master: wrong password or user", AUTH_HELP).explains(SyncCause::Authentication),
+    kind("auth-failed", Trouble, &["Unable to AUTH to MASTER", "Unable to AUTH to master", "Unable to AUTH to Master"],
+        "could not authenticate with its master", "").explains(SyncCause::Authentication),
     kind("auth-failed", Trouble,
         &["MASTER aborted replication{}NOAUTH", "Unexpected reply to PSYNC{}NOAUTH", "Master does not support PSYNC{}NOAUTH", "(Non critical) Master{}NOAUTH"],
-        "was refused by its master, which requires a password", AUTH_HELP),
+        "was refused by its master, which requires a password", AUTH_HELP).explains(SyncCause::Authentication),
     kind("auth-failed", Trouble, &["MASTER aborted replication{}NOPERM", "Unexpected reply to PSYNC{}NOPERM"],
-        "was refused by its master: its user may not replicate", "the ACL user needs +psync +replconf +ping"),
+        "was refused by its master: its user may not replicate", "the ACL user needs +psync +replconf +ping").explains(SyncCause::Authentication),
+    kind("sync-failed", Trouble, &["Error reply to PING from master{}max number of clients"],
+        "was refused by its master, which had too many connections", "the limit is maxclients; cluster bus links count too").explains(SyncCause::MaxClients),
+    kind("sync-failed", Trouble, &["Error reply to PING from master{}MISCONF Errors writing to the AOF"],
+        "was refused by its master, which could not write its AOF (MISCONF)", "the master's log shows why").explains(SyncCause::MasterCannotWrite),
+    kind("sync-failed", Trouble, &["Error reply to PING from master{}MISCONF"],
+        "was refused by its master, whose last save had failed (MISCONF)", "the master's log shows why").explains(SyncCause::MasterCannotSave),
+    kind("sync-failed", Trouble, &["MASTER aborted replication{}BGSAVE failed", "Unexpected reply to PSYNC{}BGSAVE failed", "Master does not support PSYNC{}BGSAVE failed"],
+        "could not sync: its master could not start a snapshot", "the master's log shows why").explains(SyncCause::MasterCannotSave),
     kind("master-loading", Trouble, &["Error reply to PING from master{}LOADING", "Master is currently unable to PSYNC{}LOADING"],
         "could not sync: its master was still loading its data", ""),
     kind("master-not-ready", Trouble, &["Master is currently unable to PSYNC{}NOMASTERLINK", "MASTER aborted replication{}NOMASTERLINK"],
@@ -222,18 +246,23 @@ static KINDS: &[NoticeKind] = &[
     kind("sync-failed", Trouble, &["Master did not respond to", "Master did not reply to PSYNC", "Failed to read response from the server", "Unable to send PSYNC", "Sending command to master"],
         "got no reply from its master in the replication handshake", ""),
     kind("sync-failed", Trouble, &["Timeout receiving bulk data from MASTER"],
-        "gave up a full sync: no data came within repl-timeout", ""),
-    kind("sync-failed", Trouble, &["I/O error trying to sync with MASTER: {}", "I/O error reading bulk count from MASTER: {}"],
+        "gave up a full sync: no data came within repl-timeout", "").explains(SyncCause::Timeout),
+    kind("sync-failed", Trouble, &["I/O error trying to sync with MASTER: {}", "I/O error reading bulk count from MASTER: {}", "Main channel error while reading from master: {}"],
         "lost the connection to its master during a full sync: {0}", ""),
+    // A load from the socket also fails when the master closes the connection.
+    kind("sync-failed", Trouble, &["Failed trying to load the MASTER sync{}from disk"],
+        "could not load the data that its master sent", "").explains(SyncCause::ReplicaCannotLoad),
     kind("sync-failed", Trouble, &["Failed trying to load the MASTER sync"], "could not load the data that its master sent", ""),
     kind("sync-failed", Trouble, &["Opening the temp file needed for MASTER{}: {}", "Write error or short write writing to the DB dump{}: {}", "Failed trying to rename the temp DB{}: {}"],
-        "could not store the data that its master sent: {1}", ""),
-    kind("sync-failed", Trouble, &["SYNC failed", "BGSAVE for replication failed", "Background transfer error"],
+        "could not store the data that its master sent: {1}", "").explains(SyncCause::ReplicaCannotStore),
+    kind("sync-failed", Trouble, &["SYNC failed", "BGSAVE for replication failed", "Background transfer error", "Background RDB transfer error"],
         "could not send a snapshot to a replica", ""),
     kind("sync-failed", Trouble, &["Bad protocol from MASTER"], "got something other than a snapshot from its master", ""),
     kind("replication-error", Trouble, &["== CRITICAL =="], "logged an error in a replicated command", "master and replica may have different data"),
     kind("rdb-too-new", Trouble, &["Can't handle RDB format version {}"],
-        "could not read a snapshot in RDB format {0}", "another version of the server wrote it"),
+        "could not read a snapshot in RDB format {0}", "another version of the server wrote it").explains(SyncCause::RdbVersion),
+    kind("rdb-too-new", Trouble, &["Can't handle foreign type or opcode {} in RDB with version {}"],
+        "could not read a snapshot in RDB format {1}", "another version of the server wrote it").explains(SyncCause::RdbVersion),
     kind("replicaof", ChangesRole, &["REPLICAOF {} enabled", "REPLICA OF {} enabled"], "was told to replicate {0} (REPLICAOF)", ""),
     kind("replicaof", ChangesRole, &["MASTER MODE enabled"], "was told to stop replicating and be a master", ""),
 
@@ -265,6 +294,8 @@ static KINDS: &[NoticeKind] = &[
     kind("child-killed", Trouble, &["Background {} terminated by signal 9"],
         "had its background save process killed by SIGKILL", "the kernel's OOM killer sends this signal; see dmesg"),
     kind("rewrite-failed", Trouble, &["Background AOF rewrite terminated with error"], "could not rewrite its AOF", ""),
+    kind("maxmemory-too-low", Trouble, &["WARNING: the new maxmemory value set via CONFIG SET ({}) is smaller than the current memory usage ({})"],
+        "got a maxmemory of {0} bytes while it used {1}", "it then evicts keys or refuses writes, as maxmemory-policy says; it logs neither"),
     kind("query-buffer-overflow", Trouble, &["Closing client that reached max query buffer"],
         "closed a connection whose query buffer overflowed", "the limit is client-query-buffer-limit"),
     kind("accept-failed", Trouble, &["Error accepting a client connection: {} (", "Error accepting a client connection: {}", "Accepting client connection: {}"],

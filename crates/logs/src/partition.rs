@@ -307,5 +307,14 @@ fn of_losses(
         sides.push(main);
     }
     fault.nodes = sides[..sides.len().saturating_sub(1)].concat();
+    let own = losses.iter().filter(|loss| fault.nodes.contains(&loss.node));
+    let away: Vec<usize> = own.filter(|loss| loss.until_ms.is_none()).map(|loss| loss.node).collect();
+    if let Some(until_ms) = fault.until_ms.take_if(|_| !away.is_empty()) {
+        let away = list(night, &away);
+        fault.because.push(format!(
+            "some nodes had a majority again at about {}, but no line shows the return of {away}",
+            clock(until_ms)
+        ));
+    }
     Fault { sides, ..fault }
 }

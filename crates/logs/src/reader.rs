@@ -11,6 +11,7 @@ use crate::log::Log;
 use crate::nodes;
 use crate::pattern::quotable;
 use crate::segments::Segments;
+use crate::wrapping::{Numbered, WholeLines};
 
 /// Reading ends after this many lines without one of a server, and after this many messages of a server.
 const LINES_WITHOUT_SERVER: u64 = 50_000;
@@ -74,38 +75,40 @@ impl Default for Window {
 /// # Errors
 /// [`LogError`], if it cannot be read, is no log, or has too much.
 pub fn read(name: &str, source: impl BufRead, window: Window) -> Result<Vec<Log>, LogError> {
-    let mut lines = Lines::new(source)?;
-    let (mut line, mut head) = (String::new(), Vec::new());
-    while head.len() < SAMPLE_LINES && lines.next_into(&mut line)? {
-        head.push(line.clone());
+    let mut lines = WholeLines::new(Lines::new(source)?);
+    let mut head: Vec<Numbered> = Vec::new();
+    while head.len() < SAMPLE_LINES
+        && let Some(line) = lines.next()?
+    {
+        head.push(line);
     }
     if head.is_empty() {
         // A node that had nothing to say.
         return Ok(vec![Log { name: name.to_owned(), ..Log::default() }]);
     }
-    let first = head.iter().map(|line| line.trim()).find(|line| !line.is_empty()).unwrap_or("").to_owned();
+    let first =
+        head.iter().map(|(_, line)| line.trim()).find(|line| !line.is_empty()).unwrap_or("").to_owned();
     let is_reversed = is_newest_first(&head);
-    let mut bytes: usize = head.iter().map(String::len).sum();
-    while is_reversed && lines.next_into(&mut line)? {
-        bytes += line.len() + size_of::<(u64, String)>();
+    let mut bytes: usize = head.iter().map(|(_, line)| line.len()).sum();
+    while is_reversed && let Some(line) = lines.next()? {
+        bytes += line.1.len() + size_of::<Numbered>();
         if bytes > LONGEST_REVERSED {
             return Err(LogError::TooLongReversed);
         }
-        head.push(line.clone());
+        head.push(line);
     }
-    let mut numbered: Vec<(u64, String)> = (1..).zip(head).collect();
     if is_reversed {
         // Headings keep their place above their lines.
-        let is_logged = |(_, line): &(u64, String)| LogLine::parse(&unwrapped(line)).is_some();
-        numbered.split_mut(|line| !is_logged(line)).for_each(<[_]>::reverse);
+        let is_logged = |(_, line): &Numbered| LogLine::parse(&unwrapped(line)).is_some();
+        head.split_mut(|line| !is_logged(line)).for_each(<[_]>::reverse);
     }
     let mut segments = Segments::new(window);
-    numbered.iter().for_each(|(number, line)| segments.add(*number, line));
-    let mut number = numbered.len() as u64;
-    while (number < LINES_WITHOUT_SERVER && bytes < BYTES_WITHOUT_SERVER || !segments.is_empty())
-        && lines.next_into(&mut line)?
+    head.iter().for_each(|(number, line)| segments.add(*number, line));
+    let mut count = head.len() as u64;
+    while (count < LINES_WITHOUT_SERVER && bytes < BYTES_WITHOUT_SERVER || !segments.is_empty())
+        && let Some((number, line)) = lines.next()?
     {
-        (number, bytes) = (number + 1, bytes.saturating_add(line.len()));
+        (count, bytes) = (count + 1, bytes.saturating_add(line.len()));
         segments.add(number, &line);
         if segments.kept() > MOST_MOMENTS {
             return Err(LogError::TooMuch);
@@ -129,8 +132,9 @@ pub fn check_node_count(logs: &[Log]) -> Result<(), LogError> {
 }
 
 /// Whether time runs backwards, as in the exports of log viewers.
-fn is_newest_first(lines: &[String]) -> bool {
-    let head = |line: &String| LogLine::parse(&unwrapped(line)).map(|(line, _)| (line.pid, line.at_ms));
+fn is_newest_first(lines: &[Numbered]) -> bool {
+    let head =
+        |(_, line): &Numbered| LogLine::parse(&unwrapped(line)).map(|(line, _)| (line.pid, line.at_ms));
     let heads: Vec<Option<(u32, i64)>> = lines.iter().map(head).collect();
     let steps = heads.windows(2).filter_map(|pair| pair[0].zip(pair[1]));
     let steps = steps.filter(|(one, next)| one.0 == next.0).map(|(one, next)| next.1 - one.1);

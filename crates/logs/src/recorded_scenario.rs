@@ -8,7 +8,7 @@ use rcsim_scenario::{
     Target, When,
 };
 
-use crate::fault::{Certainty, Fault, FaultKind};
+use crate::fault::{Certainty, Fault, FaultKind, list};
 use crate::inference::NightExplanation;
 use crate::night::Night;
 use crate::role_hints::{masters_with_slots, replaced_masters};
@@ -41,7 +41,7 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
         .faults
         .iter()
         .take(MOST_FAULTS)
-        .flat_map(|fault| [Some(fault.at_ms), fault.until_ms])
+        .flat_map(|fault| [Some(fault.at_ms), fault.until_ms, fault.assumed_until_ms])
         .flatten();
     let times: BTreeSet<i64> =
         times.chain(moments.iter().map(|moment| moment.0)).chain([start_ms, last_ms]).collect();
@@ -78,7 +78,9 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
         }
         let nodes: Vec<String> = fault.nodes.iter().map(|node| night.members[*node].name.clone()).collect();
         let length = |until_ms: i64| virtual_ms[&until_ms].saturating_sub(virtual_ms[&fault.at_ms]).max(1);
-        let length = fault.until_ms.map(|until_ms| Span::from_millis(length(until_ms)));
+        let length =
+            fault.until_ms.or(fault.assumed_until_ms).map(|until_ms| Span::from_millis(length(until_ms)));
+        assumed.extend(assumed_end(fault, &list(night, &fault.nodes)));
         if fault.kind == FaultKind::Unreachable {
             assumed.push(format!("{} was frozen while it did not answer", nodes[0]));
         }
@@ -112,6 +114,21 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
     let mut seen = BTreeSet::new();
     assumed.retain(|what| seen.insert(what.clone()));
     (scenario, assumed)
+}
+
+/// What the scenario does with a fault whose end no line shows, or that it cannot simulate.
+fn assumed_end(fault: &Fault, nodes: &str) -> Option<String> {
+    let what = format!("the fault of {nodes} at {}", clock(fault.at_ms));
+    match (fault.kind, fault.assumed_until_ms) {
+        (FaultKind::SyncLoop(_), _) => {
+            Some(format!("the loop of syncs at {nodes} can be left out: it is not simulated"))
+        }
+        _ if fault.until_ms.is_some() || !fault.kind.is_lasting() => None,
+        (_, Some(until_ms)) => {
+            Some(format!("{what} ends at {}, although no line shows its end", clock(until_ms)))
+        }
+        (_, None) => Some(format!("{what} lasts to the end of the run, because no line shows its end")),
+    }
 }
 
 /// The virtual time of each time of the logs, in ms.
@@ -290,9 +307,9 @@ fn action(night: &Night, fault: &Fault, nodes: &[String], length: Option<Span>) 
         FaultKind::ReplicationCut => {
             let master = fault.nodes.first().and_then(|replica| night.master_of(*replica, fault.at_ms));
             let master = master.map(|master| night.members[master].name.clone())?;
-            match length.filter(|length| *length > Span::from_secs(2)) {
-                Some(_) => Action::Partition { groups: vec![vec![who], vec![Target::Node(master)]], length },
-                None => {
+            match length.is_none_or(|length| length > Span::from_secs(2)) {
+                true => Action::Partition { groups: vec![vec![who], vec![Target::Node(master)]], length },
+                false => {
                     let argv = ["CLIENT", "KILL", "TYPE", "replica"].map(Argument::from_text).to_vec();
                     Action::Command { node: Target::Node(master), argv, reply: None }
                 }
@@ -300,11 +317,14 @@ fn action(night: &Night, fault: &Fault, nodes: &[String], length: Option<Span>) 
         }
         FaultKind::Failover(how, _) => command(how.command()),
         FaultKind::Disk(trouble) => {
-            let is_slow = trouble == Trouble::SlowDisk;
-            let fsync = is_slow.then_some(FsyncFault::Stall);
-            let length = length.or(Some(Span::from_secs(2)));
-            Action::Disk { node: who, fsync, writes_stall: false, full: !is_slow, length }
+            let fsync = match trouble {
+                Trouble::SlowDisk => Some(FsyncFault::Stall),
+                Trouble::FsyncFailed => Some(FsyncFault::Fail),
+                Trouble::SaveFailed | Trouble::AofFailed => None,
+            };
+            Action::Disk { node: who, full: fsync.is_none(), fsync, writes_stall: false, length }
         }
+        FaultKind::SyncLoop(_) => return None,
     })
 }
 

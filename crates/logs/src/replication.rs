@@ -33,7 +33,12 @@ pub(crate) fn faults(night: &Night, known: &[Fault]) -> Vec<Fault> {
                 LogStatement::ReplicaLost(_) => lost_replica(night, node, moment, known),
                 _ => None,
             };
-            let Some(fault) = fault else { continue };
+            let Some(fault) = fault else {
+                if moment.said == LogStatement::MasterLost {
+                    reopen(night, node, moment.at_ms, known, &mut faults);
+                }
+                continue;
+            };
             let is_same = |other: &&mut Fault| {
                 (other.kind, &other.nodes) == (FaultKind::ReplicationCut, &fault.nodes)
                     && fault.kind == other.kind
@@ -46,6 +51,23 @@ pub(crate) fn faults(night: &Night, known: &[Fault]) -> Vec<Fault> {
         }
     }
     faults
+}
+
+/// Takes back the end of an interruption, if the link broke again at once and did not come back.
+fn reopen(night: &Night, replica: usize, at_ms: i64, known: &[Fault], faults: &mut [Fault]) {
+    let is_own = |fault: &&mut Fault| fault.kind == FaultKind::ReplicationCut && fault.nodes == [replica];
+    let Some(cut) = faults.iter_mut().rfind(is_own) else { return };
+    let concerned = [Some(replica), night.master_of(replica, at_ms - 1)];
+    if cut.until_ms.is_some_and(|until_ms| (0..SAME_CUT_MS).contains(&(at_ms - until_ms)))
+        && !is_explained(night, &concerned, at_ms..i64::MAX, false, known)
+        && !night.members[replica]
+            .between(at_ms, i64::MAX)
+            .iter()
+            .any(|later| matches!(later.said, LogStatement::Synced(_) | LogStatement::Refused))
+    {
+        cut.until_ms = None;
+        cut.because.push(format!("it lost the link again at {}", clock(at_ms)));
+    }
 }
 
 /// A link that broke and came back. The one line of a link that broke has too many causes for a fault.
@@ -121,6 +143,17 @@ fn lost_replica(night: &Night, master: usize, lost: &TimedStatement, known: &[Fa
     if is_explained(night, &[Some(master), Some(replica)], lost.at_ms..back_ms, false, known) {
         return None;
     }
+    // A replica that has not finished a sync has no replication ID of this master yet, whether it restarted or not.
+    let earlier = member.between(lost.at_ms - REPLICATION_TIMEOUT_MS, lost.at_ms - 1);
+    let is_request =
+        |said: &LogStatement| matches!(said, LogStatement::ReplicaAsks(other) if other == address);
+    let last = earlier.iter().rfind(|moment| is_request(&moment.said) || is_in_sync(&moment.said, address));
+    if last.is_some_and(|last| {
+        is_request(&last.said)
+            && member.said_near(last.at_ms, ANSWER_MS, |said| said.is_notice("other-history"))
+    }) {
+        return None;
+    }
     let because = format!(
         "its master {} lost the connection to it at {}, and it reconnected at {}",
         member.name,
@@ -133,13 +166,26 @@ fn lost_replica(night: &Night, master: usize, lost: &TimedStatement, known: &[Fa
         or: vec!["it restarted from a recent snapshot"],
         ..Fault::said(lost.at_ms, FaultKind::ReplicationCut, replica, because)
     };
-    let is_mismatch = |said: &LogStatement| matches!(said, LogStatement::Notice(notice) if notice.kind.word == "other-history");
-    if member.said_near(back_ms, ANSWER_MS, is_mismatch) {
+    if member.said_near(back_ms, ANSWER_MS, |said| said.is_notice("other-history")) {
         fault.because.push("it then had another replication ID".to_owned());
         (fault.kind, fault.or) =
             (FaultKind::Crash, vec!["it was shut down", "its first sync was interrupted"]);
+    } else {
+        // A request shows that the replica runs, but not that it is in sync again.
+        let is_synced = |later: &&TimedStatement| is_in_sync(&later.said, address);
+        fault.until_ms = member.between(back_ms, i64::MAX).iter().find(is_synced).map(|synced| synced.at_ms);
+        fault.assumed_until_ms = Some(back_ms);
     }
     Some(fault)
+}
+
+/// Whether a master says that the replica at this address has what it needs.
+fn is_in_sync(said: &LogStatement, address: &str) -> bool {
+    match said {
+        LogStatement::ReplicaContinues(other) => other == address,
+        LogStatement::Notice(notice) => notice.synced_replica() == Some(address),
+        _ => false,
+    }
 }
 
 /// When a master fell silent, and by how much that may be wrong.

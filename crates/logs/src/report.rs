@@ -156,9 +156,11 @@ fn of_event(night: &Night, event: &StatedEvent) -> Entry {
 }
 
 fn of_fault(night: &Night, fault: &Fault) -> Entry {
-    let until = fault.until_ms.filter(|until_ms| *until_ms > fault.at_ms);
-    let until =
-        until.map_or_else(String::new, |until_ms| format!(", until {}", later(fault.at_ms, until_ms)));
+    let until = match fault.until_ms {
+        Some(until_ms) if until_ms > fault.at_ms => format!(", until {}", later(fault.at_ms, until_ms)),
+        None if fault.kind.is_lasting() => "; no recovery is logged".to_owned(),
+        _ => String::new(),
+    };
     let doubt = match (fault.certainty, fault.within_ms) {
         (Certainty::Said, _) => String::new(),
         (certainty, ..=100) => format!(" ({})", certainty.word()),

@@ -34,8 +34,22 @@ pub enum Trouble {
     SaveFailed,
     /// The append-only file could not be written.
     AofFailed,
+    /// An fsync of the append-only file returned an error.
+    FsyncFailed,
     /// An fsync takes long.
     SlowDisk,
+}
+
+impl Trouble {
+    /// The trouble whose end a message shows. Servers log no end of the other two.
+    pub(crate) fn ended_by(text: &str) -> Option<Trouble> {
+        const ENDS: [(&str, Trouble); 3] = [
+            ("Background saving terminated with success", Trouble::SaveFailed),
+            ("DB saved on disk", Trouble::SaveFailed),
+            ("AOF write error looks solved", Trouble::AofFailed),
+        ];
+        ENDS.iter().find(|(start, _)| text.starts_with(start)).map(|(_, trouble)| *trouble)
+    }
 }
 
 /// The origin of a node's ID.
@@ -142,6 +156,12 @@ pub enum LogStatement {
     Migrating(LoggedId),
     /// A replica at this address asks for a resynchronisation.
     ReplicaAsks(String),
+    /// That replica gets a partial resync.
+    ReplicaContinues(String),
+    /// That replica asks for a full sync.
+    ReplicaNeedsAll(String),
+    /// A full sync over two connections begins, with the replica at this address; it is empty in the replica's own log.
+    TwoChannels(String),
     /// A script has run for this long, in ms.
     SlowScript(i64),
     /// Something is wrong with its disk, with the error if the line has one.
@@ -232,6 +252,9 @@ const PATTERNS: &[(&str, Reader)] = &[
     ("Out Of Memory allocating {}", |[bytes, ..]| Some(S::Fatal(format!("out of memory when it asked for {} bytes", word(bytes))))),
     ("Fatal: can't update cluster config", |_| Some(S::Fatal("it could not write nodes.conf".to_owned()))),
     ("Can't recover from AOF write error", |_| Some(S::Fatal("it could not write its AOF with appendfsync always".to_owned()))),
+    ("Can't persist AOF for fsync error", |_| Some(S::Fatal("an fsync of its AOF failed with appendfsync always".to_owned()))),
+    ("FATAL: {}AOF can't be turned on", |_| Some(S::Fatal("it could not turn its AOF on again after a full sync".to_owned()))),
+    ("Replica was unable to write command to disk", |_| Some(S::Fatal("it could not write a command of its master to disk".to_owned()))),
 
     ("NODE {} possibly failing", |[node, ..]| Some(S::Pfail(id(node)))),
     ("Node {} reported node {} as not reachable", |[by, node, _]| Some(S::Reported(id(by), id(node)))),
@@ -278,9 +301,14 @@ const PATTERNS: &[(&str, Reader)] = &[
     ("Trying a partial resynchronization", |_| Some(S::AsksForStream)),
     ("Partial resynchronization not possible", |_| Some(S::AsksForStream)),
     ("Replica {} asks for synchronization", |[address, ..]| Some(S::ReplicaAsks(word(address)))),
+    ("Partial resynchronization request from {} accepted", |[address, ..]| Some(S::ReplicaContinues(word(address)))),
+    ("Full resync requested by replica {}", |[address, ..]| Some(S::ReplicaNeedsAll(word(address)))),
+    ("Replica {} is capable of {} channel", |[address, ..]| Some(S::TwoChannels(word(address)))),
+    ("PSYNC is not possible, initialize RDB channel", |_| Some(S::TwoChannels(String::new()))),
     ("Full resync from master: {}:", |[stream, ..]| Some(S::MasterStream(word(stream)))),
     ("MASTER {} sync: Finished with success", |_| Some(S::Synced(true))),
-    ("MASTER {} accepted a Partial Resynchronization", |_| Some(S::Synced(false))),
+    // In a full sync over two connections, this is only the start of the second one.
+    ("MASTER {} accepted a Partial Resynchronization{}", |[_, rest, _]| (!rest.starts_with(',')).then_some(S::Synced(false))),
     ("Replication backlog created{}IDs are '{}'", |[_, stream, _]| Some(S::OwnStream(word(stream)))),
     ("Setting secondary replication ID{}New replication ID is {}", |[_, stream, _]| Some(S::OwnStream(word(stream)))),
 
@@ -289,11 +317,13 @@ const PATTERNS: &[(&str, Reader)] = &[
     ("Asynchronous AOF fsync is taking too long", |_| trouble(Trouble::SlowDisk, "")),
     ("Error writing to the AOF file: {}", |[error, ..]| trouble(Trouble::AofFailed, error)),
     ("Short write while writing to the AOF", |_| trouble(Trouble::AofFailed, "")),
+    ("Fail to fsync the AOF file: {}", |[error, ..]| trouble(Trouble::FsyncFailed, error)),
     ("Background saving error", |_| trouble(Trouble::SaveFailed, "")),
     ("Error trying to save the DB", |_| trouble(Trouble::SaveFailed, "")),
     ("Write error {}saving DB{}: {}", |[.., error]| trouble(Trouble::SaveFailed, error)),
     ("Failed opening the {}RDB file{} for saving: {}", |[.., error]| trouble(Trouble::SaveFailed, error)),
     ("Failed opening .rdb for saving: {}", |[error, ..]| trouble(Trouble::SaveFailed, error)),
+    ("Failed to fsync directory while saving DB: {}", |[error, ..]| trouble(Trouble::SaveFailed, error)),
     ("Error moving temp DB file{}): {}", |[_, error, _]| trouble(Trouble::SaveFailed, error)),
 ];
 
@@ -379,6 +409,11 @@ impl LogStatement {
     /// Whether it is a notice with this effect.
     pub(crate) fn has_effect(&self, effect: Effect) -> bool {
         matches!(self, S::Notice(notice) if notice.kind.effect == effect)
+    }
+
+    /// Whether it is a notice with this name in JSON.
+    pub(crate) fn is_notice(&self, word: &str) -> bool {
+        matches!(self, S::Notice(notice) if notice.kind.word == word)
     }
 
     /// Whether it turns a replica into a master, or a master into a replica.

@@ -170,6 +170,10 @@ impl Segments {
         if line.role == LoggedRole::Sentinel {
             return self.sentinel.add(1, number);
         }
+        // The signal handler of a child does not mark its line as a child's.
+        if line.role == LoggedRole::SignalHandler && line.text.contains(" in child") {
+            return;
+        }
         if line.role == LoggedRole::Unknown {
             // Without roles, a child is known by its parent's line, or by its own last words.
             let is_childs = ["RDB: ", "AOF rewrite: ", "Fork CoW", "SYNC append only"]
@@ -246,7 +250,13 @@ impl Segments {
             }
             (None, Some(LogStatement::Trouble(..))) => false,
             (_, Some(_)) => true,
-            (parent, None) => parent.is_some() || !self.all.is_empty(),
+            (Some(parent), None) => {
+                if is_inside(self.window, line.at_ms) {
+                    self.all[parent].log.note_recovery(line);
+                }
+                true
+            }
+            (None, None) => !self.all.is_empty(),
         }
     }
 

@@ -99,7 +99,7 @@ pub(crate) fn other_line(line: &str) -> OtherLine {
     }
 }
 
-fn has_clock(line: &str) -> bool {
+pub(crate) fn has_clock(line: &str) -> bool {
     line.as_bytes().windows(8).any(|part| {
         part.iter()
             .enumerate()
@@ -108,7 +108,7 @@ fn has_clock(line: &str) -> bool {
 }
 
 /// The pod, container or file of `kubectl logs`, `docker logs`, `tail` or `cat`.
-fn command_target(words: &[&str]) -> Option<String> {
+pub(crate) fn command_target(words: &[&str]) -> Option<String> {
     let is_tool = |word: &&str| ["kubectl", "k", "oc", "docker", "podman", "docker-compose"].contains(word);
     if words.iter().take(4).any(|word| ["cat", "tail", "head", "less", "==>"].contains(word)) {
         return words

@@ -1,7 +1,7 @@
 //! Nodes that were missed although their processes lived, and that did not notice it: they stood still.
 
 use crate::fault::{Certainty, Fault, FaultKind};
-use crate::night::Night;
+use crate::night::{Night, NightMember};
 use crate::outage::NodeOutage;
 use crate::partition::{self, RETURN_MS};
 use crate::process::{REJECTED, closed_connections, is_refused};
@@ -72,6 +72,7 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
         at_ms: guess_ms,
         within_ms: timeout_ms / 2,
         until_ms: outage.cleared_ms,
+        assumed_until_ms: None,
         kind,
         nodes: vec![node],
         sides: Vec::new(),
@@ -129,6 +130,14 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
         return Fault { at_ms: began_ms, within_ms: 0, certainty: Certainty::Said, or, ..fault };
     }
     match member.first_line_after(outage.failed_ms) {
+        // A node that is cut off also writes lines, for example when it saves.
+        Some(first_ms) if outage.cleared_ms.is_none() && !has_contact(member, first_ms) => {
+            fault.assumed_until_ms = Some(first_ms);
+            fault.doubt(format!(
+                "it logged again at {}, but no line shows that it reached another node",
+                clock(first_ms)
+            ));
+        }
         Some(first_ms) => {
             fault.until_ms = Some(first_ms);
             fault.because.push(format!(
@@ -164,6 +173,21 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
         }
     }
     fault
+}
+
+/// Whether a node's log shows from a time on that it heard from other nodes.
+fn has_contact(member: &NightMember, from_ms: i64) -> bool {
+    member.between(from_ms, i64::MAX).iter().any(|moment| {
+        matches!(
+            moment.said,
+            LogStatement::StateOk
+                | LogStatement::Reconfigured(_)
+                | LogStatement::FailReceived(..)
+                | LogStatement::VoteGranted(..)
+                | LogStatement::Synced(_)
+                | LogStatement::ReplicaAsks(_)
+        )
+    })
 }
 
 /// Without its log only the connections of others tell whether a process was gone.

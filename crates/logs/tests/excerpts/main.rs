@@ -2,7 +2,10 @@
 
 mod clocks;
 mod missing_logs;
+mod recoveries;
 mod several_logs;
+mod sync_loops;
+mod wrapped;
 
 use rcsim_logs::{Certainty, Night, NightExplanation, Window, answer, read, report, scenario};
 use rcsim_runner::vocabulary;

@@ -5,7 +5,7 @@ use rcsim_logs::Certainty;
 use super::{Answer, of_files};
 
 /// The answer to the complete logs of `<a>`, `<b>` and a fourth node, as far as lines are given. `<c>` has no log.
-fn of_logs(lines: &[&str]) -> Answer {
+pub(super) fn of_logs(lines: &[&str]) -> Answer {
     let log = |(id, lines): (&str, &&str)| {
         format!(
             "1:M @00:00.000 * oO0OoO0OoO0Oo Valkey is starting oO0OoO0OoO0Oo

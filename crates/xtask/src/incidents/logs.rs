@@ -21,13 +21,15 @@ pub(super) struct Score {
     causes: Vec<(&'static str, Finding)>,
     /// Whether a fault that did not happen was inferred, and not marked as unsure.
     is_wrong: bool,
+    /// Whether a recovery was reported that did not happen, or not yet; marked as unsure or not.
+    has_false_end: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Finding {
     Found,
     Missed,
-    /// The collected logs have no line at all from the time of the fault, so no reader can find it.
+    /// The collected logs have no line at all from the time of the fault, or none about it, so no reader can find it.
     NoTrace,
 }
 
@@ -35,6 +37,7 @@ enum Finding {
 struct Inferred<'a> {
     fault: &'a Fault,
     nodes: BTreeSet<&'a str>,
+    text: String,
 }
 
 pub(super) fn judge(servers: &Servers, seed: u64, reuses_logs: bool) -> Result<Score, String> {
@@ -59,28 +62,46 @@ pub(super) fn judge(servers: &Servers, seed: u64, reuses_logs: bool) -> Result<S
     let inferred: Vec<Inferred<'_>> = explanation
         .faults
         .iter()
-        .map(|fault| Inferred { fault, nodes: fault.nodes.iter().map(name).collect() })
+        .map(|fault| Inferred {
+            fault,
+            nodes: fault.nodes.iter().map(name).collect(),
+            text: fault.text(&answer),
+        })
         .collect();
     let causes = night.faults.iter().filter(|real| real.is_cause);
     let has_trace = |number: usize| folder_of(&folder).join(format!("trace-{number}")).exists();
-    let find = |(number, real): (usize, &RealFault)| match inferred.iter().any(|it| is_same(it, real, &night))
-    {
-        true => (real.kind, Finding::Found),
-        false => (real.kind, if has_trace(number) { Finding::Missed } else { Finding::NoTrace }),
+    let is_found = |real: &RealFault| {
+        // Only one of the two logs shows the cause of a loop.
+        let needs_cause = real.nodes.iter().all(|node| night.logged.contains(node));
+        inferred.iter().any(|it| is_same(it, real, &night) && (!needs_cause || it.text.contains(real.cause)))
+            || explanation.events.iter().any(|event| event.word == real.kind)
+    };
+    let find = |(number, real): (usize, &RealFault)| match is_found(real) {
+        true => (real.row, Finding::Found),
+        false => (
+            real.row,
+            if has_trace(number) && !is_unlogged(real, &night) { Finding::Missed } else { Finding::NoTrace },
+        ),
     };
     let causes = causes.enumerate().map(find).collect();
     let is_wrong = |it: &Inferred<'_>| {
         it.fault.certainty != Certainty::Unsure && !night.faults.iter().any(|real| is_same(it, real, &night))
     };
-    let score = Score { causes, is_wrong: inferred.iter().any(is_wrong) };
-    if score.is_wrong || score.causes.iter().any(|(_, finding)| *finding == Finding::Missed) {
+    let has_false_end = inferred.iter().any(|it| night.faults.iter().any(|real| ends_too_soon(it, real)));
+    let score = Score { causes, is_wrong: inferred.iter().any(is_wrong), has_false_end };
+    if score.is_wrong || has_false_end || score.causes.iter().any(|(_, finding)| *finding == Finding::Missed)
+    {
         let real: Vec<String> =
-            night.faults.iter().map(|real| format!("{} {}", real.kind, real.nodes.join(" "))).collect();
+            night.faults.iter().map(|real| format!("{} {}", real.row, real.nodes.join(" "))).collect();
         let describe = |it: &Inferred<'_>| {
             format!("{} {:?} ({})", it.fault.kind.word(), it.nodes, it.fault.certainty.word())
         };
-        let (verdict, inferred) =
-            (if score.is_wrong { "WRONG" } else { "missed" }, inferred.iter().map(describe));
+        let verdict = match (score.is_wrong, has_false_end) {
+            (true, _) => "WRONG",
+            (false, true) => "FALSE RECOVERY",
+            (false, false) => "missed",
+        };
+        let inferred = inferred.iter().map(describe);
         let logged = if night.logged == night.nodes { "all".to_owned() } else { night.logged.join(" ") };
         println!(
             "{verdict} {folder}: real {}; logs of {logged}; inferred {}",
@@ -142,6 +163,19 @@ fn real_name<'a>(
     texts.iter().find(is_it).map_or("?", |(name, _)| name)
 }
 
+/// Whether the collected logs cannot show a fault, whatever other lines they have: only a replica logs that it is refused.
+fn is_unlogged(real: &RealFault, night: &Night) -> bool {
+    real.row == "min-replicas"
+        || ["authentication", "maxclients"].contains(&real.cause) && !night.logged.contains(&real.nodes[0])
+}
+
+/// Whether a fault at a node of a real fault is said to be over while the real one lasted.
+fn ends_too_soon(inferred: &Inferred<'_>, real: &RealFault) -> bool {
+    let Fault { at_ms, until_ms, .. } = *inferred.fault;
+    real.nodes.iter().any(|node| inferred.nodes.contains(node.as_str()))
+        && until_ms.is_some_and(|until_ms| until_ms.abs_diff(at_ms) < real.least_ms)
+}
+
 /// Whether the sentence of an inferred fault is true of a real fault.
 fn is_same(inferred: &Inferred<'_>, real: &RealFault, night: &Night) -> bool {
     let nodes: BTreeSet<&str> = real.nodes.iter().map(String::as_str).collect();
@@ -166,6 +200,16 @@ fn is_same(inferred: &Inferred<'_>, real: &RealFault, night: &Night) -> bool {
         ("replication-cut", "replication-cut" | "link-cut") => {
             inferred.nodes.is_subset(&nodes) || nodes.is_subset(&inferred.nodes)
         }
+        // A process that stays frozen leaves the same lines as a host that stays down, and the answer names both.
+        ("power-off" | "crash", "pause") => {
+            real.least_ms == u64::MAX
+                && inferred.nodes == nodes
+                && inferred.fault.or.contains(&"its process is frozen")
+        }
+        ("sync-loop", "sync-loop") => {
+            let is_true = !inferred.text.contains("caused by") || inferred.text.contains(real.cause);
+            inferred.nodes.is_subset(&nodes) && is_true
+        }
         (kind, real_kind) => kind == real_kind && inferred.nodes == nodes,
     }
 }
@@ -184,9 +228,14 @@ pub(super) fn summarise(scores: &[Score]) -> Result<(), String> {
     let [found, missed, _] = by_kind.get("total").copied().unwrap_or_default();
     let wrong = scores.iter().filter(|score| score.is_wrong).count();
     println!("{wrong} of {} nights have a wrong fault that is not marked unsure", scores.len());
-    if found * 100 < (found + missed) * LEAST_FOUND || wrong * 100 >= scores.len() * MOST_WRONG {
+    let false_ends = scores.iter().filter(|score| score.has_false_end).count();
+    println!("{false_ends} of {} nights have a recovery that did not happen", scores.len());
+    if found * 100 < (found + missed) * LEAST_FOUND
+        || wrong * 100 >= scores.len() * MOST_WRONG
+        || false_ends > 0
+    {
         return Err(format!(
-            "the marks are {LEAST_FOUND} % of the faults with a trace found, and under {MOST_WRONG} % wrong"
+            "the marks are {LEAST_FOUND} % of the faults with a trace found, under {MOST_WRONG} % wrong, and no false recovery"
         ));
     }
     Ok(())

@@ -1,5 +1,7 @@
 //! Generates a night: a cluster with one or two faults, and the logs that its operator has collected.
 
+mod troubles;
+
 use rcsim_engine::{Stream, Streams};
 use serde_json::{Value, json};
 
@@ -26,6 +28,18 @@ pub(super) struct RealFault {
     pub nodes: Vec<String>,
     /// Whether this is the incident itself. A restart after a crash is not, and need not be found.
     pub is_cause: bool,
+    /// Its row in the table of results.
+    pub row: &'static str,
+    /// An end that comes sooner after its start is a recovery that did not happen; `u64::MAX` if it never ends.
+    pub least_ms: u64,
+    /// Words that name the cause of a loop of syncs.
+    pub cause: &'static str,
+}
+
+impl RealFault {
+    fn side_effect(kind: &'static str, node: &str) -> RealFault {
+        RealFault { kind, nodes: vec![node.to_owned()], is_cause: false, row: kind, least_ms: 0, cause: "" }
+    }
 }
 
 /// The kinds of incidents; common ones are listed twice.
@@ -52,10 +66,17 @@ impl Night {
         let (masters, replicas) = pick(random, &[(3, 1), (3, 1), (3, 1), (3, 1), (3, 2), (4, 1), (3, 0)]);
         let timeout_ms = pick(random, &[1_000, 1_000, 2_000, 2_000, 3_000, 5_000]);
         let nodes: Vec<String> = (1..=masters * (replicas + 1)).map(|number| format!("n{number}")).collect();
-        let mut plan =
-            Plan { nodes: &nodes, masters, timeout_ms, at_ms: 0, timeline: Vec::new(), faults: Vec::new() };
+        let mut plan = Plan { nodes: &nodes, masters, timeout_ms, ..Plan::default() };
         let mut windows_ms = Vec::new();
-        for number in 0..pick(random, &[1, 1, 1, 2]) {
+        let troubles = &mut Streams::new(seed).stream("night-trouble", &[]);
+        let has_trouble = replicas > 0 && troubles.below(5) < 2;
+        if has_trouble {
+            let from_ms = troubles.between(2_000, 5_000);
+            plan.at_ms = from_ms;
+            plan.add_trouble(pick(troubles, &troubles::KINDS), troubles);
+            windows_ms.push((from_ms, plan.at_ms));
+        }
+        for number in 0..if has_trouble { 0 } else { pick(random, &[1, 1, 1, 2]) } {
             plan.at_ms += random.between(2_000, 5_000);
             // After the first incident the roles may have changed.
             let needs_roles = |kind: &&str| matches!(*kind, "failover" | "replication-cut");
@@ -67,10 +88,10 @@ impl Night {
             plan.add(pick(random, &kinds), random);
             windows_ms.push((from_ms, plan.at_ms));
         }
-        let Plan { timeline, faults, at_ms, .. } = plan;
+        let Plan { timeline, faults, at_ms, settings, .. } = plan;
         let offset = pick(random, &["+0s", "+0s", "+0s", "+0s", "+300ms", "-2s", "+1h"]);
-        let has_full_disk = faults.iter().any(|fault| fault.kind == "disk");
-        let scenario = json!({
+        let has_full_disk = faults.iter().any(|fault| fault.row == "disk" && fault.is_cause);
+        let mut scenario = json!({
             "name": format!("generated night, seed {seed}"),
             "cluster": {
                 "masters": masters,
@@ -86,6 +107,9 @@ impl Night {
             "timeline": timeline,
             "until": format!("{at_ms}ms"),
         });
+        for (name, value) in settings {
+            scenario["cluster"]["settings"][name] = json!(value);
+        }
         let logged = match random.below(10) {
             0 => nodes.iter().filter(|node| **node != faults[0].nodes[0]).cloned().collect(),
             1 => nodes
@@ -93,6 +117,10 @@ impl Night {
                 .filter(|node| faults[0].nodes.contains(node) || random.below(2) == 0)
                 .cloned()
                 .collect(),
+            // Only the log of the replica, or of the master.
+            number @ 2..=5 if faults[0].kind == "sync-loop" => {
+                vec![faults[0].nodes[number as usize % 2].clone()]
+            }
             _ => nodes.clone(),
         };
         Night { scenario, nodes, faults, logged, is_verbose: random.below(8) == 0, windows_ms }
@@ -100,6 +128,7 @@ impl Night {
 }
 
 /// The timeline so far.
+#[derive(Default)]
 struct Plan<'a> {
     nodes: &'a [String],
     masters: usize,
@@ -108,6 +137,8 @@ struct Plan<'a> {
     at_ms: u64,
     timeline: Vec<Value>,
     faults: Vec<RealFault>,
+    /// Settings of all nodes that the incident needs.
+    settings: Vec<(&'static str, &'static str)>,
 }
 
 impl Plan<'_> {
@@ -126,7 +157,7 @@ impl Plan<'_> {
                 self.at_ms += pick(random, &[length_ms, length_ms, length_ms, 600]);
                 let disk = pick(random, &["kept", "kept", "kept", "kept", "empty"]);
                 self.add_entry(json!({ "restart": node, "disk": disk }));
-                self.faults.push(RealFault { kind: "restart", nodes: vec![node], is_cause: false });
+                self.faults.push(RealFault::side_effect("restart", &node));
             }
             "pause" => self.add_fault(kind, &[&node], json!({ "pause": node, "for": length })),
             "isolation" => {
@@ -150,7 +181,7 @@ impl Plan<'_> {
                     json!({ "disk": { "node": master, "full": true }, "for": length }),
                 );
                 // A server that cannot save nodes.conf ends itself.
-                self.faults.push(RealFault { kind: "crash", nodes: vec![master.clone()], is_cause: false });
+                self.faults.push(RealFault::side_effect("crash", master));
             }
             _ => self.add_command(kind, random),
         }
@@ -179,7 +210,8 @@ impl Plan<'_> {
 
     fn add_fault(&mut self, kind: &'static str, nodes: &[&String], entry: Value) {
         self.add_entry(entry);
-        self.faults.push(RealFault { kind, nodes: nodes.iter().copied().cloned().collect(), is_cause: true });
+        let nodes = nodes.iter().copied().cloned().collect();
+        self.faults.push(RealFault { kind, nodes, is_cause: true, row: kind, least_ms: 0, cause: "" });
     }
 
     fn add_entry(&mut self, mut entry: Value) {
