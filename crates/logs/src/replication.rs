@@ -145,13 +145,11 @@ fn lost_replica(night: &Night, master: usize, lost: &TimedStatement, known: &[Fa
     }
     // A replica that has not finished a sync has no replication ID of this master yet, whether it restarted or not.
     let earlier = member.between(lost.at_ms - REPLICATION_TIMEOUT_MS, lost.at_ms - 1);
-    let is_request =
-        |said: &LogStatement| matches!(said, LogStatement::ReplicaAsks(other) if other == address);
-    let last = earlier.iter().rfind(|moment| is_request(&moment.said) || is_in_sync(&moment.said, address));
-    if last.is_some_and(|last| {
-        is_request(&last.said)
-            && member.said_near(last.at_ms, ANSWER_MS, |said| said.is_notice("other-history"))
-    }) {
+    let is_refused_request = |moment: &TimedStatement| {
+        matches!(&moment.said, LogStatement::ReplicaAsks(other) if other == address)
+            && member.said_near(moment.at_ms, ANSWER_MS, |said| said.is_notice("other-history"))
+    };
+    if earlier.iter().rev().take_while(|moment| !is_in_sync(&moment.said, address)).any(is_refused_request) {
         return None;
     }
     let because = format!(

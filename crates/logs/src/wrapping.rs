@@ -148,7 +148,9 @@ fn wrap_of(lines: &[&str], column: usize) -> Option<Wrap> {
         if !soft.breaks(line, piece) {
             continue;
         }
-        let [by_hard, by_soft] = [hard, soft].map(|wrap| completed(pieces, wrap).is_some());
+        let [hard_ids, soft_ids] = [hard, soft].map(|wrap| completed(pieces, wrap).map(|(_, ids)| ids));
+        let (by_hard, by_soft) =
+            (hard_ids.is_some() && hard_ids >= soft_ids, soft_ids.is_some() && soft_ids >= hard_ids);
         let by_hard = by_hard || !by_soft && width(line) == column && splits_id(line, piece);
         is_proven |= by_hard || by_soft || closes_bracket(line, piece);
         lead += 2 * (i32::from(by_hard) - i32::from(by_soft));
@@ -172,7 +174,7 @@ fn whole_line(lines: &[&str], wrap: Option<Wrap>) -> (String, usize) {
         return (lines[0].to_owned(), 1);
     }
     let own = [false, true].map(|is_hard| Wrap { column: width(lines[0]), is_hard });
-    let known = wrap.into_iter().chain(own).find_map(|wrap| Some((wrap, completed(pieces, wrap)?)));
+    let known = wrap.into_iter().chain(own).find_map(|wrap| Some((wrap, completed(pieces, wrap)?.0)));
     let mut count = known.map_or(1, |(_, count)| count);
     let Some(glue) = known.map(|(wrap, _)| wrap).or(wrap) else { return (lines[0].to_owned(), 1) };
     if let Some(wrap) = wrap.filter(|_| count > 1 || has_time(lines[0])) {
@@ -254,8 +256,8 @@ fn is_foreign(lines: &[&str], index: usize) -> bool {
  || LogStatement::parse(line).is_some_and(|said| said != LogStatement::Starting)
 }
 
-/// The number of pieces that make a known message, or a more exact one than the first piece is.
-fn completed(pieces: &[&str], wrap: Wrap) -> Option<usize> {
+/// The number of pieces that make a known message, or a more exact one than the first piece is; and the whole IDs in it.
+fn completed(pieces: &[&str], wrap: Wrap) -> Option<(usize, usize)> {
     let meaning = |count: usize| {
         let text = wrap.joined(&pieces[..count]);
         let text = unwrapped(&text);
@@ -284,7 +286,7 @@ fn completed(pieces: &[&str], wrap: Wrap) -> Option<usize> {
             (best, found) = (next, Some(count));
         }
     }
-    found
+    Some((found?, best.and_then(|(_, said)| said).map_or(0, |(.., ids)| ids)))
 }
 
 /// A piece without the marks of a quotation, if the first line has them too.

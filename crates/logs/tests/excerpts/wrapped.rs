@@ -42,7 +42,7 @@ fn wrapping_changes_nothing() {
         let log: Vec<String> = expanded(LOG).lines().map(|line| format!("{prefix}{line}")).collect();
         let expected = answer(&log.join("\n"));
         assert!(expected.contains("output buffer overflowed"), "{expected}");
-        for column in [64, 72, 80, 100, 132] {
+        for column in [64, 72, 80, 94, 100, 132] {
             for wrap in [cut_at, broken_at_blanks] {
                 let pieces: Vec<String> = log.iter().flat_map(|line| wrap(column, line)).collect();
                 let trimmed: Vec<&str> = pieces.iter().map(|piece| piece.trim_end()).collect();

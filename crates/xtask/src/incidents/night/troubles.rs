@@ -150,6 +150,7 @@ impl Plan<'_> {
                 self.send(master, &["EVAL", BURST, "1", KEY]);
             }
         }
+        self.at_ms += 10;
         // Every sync of the kind `backlog` succeeds, so its last one is a real recovery.
         let ends = ends || kind == "backlog";
         if ends {
