@@ -18,6 +18,8 @@ const REFUSED_MS: i64 = 3_000;
 const SAME_CUT_MS: i64 = 5_000;
 /// A master answers a sync request within this time.
 const ANSWER_MS: i64 = 5;
+/// No process restarts and reconnects in less time.
+const RESTART_MS: i64 = 50;
 /// The default of `repl-timeout`.
 const REPLICATION_TIMEOUT_MS: i64 = 60_000;
 
@@ -164,7 +166,9 @@ fn lost_replica(night: &Night, master: usize, lost: &TimedStatement, known: &[Fa
         or: vec!["it restarted from a recent snapshot"],
         ..Fault::said(lost.at_ms, FaultKind::ReplicationCut, replica, because)
     };
-    if member.said_near(back_ms, ANSWER_MS, |said| said.is_notice("other-history")) {
+    if back_ms - lost.at_ms >= RESTART_MS
+        && member.said_near(back_ms, ANSWER_MS, |said| said.is_notice("other-history"))
+    {
         fault.because.push("it then had another replication ID".to_owned());
         (fault.kind, fault.or) =
             (FaultKind::Crash, vec!["it was shut down", "its first sync was interrupted"]);

@@ -89,6 +89,9 @@ fn the_start_of_a_sync_is_no_recovery() {
     let master = "1:M @05:00.000 * Connection with replica 192.0.2.3:6379 lost.
         1:M @05:00.600 * Replica 192.0.2.3:6379 asks for synchronization";
     of_logs(&[master]).has_ends(&[""]);
+    let at_once = master.replace(".600", ".003")
+        + "\n1:M @05:00.003 * Partial resynchronization not accepted: Replication ID mismatch";
+    of_logs(&[&at_once]).has_ends(&[""]);
     let synced = "1:M @05:40.000 * Synchronization with replica 192.0.2.3:6379 succeeded";
     of_logs(&[&format!("{master}\n{synced}")]).has_ends(&["17:05:40.000"]);
 }
