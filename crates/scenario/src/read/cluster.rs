@@ -118,7 +118,7 @@ impl Reading<'_> {
         }
     }
 
-    /// Checks that every server would start with its ports.
+    /// Warns of a server that would not start with its ports. It is no error, because stored scenarios must still open.
     fn check_ports(&mut self, node: &TreeNode, overrides: &[TreeNode], cluster: &Cluster, count: usize) {
         let own: Vec<&TreeNode> = overrides.iter().filter_map(|host| host.get("settings")).collect();
         let common = node.get("settings").filter(|_| own.len() < count);
@@ -126,8 +126,8 @@ impl Reading<'_> {
             let all = [cluster.settings.clone(), settings::read(place)].concat();
             if let Some(why) = settings::port_conflict(&all) {
                 let message = format!("a server with these settings exits at once: {why}");
-                let error = self.diagnostics.error(code::BAD_SETTING, place.place, message);
-                error
+                let warning = self.diagnostics.warning(code::BAD_SETTING, place.place, message);
+                warning
                     .at(&place.pointer)
                     .help("use a \"port\" from 1 to 55535, or a separate \"cluster-port\"");
                 return;
