@@ -1,42 +1,86 @@
 //! Glob-style patterns, as KEYS, SCAN, PSUBSCRIBE and CONFIG GET have them.
 
-/// Whether a glob pattern matches: `*`, `?`, `[a-z]`, `[^a]`, and `\` as escape. As in Redis, only the empty pattern
-/// matches an empty name; `*` does not.
+use std::cell::Cell;
+
+use rcsim_protocol::Reply;
+
+/// The steps that one command may spend on a pattern, beside [`STEPS_PER_BYTE`]. Matching takes up to the product of the
+/// lengths of pattern and name, in which time no node of the simulation would run.
+const MOST_STEPS: u64 = 100_000_000;
+/// The further steps for each byte of a name, so that an ordinary pattern can search any number of keys.
+const STEPS_PER_BYTE: u64 = 64;
+
+/// Whether a glob pattern matches; see [`Glob`]. A match that exceeds the limit of steps counts as none.
 pub(crate) fn matches(pattern: &[u8], name: &[u8]) -> bool {
-    if name.is_empty() {
-        return pattern.is_empty();
+    Glob::new(pattern).matches(name)
+}
+
+/// A pattern with `*`, `?`, `[a-z]`, `[^a]`, and `\` as escape, and the steps that are left for all its matches.
+pub(crate) struct Glob<'a> {
+    pattern: &'a [u8],
+    /// `None` once the limit is exceeded.
+    steps_left: Cell<Option<u64>>,
+}
+
+impl<'a> Glob<'a> {
+    pub(crate) fn new(pattern: &'a [u8]) -> Glob<'a> {
+        Glob { pattern, steps_left: Cell::new(Some(MOST_STEPS)) }
     }
-    let (mut pattern, mut name) = (pattern, name);
+
+    /// Whether a name matches. As in Redis, only the empty pattern matches an empty name; `*` does not.
+    pub(crate) fn matches(&self, name: &[u8]) -> bool {
+        let allowed = self.steps_left.get().map(|left| left + STEPS_PER_BYTE * name.len() as u64);
+        let outcome = allowed.and_then(|steps| match_within(self.pattern, name, steps));
+        self.steps_left.set(outcome.map(|(_, left)| left));
+        outcome.is_some_and(|(is_match, _)| is_match)
+    }
+
+    /// Fails if the limit was exceeded, so that matches may be missing.
+    pub(crate) fn check_limit(&self) -> Result<(), Reply> {
+        self.steps_left.get().map(drop).ok_or_else(|| {
+            Reply::err(format_args!(
+                "rcsim ends a match of more than {MOST_STEPS} steps; use a shorter pattern"
+            ))
+        })
+    }
+}
+
+/// Whether a pattern matches, and the steps that are left; `None` if they run out. A step reads a byte of the pattern.
+fn match_within(mut pattern: &[u8], mut name: &[u8], mut steps: u64) -> Option<(bool, u64)> {
+    if name.is_empty() {
+        return Some((pattern.is_empty(), steps));
+    }
     // The backtracking point: the pattern after the last `*`, and the rest of the name. Earlier stars never need another
     // try.
     let mut last: Option<(&[u8], &[u8])> = None;
     loop {
-        if let [b'*', rest @ ..] = pattern {
-            last = Some((rest, name));
-            pattern = rest;
-        } else if pattern.is_empty() && name.is_empty() {
-            return true;
-        } else if let Some(rest) = match_one_character(pattern, name.first()) {
+        let (is_hit, rest) = match (pattern, name.first()) {
+            ([b'*', rest @ ..], _) => {
+                (last, pattern, steps) = (Some((rest, name)), rest, steps.checked_sub(1)?);
+                continue;
+            }
+            ([], None) => return Some((true, steps)),
+            ([first, rest @ ..], Some(character)) => match_one_character(*first, rest, *character),
+            _ => (false, pattern),
+        };
+        steps = steps.checked_sub((pattern.len() - rest.len()) as u64)?;
+        if is_hit {
             (pattern, name) = (rest, &name[1..]);
         } else {
-            let Some((rest, [_, shorter @ ..])) = last else { return false };
+            let Some((rest, [_, shorter @ ..])) = last else { return Some((false, steps)) };
             last = Some((rest, shorter));
             (pattern, name) = (rest, shorter);
         }
     }
 }
 
-/// Matches one character against the start of a pattern, and returns the rest of the pattern.
-fn match_one_character<'a>(pattern: &'a [u8], character: Option<&u8>) -> Option<&'a [u8]> {
-    let (character, (first, rest)) = (character?, pattern.split_first()?);
+/// Matches one character against the item that begins with `first`, and also returns the pattern after the item.
+fn match_one_character(first: u8, rest: &[u8], character: u8) -> (bool, &[u8]) {
     match (first, rest) {
-        (b'?', _) => Some(rest),
-        (b'[', _) => {
-            let (hit, rest) = match_character_class(rest, *character);
-            hit.then_some(rest)
-        }
-        (b'\\', [escaped, rest @ ..]) => (escaped == character).then_some(rest),
-        _ => (first == character).then_some(rest),
+        (b'?', _) => (true, rest),
+        (b'[', _) => match_character_class(rest, character),
+        (b'\\', [escaped, rest @ ..]) => (*escaped == character, rest),
+        _ => (first == character, rest),
     }
 }
 
@@ -90,6 +134,19 @@ mod tests {
         }
         for pattern in ["", "cluster", "*x", "cluster-port?", "[^c]*", "[x]luster-port"] {
             assert!(!matches(pattern.as_bytes(), b"cluster-port"), "{pattern}");
+        }
+    }
+
+    #[test]
+    fn steps_run_out_for_a_long_pattern_but_not_for_many_names() {
+        let with_steps = |pattern| Glob { pattern, steps_left: Cell::new(Some(1_000)) };
+        let (name, long) = (vec![b'a'; 2_000], format!("*{}b", "a".repeat(500)));
+        let ordinary = with_steps(b"*aaaa[b-z]*");
+        assert!((0..100).all(|_| !ordinary.matches(&name)) && ordinary.check_limit().is_ok());
+        let class = format!("*[{}]", "b".repeat(500));
+        for pattern in [long.as_bytes(), class.as_bytes()] {
+            let glob = with_steps(pattern);
+            assert!(!glob.matches(&name) && glob.check_limit().is_err());
         }
     }
 }

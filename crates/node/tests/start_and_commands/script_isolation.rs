@@ -2,11 +2,11 @@
 
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
-use rcsim_node::Node;
-use rcsim_protocol::{Reply, RespVersion};
+use rcsim_node::{ClientInput, Input, Node};
+use rcsim_protocol::{Command, Reply, RespVersion};
 
 use super::data::{attach_replica, master, stream};
-use super::support::Bench;
+use super::support::{Bench, CLIENT};
 
 /// Attempts to leave something behind.
 const POLLUTERS: &[&str] = &[
@@ -176,4 +176,82 @@ fn pattern_functions_fail_as_on_a_server() {
     }
     let thrown = "return select(2, pcall(string.gsub, 'a', 'a', function() error({code = 7}) end)).code";
     assert_eq!(eval(&mut node, thrown), "7");
+}
+
+/// The reply of a script, and the µs of virtual time that it has taken.
+fn eval_slowly(code: &str) -> (String, u64) {
+    let mut node = master();
+    node.input(Input::Client(CLIENT, ClientInput::Command(Command::new(["EVAL", code, "0"]))));
+    let reply = loop {
+        match node.replies().pop() {
+            Some(reply) => break reply,
+            None => node.input(Input::Script),
+        };
+    };
+    let stats = node.ask("INFO commandstats").to_string();
+    let micros =
+        stats.split("cmdstat_eval:").nth(1).and_then(|line| line.split([',', '=']).nth(3)?.parse().ok());
+    (reply.as_received(RespVersion::Resp2).to_string(), micros.expect("EVAL is counted"))
+}
+
+#[test]
+fn cm_32_a_library_call_with_too_many_steps_ends_the_script_also_under_pcall() {
+    // A long set makes the steps of a pattern run out in few attempts.
+    let values = "local text, pattern = ('a'):rep(40), ('[a' .. ('b'):rep(2000) .. ']*'):rep(20) .. 'b'";
+    for (call, name) in [
+        ("text:find(pattern)", "string.find"),
+        ("text:match(pattern)", "string.match"),
+        ("text:gsub(pattern, '')", "string.gsub"),
+        ("text:gmatch(pattern)()", "string.gmatch"),
+        ("string.find(11111111111111, (pattern:gsub('a', '1')))", "string.find"),
+        ("text:rep(2500):gsub('', ('%0'):rep(1e4))", "string.gsub"),
+        ("string.rep('', 2e9)", "string.rep"),
+        ("table.insert({}, -2e9, 1)", "table.insert"),
+        (
+            "local big, list = text:rep(1e5), {} for i = 1, 900 do list[i] = big end table.sort(list)",
+            "table.sort",
+        ),
+    ] {
+        let (reply, _) = eval_slowly(&format!("{values} pcall(function() {call} end) return 'caught'"));
+        assert!(
+            reply.contains(&format!("call of {name} takes more than 200000000 steps")),
+            "{call}: {reply}"
+        );
+    }
+    let library = format!("#!lua name=test\n{values} text:find(pattern)");
+    let reply = master().ask_words(&["FUNCTION", "LOAD", &library]).to_string();
+    assert!(reply.contains("FUNCTION LOAD timeout"), "{reply}");
+}
+
+/// Without this, a loop of such calls would never reach the limit for a script's time.
+#[test]
+fn cm_32_the_work_of_library_functions_takes_virtual_time() {
+    let values = "local text, list = ('ab '):rep(1e4), {} for i = 1, 2000 do list[i] = -i end";
+    for call in [
+        "text:find('%d')",
+        "text:gsub('a', 'b')",
+        "text:gmatch('%d')()",
+        "text:upper()",
+        "table.concat(list, ',')",
+        "table.insert(list, 1, table.remove(list, 1))",
+        "table.sort(list)",
+        "cjson.encode(text)",
+        "redis.sha1hex(text)",
+    ] {
+        let (_, micros) = eval_slowly(&format!("{values} for i = 1, 100 do {call} end"));
+        assert!(micros > 1_800, "{call}: {micros}");
+    }
+}
+
+#[test]
+fn long_library_calls_have_the_results_and_errors_of_short_ones() {
+    let words =
+        "local count = 0 for word in ('ab '):rep(5000):gmatch('%a*') do count = count + 1 end return count";
+    assert_eq!(eval_slowly(words).0, "10001");
+    let list = "local list = {} for i = 1, 2000 do list[i] = -i end";
+    assert_eq!(eval_slowly(&format!("{list} table.sort(list) return list[1]")).0, "-2000");
+    let (reply, _) = eval_slowly(&format!("{list} list[2000] = 'a' table.sort(list)"));
+    assert!(reply.starts_with("-ERR attempt to compare string with number script"), "{reply}");
+    let (reply, _) = eval_slowly("table.concat({{}})");
+    assert!(reply.starts_with("-ERR user_script:1: invalid value (table) at index 1"), "{reply}");
 }

@@ -66,6 +66,7 @@ impl Data {
         let from = if is_valid { position } else { Keyspace::cursor_of_slot(slot) };
         let last = only.unwrap_or_else(|| end_of_range(slot));
         let (next, keys) = self.scan_keys(from, Some(last), &filter);
+        filter.check_limit()?;
         let cursor = match Keyspace::slot_of_cursor(next).filter(|_| next != 0) {
             Some(slot) => format!("{fingerprint}-{{{}}}-{next}", find_tag(slot)),
             None => start_cursor(Slot::new(last.number() + 1).filter(|_| only.is_none())),

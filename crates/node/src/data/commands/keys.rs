@@ -9,7 +9,7 @@ use crate::data::keyspace::{DatabaseId, KeyEntry, Keyspace};
 use crate::text::arguments::{
     ReplyResult, parse_slot_argument, required_int, subcommand_syntax_error, syntax_error, word,
 };
-use crate::text::pattern::matches;
+use crate::text::pattern::Glob;
 
 impl Data {
     /// EXISTS: a key that is named twice counts twice.
@@ -136,11 +136,13 @@ impl Data {
 
     pub(crate) fn keys_command(&mut self, command: &Command) -> ReplyResult {
         let pattern = word(command, 1);
-        let fits = |key: &[u8]| pattern == b"*" || matches(pattern, key);
+        let glob = Glob::new(pattern);
+        let fits = |key: &[u8]| pattern == b"*" || glob.matches(key);
         let is_shown =
             |key: &[u8], entry: &KeyEntry| !self.counts_as_expired(entry) && !self.is_key_being_imported(key);
         let found = self.keyspace.entries().filter(|(key, entry)| is_shown(key, entry) && fits(key));
-        Ok(Reply::Array(found.map(|(key, _)| Reply::bulk(key)).collect()))
+        let found = found.map(|(key, _)| Reply::bulk(key)).collect();
+        glob.check_limit().map(|()| Reply::Array(found))
     }
 
     pub(crate) fn swapdb_command(&mut self, _: &Command) -> ReplyResult {

@@ -10,7 +10,7 @@ use crate::context::Context;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, Keyspace};
 use crate::text::arguments::{ReplyResult, parse_slot_argument, required_integer, shown, syntax_error, word};
-use crate::text::pattern::matches;
+use crate::text::pattern::Glob;
 
 /// The number of keys that RANDOMKEY tries before it returns an expired one, if all keys have a TTL.
 const TRIES: usize = 100;
@@ -25,6 +25,7 @@ const OMISSIONS: [(Change, &str, &str); 2] =
 pub(super) struct ScanFilter<'a> {
     pub(super) count: usize,
     pub(super) pattern: Option<&'a [u8]>,
+    glob: Glob<'a>,
     /// The option SLOT of CLUSTERSCAN.
     pub(super) slot: Option<Slot>,
     kind: Option<&'a [u8]>,
@@ -39,7 +40,14 @@ impl<'a> ScanFilter<'a> {
         cursor: usize,
         version: Version,
     ) -> Result<ScanFilter<'a>, Reply> {
-        let mut wanted = ScanFilter { count: 10, pattern: None, slot: None, kind: None, omits_values: false };
+        let mut wanted = ScanFilter {
+            count: 10,
+            pattern: None,
+            glob: Glob::new(b"*"),
+            slot: None,
+            kind: None,
+            omits_values: false,
+        };
         let mut indexes = cursor + 1..command.len();
         while let Some(index) = indexes.next() {
             let is_given = |(change, option, _): &&(Change, &str, &str)| {
@@ -58,7 +66,7 @@ impl<'a> ScanFilter<'a> {
                 let count = usize::try_from(required_integer(command, index + 1)?);
                 wanted.count = count.ok().filter(|count| *count > 0).ok_or_else(syntax_error)?;
             } else if command.is(index, "match") {
-                wanted.pattern = Some(value);
+                (wanted.pattern, wanted.glob) = (Some(value), Glob::new(value));
             } else if cursor == 1 && command.is(index, "type") {
                 if version.has(Change::TypesAreChecked)
                     && !TYPES.iter().any(|name| command.is(index + 1, name))
@@ -80,7 +88,12 @@ impl<'a> ScanFilter<'a> {
 
     /// Whether a key or element matches the MATCH pattern.
     pub(super) fn fits(&self, name: &[u8]) -> bool {
-        self.pattern.is_none_or(|pattern| pattern == b"*" || matches(pattern, name))
+        self.pattern.is_none_or(|pattern| pattern == b"*" || self.glob.matches(name))
+    }
+
+    /// Fails if the pattern took too many steps, so that matches may be missing.
+    pub(super) fn check_limit(&self) -> Result<(), Reply> {
+        self.glob.check_limit()
     }
 }
 
@@ -141,6 +154,7 @@ impl Data {
             .ok_or_else(|| Reply::err("invalid cursor"))?;
         let wanted = ScanFilter::parse(command, 1, self.behaviour.version)?;
         let (next, found) = self.scan_keys(cursor, None, &wanted);
+        wanted.check_limit()?;
         Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
     }
 

@@ -68,6 +68,8 @@ impl Data {
         let elements = places.filter_map(|place| nth(collection, place, is_packed));
         let found = elements.filter(|(name, _)| wanted.fits(name));
         let found = found.map(|(name, value)| (name, value.filter(|_| !wanted.omits_values)));
-        reply(next, found.flat_map(|(name, value)| [Some(Reply::bulk(name)), value]).flatten().collect())
+        let found = found.flat_map(|(name, value)| [Some(Reply::bulk(name)), value]).flatten().collect();
+        wanted.check_limit()?;
+        reply(next, found)
     }
 }

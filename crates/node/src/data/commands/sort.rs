@@ -31,6 +31,9 @@ struct SortOptions<'a> {
     store: Option<&'a [u8]>,
 }
 
+/// The most bytes that the GET options fetch. They can repeat one value for every element.
+const MOST_FETCHED: usize = 512 << 20;
+
 /// Parses a weight like `strtod`: a NUL byte ends the number, leading blanks are skipped, and an empty string may be 0.
 fn parse_weight(text: &[u8], accepts_empty: bool) -> Result<f64, Reply> {
     let digits = text.split(|byte| *byte == 0).next().unwrap_or_default().trim_ascii_start();
@@ -79,9 +82,18 @@ impl Data {
         let shown =
             elements.into_iter().skip(offset).take(usize::try_from(options.count).unwrap_or(usize::MAX));
         let patterns = if options.outputs.is_empty() { &[ELEMENT][..] } else { &options.outputs };
-        let mut values = Vec::new();
+        let (mut values, mut bytes) = (Vec::new(), 0);
         for element in shown {
-            values.extend(patterns.iter().map(|pattern| self.look_up_by_pattern(pattern, &element)));
+            for pattern in patterns {
+                let value = self.look_up_by_pattern(pattern, &element);
+                bytes += size_of::<Reply>() + value.as_ref().map_or(0, |value| value.len());
+                if bytes > MOST_FETCHED && !options.outputs.is_empty() {
+                    return Err(Reply::err(
+                        "rcsim does not build a result of SORT with GET of more than 512 MiB",
+                    ));
+                }
+                values.push(value);
+            }
         }
         if let Some(key) = options.store {
             let stored = values.len();

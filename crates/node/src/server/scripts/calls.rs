@@ -79,8 +79,8 @@ impl Server {
             return RequestStep::Answered(Answer::Wait);
         }
         RequestStep::Reply(match request {
-            Request::Portion => {
-                script.clock.count_instruction_batch();
+            Request::Portions(batches) => {
+                script.clock.count_instruction_batches(*batches);
                 script.record.add_instruction_batch();
                 return RequestStep::Answered(Answer::Reply(Reply::Null));
             }

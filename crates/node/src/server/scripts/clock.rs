@@ -1,4 +1,4 @@
-//! The virtual run time of a script. It is computed from the script's Lua instructions and commands, never from a real
+//! The virtual run time of a script. It is computed from the script's Lua instructions, library calls and commands, never from a real
 //! clock. Rules: CM-32.
 //!
 //! The rates are those of Redis 7.0.15 on a busy machine of 2026: 7 ns for a step of an empty loop, 2 µs for a GET.
@@ -38,8 +38,8 @@ pub(super) struct ScriptClock {
 }
 
 impl ScriptClock {
-    pub(super) fn count_instruction_batch(&mut self) {
-        self.elapsed_ns += u64::from(PORTION) * STEP_NS;
+    pub(super) fn count_instruction_batches(&mut self, batches: u64) {
+        self.elapsed_ns += batches * u64::from(PORTION) * STEP_NS;
     }
 
     pub(super) fn count_command(&mut self, bytes: u64) {

@@ -20,10 +20,11 @@ use super::reuse;
 use super::values::one_line;
 
 /// A script may use this much memory, in bytes.
-const MEMORY: usize = 1 << 30;
+pub(super) const MEMORY: usize = 1 << 30;
 /// The maximum size in bytes of a reply, command or encoded text that a script builds. Lua's memory limit does not
 /// cover these, and a table that contains itself twice would make them endless.
 pub(super) const MAX_OUTPUT: usize = 512 << 20;
+const TOO_LARGE: &str = "rcsim does not build";
 /// The maximum number of Lua instructions for loading a library: the 500 ms that a real server allows.
 const LOAD_STEPS: u64 = 50_000_000;
 
@@ -78,21 +79,44 @@ fn unwrap_rethrown(failure: Value) -> Value {
 
 /// The error for output above [`MAX_OUTPUT`].
 pub(super) fn too_large(what: &str) -> Error {
-    Error::runtime(format!("rcsim does not build {what} of more than {} MiB", MAX_OUTPUT >> 20))
+    Error::runtime(format!("{TOO_LARGE} {what} of more than {} MiB", MAX_OUTPUT >> 20))
 }
 
-/// The callback to the running script's clock: `false` counts a batch of instructions, `true` reads the elapsed
-/// seconds.
-struct CallClock(Function);
+/// Whether an error comes from [`too_large`].
+pub(super) fn is_too_large(error: &Error) -> bool {
+    matches!(error, Error::RuntimeError(text) if text.starts_with(TOO_LARGE))
+}
+
+/// The clock of the running call.
+struct CallClock {
+    /// With a number it counts that many batches of steps; without one it reads the elapsed seconds.
+    callback: Function,
+    /// The steps of library functions that do not fill a batch yet.
+    steps: AtomicU64,
+}
 
 /// The seconds since the start of the running call.
 pub(super) fn read_clock(lua: &Lua) -> Result<f64> {
-    call_clock_callback(lua, true)
+    call_clock_callback(lua, None)
 }
 
-fn call_clock_callback(lua: &Lua, is_read: bool) -> Result<f64> {
-    let clock = lua.app_data_ref::<CallClock>().map(|clock| clock.0.clone());
-    clock.map_or(Ok(0.0), |clock| clock.call(is_read))
+/// Counts the work of a library function like this many Lua instructions.
+pub(super) fn count_steps(lua: &Lua, steps: u64) -> Result<()> {
+    let batches = lua.app_data_ref::<CallClock>().map_or(0, |clock| {
+        let steps = clock.steps.load(Ordering::Relaxed) + steps;
+        clock.steps.store(steps % u64::from(PORTION), Ordering::Relaxed);
+        steps / u64::from(PORTION)
+    });
+    if batches == 0 {
+        return Ok(());
+    }
+    check_memory_limit(lua)?;
+    call_clock_callback(lua, Some(batches)).map(drop)
+}
+
+fn call_clock_callback(lua: &Lua, batches: Option<u64>) -> Result<f64> {
+    let callback = lua.app_data_ref::<CallClock>().map(|clock| clock.callback.clone());
+    callback.map_or(Ok(0.0), |callback| callback.call(batches))
 }
 
 /// A Lua error for a call that needs more memory than a reused interpreter allows; `pcall` cannot catch it.
@@ -169,6 +193,7 @@ impl Interpreter {
         // on memory addresses, and a weak table would reveal that.
         lua.gc_set_mode(GcMode::Incremental(GcIncParams::default().step_multiplier(0)));
         libraries::guard_pattern_functions(&lua)?;
+        libraries::guard_long_functions(&lua)?;
         let redis = libraries::redis(&lua, version)?;
         if kind == CodeKind::Library {
             ONLY_FOR_SCRIPTS.into_iter().try_for_each(|name| redis.raw_remove(name))?;
@@ -201,20 +226,21 @@ impl Interpreter {
     pub(super) fn begin_call(&self, clock: Function) -> Result<()> {
         self.json.reset();
         self.lua.remove_app_data::<Stopped>();
-        self.lua.set_app_data(CallClock(clock));
+        self.lua.set_app_data(CallClock { callback: clock, steps: AtomicU64::new(0) });
         self.lua.set_global_hook(HookTriggers::new().every_nth_instruction(PORTION), |lua, _| {
             check_memory_limit(lua)?;
-            call_clock_callback(lua, false).map(|_| VmState::Continue)
+            call_clock_callback(lua, Some(1)).map(|_| VmState::Continue)
         })
     }
 
     /// Limits the number of instructions that a library may run while it loads in this new interpreter.
     pub(super) fn begin_load(&self) -> Result<()> {
         let steps = AtomicU64::new(0);
-        self.lua.set_global_hook(HookTriggers::new().every_nth_instruction(PORTION), move |lua, _| {
-            let taken = steps.fetch_add(PORTION.into(), Ordering::Relaxed) + u64::from(PORTION);
-            if taken < LOAD_STEPS { Ok(VmState::Continue) } else { Err(stop(lua, "FUNCTION LOAD timeout")) }
-        })
+        self.begin_call(self.lua.create_function(move |lua, batches: Option<u64>| {
+            let more = batches.unwrap_or(0) * u64::from(PORTION);
+            let taken = steps.fetch_add(more, Ordering::Relaxed) + more;
+            if taken < LOAD_STEPS { Ok(0.0) } else { Err(stop(lua, "FUNCTION LOAD timeout")) }
+        })?)
     }
 
     /// Returns the globals for a library, and a function to call once the library has loaded. Until then the only
@@ -246,6 +272,7 @@ fn native_functions(lua: &Lua) -> Result<Table> {
     };
     native.raw_set("refuse_unknown", lua.create_function(refuse_unknown)?)?;
     native.raw_set("value_of", lua.create_function(error_to_lua_value)?)?;
+    native.raw_set("count_insertion", lua.create_function(libraries::count_insertion)?)?;
     native.raw_set("describe", lua.create_function(describe_error)?)?;
     Ok(native)
 }

@@ -23,8 +23,8 @@ pub(crate) enum Request {
     Check(Command),
     /// `os.clock`: the µs since the start of the script.
     Clock,
-    /// The interpreter has run another batch of Lua instructions.
-    Portion,
+    /// The interpreter has run this many more batches of Lua instructions, or done as much work in a library function.
+    Portions(u64),
 }
 
 /// The node's answer to a request.
@@ -70,7 +70,7 @@ impl AnswerRecord {
 
     /// The recorded reply; `None` for a new request.
     pub(super) fn replay(&mut self, request: &Request) -> Option<Reply> {
-        if matches!(request, Request::Portion) {
+        if matches!(request, Request::Portions(_)) {
             let is_known = self.portions_taken < self.portions;
             self.portions_taken += u64::from(is_known);
             return is_known.then_some(Reply::Null);

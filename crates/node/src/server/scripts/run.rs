@@ -123,8 +123,8 @@ fn execute(
     let Interpreter { lua, globals, redis, math, version, .. } = interpreter;
     let link = RefCell::new(NodeLink::new(*version, random, ask));
     let reply = lua.scope(|scope| {
-        let clock = scope.create_function(|lua, is_read: bool| {
-            let request = if is_read { Request::Clock } else { Request::Portion };
+        let clock = scope.create_function(|lua, batches: Option<u64>| {
+            let request = batches.map_or(Request::Clock, Request::Portions);
             let reply = link.borrow_mut().ask(lua, request)?;
             Ok(if let Reply::Integer(micros) = reply { micros as f64 / 1e6 } else { 0.0 })
         })?;

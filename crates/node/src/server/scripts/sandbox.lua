@@ -80,8 +80,11 @@ function table.insert(...)
     local count = select("#", ...)
     if type(content) ~= "table" then check_table("insert", ...) end
     if count ~= 2 and count ~= 3 then error("wrong number of arguments to 'insert'", 2) end
-    if count == 3 and not tonumber(place) then
-        error("bad argument #2 to 'insert' (number expected, got " .. type(place) .. ")", 2)
+    if count == 3 then
+        if not tonumber(place) then
+            error("bad argument #2 to 'insert' (number expected, got " .. type(place) .. ")", 2)
+        end
+        native.count_insertion(content, place)
     end
     if behind[content] then error("Attempt to modify a readonly table", 0) end
     insert(...)

@@ -6,7 +6,7 @@ use mlua::{Lua, Result, Table, Value};
 
 use super::arguments::{LuaArguments, array_index, as_number, kind};
 use super::{add, json_reader::read};
-use crate::server::scripts::interpreter::{MAX_OUTPUT, too_large};
+use crate::server::scripts::interpreter::{MAX_OUTPUT, count_steps, too_large};
 use crate::text::numbers::format_general;
 
 /// The encoding of NaN and the infinities, which JSON lacks.
@@ -78,7 +78,10 @@ pub(super) fn library(lua: &Lua, settings: &SharedJsonSettings) -> Result<Table>
     add(lua, &json, "encode", move |given| {
         require_one_argument(given)?;
         let mut encoder = Encoder { given, settings: *shared.lock(), bytes: Vec::new() };
-        given.get(1).map_or(Ok(()), |value| encoder.write(value, 0))?;
+        if let Some(Err(error)) = given.get(1).map(|value| encoder.write(value, 0)) {
+            count_steps(given.lua, encoder.bytes.len() as u64 / super::CODED_BYTES_PER_STEP)?;
+            return Err(error);
+        }
         given.lua.create_string(encoder.bytes)
     })?;
     let shared = settings.clone();
