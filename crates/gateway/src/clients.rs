@@ -100,6 +100,11 @@ impl GatewayClients {
         self.active.clone()
     }
 
+    /// The bytes that wait for the sockets of the active clients.
+    pub(crate) fn unsent_bytes(&self) -> u64 {
+        self.active.iter().filter_map(|token| self.all.get(token)).map(ClientConnection::unsent_bytes).sum()
+    }
+
     /// Whether any client has something to do.
     pub(crate) fn any_is_active(&self) -> bool {
         !self.active.is_empty()

@@ -5,10 +5,12 @@ use std::net::SocketAddr;
 use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{ActionSubject, Place, Process, WorldView};
 use rcsim_protocol::Reply;
-use rcsim_scenario::{Action, Addition, Address, Span, Target, Vocabulary, When, typed_entry};
+use rcsim_protocol::served::Served;
+use rcsim_scenario::{Action, Addition, Span, Target, Vocabulary, When, typed_entry};
 use serde_json::{Value, json};
 
 use crate::Gateway;
+use crate::addresses::first_move;
 use crate::command_faults::CommandFault;
 use crate::gateway::CLIENTS_NAME;
 use crate::lost_writes::LostWrite;
@@ -124,6 +126,13 @@ impl Gateway {
             Vocabulary { real_servers: self.real_servers.is_some(), ..rcsim_runner::vocabulary() };
         let is_rollout = entry.get("rollout").is_some();
         let addition = self.scenario.addition_at(self.simulation.now(), entry, &vocabulary)?;
+        if let Some((_, key)) =
+            first_move(&addition.entries, &addition.restart_changes, &Served::at(self.ip()))
+        {
+            return Err(format!(
+                "real clients cannot reach nodes at new addresses, and would be sent to another machine; leave out \"{key}\""
+            ));
+        }
         for action in addition.entries.iter().map(|entry| &entry.action) {
             self.simulation.check_real_servers_of(action)?;
             match action {
@@ -132,14 +141,6 @@ impl Gateway {
                         "\"check\" needs the verdict of a scenario run, so it does not work here; send a \
                      command to a node instead"
                             .to_owned(),
-                    );
-                }
-                Action::Restart { address: Address::New, .. }
-                | Action::Upgrade { address: Address::New, .. }
-                    if is_rollout =>
-                {
-                    return Err(
-                        "real clients cannot reach nodes at new addresses; leave out \"address\"".to_owned()
                     );
                 }
                 _ if action.program().is_some_and(|program| program.terminal == CLIENTS_NAME) => {

@@ -34,7 +34,7 @@ pub enum GatewayError {
     /// The scenario sets the address or port of this node, so clients would be redirected past the gateway.
     #[error(
         "the scenario gives {node} its own address or port, where real clients could not reach it; leave \
-         out \"address\", \"port\" and \"cluster-announce-…\""
+         out \"address\", \"old-address-of\", \"port\", \"…-announce-…\", and other machines in \"nodes-conf\""
     )]
     OwnAddress {
         /// The node.

@@ -6,14 +6,17 @@ use std::time::Duration;
 use mio::{Events, Poll, Token};
 use rcsim::{ExternalClient, Received, Simulation};
 use rcsim_observe::{Place, Process, Record, WorldView};
+use rcsim_protocol::served::Served;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Scenario, Span};
 
 use crate::GatewayError;
+use crate::addresses;
 use crate::client_connection::{ClientConnection, ClientRequest, ReplicaClient};
 use crate::client_log::ClientLog;
 use crate::clients::GatewayClients;
 use crate::command_faults::{CommandFaults, Triggered};
+use crate::memory::MemoryLimits;
 use crate::node_listener::{DEFAULT_IP, NodeListener, with_listener_addresses};
 use crate::order_port;
 use crate::origin::{is_ready, run_until_ready, start, with_client_terminal};
@@ -49,6 +52,7 @@ pub struct Gateway {
     pub(crate) timed_orders: TimedOrders,
     /// The sockets of real servers, if these may take part.
     pub(crate) real_servers: Option<RealServerSockets>,
+    memory: Option<MemoryLimits>,
     /// Lent to the clients for reading.
     buffer: Vec<u8>,
 }
@@ -81,6 +85,10 @@ impl Gateway {
         first: SocketAddr,
         pace: Pace,
     ) -> Result<Gateway, GatewayError> {
+        // This nemesis draws the cluster too, whose nodes need the addresses of the listeners.
+        let drawn = scenario.draws_everything().then(|| rcsim_runner::plan(scenario, seed));
+        let scenario = drawn.as_ref().unwrap_or(scenario);
+        addresses::check_scenario(scenario, &Served::at(first.ip()))?;
         let mut listeners = NodeListener::all(scenario, first.ip(), first.port())?;
         let scenario = with_listener_addresses(&listeners[..listeners.len() - 1], scenario)?;
         let poll = Poll::new().map_err(GatewayError::Poll)?;
@@ -90,6 +98,7 @@ impl Gateway {
         let origin = (scenario.clone(), seed);
         let (simulation, external_client) = start(&origin, first.ip(), &pace);
         Ok(Gateway {
+            memory: MemoryLimits::of_machine(scenario.cluster.replicas),
             scenario: with_client_terminal(scenario)?,
             origin,
             simulation,
@@ -142,7 +151,7 @@ impl Gateway {
         &self.simulation
     }
 
-    /// The simulated cluster, to change it.
+    /// The simulated cluster, to change it. A restarted node keeps its address, even if the action asks for a new one.
     pub fn simulation_mut(&mut self) -> &mut Simulation {
         &mut self.simulation
     }
@@ -194,9 +203,14 @@ impl Gateway {
         if let Some(unix_ms) = self.pace.key_clock_ms() {
             self.simulation.set_key_clock(unix_ms);
         }
+        self.clients.activate_watched();
+        if let Some(memory) = &mut self.memory {
+            // A client that does not read must not take all the room from the others.
+            let replies = (memory.data - self.clients.unsent_bytes().cast_signed()).max(memory.data / 16);
+            self.simulation.limit_memory(self.external_client, memory.data, memory.growth(), replies);
+        }
         self.catch_up();
         self.accept_clients()?;
-        self.clients.activate_watched();
         if let Some(servers) = &mut self.real_servers {
             servers.receive(&mut self.simulation, &mut self.buffer, self.poll.registry())?;
         }
@@ -214,8 +228,10 @@ impl Gateway {
         }
         self.update_listeners()?;
         let (simulation, client) = (&mut self.simulation, self.external_client);
-        for connection in self.clients.flush(|it, bytes| simulation.note_unsent_to_client(client, it, bytes))
-        {
+        // A client that never reads is closed, as at an output buffer limit, before it fills the machine.
+        let most = self.memory.as_ref().map_or(u64::MAX, |memory| memory.data.unsigned_abs());
+        let overflows = |it, bytes| simulation.note_unsent_to_client(client, it, bytes) || bytes / 2 > most;
+        for connection in self.clients.flush(overflows) {
             self.simulation.close_connection(self.external_client, connection);
             self.command_faults.forget_connection(connection);
         }

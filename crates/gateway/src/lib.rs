@@ -21,6 +21,7 @@
 //! | `command_faults` | faults that a client's command triggers |
 //! | `client_log`, `lost_writes` | the clients' side of the story |
 //! | `origin` | starts the cluster, also after a reset |
+//! | `addresses`, `memory` | keep clients on this machine, and the data within its memory |
 //! | `node_listener` | the listening port of each node |
 //! | `clients`, `client_connection`, `output_buffer` | the connections of real clients |
 //! | [`pace`] | maps real time to virtual time |
@@ -34,6 +35,7 @@
 //! client and knows nothing of sockets. The timing of real clients is not part of the seed, so such a run cannot be
 //! repeated exactly.
 
+mod addresses;
 mod background;
 mod client_connection;
 mod client_log;
@@ -43,6 +45,7 @@ mod control;
 mod error;
 mod gateway;
 mod lost_writes;
+mod memory;
 mod node_listener;
 mod operations;
 mod order;

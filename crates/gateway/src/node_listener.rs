@@ -144,7 +144,8 @@ pub(crate) fn with_listener_addresses(
 ) -> Result<Scenario, GatewayError> {
     let mut scenario = scenario.clone();
     let is_address_setting = |(name, _): &(String, String)| {
-        ["port", "cluster-port"].contains(&&**name) || name.starts_with("cluster-announce-")
+        let name = name.to_ascii_lowercase();
+        ["port", "cluster-port"].contains(&&*name) || name.starts_with("cluster-announce-")
     };
     let has_common_address = scenario.cluster.settings.iter().any(is_address_setting);
     for listener in listeners {

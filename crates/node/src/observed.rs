@@ -191,6 +191,11 @@ impl Observed {
         self.0.data.keyspace().state_in(DatabaseId(database), key)
     }
 
+    /// The size of the node's data in bytes, and whether the node is a replica.
+    pub fn data_size(&self) -> (u64, bool) {
+        (self.0.data.keyspace().data_size(), self.0.data.is_replicating())
+    }
+
     /// A copy of a key's value on this node, of any type.
     pub fn stored_value(&self, key: &[u8]) -> Option<StoredValue> {
         self.0.data.keyspace().get_in(DatabaseId::FIRST, key).map(|entry| StoredValue::from(&entry.value))

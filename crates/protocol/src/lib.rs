@@ -14,6 +14,7 @@
 //! | [`bus`] | the messages of the cluster bus, and their binary codec (rules WR-1 … WR-17) |
 //! | [`rule`] | the rules of the protocol that can be switched off |
 //! | [`settings`] | the configuration directives with their names, units, defaults and ranges (rules CF-1 …) |
+//! | [`served`] | the limits of a cluster that real clients use |
 //! | [`command`] | client commands |
 //! | [`reply`] | replies to client commands |
 //! | [`key_hash`] | a hash of keys that never changes |
@@ -33,6 +34,7 @@ pub mod registry;
 pub mod reply;
 pub mod resp;
 pub mod rule;
+pub mod served;
 pub mod settings;
 pub mod slot;
 pub mod slot_set;

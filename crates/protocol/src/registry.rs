@@ -4,7 +4,7 @@
 //! characters and the IP live here, once. Indices are given in order of first use and never reused, so they are
 //! as deterministic as the run that asks for them.
 //!
-//! It also knows the host names of that world, and which IP is behind them.
+//! It also knows the host names of that world, which IP is behind them, and whether real clients use it.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,6 +13,7 @@ use std::net::IpAddr;
 use crate::address::{NodeAddress, NodeHost};
 use crate::flags::NodeFlags;
 use crate::node_id::NodeId;
+use crate::served::Served;
 
 /// A node id, interned.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -96,6 +97,7 @@ pub struct Registry {
     other_cards: Vec<Card>,
     by_card: BTreeMap<Card, CardIx>,
     host_names: BTreeMap<String, IpAddr>,
+    served: Option<Served>,
 }
 
 impl Default for Registry {
@@ -117,7 +119,19 @@ impl Registry {
             other_cards: Vec::new(),
             by_card: BTreeMap::new(),
             host_names: BTreeMap::new(),
+            served: None,
         }
+    }
+
+    /// The machine on which real clients reach the nodes; `None` if all clients are simulated.
+    #[inline]
+    pub fn served(&self) -> Option<&Served> {
+        self.served.as_ref()
+    }
+
+    /// As [`Registry::served`], to set or change it.
+    pub fn served_mut(&mut self) -> &mut Option<Served> {
+        &mut self.served
     }
 
     /// The index of this id, new or known.

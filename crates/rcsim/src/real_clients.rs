@@ -8,8 +8,16 @@ use crate::Simulation;
 
 impl Simulation {
     /// Declares that the connections of an external client stand for real sockets. Their long scripts wait in `stacks`.
+    /// From now on nodes keep their addresses, and refuse to announce another machine than the client's.
     pub fn admit_real_clients(&mut self, client: ExternalClient, stacks: StackStore) {
         self.with_external_client(client, |client| client.admit_real_clients(stacks));
+    }
+
+    /// Makes the nodes of a cluster with real clients refuse commands beyond these numbers of bytes: `data` in all masters
+    /// together, and a `growth` of the data and `replies` until the next call.
+    #[doc(hidden)]
+    pub fn limit_memory(&mut self, client: ExternalClient, data: i64, growth: i64, replies: i64) {
+        self.with_external_client(client, |client| client.limit_memory(data, growth, replies));
     }
 
     /// Closes the client's side of a connection. The node answers what it can answer at once, and then closes its side.

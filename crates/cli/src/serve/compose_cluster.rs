@@ -67,5 +67,5 @@ fn served(node: &NodeSummary, written: Option<&NodeOverride>) -> NodeOverride {
 /// Whether a setting leaves the address at which clients find a node to the gateway.
 fn is_kept((name, _): &(String, String)) -> bool {
     let is_address = ["port", "cluster-port", "cluster-preferred-endpoint-type"].contains(&name.as_str());
-    !is_address && !name.starts_with("cluster-announce-")
+    !is_address && !name.contains("-announce-")
 }

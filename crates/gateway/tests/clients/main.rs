@@ -1,5 +1,6 @@
 //! The gateway as clients see it, tested over real sockets on 127.0.0.1.
 
+mod addresses;
 mod disconnects;
 mod limits;
 mod lost_writes;

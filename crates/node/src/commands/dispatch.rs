@@ -2,11 +2,13 @@
 //!
 //! `server` makes every decision; this file only calls the handlers, which may use any part. Rules: CM-1, RD-12, RD-13.
 
+use rcsim_protocol::served::Served;
 use rcsim_protocol::{Command, Reply};
 
 use crate::command_table::flags::Flags;
 use crate::command_table::{CommandHandler, Declaration};
 use crate::context::Context;
+use crate::data::room::take_room;
 use crate::input::ConnectionId;
 use crate::node::Node;
 use crate::server::commands::wait::AckWaitCheck;
@@ -58,7 +60,11 @@ pub(super) fn call_handler(
     cx: &mut Context<'_>,
 ) -> Option<Reply> {
     let call = node.server.begin_call(connection, declaration, command, &mut node.data, cx);
+    let room = cx.registry.served().and_then(|served| served.room);
+    let before = room.map(|room| (room, node.data.keyspace().data_size()));
+    let refusal = room.and_then(|room| node.data.refuse_beyond(room, declaration, command));
     let reply = match declaration.run {
+        _ if refusal.is_some() => refusal,
         CommandHandler::Data(run) => {
             Some(node.data.execute(run, declaration.flags.any(Flags::READONLY), command))
         }
@@ -77,6 +83,12 @@ pub(super) fn call_handler(
         }
         CommandHandler::Container => panic!("{command} has no subcommand, and its arity let it pass"),
     };
+    if let Some((before, size)) = before
+        && let Some(Served { room: Some(room), .. }) = cx.registry.served_mut()
+    {
+        let growth = node.data.keyspace().data_size().cast_signed() - size.cast_signed();
+        take_room(room, before, growth, reply.as_ref());
+    }
     node.with_server(|server, parts| server.end_call(call, reply.as_ref(), parts, cx));
     reply
 }

@@ -494,8 +494,13 @@ impl Keyspace {
     /// A rough estimate of the memory that a real server would use for this data, in bytes; for `maxmemory` only.
     pub fn memory(&self) -> u64 {
         const EMPTY_SERVER: u64 = 1_500_000;
+        EMPTY_SERVER + self.data_size()
+    }
+
+    /// The part of [`Keyspace::memory`] that an empty server does not use.
+    pub(crate) fn data_size(&self) -> u64 {
         const PER_KEY: u64 = 72;
-        EMPTY_SERVER + self.total_bytes() + PER_KEY * self.total_keys() + self.functions.memory()
+        self.total_bytes() + PER_KEY * self.total_keys() + self.functions.memory()
     }
 
     /// A rough estimate of the size of an RDB snapshot of this data, in bytes.

@@ -11,6 +11,7 @@
 //! | `rdb`, `listpack` | the format of snapshots and of DUMP |
 //! | `key_events` | the events behind keyspace notifications and invalidations |
 //! | `limits` | the size limits of compact encodings |
+//! | `room` | refuses commands for which the machine of a served cluster has no memory |
 //! | `migration` | MIGRATE |
 //! | `slot_channel`, `slot_export`, `slot_import` | the connection and the keys of an atomic slot migration |
 //! | `chance` | random choices of commands |
@@ -34,6 +35,7 @@ pub(crate) mod migration;
 pub(crate) mod persistence;
 pub mod rdb;
 pub mod replication;
+pub(crate) mod room;
 pub(crate) mod slot_channel;
 pub(crate) mod slot_export;
 mod slot_import;

@@ -146,7 +146,9 @@ impl<'a> HostHandle<'a> {
         cx.machine.prepare_disk_for_restart(disk);
         let heir_of =
             change.old_address_of.as_ref().and_then(|name| cx.io.directory.find_node(name)).map(host_of);
-        if address == Address::New || heir_of.is_some() {
+        // The gateway refuses such restarts, but Rust code can reach its simulation directly.
+        let served = cx.io.registry.served().copied();
+        if (address == Address::New || heir_of.is_some()) && served.is_none() {
             cx.io.addresses.change_ip(host, heir_of);
             cx.io.register_host_names();
         }
@@ -164,7 +166,9 @@ impl<'a> HostHandle<'a> {
                 change.settings.iter().filter(|(name, _)| !cx.io.binaries.lacks_setting(cx.place(), name))
             {
                 // The scenario was checked for one version; a node of another one runs without a setting that it lacks.
-                _ = settings.set(name, value);
+                if !served.is_some_and(|served| served.leads_outside(name, value)) {
+                    _ = settings.set(name, value);
+                }
             }
             cx.set_settings(settings);
         }

@@ -99,6 +99,9 @@ impl RealServersHandle<'_> {
     /// From now on, an address at which no simulated node listens is taken to be a real server's.
     pub fn admit_real_servers(&mut self) {
         self.cx.io.real_hosts.admit_real_servers();
+        if let Some(served) = self.cx.io.registry.served_mut() {
+            served.has_bus = true;
+        }
     }
 
     /// Takes the socket operations that have become due since the last call, in order.

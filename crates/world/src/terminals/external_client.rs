@@ -15,6 +15,7 @@ use rcsim_node::{ConnectionId, StackStore};
 use rcsim_observe::Place;
 use rcsim_protocol::Command;
 use rcsim_protocol::resp::CommandLimits;
+use rcsim_protocol::served::{Room, Served};
 
 use super::{Terminal, Terminals};
 use crate::event::TerminalIx;
@@ -122,6 +123,23 @@ impl ExternalClientHandle<'_> {
     /// Declares that this client's connections mirror real sockets. Their Lua scripts run on stacks from `stacks`.
     pub fn admit_real_clients(&mut self, stacks: StackStore) {
         self.cx.io.directory.mark_as_host_of_real_clients(self.terminal.host(), stacks);
+        *self.cx.io.registry.served_mut() = Some(Served::at(self.cx.io.addresses.ip(self.terminal.host())));
+    }
+
+    /// Makes the nodes refuse commands beyond these numbers of bytes: `data` in all masters together, and a `growth` of
+    /// the data and `replies` until the next call.
+    pub fn limit_memory(&mut self, data: i64, growth: i64, replies: i64) {
+        let (mut of_masters, mut of_all) = (0, 0);
+        for process in self.cx.io.directory.places().filter_map(|it| self.cx.hosts[it].model_process()) {
+            let (bytes, is_replica) = process.data_size();
+            of_all += bytes;
+            of_masters += if is_replica { 0 } else { bytes };
+        }
+        // Replicas still have the data of a master that is down.
+        let used = of_masters.max(of_all / (1 + u64::from(self.cx.io.scenario.cluster.replicas)));
+        if let Some(served) = self.cx.io.registry.served_mut() {
+            served.room = Some(Room { data: growth.min(data - used.cast_signed()), replies });
+        }
     }
 
     /// Half-closes a connection. The node sends the replies that are ready, and then closes its side.

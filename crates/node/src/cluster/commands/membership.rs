@@ -37,6 +37,9 @@ impl Cluster {
             let (ip, port) = (argument_for_error(command, 2), argument_for_error(command, 3));
             return Err(Reply::err(format_args!("Invalid node address specified: {ip}:{port}")));
         };
+        if let Some(served) = cx.registry.served().filter(|served| !served.may_meet(ip)) {
+            return Err(Reply::err(served.refusal(format_args!("CLUSTER MEET {ip}"))));
+        }
         self.start_handshake(NodeAddress { ip: Some(ip.into()), port, cport, pport: 0 }, cx);
         Ok(Reply::ok())
     }

@@ -48,3 +48,5 @@ mod streams;
 mod strings;
 mod test_data;
 mod trim_slots;
+
+pub(super) use random_elements::MOST_DRAWS;

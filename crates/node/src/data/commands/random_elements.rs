@@ -9,7 +9,7 @@ use crate::data::keyspace::{Collection, sample_distinct_indexes};
 use crate::text::arguments::{required_integer, syntax_error, word};
 
 /// The largest negative count that is accepted. A real server has no limit, and works until the client disconnects.
-const MOST_DRAWS: u64 = 10_000_000;
+pub(in crate::data) const MOST_DRAWS: u64 = 10_000_000;
 
 /// The randomly picked elements, and the form of the reply.
 pub(super) struct DrawnElements {

@@ -114,7 +114,7 @@ impl Value {
     }
 
     /// The total size of all elements, in bytes.
-    pub(super) fn bytes(&self) -> u64 {
+    pub(in crate::data) fn bytes(&self) -> u64 {
         match self {
             Value::String(bytes) => bytes.len() as u64,
             _ => self.totals().bytes,

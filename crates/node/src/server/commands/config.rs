@@ -68,6 +68,11 @@ impl Server {
             words.as_chunks::<2>().0.iter().map(|[name, value]| (name.as_str(), value.as_str())).collect();
         let mut changed = Settings::clone(&self.settings);
         changed.change(&pairs, self.version(), is_local).map_err(Reply::err)?;
+        if let Some(served) = cx.registry.served()
+            && let Some((name, _)) = pairs.iter().find(|(name, value)| served.leads_outside(name, value))
+        {
+            return Err(Reply::err(served.refusal(format_args!("this {name}"))));
+        }
         self.move_client_port(&changed, cx)?;
         if pairs.iter().any(|(name, _)| name.eq_ignore_ascii_case("requirepass")) {
             self.acl.set_default_password(&changed.requirepass);

@@ -184,6 +184,11 @@ impl ModelProcess {
         self.node.observed().key_state(database, key)
     }
 
+    /// The size of the node's data in bytes, and whether the node is a replica.
+    pub(crate) fn data_size(&self) -> (u64, bool) {
+        self.node.observed().data_size()
+    }
+
     /// Calls the node, lending it the wall clock time, its random numbers and the buffer for its effects.
     #[inline(always)]
     fn call_node(node: &mut Node, cx: &mut HostContext<'_>, call: impl FnOnce(&mut Node, &mut Context<'_>)) {
