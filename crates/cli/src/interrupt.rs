@@ -43,6 +43,11 @@ pub(crate) fn flag() -> &'static AtomicBool {
     &RAISED
 }
 
+/// Whether Ctrl-C was pressed.
+pub(crate) fn was_pressed() -> bool {
+    RAISED.load(Ordering::Relaxed)
+}
+
 /// Runs a function that blocks and cannot check the flag, unless Ctrl-C was already pressed. Meanwhile the first Ctrl-C
 /// ends the process.
 pub(crate) fn wait_unless_interrupted(wait: impl FnOnce()) {

@@ -2,26 +2,30 @@
 
 mod http;
 mod server;
+mod worker;
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rcsim_lab::lab::FIRST;
-use rcsim_lab::{Lab, Library};
 use rcsim_report::escape::in_line;
 
 use self::server::LabServer;
+use self::worker::{Setup, Worker};
 use crate::arguments::LabArguments;
 use crate::exit::{CommandError, Exit};
+use crate::interrupt;
 use crate::source::{self, ScenarioSource};
 use crate::terminal::Terminal;
-use crate::{interrupt, library};
 
 /// How long Ctrl-C may wait to be seen.
 const PATIENCE: Duration = Duration::from_millis(50);
 
 /// Serves the lab until Ctrl-C.
 pub(crate) fn lab(arguments: &LabArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    if arguments.worker {
+        return worker::work();
+    }
     let source = match &arguments.scenario {
         Some(name) => source::find(Some(name))?,
         None => ScenarioSource { name: FIRST.0.to_owned(), text: FIRST.1.to_owned(), imported: None },
@@ -30,12 +34,12 @@ pub(crate) fn lab(arguments: &LabArguments, terminal: &Terminal) -> Result<Exit,
     // With options it is another scenario than the one of this name.
     let is_changed = !arguments.common.set.is_empty() || !arguments.common.without.is_empty();
     let name = if is_changed { String::new() } else { source.name };
-    let start = (name, scenario.to_json(), seed);
-    let embedded = library::ALL.iter().map(|scenario| (scenario.name, scenario.text)).collect();
-    let lab = Lab::new(Library { start, embedded }).sharing_at(arguments.share_url.clone());
+    let setup = Setup { start: (name, scenario.to_json(), seed), share_url: arguments.share_url.clone() };
     // What the lab cannot show is said here, not only on the page.
-    lab.start().map_err(CommandError::Message)?;
-    let server = LabServer::open(arguments.port, lab).map_err(CommandError::Message)?;
+    setup.lab().start().map_err(CommandError::Message)?;
+    let mut worker = Worker::new(setup);
+    let engine = Box::new(move |request: &str, run_ms| worker.answer(request, run_ms));
+    let server = LabServer::open(arguments.port, engine).map_err(CommandError::Message)?;
     let url = format!("http://{}/", server.address());
     terminal.result(&format!("the lab is at {}\npress Ctrl-C to stop it\n", in_line(&url)))?;
     let interrupted = interrupt::flag();

@@ -3,6 +3,7 @@
 mod compose_cluster;
 mod output;
 mod ports_file;
+mod watchdog;
 
 use std::io::{self, BufRead, IsTerminal};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -28,6 +29,7 @@ use crate::terminal::{Ansi, Terminal};
 use crate::{header, input_line, interrupt};
 use output::Output;
 use ports_file::PortsFile;
+use watchdog::Watchdog;
 
 const HELP: &str = "\
 crash n1           kill n1; also: stop, power-off, pause, resume, restart
@@ -58,6 +60,7 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
     let vocabulary = Vocabulary { real_servers: arguments.bus, ..rcsim_runner::vocabulary() };
     let source = source::readable(source, &arguments.common.compose, terminal)?;
     let (mut scenario, seed) = source::scenario_with(&source, &arguments.common, &vocabulary, terminal)?;
+    let watchdog = Watchdog::start(arguments.until_eof && !is_in_background(), terminal);
     if source.imported.is_some_and(|imported| imported.is_compose) {
         scenario = compose_cluster::formed(&scenario, seed).map_err(CommandError::Message)?;
         terminal.note(compose_cluster::NOTE);
@@ -82,9 +85,10 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
         let from = arguments.scenario.as_deref().unwrap_or("the default");
         output.result(welcome(&header::options(&scenario, from, seed, None), &gateway));
     }
-    let (typed, interrupted) = (typed(), interrupt::flag());
+    let (typed, interrupted) = (typed(watchdog.clone()), interrupt::flag());
     let (mut printed, mut gravest) = (Printed::default(), Verdict::Passed);
     while !interrupted.load(Ordering::Relaxed) {
+        watchdog.note_turn();
         ports_file.write_when_ready(&gateway)?;
         gateway.turn().map_err(message)?;
         match typed.try_recv() {
@@ -109,6 +113,7 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
         let news = gateway.take_records();
         print_new(news, gateway.simulation(), &mut printed, terminal.level, &mut output);
     }
+    watchdog.note_judging();
     if let Some(first) = gateway.lost_writes().unwrap_or_default().first() {
         let key = String::from_utf8_lossy(&first.key);
         output.note(format!(
@@ -146,7 +151,7 @@ fn welcome(options: &[(String, String)], gateway: &Gateway) -> String {
 }
 
 /// Reads lines from standard input in a separate thread.
-fn typed() -> Receiver<Result<String, String>> {
+fn typed(watchdog: Watchdog) -> Receiver<Result<String, String>> {
     let (sender, typed) = sync_channel(MOST_WAITING_LINES);
     if !is_in_background() {
         #[expect(
@@ -159,7 +164,7 @@ fn typed() -> Receiver<Result<String, String>> {
                 let line = match input_line::read(&mut input) {
                     Ok(Some(line)) => Ok(line),
                     Err(error) if error.kind() == io::ErrorKind::FileTooLarge => Err(error.to_string()),
-                    Ok(None) | Err(_) => return,
+                    Ok(None) | Err(_) => return watchdog.note_end_of_input(),
                 };
                 let has_rest = line.is_err();
                 if sender.send(line).is_err() || (has_rest && input.skip_until(b'\n').is_err()) {

@@ -69,6 +69,9 @@ pub(crate) struct LabArguments {
     /// can open them
     #[arg(long, value_name = "URL", value_parser = web_address)]
     pub(crate) share_url: Option<String>,
+    /// Answer the requests of another `rcsim lab` on standard input
+    #[arg(long, hide = true)]
+    pub(crate) worker: bool,
 }
 
 fn web_address(text: &str) -> Result<String, String> {

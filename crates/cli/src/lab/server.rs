@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use rcsim_lab::{Lab, page};
+use rcsim_lab::page;
 use sha2::{Digest, Sha256};
 
 use super::http::{self, HttpRequest, Response};
@@ -18,7 +18,10 @@ use crate::stopwatch::Stopwatch;
 /// More connections than this at once are refused.
 const CONNECTIONS: usize = 64;
 /// A run may take this long, in ms.
-const RUN_MS: f64 = 30_000.0;
+const RUN_MS: u64 = 30_000;
+
+/// Answers a request, for whose run this many ms are left.
+pub(super) type Engine = Box<dyn FnMut(&str, u64) -> String + Send>;
 
 /// What the page may load, and from where: its own files alone, and the import map in it. `data:` and `blob:` are pictures
 /// that it saves.
@@ -40,7 +43,7 @@ pub(super) struct LabServer {
 /// What all connections use.
 struct ServerState {
     port: u16,
-    lab: Mutex<Lab>,
+    engine: Mutex<Engine>,
     open: AtomicUsize,
 }
 
@@ -49,13 +52,14 @@ impl LabServer {
     ///
     /// # Errors
     /// Why it cannot be had, and what to do.
-    pub(super) fn open(port: u16, lab: Lab) -> Result<LabServer, String> {
+    pub(super) fn open(port: u16, engine: Engine) -> Result<LabServer, String> {
         let opened = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
             .and_then(|listener| Ok((listener.local_addr()?, listener)));
         let (address, listener) = opened.map_err(|error| {
             format!("cannot listen on 127.0.0.1:{port}: {error}; --port 0 picks a free port")
         })?;
-        let shared = ServerState { port: address.port(), lab: Mutex::new(lab), open: AtomicUsize::new(0) };
+        let shared =
+            ServerState { port: address.port(), engine: Mutex::new(engine), open: AtomicUsize::new(0) };
         Ok(LabServer { listener, address, shared: Arc::new(shared) })
     }
 
@@ -87,7 +91,7 @@ impl LabServer {
     clippy::disallowed_methods,
     reason = "connections are waited for; a run has one thread all the same"
 )]
-fn in_background(work: impl FnOnce() + Send + 'static) {
+pub(super) fn in_background(work: impl FnOnce() + Send + 'static) {
     drop(std::thread::spawn(work));
 }
 
@@ -134,8 +138,8 @@ impl ServerState {
     fn answer(&self, question: &str) -> String {
         let watch = Stopwatch::start();
         // A panic in one answer must not end the lab: the next one begins anew.
-        let mut lab = self.lab.lock().unwrap_or_else(PoisonError::into_inner);
-        lab.answer(question, &|| watch.millis() < RUN_MS)
+        let mut engine = self.engine.lock().unwrap_or_else(PoisonError::into_inner);
+        engine(question, RUN_MS.saturating_sub(watch.millis() as u64))
     }
 }
 
@@ -143,15 +147,17 @@ impl ServerState {
 mod tests {
     use std::io::{Read, Write};
 
-    use rcsim_lab::Library;
+    use rcsim_lab::{Lab, Library};
 
     use super::*;
 
     /// The response of a new server to a request. `{port}` in the request stands for the server's port.
     fn ask(request: &str) -> String {
         let (name, text) = rcsim_lab::lab::FIRST;
-        let lab = Lab::new(Library { start: (name.to_owned(), text.to_owned(), 1), embedded: Vec::new() });
-        let server = LabServer::open(0, lab).expect("a port is free");
+        let mut lab =
+            Lab::new(Library { start: (name.to_owned(), text.to_owned(), 1), embedded: Vec::new() });
+        let server = LabServer::open(0, Box::new(move |request, _| lab.answer(request, &|| true)))
+            .expect("a port is free");
         let address = server.address();
         server.serve();
         let mut stream = TcpStream::connect(address).expect("it listens");

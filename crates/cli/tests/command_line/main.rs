@@ -42,6 +42,8 @@ mod model_checking;
 mod pages;
 #[cfg(unix)]
 mod real_servers;
+#[cfg(target_os = "linux")]
+mod runaways;
 mod running;
 #[cfg(target_os = "linux")]
 mod server_binaries;

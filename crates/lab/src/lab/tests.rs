@@ -277,3 +277,16 @@ fn the_footer_names_lost_writes_and_why_explains_them() {
     let answer = ask(&mut lab, json!({ "ask": "why", "scenario": scenario, "until": 0, "losses": true }));
     assert_eq!(answer["title"], format!("why {lost}"));
 }
+
+#[test]
+fn a_paste_with_thousands_of_nodes_is_refused_before_it_is_read() {
+    let line = |number: u32| {
+        format!("{number:040x} 10.0.0.1:{number}@{} master - 0 0 1 connected\n", number + 10_000)
+    };
+    let answer =
+        ask(&mut lab(), json!({ "ask": "doctor", "text": (1..=3_000).map(line).collect::<String>() }));
+    assert!(
+        answer["error"].as_str().is_some_and(|it| it.starts_with("the text has 3000 different IDs")),
+        "{answer}"
+    );
+}
