@@ -49,6 +49,13 @@ def faults(count: int) -> Files:
     return scenario(timeline=timeline, until=f"{count + 2}s")
 
 
+def dense_faults(count: int) -> Files:
+    """A nemesis that injects a fault every millisecond."""
+    kinds = dict.fromkeys(["pause", "crash", "partition", "clock"], 1)
+    nemesis = {"from": "1s", "to": f"{1000 + count}ms", "gap": ["1ms"] * 2, "length": ["1ms"] * 2, "faults": kinds}
+    return scenario(nemesis=nemesis, until=f"{2000 + count}ms")
+
+
 def chain(count: int) -> Files:
     """Timeline entries that each wait for the next one."""
     links = [{"id": f"e{number}", "when": {"since": [f"e{number + 1}"]}, "heal": True} for number in range(count)]
@@ -169,6 +176,7 @@ CASES = [
         ),
     ),
     Case("run: faults", 300, "run x.json", faults),
+    Case("run: faults of a nemesis", 9000, "run x.json", dense_faults),
     Case("compose: services", 100, "import compose compose.yml", compose),
     Case("compose: variables", 2000, "import compose compose.yml", variables),
     Case("redis.conf: lines", 8000, "import compose compose.yml", conf),

@@ -19,7 +19,7 @@ impl fmt::Display for HostIx {
 }
 
 /// A set of hosts.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct HostSet {
     words: Vec<u64>,
 }

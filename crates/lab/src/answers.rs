@@ -19,6 +19,9 @@ use crate::run_json::FinishedRun;
 const MOST: usize = 1_500;
 /// The same for the steps of all answers.
 const MOST_STEPS: usize = 30_000;
+/// Each question reads the whole run, also one whose answer is not new. So beyond twice [`MOST`] questions, none is asked
+/// once they have read this many records together.
+const MOST_RECORDS_READ: usize = 200_000_000;
 /// What changes the role of a node, or brings it closer to another one.
 const TOWARDS_A_ROLE: [&str; 6] = [
     "promoted",
@@ -39,6 +42,7 @@ struct Answers<'a> {
     /// The last answer to each question, to tell only what is new.
     last: BTreeMap<String, Value>,
     count: usize,
+    questions: usize,
     is_whole: bool,
 }
 
@@ -46,7 +50,7 @@ struct Answers<'a> {
 pub(crate) fn answers(finished: &FinishedRun, lines: &[Value]) -> Value {
     let (answers, steps) = (Vec::new(), Vec::new());
     let (known, last) = (BTreeMap::new(), BTreeMap::new());
-    let mut all = Answers { finished, answers, steps, known, last, count: 0, is_whole: true };
+    let mut all = Answers { finished, answers, steps, known, last, count: 0, questions: 0, is_whole: true };
     let run = &finished.summary;
     for number in 0..run.findings.len() {
         all.add(&json!({ "finding": number }), 0, || finding(finished, number));
@@ -114,7 +118,9 @@ impl Answers<'_> {
     }
 
     fn add(&mut self, ask: &Value, at_ns: u64, explain: impl FnOnce() -> Result<Value, String>) {
-        if self.answers.len() >= MOST || self.count >= MOST_STEPS {
+        self.questions += 1;
+        let most_questions = (MOST_RECORDS_READ / self.finished.summary.records.len().max(1)).max(2 * MOST);
+        if self.answers.len() >= MOST || self.count >= MOST_STEPS || self.questions > most_questions {
             self.is_whole = false;
             return;
         }

@@ -1,7 +1,7 @@
 //! A whole run as JSON: its story, its elections, its faults, and what the nodes believed at each moment.
 
 use rcsim_observe::{ActionSubject, BinaryReport, Event, Record, Summary};
-use rcsim_report::narration::story;
+use rcsim_report::narration::{fault_ends_ns, story};
 use rcsim_report::{Interest, NodeStates, RecordedRun, StoryLine, Symbol, VerdictText, results, sentence};
 use rcsim_runner::{Keep, Options, run_observed};
 use serde_json::{Value, json};
@@ -161,14 +161,13 @@ impl FinishedRun {
     /// The faults that lasted: what is over at once is told by its line.
     fn faults(&self, end_ns: u64) -> Vec<Value> {
         let run = &self.summary;
-        let mut faults = Vec::new();
+        let (mut faults, ends_ns) = (Vec::new(), fault_ends_ns(&run.records));
         for (index, record) in run.records.iter().enumerate() {
             let Event::FaultStarted { fault } = record.event else { continue };
             let Some(ledger) = run.faults.get(fault as usize).filter(|_| record.at_ns <= end_ns) else {
                 continue;
             };
-            let end = run.records[index..].iter().find(|it| it.event == Event::FaultEnded { fault });
-            let to_ns = end.map_or(end_ns, |end| end.at_ns.min(end_ns));
+            let to_ns = ends_ns.get(&index).map_or(end_ns, |at_ns| end_ns.min(*at_ns));
             if to_ns > record.at_ns
                 && !matches!(ledger.subject(), Some(ActionSubject::Program | ActionSubject::Command))
             {

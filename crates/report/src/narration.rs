@@ -5,6 +5,8 @@
 //! than three times, the repetitions are counted. Slots that are migrated one after the other are combined
 //! (`slot_batches`). With [`Interest::Trace`] every record has its own line.
 
+use std::collections::BTreeMap;
+
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{ActionKind, Event, Finding, Names, Place, Record, Summary};
 
@@ -145,11 +147,15 @@ fn whole_millis(ns: u64) -> String {
 pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level: Interest) -> Vec<StoryLine> {
     let (mut lines, mut batches) = (Vec::<StoryLine>::new(), SlotBatches::default());
     let mut recent = RecentLines::default();
+    let (ends_ns, mut starts_ns) = (fault_ends_ns(records), BTreeMap::new());
     let names = &mut names.clone();
     for (index, record) in records.iter().enumerate() {
+        if let Event::FaultStarted { fault } = record.event {
+            starts_ns.insert(fault, record.at_ns);
+        }
         names.now_ns = Some(record.at_ns);
         let mut said = sentence(&record.event, names, faults);
-        let told = told_by_fault(record, names, &lines) || is_over_at_once(record, &records[..index]);
+        let told = told_by_fault(record, names, &lines) || is_over_at_once(record, &starts_ns);
         if said.interest > level || (level < Interest::Trace && told) {
             continue;
         }
@@ -163,7 +169,7 @@ pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level:
         if let Event::FaultStarted { fault } = record.event
             && !is_stop(fault)
         {
-            said.why.push_str(&how_long(fault, record.at_ns, &records[index..]));
+            said.why.push_str(&how_long(record.at_ns, ends_ns.get(&index).copied()));
         }
         let who = subjects(record, &said, names);
         let line = StoryLine { at_ns: record.at_ns, last_ns: record.at_ns, who, sentence: said, again: 0 };
@@ -237,16 +243,26 @@ fn told_by_fault(record: &Record, names: &Names, lines: &[StoryLine]) -> bool {
 }
 
 /// Whether this is the end of a fault that started at the same instant, which needs no second line.
-fn is_over_at_once(record: &Record, earlier: &[Record]) -> bool {
-    let Event::FaultEnded { fault } = record.event else { return false };
-    let mut same_time = earlier.iter().rev().take_while(|other| other.at_ns == record.at_ns);
-    same_time.any(|other| other.event == Event::FaultStarted { fault })
+fn is_over_at_once(record: &Record, starts_ns: &BTreeMap<u32, u64>) -> bool {
+    matches!(record.event, Event::FaultEnded { fault } if starts_ns.get(&fault) == Some(&record.at_ns))
+}
+
+/// For the index of each record that starts a fault, the time of that fault's next end, if it has one.
+pub fn fault_ends_ns(records: &[Record]) -> BTreeMap<usize, u64> {
+    let (mut next_ns, mut ends_ns) = (BTreeMap::new(), BTreeMap::new());
+    for (index, record) in records.iter().enumerate().rev() {
+        match record.event {
+            Event::FaultEnded { fault } => _ = next_ns.insert(fault, record.at_ns),
+            Event::FaultStarted { fault } => ends_ns.extend(next_ns.get(&fault).map(|at_ns| (index, *at_ns))),
+            _ => {}
+        }
+    }
+    ends_ns
 }
 
 /// The duration of a fault, if its end is recorded: `, for 6s`.
-fn how_long(fault: u32, from_ns: u64, later: &[Record]) -> String {
-    let end = later.iter().find(|record| record.event == Event::FaultEnded { fault });
-    let lasts = end.map(|end| end.at_ns - from_ns).filter(|lasts| *lasts > 0);
+fn how_long(from_ns: u64, end_ns: Option<u64>) -> String {
+    let lasts = end_ns.map(|end_ns| end_ns - from_ns).filter(|lasts| *lasts > 0);
     lasts.map(|lasts| format!(", for {}", length(lasts))).unwrap_or_default()
 }
 
@@ -273,7 +289,8 @@ fn joined(lines: &mut [StoryLine], line: &StoryLine) -> bool {
 /// The lines that can still be repeated.
 #[derive(Default)]
 struct RecentLines {
-    indexes: Vec<usize>,
+    /// By the `rest` and the `why` of their sentences.
+    indexes: BTreeMap<(String, String), Vec<usize>>,
     /// The number of lines that were seen.
     seen: usize,
 }
@@ -281,12 +298,15 @@ struct RecentLines {
 impl RecentLines {
     /// Counts the line as a repetition, if it is one.
     fn count(&mut self, lines: &mut [StoryLine], line: &StoryLine) -> bool {
-        self.indexes.extend(std::mem::replace(&mut self.seen, lines.len())..lines.len());
-        self.indexes
-            .retain(|index| lines.get(*index).is_some_and(|other| other.last_ns + AGAIN_NS >= line.at_ns));
+        let words = |line: &StoryLine| (line.sentence.rest.clone(), line.sentence.why.clone());
+        for (index, new) in lines.iter().enumerate().skip(std::mem::replace(&mut self.seen, lines.len())) {
+            self.indexes.entry(words(new)).or_default().push(index);
+        }
+        let Some(indexes) = self.indexes.get_mut(&words(line)) else { return false };
+        indexes.retain(|index| lines[*index].last_ns + AGAIN_NS >= line.at_ns);
         let is_same =
             |index: &&usize| lines[**index].sentence == line.sentence && lines[**index].who == line.who;
-        let mut same = self.indexes.iter().rev().filter(is_same);
+        let mut same = indexes.iter().rev().filter(is_same);
         let Some(&last) = same.next() else { return false };
         if lines[last].again == 0 && same.count() + 1 < TOLD_EACH_TIME {
             return false;
@@ -418,5 +438,17 @@ mod tests {
         assert_eq!(line.subjects(), "n1 n2 n3 n4 n5 and 4 more");
         assert_eq!(line.what(), "report the cluster as up");
         assert_eq!(line.why(), "these events span 38ms");
+    }
+
+    #[test]
+    fn a_line_is_compared_only_with_lines_of_the_same_words() {
+        let (mut recent, mut lines) = (RecentLines::default(), Vec::new());
+        for fault in 100..1_100 {
+            let sentence = sentence(&Event::FaultStarted { fault }, &example::names(), &[]);
+            let line = StoryLine { at_ns: 0, last_ns: 0, who: Vec::new(), sentence, again: 0 };
+            assert!(!recent.count(&mut lines, &line));
+            lines.push(line);
+        }
+        assert_eq!(recent.indexes.values().map(Vec::len).max(), Some(1));
     }
 }

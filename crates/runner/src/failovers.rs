@@ -35,6 +35,13 @@ struct ElectionCandidate {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Failovers {
     stages: Vec<Stages>,
+    /// The indexes of those whose master is neither replaced nor back, and of those with a winner that are not whole yet.
+    /// Events look only at these, because a run can have a failover for each of its faults.
+    undecided: Vec<usize>,
+    unsettled: Vec<usize>,
+    /// The index of the last one of each master, and of the last one that each node has won.
+    last_of: LiteMap<NodeIx, usize>,
+    last_won_by: LiteMap<Place, usize>,
     candidates: LiteMap<Place, ElectionCandidate>,
 }
 
@@ -98,9 +105,12 @@ impl Failovers {
 
     /// Whether a master was replaced so recently that some nodes still see it with its slots.
     fn is_just_replaced(&self, master: NodeIx) -> bool {
-        let Some(last) = self.stages.iter().rposition(|stages| stages.master == master) else { return false };
+        let Some(last) = self.last_of.get(&master).copied() else { return false };
         let stages = &self.stages[last];
-        let is_promoted_again = self.stages[last..].iter().any(|later| later.winner == stages.place);
+        let is_promoted_again = match stages.place {
+            Some(place) => self.last_won_by.get(&place).is_some_and(|won| *won >= last),
+            None => self.stages[last..].iter().any(|later| later.winner.is_none()),
+        };
         stages.winner.is_some() && stages.told.slots_agreed_ms.is_none() && !is_promoted_again
     }
 
@@ -121,10 +131,9 @@ impl Failovers {
     }
 
     fn begin(&mut self, master: NodeIx, place: Option<Place>, cause: &'static str, at: u64) {
-        let under_way = |stages: &Stages| {
-            stages.master == master && stages.winner.is_none() && stages.told.back_ms.is_none()
-        };
-        if !self.stages.iter().any(under_way) {
+        if self.undecided.iter().all(|index| self.stages[*index].master != master) {
+            self.undecided.push(self.stages.len());
+            self.last_of.insert(master, self.stages.len());
             let told = Failover { down_at_ms: Some(Millis::from_ns(at)), ..Failover::default() };
             self.stages.push(Stages { master, place, cause, began_ns: at, winner: None, told });
         }
@@ -132,7 +141,7 @@ impl Failovers {
 
     /// Notes the first time at which the failover of this master reached a stage.
     fn first(&mut self, master: NodeIx, at: u64, stage: impl Fn(&mut Failover) -> &mut Option<Millis>) {
-        let open = self.stages.iter_mut().rev().find(|stages| stages.master == master);
+        let open = self.last_of.get(&master).map(|index| &mut self.stages[*index]);
         if let Some(stages) = open.filter(|stages| stages.winner.is_none()) {
             let since = Millis::from_ns(at - stages.began_ns);
             stage(&mut stages.told).get_or_insert(since);
@@ -160,14 +169,19 @@ impl Failovers {
         let asked = matches!(cause, PromotionCause::ManualFailover | PromotionCause::Takeover);
         let old_place = view.place_of(master);
         // An election can still be won after the master is back, but an operator's request starts a new failover.
-        let under_way = |stages: &&mut Stages| {
+        let under_way = |stages: &Stages| {
             stages.master == master && stages.winner.is_none() && !(asked && stages.told.back_ms.is_some())
         };
-        if self.stages.iter_mut().rev().find(under_way).is_none() {
+        if !self.stages.iter().rev().any(under_way) {
             let began = if asked { candidate.requested_ns } else { candidate.scheduled_ns };
             self.begin(master, old_place, if asked { "manual" } else { "election" }, began.min(at));
         }
-        let Some(stages) = self.stages.iter_mut().rev().find(under_way) else { return };
+        let Some(index) = self.stages.iter().rposition(under_way) else { return };
+        self.undecided.retain(|other| *other != index);
+        self.unsettled.push(index);
+        let last_won = self.last_won_by.entry(winner).or_default();
+        *last_won = index.max(*last_won);
+        let stages = &mut self.stages[index];
         let since =
             |ns: u64| (ns >= stages.began_ns && ns > 0).then(|| Millis::from_ns(ns - stages.began_ns));
         stages.winner = Some(winner);
@@ -180,10 +194,10 @@ impl Failovers {
 
     /// Notes when all running nodes agree on the winner's slots and report state ok.
     fn note_agreement(&mut self, at: u64, view: &dyn WorldView) {
-        for stages in &mut self.stages {
-            let Some(winner) = stages.winner.filter(|_| !stages.told.is_whole()) else {
-                continue;
-            };
+        self.unsettled.retain(|index| !self.stages[*index].told.is_whole());
+        for index in &self.unsettled {
+            let stages = &mut self.stages[*index];
+            let Some(winner) = stages.winner else { continue };
             let since = Millis::from_ns(at - stages.began_ns);
             let Some(new_master) = view.node(winner) else { continue };
             let slots = new_master.peer(new_master.me()).map(|me| me.slots).unwrap_or_default();
@@ -200,12 +214,13 @@ impl Failovers {
 
     /// Notes masters that serve their slots again before a replica has replaced them.
     fn note_returns(&mut self, at: u64, view: &dyn WorldView) {
-        let open = |stages: &&mut Stages| stages.winner.is_none() && stages.told.back_ms.is_none();
-        for stages in self.stages.iter_mut().filter(open) {
+        self.undecided.retain(|index| {
+            let stages = &mut self.stages[*index];
             if stages.place.is_some_and(|place| is_serving(stages.master, place, view)) {
                 stages.told.back_ms = Some(Millis::from_ns(at - stages.began_ns));
             }
-        }
+            stages.told.back_ms.is_none()
+        });
     }
 
     /// All failovers, with names.
@@ -320,5 +335,26 @@ mod tests {
         let timeline = r#"{ "at": "2s", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER"] } },
                           { "when": { "event": "promoted" }, "crash": "n1" }"#;
         assert_eq!(failovers(timeline), [("manual".to_owned(), 2, true)]);
+    }
+
+    /// Follows a run, and counts the failovers that its records have to look at.
+    #[derive(Default)]
+    struct Counting(super::Failovers, usize);
+
+    impl rcsim_observe::Observer for Counting {
+        fn record(&mut self, record: &super::Record, world: &dyn super::WorldView) {
+            self.0.observe(record, world);
+            self.1 = self.1.max(self.0.undecided.len() + self.0.unsettled.len());
+        }
+    }
+
+    #[test]
+    fn a_record_looks_at_no_failover_that_is_over() {
+        let text = r#"{ "name": "x", "until": "2s", "timeline": [{ "every": "10ms", "pause": "n1", "for": "1ms" }] }"#;
+        let scenario = rcsim_scenario::parse(text, "x.json", &crate::vocabulary()).expect("it is valid");
+        let mut counting = Counting::default();
+        crate::run_observed(&scenario, &Options::seeded(1), &|| true, &mut counting);
+        assert!(counting.0.stages.len() > 150, "{}", counting.0.stages.len());
+        assert_eq!(counting.1, 1);
     }
 }

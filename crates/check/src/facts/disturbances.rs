@@ -20,9 +20,46 @@ use super::time_limits::{SECOND_NS, TimeLimits};
 /// A jump of a host's clock.
 #[derive(Clone, Copy, Debug)]
 struct Jump {
-    place: Place,
     at_ns: u64,
     by_ms: i64,
+    /// The sum of the earlier jumps of this clock.
+    before_ms: i64,
+}
+
+/// The jumps of one host's clock, in order of time.
+#[derive(Clone, Debug, Default)]
+struct Jumps {
+    all: Vec<Jump>,
+    total_ms: i64,
+    /// The greatest `total_ms` so far, and the longest jump backwards.
+    highest_ms: i64,
+    longest_back_ms: u64,
+}
+
+impl Jumps {
+    fn add(&mut self, at_ns: u64, by_ms: i64) {
+        self.all.push(Jump { at_ns, by_ms, before_ms: self.total_ms });
+        self.total_ms += by_ms;
+        self.highest_ms = self.highest_ms.max(self.total_ms);
+        self.longest_back_ms = self.longest_back_ms.max(u64::try_from(-by_ms).unwrap_or(0));
+    }
+
+    fn set_back_ms(&self, since_ns: u64) -> u64 {
+        let first = self.all.get(self.all.partition_point(|jump| jump.at_ns < since_ns));
+        first.and_then(|first| u64::try_from(first.before_ms - self.total_ms).ok()).unwrap_or(0)
+    }
+
+    fn is_any_felt(&self, now_ns: u64, window_ns: u64) -> bool {
+        let is_within = |jump: &Jump, back_ms: u64| {
+            now_ns.saturating_sub(jump.at_ns) <= window_ns.saturating_add(back_ms.saturating_mul(1_000_000))
+        };
+        let most_back_ms = self.longest_back_ms.max(self.highest_ms.abs_diff(self.total_ms));
+        self.all.iter().rev().take_while(|jump| is_within(jump, most_back_ms)).any(|jump| {
+            // Several jumps back add up.
+            let own_ms = u64::try_from(-jump.by_ms).unwrap_or(0);
+            is_within(jump, own_ms.max(self.set_back_ms(jump.at_ns)))
+        })
+    }
 }
 
 /// Disturbances and quiet periods of a run.
@@ -43,7 +80,7 @@ pub(crate) struct Disturbances {
     promoted: LiteMap<Place, u64>,
     /// When the views of all nodes were last seen to be equal. Set by the checker that compares them.
     agreed_ns: Cell<Option<u64>>,
-    jumps: Vec<Jump>,
+    jumps: LiteMap<Place, Jumps>,
     /// Whether a node announces an address that does not lead to it.
     is_misaddressed: bool,
     /// The nodes that load their data after a start, and accept no bus connections meanwhile (BT-3).
@@ -74,7 +111,9 @@ impl Disturbances {
             Event::Crashed | Event::PoweredOff | Event::Paused => self.settle_latest(at_ns),
             Event::ClockJumped { by_ms } => {
                 self.settle_latest(at_ns);
-                self.jumps.extend(record.place.map(|place| Jump { place, at_ns, by_ms }));
+                if let Some(place) = record.place {
+                    self.jumps.entry(place).or_default().add(at_ns, by_ms);
+                }
             }
             _ if is_disturbance(&record.event) => (),
             _ => return self.observe_decision(record),
@@ -206,18 +245,15 @@ impl Disturbances {
     /// Whether a recent clock jump at one of these places makes its timeouts unreliable: a jump within `window_ns`,
     /// or a jump backwards that the clock has not caught up yet.
     pub(crate) fn jumped(&self, places: &[Place], now_ns: u64, window_ns: u64) -> bool {
-        self.jumps.iter().filter(|jump| places.contains(&jump.place)).any(|jump| {
-            // Several jumps back add up.
-            let own_ms = u64::try_from(-jump.by_ms).unwrap_or(0);
-            let back_ns = own_ms.max(self.set_back_ms(jump.place, jump.at_ns)).saturating_mul(1_000_000);
-            now_ns.saturating_sub(jump.at_ns) <= window_ns.saturating_add(back_ns)
-        })
+        places
+            .iter()
+            .filter_map(|place| self.jumps.get(place))
+            .any(|jumps| jumps.is_any_felt(now_ns, window_ns))
     }
 
     /// The sum of all backward jumps of the clock at this place since a time, in ms.
     pub(crate) fn set_back_ms(&self, place: Place, since_ns: u64) -> u64 {
-        let jumps = self.jumps.iter().filter(|jump| jump.place == place && jump.at_ns >= since_ns);
-        u64::try_from(-jumps.map(|jump| jump.by_ms).sum::<i64>()).unwrap_or(0)
+        self.jumps.get(&place).map_or(0, |jumps| jumps.set_back_ms(since_ns))
     }
 
     /// Whether any clock ever jumped.
@@ -283,5 +319,17 @@ mod tests {
         assert!(disturbances.jumped(&[Place(0)], 10_000_001, 5));
         assert!(!disturbances.jumped(&[Place(0)], 10_000_006, 5));
         assert!(!disturbances.jumped(&[Place(1)], 1, 5));
+    }
+
+    #[test]
+    fn jumps_back_add_up_until_the_clock_has_caught_up() {
+        let mut disturbances = Disturbances::default();
+        for (second, by_ms) in [(1, 9_000), (2, -4_000), (3, -4_000)] {
+            at(&mut disturbances, second * SECOND_NS, Event::ClockJumped { by_ms });
+        }
+        let back_since = |second| disturbances.set_back_ms(Place(0), second * SECOND_NS);
+        assert_eq!([1, 2, 3, 4].map(back_since), [0, 8_000, 4_000, 0]);
+        let is_felt = |second| disturbances.jumped(&[Place(0)], second * SECOND_NS, SECOND_NS);
+        assert_eq!([11, 12].map(is_felt), [true, false]);
     }
 }

@@ -4,6 +4,8 @@
 //! degrades the path; only then the rules are evaluated. If several rules set the same property, the newest one
 //! applies; blocks, drops and refusals all apply. A host can always reach itself.
 
+use std::collections::{BTreeMap, VecDeque};
+
 use rcsim_engine::DurationSampler;
 
 use super::network_event::MessageClass;
@@ -120,7 +122,14 @@ struct NetworkRule {
     hit: u64,
 }
 
+/// Whether a rule blocks, and its rows.
+type Shape = (bool, Vec<HostSet>);
+
 impl NetworkRule {
+    fn shape(&self) -> Shape {
+        (self.degradation.is_none(), self.rows.clone())
+    }
+
     /// Whether the rule may still affect messages.
     fn has_some_left(&self) -> bool {
         self.degradation.as_ref().and_then(|how| how.count).is_none_or(|count| self.hit < count)
@@ -150,7 +159,10 @@ pub(super) struct PathProperties<'a> {
 pub(super) struct Rules {
     base: Path,
     all: Vec<NetworkRule>,
-    in_force: Vec<u32>,
+    /// In ascending order.
+    in_force: VecDeque<u32>,
+    /// How many rules in force have each shape. Thousands of overlapping faults have few shapes.
+    shapes: BTreeMap<Shape, u32>,
     blocked: Vec<HostSet>,
     degradation: Vec<HostSet>,
     hosts: u32,
@@ -161,7 +173,8 @@ impl Rules {
         Self {
             base,
             all: Vec::new(),
-            in_force: Vec::new(),
+            in_force: VecDeque::new(),
+            shapes: BTreeMap::new(),
             blocked: Vec::new(),
             degradation: Vec::new(),
             hosts,
@@ -173,7 +186,7 @@ impl Rules {
         for index in 0..self.all.len() {
             self.all[index].rows = rows(&self.all[index].area, hosts);
         }
-        self.rebuild();
+        self.count_shapes();
     }
 
     pub(super) fn partition(&mut self, groups: &[Vec<HostIx>]) -> RuleId {
@@ -200,25 +213,30 @@ impl Rules {
         let id = self.all.len() as u32;
         let rows = rows(&area, self.hosts);
         self.all.push(NetworkRule { area, degradation, rows, ledger: RuleEffects::default(), hit: 0 });
-        self.in_force.push(id);
+        self.in_force.push_back(id);
+        *self.shapes.entry(self.all[id as usize].shape()).or_default() += 1;
         self.rebuild();
         RuleId(id)
     }
 
     /// Ends a rule; returns false if it was not active.
     pub(super) fn lift(&mut self, rule: RuleId) -> bool {
-        let before = self.in_force.len();
-        self.in_force.retain(|id| *id != rule.0);
+        let Ok(index) = self.in_force.binary_search(&rule.0) else { return false };
+        self.in_force.remove(index);
+        let shape = self.all[rule.0 as usize].shape();
+        if let Some(count @ 2..) = self.shapes.remove(&shape) {
+            self.shapes.insert(shape, count - 1);
+        }
         self.rebuild();
-        self.in_force.len() < before
+        true
     }
 
     /// Ends all rules that block paths.
     pub(super) fn heal(&mut self) -> Vec<RuleId> {
         let blocks = |id: &&u32| self.all[**id as usize].degradation.is_none();
         let healed: Vec<RuleId> = self.in_force.iter().filter(blocks).map(|id| RuleId(*id)).collect();
-        self.in_force.retain(|id| !healed.contains(&RuleId(*id)));
-        self.rebuild();
+        self.in_force.retain(|id| self.all[*id as usize].degradation.is_some());
+        self.count_shapes();
         healed
     }
 
@@ -226,14 +244,21 @@ impl Rules {
         self.all[rule.0 as usize].ledger
     }
 
+    fn count_shapes(&mut self) {
+        self.shapes.clear();
+        for id in &self.in_force {
+            *self.shapes.entry(self.all[*id as usize].shape()).or_default() += 1;
+        }
+        self.rebuild();
+    }
+
     fn rebuild(&mut self) {
         self.blocked.clear();
         self.degradation.clear();
-        for id in &self.in_force {
-            let rule = &self.all[*id as usize];
-            let bits = if rule.degradation.is_none() { &mut self.blocked } else { &mut self.degradation };
-            bits.resize_with(rule.rows.len(), HostSet::default);
-            bits.iter_mut().zip(&rule.rows).for_each(|(row, more)| row.insert_all(more));
+        for (blocks, rows) in self.shapes.keys() {
+            let bits = if *blocks { &mut self.blocked } else { &mut self.degradation };
+            bits.resize_with(rows.len(), HostSet::default);
+            bits.iter_mut().zip(rows).for_each(|(row, more)| row.insert_all(more));
         }
     }
 
@@ -368,4 +393,22 @@ impl Rules {
 
 fn rows(area: &Area, hosts: u32) -> Vec<HostSet> {
     (0..hosts).map(|host| area.targets(HostIx(host))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_engine::Span;
+
+    use super::*;
+
+    #[test]
+    fn overlapping_faults_are_rebuilt_from_their_few_shapes_and_block_until_the_last_ends() {
+        let mut rules = Rules::new(Path::new(DurationSampler::Constant(Span::ZERO)), 3);
+        let cuts: Vec<RuleId> =
+            (0..1_000).map(|number| rules.cut(&[HostIx(0)], &[HostIx(1 + number % 2)])).collect();
+        assert_eq!(rules.shapes.len(), 2);
+        assert!(cuts[1..].iter().all(|cut| rules.lift(*cut)) && !rules.lift(cuts[1]));
+        assert!(rules.blocks(HostIx(0), HostIx(1)) && !rules.blocks(HostIx(0), HostIx(2)));
+        assert!(rules.lift(cuts[0]) && rules.block_nothing());
+    }
 }

@@ -36,7 +36,10 @@ pub(super) fn of(run: &Summary) -> Vec<IdleFault> {
                 idle.push(unfinished_rollout(run, rollout));
             }
             None => {
-                let (cause, remedy) = diagnose(run, number, fault);
+                // A diagnosis reads the whole run, and the later entries are only counted.
+                let is_shown = idle.len() < LINES_SHOWN;
+                let (cause, remedy) =
+                    if is_shown { diagnose(run, number, fault) } else { Default::default() };
                 idle.push(IdleFault { id: fault.id.clone(), outcome: "had no effect", cause, remedy });
             }
         }

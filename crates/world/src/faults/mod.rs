@@ -13,6 +13,8 @@ mod machine;
 mod network;
 mod process;
 
+use std::collections::BTreeSet;
+
 use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::Command;
@@ -30,6 +32,8 @@ use entry_ids::EntryIds;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Faults {
     started: Vec<StartedFault>,
+    /// The indexes of those that have not ended.
+    active: BTreeSet<usize>,
     /// The number of commands that `command` entries have sent to running nodes.
     console_command_count: u32,
     /// The generator of entry IDs; created when the first action is added during the run.
@@ -87,6 +91,7 @@ impl Faults {
         if let Some(duration) = action.length().or(action.grace()) {
             cx.cluster.schedule.after(duration, WorldEvent::EndFault { fault: self.started.len() as u32 });
         }
+        self.active.insert(self.started.len());
         self.started.push(StartedFault { entry: run.entry, undo });
     }
 
@@ -141,7 +146,7 @@ impl Faults {
     /// Undoes a fault, unless it has already ended. `index` is its position in the list of started faults.
     pub(crate) fn end_fault(&mut self, index: usize, cx: &mut FaultContext<'_>) {
         let (entry, steps) = (self.started[index].entry, std::mem::take(&mut self.started[index].undo));
-        if !steps.is_empty() {
+        if self.active.remove(&index) {
             steps.into_iter().for_each(|step| step.apply(entry, cx));
             cx.cluster.record_entry_end(entry);
         }
@@ -150,7 +155,7 @@ impl Faults {
     /// Ends all active faults; killed processes stay down. Returns whether any fault was active.
     pub(crate) fn end_all_faults(&mut self, cx: &mut FaultContext<'_>) -> bool {
         let was_active = self.has_active_fault();
-        (0..self.started.len()).for_each(|index| self.end_fault(index, cx));
+        self.active.clone().into_iter().for_each(|index| self.end_fault(index, cx));
         if was_active {
             cx.cluster.record(None, Event::Healed);
         }
@@ -158,7 +163,7 @@ impl Faults {
     }
 
     pub(crate) fn has_active_fault(&self) -> bool {
-        self.started.iter().any(|fault| !fault.undo.is_empty())
+        !self.active.is_empty()
     }
 
     /// Performs an action, and returns the steps that will undo it. An action that is over at once returns none.
@@ -237,7 +242,8 @@ impl Faults {
     fn resume_targets(&mut self, who: &Target, run: EntryRun, cx: &mut FaultContext<'_>) {
         let hosts = select_target_hosts(who, run, &mut cx.cluster);
         let resumes_target = |step: &mut Undo| matches!(step, Undo::Resume(host, _) if hosts.contains(host));
-        for StartedFault { entry, undo } in self.started.iter_mut().filter(|fault| !fault.undo.is_empty()) {
+        self.active.retain(|index| {
+            let StartedFault { entry, undo } = &mut self.started[*index];
             for step in undo.extract_if(.., resumes_target) {
                 cx.cluster.ledger.count_effect(run.entry, "processes", 1);
                 step.apply(*entry, cx);
@@ -245,12 +251,13 @@ impl Faults {
             if undo.is_empty() {
                 cx.cluster.record_entry_end(*entry);
             }
-        }
+            !undo.is_empty()
+        });
     }
 
     /// Ends all partitions, cuts and degraded links.
     fn end_network_faults(&mut self, run: EntryRun, cx: &mut FaultContext<'_>) {
-        for index in 0..self.started.len() {
+        for index in self.active.clone() {
             if self.started[index].undo.iter().any(|step| matches!(step, Undo::LiftNetworkRule(_))) {
                 cx.cluster.ledger.count_effect(run.entry, "faults_ended", 1);
                 self.end_fault(index, cx);

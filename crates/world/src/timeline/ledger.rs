@@ -21,6 +21,8 @@ pub(crate) struct Ledger {
     entries: Vec<EntryEffects>,
     /// Timeline indexes of the `check` entries, which are not faults and get no fault number.
     checks: Vec<usize>,
+    /// Timeline indexes of the other entries, by their fault number.
+    faults: Vec<usize>,
 }
 
 /// The effects of one timeline entry so far.
@@ -43,7 +45,8 @@ impl Ledger {
 
     /// Adds empty counters for an entry that is appended to the timeline.
     pub(crate) fn add_entry(&mut self, action: &Action) {
-        self.checks.extend(matches!(action, Action::Check(_)).then_some(self.entries.len()));
+        let list = if matches!(action, Action::Check(_)) { &mut self.checks } else { &mut self.faults };
+        list.push(self.entries.len());
         self.entries.push(EntryEffects::default());
     }
 
@@ -54,7 +57,7 @@ impl Ledger {
 
     /// The number of timeline entries, not counting `check` entries.
     pub(crate) fn fault_count(&self) -> usize {
-        self.entries.len() - self.checks.len()
+        self.faults.len()
     }
 
     pub(super) fn record_start(&mut self, entry: usize, now: Nanos) {
@@ -111,7 +114,7 @@ impl Ledger {
 
     /// The targets and effects of the fault with this number; `None` if there is no such fault.
     pub(crate) fn summarize_fault(&self, number: usize, hosts: &Hosts, io: &Io) -> Option<FaultLedger> {
-        let index = self.checks.iter().fold(number, |entry, check| entry + usize::from(*check <= entry));
+        let index = *self.faults.get(number)?;
         let (entry, effects) = io.scenario.timeline.get(index).zip(self.entries.get(index))?;
         Some(FaultLedger {
             id: entry.id.clone(),
