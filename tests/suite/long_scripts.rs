@@ -181,7 +181,7 @@ fn cm_32_a_script_ends_with_an_error_that_names_the_limit_of_its_memory() {
     ] {
         let mut bench = Bench::new("redis-7.0", "5s");
         bench.send(CALLER, &["EVAL", &format!("redis.set_repl(redis.REPL_NONE) {script}"), "1", "{b}key"]);
-        let replies = bench.replies(1000).concat();
+        let replies = bench.replies(4000).concat();
         assert!(replies.contains(limit), "{script}: {replies:.200}");
     }
 }

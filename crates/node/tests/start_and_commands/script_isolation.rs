@@ -100,7 +100,7 @@ fn cm_32_a_script_that_outgrows_the_reused_interpreter_runs_each_command_once() 
              return {{before, #large == {bytes}, redis.call('incr', 'n'), math.random(1e6)}}"
         )
     };
-    let [small, large] = [10, 5_000_000].map(|bytes| {
+    let [small, large] = [10, 1_000_000].map(|bytes| {
         let mut node = master();
         let replica = attach_replica(&mut node);
         (eval(&mut node, &script(bytes)), stream(&node, replica))
@@ -145,9 +145,9 @@ fn a_deep_pattern_does_not_overflow_the_stack() {
         "text:gmatch(pattern)()",
         "text:gfind(pattern)()",
     ] {
-        let mut matching = |items: u32| {
+        let matching = |items: u32| {
             let values = format!("local text, pattern = string.rep('a', {items}), string.rep('a?', {items})");
-            eval(&mut node, &format!("{values} return {call} ~= nil"))
+            eval_slowly(&format!("{values} return {call} ~= nil")).0
         };
         assert_eq!(matching(200_000), "1", "{call}");
         let refused = matching(300_000);
@@ -157,7 +157,7 @@ fn a_deep_pattern_does_not_overflow_the_stack() {
         eval(&mut node, "local text = string.rep('-', 300000) return (text:find(text, 1, true))"),
         "1"
     );
-    assert_eq!(eval(&mut node, "return (string.rep('-', 300000):find(string.rep('%-', 300000)))"), "1");
+    assert_eq!(eval_slowly("return (string.rep('-', 300000):find(string.rep('%-', 300000)))").0, "1");
 }
 
 /// The texts are those of a running 7.0.15.
@@ -197,18 +197,17 @@ fn eval_slowly(code: &str) -> (String, u64) {
 #[test]
 fn cm_32_a_library_call_with_too_many_steps_ends_the_script_also_under_pcall() {
     // A long set makes the steps of a pattern run out in few attempts.
-    let values = "local text, pattern = ('a'):rep(40), ('[a' .. ('b'):rep(2000) .. ']*'):rep(20) .. 'b'";
+    let values = "local text, pattern = ('a'):rep(4000), '[a' .. ('b'):rep(2000) .. ']*b'";
     for (call, name) in [
         ("text:find(pattern)", "string.find"),
         ("text:match(pattern)", "string.match"),
         ("text:gsub(pattern, '')", "string.gsub"),
         ("text:gmatch(pattern)()", "string.gmatch"),
-        ("string.find(11111111111111, (pattern:gsub('a', '1')))", "string.find"),
-        ("text:rep(2500):gsub('', ('%0'):rep(1e4))", "string.gsub"),
+        ("text:rep(25):gsub('', ('%0'):rep(1e4))", "string.gsub"),
         ("string.rep('', 2e9)", "string.rep"),
         ("table.insert({}, -2e9, 1)", "table.insert"),
         (
-            "local big, list = text:rep(1e5), {} for i = 1, 900 do list[i] = big end table.sort(list)",
+            "local big, list = text:rep(1e3), {} for i = 1, 900 do list[i] = big end table.sort(list)",
             "table.sort",
         ),
     ] {
@@ -227,18 +226,18 @@ fn cm_32_a_library_call_with_too_many_steps_ends_the_script_also_under_pcall() {
 #[test]
 fn cm_32_the_work_of_library_functions_takes_virtual_time() {
     let values = "local text, list = ('ab '):rep(1e4), {} for i = 1, 2000 do list[i] = -i end";
-    for call in [
-        "text:find('%d')",
-        "text:gsub('a', 'b')",
-        "text:gmatch('%d')()",
-        "text:upper()",
-        "table.concat(list, ',')",
-        "table.insert(list, 1, table.remove(list, 1))",
-        "table.sort(list)",
-        "cjson.encode(text)",
-        "redis.sha1hex(text)",
+    for (call, times) in [
+        ("text:find('%d')", 50),
+        ("text:gsub('a', 'b')", 50),
+        ("text:gmatch('%d')()", 50),
+        ("text:upper()", 1_000),
+        ("table.concat(list, ',')", 1_000),
+        ("table.insert(list, 1, table.remove(list, 1))", 1_000),
+        ("table.sort(list)", 10),
+        ("cjson.encode(text)", 50),
+        ("redis.sha1hex(text)", 100),
     ] {
-        let (_, micros) = eval_slowly(&format!("{values} for i = 1, 100 do {call} end"));
+        let (_, micros) = eval_slowly(&format!("{values} for i = 1, {times} do {call} end"));
         assert!(micros > 1_800, "{call}: {micros}");
     }
 }

@@ -27,6 +27,9 @@ pub(super) const MAX_OUTPUT: usize = 512 << 20;
 const TOO_LARGE: &str = "rcsim does not build";
 /// The maximum number of Lua instructions for loading a library: the 500 ms that a real server allows.
 const LOAD_STEPS: u64 = 50_000_000;
+/// This many steps of library functions take no time in a script. Their costs are rough guesses, which are meant to end
+/// runaway scripts, not to time ordinary ones.
+const FREE_STEPS: u64 = 1_000_000;
 
 /// The chunk names that Lua prints in error messages.
 pub(super) const SCRIPT: &str = "@user_script";
@@ -91,7 +94,7 @@ pub(super) fn is_too_large(error: &Error) -> bool {
 struct CallClock {
     /// With a number it counts that many batches of steps; without one it reads the elapsed seconds.
     callback: Function,
-    /// The steps of library functions that do not fill a batch yet.
+    /// The steps of all library functions so far.
     steps: AtomicU64,
 }
 
@@ -103,9 +106,9 @@ pub(super) fn read_clock(lua: &Lua) -> Result<f64> {
 /// Counts the work of a library function like this many Lua instructions.
 pub(super) fn count_steps(lua: &Lua, steps: u64) -> Result<()> {
     let batches = lua.app_data_ref::<CallClock>().map_or(0, |clock| {
-        let steps = clock.steps.load(Ordering::Relaxed) + steps;
-        clock.steps.store(steps % u64::from(PORTION), Ordering::Relaxed);
-        steps / u64::from(PORTION)
+        let batches = |steps: u64| steps.saturating_sub(FREE_STEPS) / u64::from(PORTION);
+        let before = clock.steps.fetch_add(steps, Ordering::Relaxed);
+        batches(before + steps) - batches(before)
     });
     if batches == 0 {
         return Ok(());
