@@ -66,7 +66,11 @@ fn reason(ledger: &FaultLedger, kind: ActionKind) -> String {
     let is_about_processes = kind.subject() == ActionSubject::Process && kind != ActionKind::PowerOff;
     let without_effect =
         if is_about_processes && !ledger.fired() { ", but this changed nothing" } else { "" };
-    format!("{}{without_effect}", named(ledger))
+    let limit = match ledger.effect.contains_key("ended_at_limit") {
+        true => "; rcsim ended it at one of its limits, where a real server would stay busy",
+        false => "",
+    };
+    format!("{}{without_effect}{limit}", named(ledger))
 }
 
 /// The beginning of a command line. The report shows all of it above the program's output.

@@ -86,3 +86,11 @@ fn orders_in_serve_get_free_ids_and_their_own_sentences() {
     let json = rcsim_reading(orders, &[&serve[..], &["--format", "json"]].concat()).stdout;
     assert!(json.contains("\"crash-1\"") && json.contains("\"crash-3\""), "{json}");
 }
+
+#[test]
+fn the_story_says_that_a_script_was_ended_at_a_limit() {
+    let entry =
+        r#"{ "at": "1s", "command": { "node": "n1", "argv": ["EVAL", "string.rep('', 2e9)", "0"] } }"#;
+    let ended = run_text(&format!(r#"{{ "name": "x", "until": "5s", "timeline": [{entry}] }}"#), &[]);
+    assert!(ended.stdout.contains("rcsim ended it at one of its limits"), "{ended:?}");
+}

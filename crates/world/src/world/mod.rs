@@ -16,6 +16,7 @@ use rcsim_client::Program;
 use rcsim_engine::Nanos;
 use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
 use rcsim_observe::{ClientFailure, DetailKinds, Details, Operation, Packet, Place, Record, RecordedWrite};
+use rcsim_protocol::Reply;
 use rcsim_protocol::resp::CommandDecoder;
 use rcsim_scenario::{Action, Addition, CommandLine, Scenario, State, Target};
 
@@ -77,7 +78,13 @@ impl World {
 
     /// Takes the commands of timeline entries that have been answered or abandoned since the last call.
     pub fn take_command_results(&mut self) -> Vec<CommandResult> {
-        take(&mut self.io.journal.command_results)
+        let results = take(&mut self.io.journal.command_results);
+        for result in &results {
+            if matches!(&result.reply, Some(Reply::Error(text)) if text.starts_with("ERR rcsim ends ")) {
+                self.ledger.count_effect(result.entry as usize, "ended_at_limit", 1);
+            }
+        }
+        results
     }
 
     /// Takes the starts and ends of timeline entries since the last call.
