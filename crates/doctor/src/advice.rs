@@ -15,6 +15,10 @@ use crate::repair::Repair;
 use crate::step::Step;
 use crate::words::{agreeing, joined, slots_text};
 
+/// The use of a file with saved keys.
+pub(crate) const COPY_BACK: &str = "Afterwards, load the file into a server without cluster mode, and copy from there the \
+                                    keys that the cluster lacks; the manual's page on doctor has the commands.";
+
 /// A sentence and the commands that belong to it.
 pub(crate) struct Instruction {
     pub(crate) text: String,
@@ -196,8 +200,8 @@ impl Adviser<'_> {
         let resyncing = resyncing(state, repair);
         if !resyncing.is_empty() {
             checks.push(Instruction::sentence(format!(
-                "Copy the data files of {} to a safe place first. A node that returns as a replica replaces them, and any \
-                 key that only they have is lost.",
+                "Copy the data files of {} to a safe place first. A node that returns as a replica drops its data, on \
+                 disk and in memory, and any key that only it has is lost.",
                 state.names(&resyncing)
             )));
         }
@@ -311,8 +315,7 @@ impl Adviser<'_> {
             if replicas.is_empty() { "" } else { " After SAVE, copy the file out of the node's folder." };
         format!(
             "{stop}Save the keys of {}.{copy} Continue only when you have every file; if a command fails, remove the \
-             cause that it names, and repeat it. After the repair, load the file into a server without cluster mode, \
-             and copy from there the keys that the cluster lacks.",
+             cause that it names, and repeat it. {COPY_BACK}",
             self.0.names(nodes)
         )
     }
@@ -364,7 +367,7 @@ impl Adviser<'_> {
             unserved => format!("up to {unserved} of {SLOT_COUNT} slots are still not served"),
         }];
         let loses_nothing = repair.losses.is_empty() && repair.hazards.is_empty();
-        let whose = if resyncing(state, repair).is_empty() { "" } else { " that a running node has" };
+        let whose = if resyncing(state, repair).is_empty() { "" } else { " that the cluster has now" };
         parts.extend(loses_nothing.then(|| format!("no key is lost{whose}")));
         parts.extend(self.remaining_refusals(repair));
         parts.extend(end.has_open_slots.then(|| "slots may stay open".to_owned()));

@@ -54,7 +54,9 @@ pub(crate) fn nodes_to_back_up(state: &ClusterState, steps: &[Step]) -> Vec<usiz
 fn dropped_copy(state: &ClusterState, node: usize) -> Option<String> {
     let keys = state.keys(node).filter(|_| state.nodes[node].is_replica)?;
     let master = state.nodes[node].master.and_then(|id| state.index_of(id));
-    let slots = master.map(|master| &state.nodes[master].slots).filter(|slots| !slots.is_empty());
+    let is_of_shard = state.info(node).and_then(|info| info.foreign_keys()).is_none_or(|(keys, _)| keys == 0);
+    let slots =
+        master.map(|master| &state.nodes[master].slots).filter(|slots| is_of_shard && !slots.is_empty());
     Some(format!(
         "the keys{} that only {name} has are lost: {name} drops its {} when it syncs with a master",
         slots.map(|slots| format!(" of {}", slots_text(slots))).unwrap_or_default(),

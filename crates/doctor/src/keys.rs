@@ -1,5 +1,7 @@
 //! The keys of the simulated cluster. One key stands for all keys that share its fate: same slots, same copies.
 
+use std::collections::BTreeSet;
+
 use rcsim_protocol::{Slot, SlotSet, key_slot};
 
 use crate::case::{Case, shard_of_spares};
@@ -138,11 +140,11 @@ fn data_of(state: &ClusterState, slots: &SlotSet) -> Vec<(Data, Vec<usize>)> {
     }
     data.push((Data::Shard, copies));
     data.extend(owners.iter().map(|owner| (Data::LastWrites(*owner), vec![*owner])));
-    if let Some(mark) = state.open_slots.iter().find(|mark| slots.contains(mark.slot)) {
-        let target = state.target_of(mark);
-        let target = target.filter(|target| !owners.contains(target) && !state.nodes[*target].is_replica);
-        data.extend(target.map(|target| (Data::Moved(target), with_replicas(state, target))));
-    }
+    let marks = state.open_slots.iter().filter(|mark| slots.contains(mark.slot));
+    let targets: BTreeSet<usize> = marks.filter_map(|mark| state.target_of(mark)).collect();
+    let targets =
+        targets.into_iter().filter(|target| !owners.contains(target) && !state.nodes[*target].is_replica);
+    data.extend(targets.map(|target| (Data::Moved(target), with_replicas(state, target))));
     data
 }
 

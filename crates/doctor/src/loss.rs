@@ -125,7 +125,7 @@ impl Loss {
             Data::Unowned => format!(
                 "the keys of {slots} are lost unless the master that gets these slots holds them. If the check finds \
                  keys on another master, give the slots to that one. If a failed or removed node has them, bring it \
-                 back instead"
+                 back instead: `NODES=IP:PORT sh collect.sh …` shows it to doctor"
             ),
         }
     }

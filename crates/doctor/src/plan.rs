@@ -317,12 +317,12 @@ impl<'a> Planner<'a> {
         self.serving(claimants.max_by_key(|node| nodes[*node].epoch)?)
     }
 
-    /// The open slots, by their source and target.
+    /// The open slots, by their source and target. A slot may have several targets.
     fn migrations(&self) -> BTreeMap<(usize, usize), SlotSet> {
-        let (mut moves, mut seen) = (BTreeMap::<(usize, usize), SlotSet>::new(), SlotSet::empty());
+        let mut moves = BTreeMap::<(usize, usize), SlotSet>::new();
         for mark in &self.state.open_slots {
             let ends = self.owner(mark.slot).zip(self.state.target_of(mark).and_then(|it| self.serving(it)));
-            if let Some(ends) = ends.filter(|(source, target)| source != target && seen.insert(mark.slot)) {
+            if let Some(ends) = ends.filter(|(source, target)| source != target) {
                 moves.entry(ends).or_insert_with(SlotSet::empty).insert(mark.slot);
             }
         }
@@ -374,8 +374,13 @@ impl<'a> Planner<'a> {
             self.push_if_any(dropped_slots(state), Step::AddSlots);
         }
         let mut unclosed: SlotSet = state.open_slots.iter().map(|mark| mark.slot).collect();
-        for ((source, target), slots) in self.migrations() {
-            if undoes {
+        let migrations = self.migrations();
+        // A slot that is on its way to two targets can only go back to its owner.
+        let all: SlotSet = migrations.values().flat_map(SlotSet::iter).collect();
+        let is_forked =
+            migrations.values().map(|slots| usize::from(slots.len())).sum::<usize>() > all.len().into();
+        for ((source, target), slots) in migrations {
+            if undoes || is_forked {
                 unclosed = unclosed.without(&slots);
                 self.return_keys(target, source, slots, true);
             } else {

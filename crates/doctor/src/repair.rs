@@ -36,6 +36,16 @@ impl Repair {
         self.losses.iter().map(|loss| loss.severity(state)).chain(of_hazards).max()
     }
 
+    /// Whether it hands over slots whose owner is known not to be migrating them. Nobody may have meant them to move: a
+    /// server also marks a slot as importing when it starts with keys of it.
+    fn begins_a_migration(&self, state: &ClusterState) -> bool {
+        self.steps.iter().any(|step| {
+            let Step::Drain { source, slots, .. } = step else { return false };
+            let is_sent = state.open_slots.iter().any(|mark| mark.is_source && slots.contains(mark.slot));
+            !is_sent && state.nodes[*source].view.is_some()
+        })
+    }
+
     /// The nodes that must take writes for the keys to move, but refuse them now. A full node can still send keys.
     pub(crate) fn refusing_nodes(&self, state: &ClusterState) -> Vec<usize> {
         let refuses = |node: usize, receives: bool| {
@@ -94,6 +104,7 @@ impl<'a> Bench<'a> {
                 repair.severity(self.state),
                 !repair.end.is_repaired(),
                 repair.refusing_nodes(self.state).len(),
+                repair.begins_a_migration(self.state),
             )
         });
         repairs

@@ -48,6 +48,8 @@ pub(crate) struct RecordedView {
     pub(crate) reported_open: SlotSet,
     /// The host and port at which the collect script reached the node.
     pub(crate) asked_at: Option<(String, u16)>,
+    /// The addresses at which the collect script reached two processes with this node's ID.
+    pub(crate) twins: Option<[(String, u16); 2]>,
     /// The node's INFO, CLUSTER INFO and settings.
     pub(crate) info: ServerInfo,
 }

@@ -110,11 +110,16 @@ fn latest_of_each_node(all: &[RecordedView], notes: &mut Vec<String>) -> Vec<Rec
                 me.id.short()
             ));
         }
+        let processes = [&*earlier, view].map(|it| it.info.field("run_id"));
+        let addresses =
+            earlier.asked_at.clone().zip(view.asked_at.clone()).filter(|(one, other)| one != other);
+        let are_two = matches!(processes, [Some(one), Some(other)] if one != other);
+        let twins = addresses.filter(|_| are_two).map(<[_; 2]>::from).or(earlier.twins.take());
         let asked_at = view.asked_at.clone().or(earlier.asked_at.take());
         if keeps_new {
             *earlier = view.clone();
         }
-        earlier.asked_at = asked_at;
+        (earlier.asked_at, earlier.twins) = (asked_at, twins);
     }
     notes.dedup();
     views

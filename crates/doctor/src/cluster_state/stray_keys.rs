@@ -50,7 +50,8 @@ pub(super) fn find(nodes: &[KnownNode], views: &[RecordedView], open_slots: &[Op
         incoming.entry(mark.peer).or_insert_with(SlotSet::empty).insert(mark.slot);
     }
     let of_node = |(node, known): (usize, &KnownNode)| {
-        let (all, mut counts) = views[known.view?].info.foreign_keys().filter(|_| !known.is_outside)?;
+        let (all, mut counts) =
+            views[known.view?].info.foreign_keys().filter(|_| !known.is_outside && !known.is_replica)?;
         let hidden = all.saturating_sub(counts.values().sum());
         counts.retain(|slot, _| incoming.get(&known.id).is_none_or(|slots| !slots.contains(*slot)));
         (hidden > 0 || !counts.is_empty()).then_some(StrayKeys { node, counts, hidden })

@@ -18,6 +18,7 @@ pub(super) const WRITE_LIMITS: [&str; 3] =
 pub(super) fn faults(state: &ClusterState) -> Vec<Fault> {
     let mut faults = silent_nodes(state);
     faults.extend(shared_addresses(state));
+    faults.extend(infos(state).filter_map(|(node, _)| twin(state, node)));
     faults.extend(nameless_masters(state));
     faults.extend(infos(state).filter_map(|(node, info)| too_many_clients(state, node, info)));
     faults.extend(read_only_masters(state));
@@ -28,6 +29,11 @@ pub(super) fn faults(state: &ClusterState) -> Vec<Fault> {
             format!("{text}: a client that one master serves may be refused by another"),
             remedy,
         ));
+    }
+    if let Some(text) = different_setting(state, &masters, "number_of_functions") {
+        let remedy =
+            "Unless that is meant, load the libraries on every master: FUNCTION LOAD acts on one shard only.";
+        faults.push(fault(format!("{text}: FCALL fails where a function is missing"), remedy));
     }
     for name in WRITE_LIMITS {
         let Some(text) = different_setting(state, &masters, name) else { continue };
@@ -88,8 +94,10 @@ fn remedy_for_silence(
     let names = state.names(nodes);
     let text = match silence {
         Silence::NoReply if !runs => format!(
-            "Look at the host of {names}. If the process exists but is stopped, swapping or waiting for its disk, let it \
-             continue: that counts as bringing it back."
+            "Look at the host of {names}. If the process exists but is stopped, swapping or waiting for its disk, letting \
+             it continue brings it back. DANGER: a master that has been replaced then deletes its keys at once, including \
+             writes that its successor never got. To keep them, first block all its connections to and from the other \
+             nodes, let it continue, and save its keys with `redis-cli --rdb FILE`."
         ),
         Silence::NoReply => format!(
             "Either CLIENT PAUSE ALL is in force on {names}, which ends only when its time is over, or a firewall drops \
@@ -173,6 +181,24 @@ fn shared_addresses(state: &ClusterState) -> Vec<Fault> {
         )
     };
     shared.map(of_address).collect()
+}
+
+/// A node that was started from a copy of another one's folder has its ID.
+fn twin(state: &ClusterState, node: usize) -> Option<Fault> {
+    let addresses = state
+        .view_of(node)?
+        .twins
+        .as_ref()?
+        .each_ref()
+        .map(|(host, port)| format!("{}:{port}", in_line(host)));
+    let text = format!(
+        "two processes have the ID of {}, at {}: each may have taken writes that the other lacks",
+        state.name(node),
+        listed(&addresses)
+    );
+    let remedy = "DANGER: stopping either process loses the writes that only it has. Save the keys of both with \
+                  `redis-cli --rdb FILE`. Then stop the copy, and remove its nodes.conf before it starts again.";
+    Some(fault(text, remedy))
 }
 
 fn nameless_masters(state: &ClusterState) -> Option<Fault> {
@@ -268,7 +294,7 @@ pub(super) fn different_users(state: &ClusterState, nodes: &[usize]) -> Vec<Stri
     users.into_iter().filter_map(difference).collect()
 }
 
-/// A sentence if these nodes have different values of a setting.
+/// A sentence if these nodes have different values of a setting, or of a field of INFO.
 pub(super) fn different_setting(state: &ClusterState, nodes: &[usize], name: &str) -> Option<String> {
     let mut values: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for node in nodes {

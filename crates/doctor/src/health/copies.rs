@@ -3,9 +3,10 @@
 use rcsim_report::shell;
 
 use super::{Fault, infos};
-use crate::advice::Instruction;
+use crate::advice::{COPY_BACK, Instruction};
 use crate::cluster_state::ClusterState;
 use crate::commands::Commands;
+use crate::input::{ServerInfo, Silence};
 use crate::words::counted;
 
 /// Marks each foreign slot that has keys as importing, because only then does the server count them (DV-120).
@@ -22,30 +23,41 @@ fn unlinked_master(state: &ClusterState, replica: usize) -> Option<usize> {
     (state.info(replica)?.is_link_up == Some(false)).then_some(master)
 }
 
-/// Whether a replica may have keys that its running master has lost, and would drop them at its next sync: it has more
-/// keys, or the master has restarted since their link broke.
+/// The number of a replica's keys that are not in its master's slots, if they were counted.
+fn keys_of_other_shards(state: &ClusterState, replica: usize) -> Option<u64> {
+    Some(state.info(replica)?.foreign_keys()?.0)
+}
+
+/// Whether a replica may have keys that its running master lacks, and would drop them at its next sync. It does not if the
+/// master is known to have as many, and has not restarted since their link broke.
 pub(crate) fn may_have_only_copy(state: &ClusterState, replica: usize) -> bool {
     let Some(master) = unlinked_master(state, replica) else { return false };
+    let Some(own) = state.keys(replica).filter(|keys| *keys > 0) else { return false };
     let down_s = state.info(replica).and_then(|info| u64::try_from(info.link_down_s?).ok());
     let uptime_s = state.info(master).and_then(|info| info.number("uptime_in_seconds"));
     let has_restarted = uptime_s.zip(down_s).is_some_and(|(uptime_s, down_s)| uptime_s <= down_s + 2);
-    state
-        .keys(replica)
-        .zip(state.keys(master))
-        .is_some_and(|(own, its)| own > its || (own > 0 && has_restarted))
+    has_restarted
+        || state.keys(master).is_none_or(|its| own > its)
+        || keys_of_other_shards(state, replica) > Some(0)
 }
 
 pub(super) fn only_copies(state: &ClusterState) -> Vec<Fault> {
     let of_replica = |(replica, _)| {
         let master = unlinked_master(state, replica).filter(|_| may_have_only_copy(state, replica))?;
-        let keys = |node: usize| counted(state.keys(node).unwrap_or(0) as usize, "key");
+        let keys = |node: usize| {
+            state.keys(node).map_or("an unknown number".to_owned(), |it| counted(it as usize, "key"))
+        };
+        let foreign = keys_of_other_shards(state, replica).filter(|keys| *keys > 0).map(|keys| {
+            format!(". {keys} of the replica's are in other slots than the master's: it seems to come from another shard")
+        });
         let (name, of_master) = (state.name(replica), state.name(master));
         Some(Fault {
             text: format!(
-                "the replication link of {name} is down, and it may have keys that its master has lost: {name} has {}, \
-                 {of_master} has {}",
+                "the replication link of {name} is down, and it may have keys that its master lacks: {name} has {}, \
+                 {of_master} has {}{}",
                 keys(replica),
-                keys(master)
+                keys(master),
+                foreign.unwrap_or_default()
             ),
             remedy: vec![
                 Instruction::sentence(format!(
@@ -64,22 +76,27 @@ pub(super) fn only_copies(state: &ClusterState) -> Vec<Fault> {
     infos(state).filter_map(of_replica).collect()
 }
 
-/// A promotion is offered only for the one node of the shard that has the most keys.
+/// A promotion is offered only for the node of the shard that has the most keys, and only if they are known to be of that
+/// shard: a new master may delete all others.
 fn choice_of_copy(state: &ClusterState, replica: usize, master: usize) -> Instruction {
     let (name, of_master) = (state.name(replica), state.name(master));
     let fullest =
         state.running_replicas(master).into_iter().rev().chain([master]).max_by_key(|it| state.keys(*it));
-    let otherwise = format!(
-        "remove the cause that the log of {name} names. Keys that the shard lacks can be copied from a server without \
-         cluster mode that has loaded the file"
-    );
-    match fullest == Some(replica) {
-        false => Instruction::sentence(format!("Then {otherwise}.")),
+    let is_loading = state.nodes[master].silence == Some(Silence::Loading)
+        || state.info(master).is_some_and(|info| info.number("loading") == Some(1));
+    let is_fit = fullest == Some(replica)
+        && (state.keys(master).is_some() || is_loading)
+        && !state.nodes[master].slots.is_empty()
+        && keys_of_other_shards(state, replica) == Some(0);
+    let otherwise =
+        format!("let the link come up; if it does not, the log of {name} has the cause. {COPY_BACK}");
+    match is_fit {
+        false => Instruction::sentence(format!("Then {otherwise}")),
         true => Instruction::with_command(
             format!(
                 "Then, to keep the keys of {name}, promote it. DANGER: {of_master} then deletes its own keys, with all \
-                 writes since the link broke, so save those in the same way first. To keep the keys of {of_master}, \
-                 leave this command out, and {otherwise}."
+                 writes that {name} has not received, so save those or copy its data files first. To keep the keys of \
+                 {of_master}, leave this command out, and {otherwise}"
             ),
             Commands(state).at(replica, "CLUSTER FAILOVER FORCE"),
         ),
@@ -88,7 +105,7 @@ fn choice_of_copy(state: &ClusterState, replica: usize, master: usize) -> Instru
 
 /// Without those that a broken network or a master without slots explains.
 pub(super) fn broken_links(state: &ClusterState) -> Vec<Fault> {
-    let of_replica = |(replica, info): (usize, &crate::input::ServerInfo)| {
+    let of_replica = |(replica, info): (usize, &ServerInfo)| {
         let master = unlinked_master(state, replica).filter(|_| !may_have_only_copy(state, replica))?;
         let is_heard = state
             .view_of(replica)

@@ -130,6 +130,11 @@ impl Subject<'_> {
         reasons.into_iter().map(fault).collect()
     }
 
+    fn has_large_buffers(&self) -> bool {
+        let buffers = self.info.number("mem_clients_normal").unwrap_or(0);
+        Memory::of(self.info).is_some_and(|memory| buffers > memory.used / 4)
+    }
+
     fn is_shutting_down(&self) -> bool {
         self.info.field("shutdown_in_milliseconds").is_some()
     }
@@ -201,7 +206,8 @@ impl Subject<'_> {
                 step(
                     format!(
                         "The log of {name} has the cause: usually a full disk, a folder that it may not write to, or \
-                         no memory for a fork. Remove that, and save again. The status must then be ok."
+                         no memory for a fork. Remove that, and save again. The status must then be ok. If that takes too long, \
+                         `CONFIG SET stop-writes-on-bgsave-error no` lets writes go on unsaved."
                     ),
                     &[
                         "BGSAVE",
@@ -219,6 +225,13 @@ impl Subject<'_> {
                     &["INFO persistence | grep aof_last_write_status"],
                 ),
             ],
+            Refusal::Memory if self.has_large_buffers() => vec![step(
+                format!(
+                    "The buffers of clients take over a quarter of the memory of {name}. Find those with a large tot-mem, \
+                     and end them with CLIENT KILL ID, which drops their unread replies. Or raise maxmemory."
+                ),
+                &["CLIENT LIST"],
+            )],
             Refusal::Memory => vec![step(
                 format!(
                     "Raise the maxmemory of {name} and its replicas, if their hosts have the memory. Otherwise delete \

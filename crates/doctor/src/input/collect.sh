@@ -17,10 +17,12 @@ settings='CONFIG GET save stop-writes-on-bgsave-error min-replicas-to-write repl
 write_test='#!lua
 return "accepted"'
 
-# Counts a master's keys in slots that it neither owns nor imports, in all databases. It is a script so that no write
+# Counts a node's keys in slots that its shard neither owns nor imports, in all databases. It is a script so that no write
 # comes between the counts; it blocks the node for some milliseconds for each database that has keys.
 count_keys='local own, foreign, slots = {}, 0, {}
-local line = redis.call("CLUSTER", "NODES"):match("myself%S* %S+ %S+ %S+ %S+ %S+([^\n]*)")
+local nodes = "\n" .. redis.call("CLUSTER", "NODES")
+local master = nodes:match("myself,slave%S* (%x+)") or nodes:match("\n(%x+) %S+ myself")
+local line = nodes:match("\n" .. master .. string.rep(" %S+", 7) .. "([^\n]*)")
 for word in line:gmatch("%S+") do
   local first = word:match("^%d+") or word:match("^%[(%d+)%-<")
   if first then for slot = tonumber(first), tonumber(word:match("^%d+%-(%d+)") or first) do own[slot] = true end end
@@ -64,8 +66,9 @@ ask_node() {
   ask "$@" CONFIG GET 'cluster-*' || return 0
   ask "$@" $settings || return 0
   ask "$@" ACL LIST | sed 's/ #[0-9a-f]*//g'
-  case $table in *myself,master*) ;; *) return 0 ;; esac
+  case $info in *master_link_status:up*) return 0 ;; esac
   ask "$@" EVAL_RO "$count_keys" 0
+  case $table in *myself,master*) ;; *) return 0 ;; esac
   # Without a time limit, a node that has paused writes would stop the script.
   [ -n "$limit" ] || return 0
   printf 'rcsim_write_test:%s\n' "$({ ask "$@" EVAL "$write_test" 0 || echo "exit $?"; } | tr '\r\n' '  ')"

@@ -139,7 +139,7 @@ impl ServerInfo {
         fields.filter_map(|(name, counts)| Some((name[2..].parse().ok()?, counts.as_str())))
     }
 
-    /// The number of a master's keys in slots that it neither owns nor imports, and the number in each such slot as far
+    /// The number of keys in slots that the node's shard neither owns nor imports, and the number in each such slot as far
     /// as the server shows it (DV-120). `None` during an atomic slot migration, whose keys would be among them.
     pub(crate) fn foreign_keys(&self) -> Option<(u64, BTreeMap<Slot, u64>)> {
         let all = self.number("rcsim_foreign_keys").filter(|_| !self.is_migrating_atomically())?;

@@ -7,7 +7,7 @@ use crate::tables::{WHOLE, answer, assert_says, id, table};
 /// The replies of a node that is well, as the collect script gets them.
 const WELL: &str = "cluster_state:ok\nredis_version:7.0.15\nuptime_in_seconds:9000\nconnected_clients:5\n\
     maxclients:10000\nused_memory:2000000\nmaxmemory:0\nmaxmemory_policy:noeviction\nrdb_last_bgsave_status:ok\n\
-    aof_enabled:1\n# Keyspace\ndb0:keys=1000,expires=0\nuser default on nopass ~* &* +@all\n";
+    aof_enabled:1\nnumber_of_functions:0\n# Keyspace\ndb0:keys=1000,expires=0\nuser default on nopass ~* &* +@all\n";
 const MASTER: &str = "role:master\nrcsim_foreign_keys:0\nrcsim_foreign_slots:\nrcsim_write_test:accepted\n";
 const REPLICA: &str = "role:slave\nmaster_link_status:up\n";
 const UNTESTED: &str = "rcsim_write_test:\n";
@@ -72,6 +72,7 @@ fn each_reason_to_refuse_writes_is_named_from_info_alone() {
         ("min_slaves_good_slaves:0", "n2 has 0 replicas in sync, fewer than min-replicas-to-write"),
         ("min_slaves_good_slaves:1\nmin-replicas-to-write\n2", "n2 has 1 replica in sync"),
         ("paused_actions:write", "n2 holds back all writes"),
+        ("number_of_functions:3", "FCALL fails"),
         ("loading:1", "n2 is loading its data"),
         ("connected_clients:9990\ncluster_connections:10", "n2 has reached its maxclients of 10000"),
         ("user default on nopass ~* &* +@all -@write", "no ACL user may write on n2"),
@@ -243,14 +244,14 @@ fn replaced_masters_that_would_be_a_majority_may_still_take_writes() {
 
 #[test]
 fn a_replica_without_a_link_is_a_fault_and_is_saved_if_its_master_has_lost_keys() {
-    let unlinked = "master_link_status:down\nmaster_link_down_since_seconds:50\n";
+    let unlinked = "master_link_status:down\nmaster_link_down_since_seconds:50\nrcsim_foreign_keys:0\n";
     assert_says(
         &collected(false, &[(4, unlinked)]),
         &["what is wrong", "link of n4 is down", "masterauth"],
         &["DANGER"],
     );
     for master in ["db0:keys=3,expires=0\n", "uptime_in_seconds:40\n"] {
-        let steps = ["may have keys that its master has lost", "DANGER", "-h 10.0.0.4 -p 6379 SAVE"];
+        let steps = ["may have keys that its master lacks", "DANGER", "-h 10.0.0.4 -p 6379 SAVE"];
         let text = collected(false, &[(1, master), (4, unlinked)]);
         assert_says(&text, &steps, &["masterauth"]);
         assert_eq!(
@@ -267,7 +268,12 @@ fn a_frozen_master_is_not_to_be_restarted() {
     let text = answer(&(section(2, &rows, "") + &section(1, &rows, "!")));
     assert_says(
         &text,
-        &["n1 neither answers nor refuses", "DANGER: killing or restarting n1", "repair 1"],
+        &[
+            "n1 neither answers nor refuses",
+            "DANGER: killing or restarting n1",
+            "DANGER: a master that has been replaced",
+            "repair 1",
+        ],
         &[],
     );
 }
@@ -316,7 +322,7 @@ fn a_node_that_returns_as_a_replica_has_its_files_copied_first() {
         "repair 1: bring back n6",
         "Copy the data files of n6",
         "1. Start n6",
-        "no key is lost that a running node has",
+        "no key is lost that the cluster has now",
     ];
     assert_says(&answer(&table(1, 60, &rows)), &steps, &[]);
 }
@@ -361,4 +367,57 @@ fn a_migration_goes_on_to_the_replica_that_has_replaced_its_target() {
         &["finish the migration", "MIGRATE 10.0.0.5"],
         &["MIGRATE 10.0.0.2", "DANGER"],
     );
+}
+
+#[test]
+fn a_replica_is_saved_while_its_master_loads_and_is_promoted_only_with_keys_of_its_shard() {
+    let unlinked = |foreign: &str| format!("master_link_status:down\n{foreign}\n");
+    let saving = ["DANGER: as soon as its link works", "-h 10.0.0.4 -p 6379 SAVE"];
+    for loading in ["loading:1\n", "!LOADING Redis is loading"] {
+        let text = collected(false, &[(1, loading), (4, &unlinked("rcsim_foreign_keys:0"))]);
+        assert_says(&text, &[&saving[..], &["FAILOVER FORCE"]].concat(), &["Do not promote"]);
+    }
+    let text = collected(false, &[(4, &unlinked("rcsim_foreign_keys:1000"))]);
+    assert_says(&text, &[&["another shard"], &saving[..]].concat(), &["FAILOVER"]);
+    assert_says(&collected(false, &[(1, "db0:keys=3\n"), (4, &unlinked(""))]), &saving, &["FAILOVER"]);
+}
+
+#[test]
+fn buffers_that_fill_the_memory_are_blamed_instead_of_the_data() {
+    let text = collected(false, &[(2, "maxmemory:1048576\nmem_clients_normal:900000\n")]);
+    assert_says(&text, &["(OOM)", "buffers of clients", "CLIENT LIST"], &["delete keys"]);
+}
+
+#[test]
+fn two_processes_with_one_id_are_a_fault() {
+    let copy = section(1, &WHOLE, "run_id:b").replace("node 10.0.0.1:", "node 10.0.0.9:");
+    let twins = ["two processes have the ID of n1, at 10.0.0.1:6379 and 10.0.0.9:6379", "DANGER"];
+    assert_says(&answer(&(section(1, &WHOLE, "run_id:a") + &copy)), &twins, &[]);
+    assert_says(&answer(&(section(1, &WHOLE, "run_id:b") + &copy)), &[], &["two processes"]);
+}
+
+#[test]
+fn a_slot_goes_back_to_its_owner_if_it_has_two_targets_or_was_never_sent() {
+    let with_marks = |marks: [String; 3]| {
+        let of_node = |(me, mark): (u8, String)| {
+            let mut rows = WHOLE.map(str::to_owned);
+            rows[usize::from(me) - 1] += &mark;
+            table(me, 0, &rows.each_ref().map(String::as_str)[..3])
+        };
+        answer(&(1..).zip(marks).map(of_node).collect::<String>())
+    };
+    let importing = || format!(" [7-<-{}]", id(1));
+    let steps = [
+        "repair 1: undo the migration",
+        "from n2 to their owner n1",
+        "from n3 to their owner n1",
+        "no key is lost",
+    ];
+    assert_says(
+        &with_marks([format!(" [7->-{}]", id(3)), importing(), importing()]),
+        &steps,
+        &["--cluster fix"],
+    );
+    let steps = ["slot 7 is open on n2 only", "repair 1: undo", "repair 2: finish"];
+    assert_says(&with_marks([String::new(), importing(), String::new()]), &steps, &[]);
 }
