@@ -196,7 +196,8 @@ impl Subject<'_> {
         let no_restart = || {
             let text = format!(
                 "DANGER: a restart of {name} before its data is on disk loses all writes since the last good save, \
-                 and a master's replicas then drop them too."
+                 and a master's replicas then drop them too. On a full disk, a node may also exit by itself when it \
+                 must save its nodes.conf."
             );
             step(text, &[])
         };

@@ -108,8 +108,11 @@ impl Repair {
 
     /// The nodes whose answer to PING means that doctor must be asked again.
     pub(super) fn must_be_down(&self) -> Vec<&str> {
-        let checks =
-            self.instructions.iter().filter(|it| it.text.contains(" still run") && !it.commands.is_empty());
+        let checks = self.instructions.iter().filter(|it| {
+            it.text.starts_with("Check first whether")
+                && it.text.contains(" still run")
+                && !it.commands.is_empty()
+        });
         checks.flat_map(|check| names(&check.text)).collect()
     }
 

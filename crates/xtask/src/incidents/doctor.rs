@@ -65,8 +65,17 @@ pub(super) fn judge(servers: &Servers, seed: u64) -> Result<Score, String> {
         return Ok(if repairs.is_empty() { Score::NoRepairOffered } else { Score::NoConditionHolds });
     };
     let (announced, before) = (operator.announced_losses(repair), operator.keys_that_are_not_lost());
+    let running = operator.patient.running().into_iter();
+    let saved: Vec<(String, Keys)> =
+        running.map(|node| (node.clone(), operator.patient.keys_of(&node))).collect();
     operator.follow(repair);
     operator.patient.wait_ms(3 * timeout_ms + 2_000);
+    // A node whose disk is full exits when it must save its nodes.conf. Its files keep the keys that it had saved.
+    for (node, keys) in saved {
+        if operator.patient.ask(&node, "PING").is_empty() {
+            operator.patient.disks.insert(node, keys);
+        }
+    }
     let lost: Keys = before.difference(&operator.keys_that_are_not_lost()).cloned().collect();
     operator.patient.cluster.check_servers().map_err(|error| format!("seed {seed}: {error}"))?;
     if lost.iter().all(|key| announced.contains(key_slot(key.as_bytes()))) {
