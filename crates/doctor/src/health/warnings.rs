@@ -132,7 +132,7 @@ fn short_replica(state: &ClusterState, replica: usize, info: &ServerInfo) -> Opt
     })
 }
 
-/// Keys spread evenly over the slots, unless hash tags gather them. So a master with half of the usual share may have
+/// Keys spread evenly over the slots, unless hash tags gather them. So a master with a third of the usual share may have
 /// lost its data.
 fn sparse_masters(state: &ClusterState) -> Vec<String> {
     let keys_for_all_slots = |node: usize| {
@@ -144,10 +144,10 @@ fn sparse_masters(state: &ClusterState) -> Vec<String> {
     let Some(&(usual, other)) = shares.get(shares.len() / 2) else { return Vec::new() };
     let sentence = |(share, node): (u64, usize)| {
         let expected = usual.saturating_mul(state.nodes[node].slots.len().into()) / u64::from(SLOT_COUNT);
-        (expected >= FEWEST_COMPARED && share < usual / 2).then(|| {
+        (expected >= FEWEST_COMPARED && share < usual / 3).then(|| {
             format!(
                 "{name} has {}; with as many for each slot as {} it would have {expected}. Unless hash tags explain that, \
-                 it has lost data: copy the data files of {name} and its replicas now, before a save or a sync replaces them",
+                 it may have lost data: copy the data files of {name} and its replicas now, before a save or a sync replaces them",
                 counted(state.keys(node).unwrap_or(0) as usize, "key"),
                 state.name(other),
                 name = state.name(node),

@@ -65,6 +65,7 @@ ask_node() {
   fi
   ask "$@" CONFIG GET 'cluster-*' || return 0
   ask "$@" $settings || return 0
+  case $table in *myself*) ;; *) return 0 ;; esac
   ask "$@" ACL LIST | sed 's/ #[0-9a-f]*//g'
   case $info in *master_link_status:up*) return 0 ;; esac
   ask "$@" EVAL_RO "$count_keys" 0

@@ -421,3 +421,16 @@ fn a_slot_goes_back_to_its_owner_if_it_has_two_targets_or_was_never_sent() {
     let steps = ["slot 7 is open on n2 only", "repair 1: undo", "repair 2: finish"];
     assert_says(&with_marks([String::new(), importing(), String::new()]), &steps, &[]);
 }
+
+#[test]
+fn the_output_of_the_collect_script_of_release_0_2_is_read_whole() {
+    let text = answer(include_str!("../../../../tests/compatibility/0.2/collected.txt"));
+    let facts = [
+        "3 nodes, as seen by n1, n2 and n3",
+        "100 keys",
+        "n3 uses",
+        "(OOM)",
+        "whether a write would be accepted",
+    ];
+    assert_says(&text, &facts, &["not used", "node timeout"]);
+}
