@@ -157,10 +157,14 @@ impl Subject<'_> {
                 format!("{name} cannot write its append-only file, so it refuses writes (MISCONF)")
             }
             Refusal::Memory => match Memory::of(info) {
-                Some(memory) if memory.used < memory.limit && !is_tested("OOM") => format!(
-                    "{name} uses {} and can evict no key: it is about to refuse writes, or does so at times (OOM)",
-                    memory.text()
-                ),
+                Some(memory)
+                    if is_tested("accepted") || (memory.used < memory.limit && !is_tested("OOM")) =>
+                {
+                    format!(
+                        "{name} uses {} and can evict no key: it is about to refuse writes, or does so at times (OOM)",
+                        memory.text()
+                    )
+                }
                 Some(memory) => {
                     format!("{name} uses {} and can evict no key, so it refuses writes (OOM)", memory.text())
                 }
@@ -177,7 +181,7 @@ impl Subject<'_> {
             }
             Refusal::Paused => {
                 format!(
-                    "{name} holds back all writes: CLIENT PAUSE, a failover or a shutdown has paused them"
+                    "{name} holds back all writes: CLIENT PAUSE, a failover or a shutdown has paused them, or it has stalled"
                 )
             }
             Refusal::Loading => {

@@ -14,8 +14,9 @@ settings='CONFIG GET save stop-writes-on-bgsave-error min-replicas-to-write repl
   proto-max-bulk-len client-query-buffer-limit'
 
 # Writes nothing. But without the flag no-writes, a node refuses or delays this script whenever it would a write.
+# The word of its reply must not be in its text, which the error for an unknown command quotes.
 write_test='#!lua
-return "accepted"'
+return string.lower("ACCEPTED")'
 
 # Counts a node's keys in slots that its shard neither owns nor imports, in all databases. It is a script so that no write
 # comes between the counts; it blocks the node for some milliseconds for each database that has keys.

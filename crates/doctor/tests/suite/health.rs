@@ -434,3 +434,18 @@ fn the_output_of_the_collect_script_of_release_0_2_is_read_whole() {
     ];
     assert_says(&text, &facts, &["not used", "node timeout"]);
 }
+
+#[test]
+fn an_error_that_quotes_the_write_test_is_no_accepted_write() {
+    let script = COLLECT_SCRIPT.split("write_test='").nth(1).and_then(|rest| rest.split('\'').next());
+    let quoted = script.expect("the script has a write test").replace('\n', " ");
+    let error =
+        format!("rcsim_write_test:ERR unknown command 'EVAL', with args beginning with: '{quoted}'\n");
+    let text = collected(false, &[(2, &error), (2, "min_slaves_good_slaves:0\n")]);
+    assert_says(&text, &["(NOREPLICAS)", "would be accepted (n2)"], &["nothing is wrong"]);
+}
+
+#[test]
+fn a_full_master_that_has_accepted_the_write_test_is_not_said_to_refuse_writes() {
+    assert_says(&collected(false, &[(2, "maxmemory:1999999\n")]), &["about to refuse"], &["so it refuses"]);
+}
