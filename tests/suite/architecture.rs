@@ -96,7 +96,7 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows(
         "doctor",
-        &["protocol", "observe", "node", "scenario", "report", "rcsim"],
+        &["protocol", "observe", "scenario", "report", "rcsim"],
         &["anstream", "petgraph", "textwrap", "thiserror"],
     ),
     arrows(

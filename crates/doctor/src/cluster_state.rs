@@ -10,7 +10,7 @@ mod stray_keys;
 
 use std::collections::BTreeMap;
 
-use rcsim_node::nodes_conf::SavedNode;
+use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{Change, Epoch, NodeFlags, NodeId, SLOT_COUNT, Settings, Slot, SlotSet, Version};
 use rcsim_scenario::Span;
 

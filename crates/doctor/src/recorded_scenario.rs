@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use rcsim_node::nodes_conf::SavedNode;
+use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
 use rcsim_protocol::{Change, Epoch, NodeFlags, NodeId, Version};
 use rcsim_scenario::{

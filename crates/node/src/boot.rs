@@ -8,11 +8,12 @@ mod formed;
 mod recorded;
 
 use rcsim_observe::reason::ExitCause;
+use rcsim_protocol::nodes_conf::{CorruptConfig, SavedConfig};
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
 use rcsim_protocol::{Behaviour, Offset, ReplicationId, Settings};
 
 use crate::cluster::Cluster;
-use crate::cluster::nodes_conf::{self, CorruptConfig, SavedConfig};
+use crate::cluster::nodes_conf;
 use crate::context::Context;
 use crate::data::persistence::{DataDamage, Files, Source};
 use crate::node::Node;

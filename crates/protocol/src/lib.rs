@@ -4,13 +4,14 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | [`arguments`] | splits a line into words, with quotes and escapes |
+//! | [`arguments`], [`words`] | splits a line into words, with quotes and escapes; lenient numbers |
 //! | [`span`] | durations |
 //! | [`slot`], [`slot_set`] | hash slots, the slot of a key (rule KS-1), sets of slots |
 //! | [`node_id`], [`registry`] | node ids, and the small integers that represent them |
 //! | [`address`] | the address of a node |
 //! | [`epoch`], [`offset`] | logical clocks, and positions in the replication stream |
 //! | [`flags`] | the node flags of headers, gossip and nodes.conf (rules FL-1 … FL-13) |
+//! | [`nodes_conf`] | the parser of nodes.conf, and of the lines of CLUSTER NODES (rules NC-5 … NC-11) |
 //! | [`bus`] | the messages of the cluster bus, and their binary codec (rules WR-1 … WR-17) |
 //! | [`rule`] | the rules of the protocol that can be switched off |
 //! | [`settings`] | the configuration directives with their names, units, defaults and ranges (rules CF-1 …) |
@@ -29,6 +30,7 @@ pub mod epoch;
 pub mod flags;
 pub mod key_hash;
 pub mod node_id;
+pub mod nodes_conf;
 pub mod offset;
 pub mod registry;
 pub mod reply;
@@ -40,6 +42,7 @@ pub mod slot;
 pub mod slot_set;
 pub mod span;
 pub mod version;
+pub mod words;
 
 pub use address::{NodeAddress, NodeHost};
 pub use command::Command;

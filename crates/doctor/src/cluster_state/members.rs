@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use rcsim_node::nodes_conf::SavedNode;
+use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{Epoch, NodeFlags, NodeId, Slot, SlotSet};
 use rcsim_scenario::Span;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_node::nodes_conf::SavedNode;
+use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{Epoch, NodeFlags, NodeId, SLOT_COUNT, Slot};
 
 use super::text::{Line, host_and_port, id, slot_range};

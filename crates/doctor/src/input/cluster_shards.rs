@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_node::nodes_conf::SavedNode;
+use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{Epoch, NodeFlags, NodeId, SLOT_COUNT, SlotSet};
 
 use super::text::{Line, id, slot_range};

@@ -3,7 +3,7 @@
 //! A line may have the prefix of a log or a mail, may be marked up, and may be broken by a terminal or an editor. Pieces
 //! are joined only if the result has the form of a node's line.
 
-use rcsim_node::nodes_conf::SavedNode;
+use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{Epoch, NodeFlags};
 
 use super::PasteError;

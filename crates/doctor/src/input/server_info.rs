@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rcsim_node::nodes_conf::SavedNode;
+use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{Epoch, NodeFlags, ServerFamily, Slot, Version};
 
 use super::text::Line;

@@ -1,6 +1,6 @@
 //! Texts as people paste them.
 
-use rcsim_node::nodes_conf::SavedNode;
+use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{Epoch, NodeFlags, Version};
 
 use super::*;

@@ -1,8 +1,8 @@
 //! A copy of a server's node table.
 
 use litemap::LiteMap;
-use rcsim_node::nodes_conf::SavedNode;
 use rcsim_observe::reason::SlotMark;
+use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{AddressIx, Epoch, NodeAddress, NodeFlags, NodeHost, NodeIx, Registry, Slot, SlotSet};
 
 /// The flags of a node that is suspected or has failed.
@@ -49,7 +49,7 @@ pub(crate) struct NodeTable {
 impl NodeTable {
     /// Parses the output of CLUSTER NODES, or a nodes.conf; `None` if the text is neither.
     pub(super) fn parse(text: &[u8], registry: &mut Registry) -> Option<NodeTable> {
-        let saved = rcsim_node::nodes_conf::parse(text).ok()?;
+        let saved = rcsim_protocol::nodes_conf::parse(text).ok()?;
         let myself = saved.nodes.iter().find(|line| line.flags.any(NodeFlags::MYSELF))?;
         let mut table = NodeTable {
             me: registry.node(myself.id),

@@ -7,7 +7,6 @@ use std::net::SocketAddr;
 
 use super::{LongRunning, effective_settings};
 use crate::cluster::formed::FORMED_FOR_MS;
-use crate::cluster::nodes_conf::SavedConfig;
 use crate::context::Context;
 use crate::node::Node;
 

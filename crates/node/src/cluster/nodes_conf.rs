@@ -1,22 +1,19 @@
 //! Writes nodes.conf, the cluster state that survives a restart, in Redis' text format.
 //!
-//! The file has one line per node, as in CLUSTER NODES, and a line with the epochs. `parse` reads the file, and
-//! `restore` applies it. Rules: NC-2, NC-3, NC-5 … NC-11, CM-6, EP-8.
+//! The file has one line per node, as in CLUSTER NODES, and a line with the epochs. `protocol` parses the file,
+//! and `restore` applies it. Rules: NC-2, NC-3, NC-5 … NC-11, CM-6, EP-8.
 
-mod corrupt;
 mod fields;
 mod formed;
-mod parse;
 mod restore;
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
 
+use rcsim_protocol::nodes_conf::{CorruptConfig, Damage, SavedConfig, parse};
 use rcsim_protocol::{Behaviour, Change, Epoch, NodeFlags, NodeIx, Registry, Rule, Slot};
 
-pub use corrupt::{CorruptConfig, Damage};
 pub use formed::{FormedFile, FormedLines};
-pub use parse::{SavedConfig, SavedNode, parse};
 
 use crate::cluster::Cluster;
 use crate::context::Context;

@@ -9,12 +9,13 @@ use std::sync::Arc;
 
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::Body;
+use rcsim_protocol::nodes_conf::CorruptConfig;
 use rcsim_protocol::{Behaviour, Command, NodeIx, Offset, Registry, Reply, Settings, Slot};
 
 use super::Cluster;
 use super::bare_host::{Action, BareHost};
 use super::link::LinkId;
-use super::nodes_conf::{self, CorruptConfig};
+use super::nodes_conf;
 use crate::clock::Clock;
 use crate::context::Context;
 use crate::data::keyspace::Bytes;

@@ -3,10 +3,10 @@
 //! Rules: BT-1, BT-10, NC-5, HS-10, CF-13.
 
 use rcsim_observe::Event;
+use rcsim_protocol::nodes_conf::SavedConfig;
 use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
 use super::Cluster;
-use super::nodes_conf::SavedConfig;
 use crate::context::{Context, IdPurpose};
 
 impl Cluster {

@@ -12,13 +12,14 @@ use std::sync::Arc;
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, PeerView};
 use rcsim_protocol::bus::Message;
+use rcsim_protocol::nodes_conf::CorruptConfig;
 use rcsim_protocol::{Behaviour, Change, Epoch, NodeFlags, NodeIx, Offset, Registry, Settings};
 
 use super::Cluster;
 use super::bare_host::{Action, BareHost};
 use super::formed::{FORMED_FOR_MS, FormedTable};
 use super::link::LinkId;
-use super::nodes_conf::{self, CorruptConfig};
+use super::nodes_conf;
 use super::view::View;
 use crate::clock::Clock;
 use crate::context::{Chance, Context};

@@ -7,4 +7,5 @@ pub(crate) mod long_double;
 pub(crate) mod numbers;
 pub(crate) mod pattern;
 pub(crate) mod wording;
-pub(crate) mod words;
+
+pub(crate) use rcsim_protocol::words;

@@ -1,7 +1,7 @@
 //! What a version makes of the files of another one. Each case was shown to real servers.
 
-use rcsim_node::nodes_conf::{CorruptConfig, Damage};
 use rcsim_node::{BootError, Files};
+use rcsim_protocol::nodes_conf::{CorruptConfig, Damage};
 use rcsim_protocol::{Settings, Version};
 
 use crate::files::{disk, settings};

@@ -3,7 +3,7 @@
 
 use proptest::collection::vec;
 use proptest::prelude::*;
-use rcsim_node::nodes_conf::{Damage, parse};
+use rcsim_protocol::nodes_conf::{Damage, parse};
 use rcsim_protocol::{Epoch, NodeFlags, Settings};
 
 use super::support::{Bench, START_MS};
@@ -212,7 +212,7 @@ proptest! {
         let (given, again) = (parse(text.as_bytes()).unwrap(), parse(written.as_bytes()).unwrap());
         prop_assert_eq!(again.last_vote_epoch, given.last_vote_epoch);
         // EP-8, NC-13: a replica shows its master's epoch, its own is forgotten.
-        let replica = |saved: &&rcsim_node::nodes_conf::SavedNode| saved.flags.any(NodeFlags::SLAVE);
+        let replica = |saved: &&rcsim_protocol::nodes_conf::SavedNode| saved.flags.any(NodeFlags::SLAVE);
         let own = given.nodes.iter().filter(|saved| !replica(saved)).map(|saved| saved.config_epoch).max();
         prop_assert_eq!(again.current_epoch, given.current_epoch.max(own.unwrap_or_default()), "NC-15");
         for saved in &given.nodes {

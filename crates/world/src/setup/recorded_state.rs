@@ -5,10 +5,10 @@
 
 use rcsim_devices::Disk;
 use rcsim_engine::Nanos;
-use rcsim_node::nodes_conf::{SavedConfig, parse};
 use rcsim_node::{Context, Node, Recorded};
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, Place, WorldView};
+use rcsim_protocol::nodes_conf::{SavedConfig, parse};
 use rcsim_protocol::{NodeFlags, NodeId};
 use rcsim_scenario::Span;
 

@@ -5,8 +5,8 @@
 //! moves the world back to time 0.
 
 use rcsim_engine::{Nanos, Span};
-use rcsim_node::nodes_conf::{SavedConfig, parse};
 use rcsim_observe::{NodeView, Place};
+use rcsim_protocol::nodes_conf::{SavedConfig, parse};
 use rcsim_protocol::{Command, NodeFlags, NodeId, Registry, Settings};
 
 use super::initial_replication_id;

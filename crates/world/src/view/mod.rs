@@ -107,7 +107,7 @@ impl WorldView for At<'_> {
     fn durable_last_vote_epoch(&self, place: Place) -> Option<Epoch> {
         let machine = self.machine(place);
         let bytes = machine.disk().durable(&machine.settings().cluster_config_file)?;
-        rcsim_node::nodes_conf::parse(bytes).ok().map(|saved| saved.last_vote_epoch)
+        rcsim_protocol::nodes_conf::parse(bytes).ok().map(|saved| saved.last_vote_epoch)
     }
 
     fn disk_emptied(&self, place: Place) -> u32 {

@@ -4,9 +4,8 @@
 
 use std::net::Ipv4Addr;
 
+use rcsim_protocol::nodes_conf::{CorruptConfig, Damage};
 use rcsim_protocol::{Change, Version};
-
-use super::{CorruptConfig, Damage};
 
 /// The characters that a value may not have. CONFIG SET does not check an availability zone for them (DV-83).
 const RESERVED: [char; 22] = [

@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rcsim_protocol::bus::AnnouncedNames;
+use rcsim_protocol::nodes_conf::{SavedConfig, SavedNode};
 use rcsim_protocol::{
     AddressIx, Change, Epoch, NodeAddress, NodeFlags, NodeHost, NodeId, NodeIx, Rule, SlotSet,
 };
 
-use super::{SavedConfig, SavedNode};
 use crate::cluster::Cluster;
 use crate::context::Context;
 

@@ -4,10 +4,12 @@
 //! that is still well-formed (NC-9). One difference: an invalid IP or port (`foo`, `-5`) becomes unknown here, while
 //! Redis keeps it and tries to connect.
 
-use rcsim_protocol::{Epoch, NodeFlags, NodeId, Slot, SlotSet};
+mod corrupt;
 
-use super::{CorruptConfig, Damage};
-use crate::text::words::{leading_integer, leading_unsigned, split};
+pub use corrupt::{CorruptConfig, Damage};
+
+use crate::words::{leading_integer, leading_unsigned, split};
+use crate::{Epoch, NodeFlags, NodeId, Slot, SlotSet};
 
 /// The content of a nodes.conf.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

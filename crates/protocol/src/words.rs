@@ -1,9 +1,9 @@
 //! A line cut into words, and lenient numbers: of nodes.conf, and of the files of an append-only file.
 
-use rcsim_protocol::arguments::Splitter;
+use crate::arguments::Splitter;
 
 /// Splits a line into words at blanks, with quotes and escapes. Returns `None` if the quotes do not match (NC-7).
-pub(crate) fn split(line: &[u8]) -> Option<Vec<String>> {
+pub fn split(line: &[u8]) -> Option<Vec<String>> {
     let (mut words, mut splitter) = (Vec::new(), Splitter::new(line));
     while let Some((word, _)) = splitter.next_text().ok()? {
         words.push(word);
@@ -12,14 +12,14 @@ pub(crate) fn split(line: &[u8]) -> Option<Vec<String>> {
 }
 
 /// Parses the start of a text like `atoi`: blanks, a sign, digits; 0 if there are no digits (NC-9).
-pub(crate) fn leading_integer(text: &str) -> i64 {
+pub fn leading_integer(text: &str) -> i64 {
     let (negative, digits) = sign_and_digits(text);
     let sign = if negative { -1 } else { 1 };
     digits.fold(0, |number: i64, digit| number.saturating_mul(10).saturating_add(sign * i64::from(digit)))
 }
 
 /// Parses the start of a text like `strtoull`: overflow saturates, and a negative number wraps around.
-pub(crate) fn leading_unsigned(text: &str) -> u64 {
+pub fn leading_unsigned(text: &str) -> u64 {
     let (negative, digits) = sign_and_digits(text);
     let number = digits.fold(0_u64, |number, digit| number.saturating_mul(10).saturating_add(digit.into()));
     if negative && number != u64::MAX { number.wrapping_neg() } else { number }
