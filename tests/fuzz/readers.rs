@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::task::{Context, Waker};
 
 use rcsim_doctor::{ClusterState, Input};
+use rcsim_formats::rdb;
 use rcsim_logs::{Night, NightExplanation, Window};
-use rcsim_node::rdb;
 use rcsim_protocol::Version::{Redis8, Redis70, Valkey91};
 use rcsim_protocol::bus::codec;
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ReplyDecoder};

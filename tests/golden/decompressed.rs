@@ -1,6 +1,6 @@
 //! Makes RDB data comparable with a real server's, which compresses the same strings to other bytes.
 
-use rcsim_node::rdb::expand;
+use rcsim_formats::rdb::expand;
 
 /// A snapshot or a DUMP payload as it is with `rdbcompression no`, but without its checksum.
 ///

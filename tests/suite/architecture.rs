@@ -29,12 +29,12 @@ const HOUSE: &[Arrows] = &[
     arrows("engine", &["protocol"], &["rand", "rand_chacha", "thiserror", "xxhash-rust"]),
     arrows("observe", &["protocol"], &[]),
     arrows("devices", &["engine"], &["litemap", "petgraph", "prefetch-index", "thiserror"]),
+    arrows("formats", &["protocol", "observe"], &["crc", "indexmap", "rustc_apfloat", "thiserror"]),
     arrows(
         "node",
-        &["protocol", "observe"],
+        &["protocol", "observe", "formats"],
         &[
             "corosensei",
-            "crc",
             "indexmap",
             "itoa",
             "libm",
@@ -52,7 +52,7 @@ const HOUSE: &[Arrows] = &[
     arrows("binary", &[], &["thiserror"]),
     arrows("preload", &[], &[]),
     arrows("driver", &["binary", "preload"], &["elf", "libc", "rand", "rand_chacha", "sha2", "syscalls"]),
-    arrows("inspect", &["protocol", "observe", "node", "binary"], &["litemap"]),
+    arrows("inspect", &["protocol", "observe", "formats", "binary"], &["litemap"]),
     arrows("client", &["protocol", "observe"], &["itoa", "litemap", "thiserror"]),
     arrows(
         "scenario",
@@ -148,9 +148,9 @@ const HOUSE: &[Arrows] = &[
 const BESIDE: [&str; 2] = ["rcsim-xtask", "rcsim-tests"];
 
 /// The crates a run consists of: what they do depends on their input alone.
-const DETERMINISTIC: [&str; 13] = [
-    "binary", "inspect", "shell", "engine", "protocol", "observe", "devices", "node", "client", "scenario",
-    "world", "check", "runner",
+const DETERMINISTIC: [&str; 14] = [
+    "binary", "formats", "inspect", "shell", "engine", "protocol", "observe", "devices", "node", "client",
+    "scenario", "world", "check", "runner",
 ];
 
 /// Crates that bring threads, clocks, chance of the machine or an order by address into whatever uses them.
@@ -309,9 +309,11 @@ fn nothing_that_a_run_is_built_with_brings_threads_clocks_or_chance() {
 /// from `libm`, which is too. Redis needs them for scores, coordinates and scripts, redis-cli for shares, YAML and awk.
 const MAY_HAVE_FLOATS: &[&str] = &[
     "crates/client/src/operator/single.rs",
+    "crates/formats/src/numbers.rs",
+    "crates/formats/src/rdb/",
+    "crates/formats/src/value/",
     "crates/node/src/data/commands/",
-    "crates/node/src/data/keyspace/",
-    "crates/node/src/data/rdb/",
+    "crates/node/src/data/keyspace/tests.rs",
     "crates/node/src/server/commands/key_waits.rs",
     "crates/node/src/server/scripts/",
     "crates/node/src/text/",

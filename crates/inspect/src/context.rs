@@ -4,7 +4,7 @@ use rcsim_binary::{BinaryProcess, Clock};
 use rcsim_observe::Event;
 use rcsim_protocol::{NodeIx, Registry, Settings, Version};
 
-use crate::{Start, Step};
+use crate::{CommandKeys, Start, Step};
 
 /// The node's own entry in its node table, as last seen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -24,6 +24,7 @@ pub(crate) struct Context<'a> {
     pub clock: Clock,
     pub registry: &'a mut Registry,
     pub version: Version,
+    pub command_keys: CommandKeys,
     /// The current settings of the server.
     pub settings: &'a mut Settings,
     pub cluster: ClusterFacts,
@@ -37,7 +38,7 @@ impl<'a> Context<'a> {
         process: &'a dyn BinaryProcess,
         clock: Clock,
         registry: &'a mut Registry,
-        Start { settings, version }: &'a mut Start,
+        Start { settings, version, command_keys }: &'a mut Start,
         cluster: ClusterFacts,
         steps: &'a mut Vec<Step>,
     ) -> Context<'a> {
@@ -46,6 +47,7 @@ impl<'a> Context<'a> {
             clock,
             registry,
             version: *version,
+            command_keys: *command_keys,
             settings,
             cluster,
             steps,

@@ -11,4 +11,4 @@ mod log_line;
 pub mod log_pattern;
 mod server;
 
-pub use server::{InspectedServer, Start, Step};
+pub use server::{CommandKeys, InspectedServer, Start, Step};

@@ -5,7 +5,7 @@ mod view;
 use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Output, SocketId, Wait};
 use rcsim_observe::{CrashReport, Event, NodeView, StoredValue};
 use rcsim_protocol::settings::LogLevel;
-use rcsim_protocol::{Registry, Settings, Version};
+use rcsim_protocol::{Command, Registry, Settings, Version};
 
 use crate::cluster::ClusterInspector;
 use crate::context::Context;
@@ -20,6 +20,17 @@ pub struct Start {
     pub settings: Settings,
     /// The simulated version that is closest to the server's release.
     pub version: Version,
+    /// The lookups in the command table, which belongs to the node because its rows hold the handlers.
+    pub command_keys: CommandKeys,
+}
+
+/// What a command table knows about the keys of a command.
+#[derive(Clone, Copy, Debug)]
+pub struct CommandKeys {
+    /// The keys among the arguments; `None` for an unknown command.
+    pub keys_of: fn(&Command) -> Option<Vec<&[u8]>>,
+    /// Whether the command may change keys.
+    pub may_change_keys: fn(&Command) -> bool,
 }
 
 /// An output of a server, or an event that its outputs show.

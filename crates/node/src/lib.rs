@@ -7,7 +7,7 @@
 //!
 //! | part | content | calls upward through |
 //! |---|---|---|
-//! | `data` | the [`keyspace`] and its commands, [`replication`], persistence, [`rdb`] | `DataHost`, `ReplicaHost` |
+//! | `data` | the [`keyspace`] and its commands, [`replication`], persistence | `DataHost`, `ReplicaHost` |
 //! | `cluster` | the node table ([`view`]), gossip, failure detection, elections, slots, [`nodes_conf`] | `ClusterHost` |
 //! | `migration` | atomic slot migration | `MigrationHost` |
 //! | `server` | clients, ACL, pub/sub, scripts, redirection, statistics | |
@@ -64,7 +64,7 @@ pub use data::disk::{DiskAnswer, DiskError, DiskFailure, DiskJob, DiskRequest, D
 pub use data::migration::exchange;
 pub use data::persistence::{DataDamage, Files, stored_data, stored_data_of_binary};
 pub use data::slot_channel::SlotConnectionId;
-pub use data::{SlotImport, disk, keyspace, rdb, replication};
+pub use data::{disk, keyspace, replication};
 pub use effect::{ClientOutput, Effect, Effects, SlotConnectionOutput, Work};
 pub use input::{BusInput, ClientInput, ConnectionId, Input, MasterInput, SlotConnectionInput};
 pub use node::Node;

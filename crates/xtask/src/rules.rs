@@ -9,7 +9,7 @@ use std::fs;
 use std::path::Path;
 
 /// Crates that keep rules or judge by them.
-const CRATES: [&str; 6] = ["node", "world", "protocol", "check", "devices", "client"];
+const CRATES: [&str; 7] = ["node", "formats", "world", "protocol", "check", "devices", "client"];
 /// The longest prefix of a rule.
 const LONGEST_PREFIX: usize = 3;
 

@@ -11,6 +11,7 @@ use rcsim_binary::SocketId;
 use rcsim_protocol::settings::RenamedCommands;
 use rcsim_protocol::{Command, Reply, Settings};
 
+use crate::Start;
 use connection::Connection;
 
 /// A command that has passed one of its points.
@@ -32,6 +33,7 @@ pub(crate) enum Progress<'a> {
 pub(crate) struct ClientConnections {
     connections: BTreeMap<SocketId, Connection>,
     renamed: RenamedCommands,
+    may_change_keys: fn(&Command) -> bool,
     /// The number of unanswered commands that may write keys, on connections whose writes are recorded.
     unanswered_writes: usize,
     /// A recorded write was sent on a connection whose replies cannot be matched with its commands.
@@ -39,10 +41,11 @@ pub(crate) struct ClientConnections {
 }
 
 impl ClientConnections {
-    pub(crate) fn new(settings: &Settings) -> ClientConnections {
+    pub(crate) fn new(start: &Start) -> ClientConnections {
         ClientConnections {
             connections: BTreeMap::new(),
-            renamed: settings.rename_command.clone(),
+            renamed: start.settings.rename_command.clone(),
+            may_change_keys: start.command_keys.may_change_keys,
             unanswered_writes: 0,
             has_missed_write: false,
         }
@@ -59,7 +62,8 @@ impl ClientConnections {
         connection.feed(bytes);
         while let Some(command) = connection.decode(&self.renamed) {
             on_arrival(&command);
-            let is_write = connection.is_recorded && is_write(&command);
+            let is_write =
+                connection.is_recorded && (command.is(0, "exec") || (self.may_change_keys)(&command));
             if connection.enqueue(command, is_write) {
                 self.unanswered_writes += usize::from(is_write);
             } else {
@@ -109,10 +113,6 @@ impl ClientConnections {
     pub(crate) fn has_missed_write(&self) -> bool {
         self.has_missed_write
     }
-}
-
-fn is_write(command: &Command) -> bool {
-    command.is(0, "exec") || rcsim_node::may_change_keys(command)
 }
 
 /// Applies a CONFIG SET that the server has accepted. Directives and values that rcsim does not know are skipped: no

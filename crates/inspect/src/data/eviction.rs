@@ -7,13 +7,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rcsim_binary::BinaryProcess;
-use rcsim_node::keyspace::Keyspace;
 use rcsim_observe::Event;
 use rcsim_protocol::settings::MaxmemoryPolicy;
 use rcsim_protocol::{Command, Reply};
 
 use super::info::{KeyTotals, RemovalCounts, query_number};
+use super::snapshots::Keys;
 use super::state::DataState;
+use crate::CommandKeys;
 use crate::context::Context;
 
 /// The time between two looks at a server's memory, in ns.
@@ -65,16 +66,20 @@ impl Evictions {
         match reply {
             Reply::Error(text) if text.starts_with("OOM") => self.report_limit(cx),
             Reply::Error(_) => {}
-            _ => self.note_writes([command]),
+            _ => self.note_writes([command], cx.command_keys),
         }
     }
 
     /// Notes commands that the server has executed, or may have.
     #[inline]
-    pub(super) fn note_writes<'a>(&mut self, commands: impl IntoIterator<Item = &'a Command>) {
+    pub(super) fn note_writes<'a>(
+        &mut self,
+        commands: impl IntoIterator<Item = &'a Command>,
+        table: CommandKeys,
+    ) {
         if let Some(tracked) = &mut self.tracked {
-            let writes = commands.into_iter().filter(|command| rcsim_node::may_change_keys(command));
-            tracked.written.extend(writes.filter_map(rcsim_node::keys_of).flatten().map(KeyName::from));
+            let writes = commands.into_iter().filter(|command| (table.may_change_keys)(command));
+            tracked.written.extend(writes.filter_map(table.keys_of).flatten().map(KeyName::from));
         }
     }
 
@@ -156,11 +161,15 @@ impl Evictions {
 }
 
 impl TrackedKeys {
-    fn of(keys: &Keyspace) -> TrackedKeys {
+    fn of(keys: &Keys) -> TrackedKeys {
         TrackedKeys {
-            present: keys.entries().map(|(key, _)| key.clone()).collect(),
+            present: keys.entries.keys().cloned().collect(),
             written: BTreeSet::new(),
-            deadlines: keys.expiring().map(|(at_ms, key)| (at_ms, key.clone())).collect(),
+            deadlines: keys
+                .entries
+                .iter()
+                .filter_map(|(key, it)| Some((it.expires_at_ms?, key.clone())))
+                .collect(),
         }
     }
 
@@ -170,14 +179,14 @@ impl TrackedKeys {
     }
 
     /// The `count` evicted keys, or fewer if other keys have vanished too and cannot be told from them.
-    fn find_evicted(&self, count: usize, keys: &Keyspace, expired_before_ms: Option<i64>) -> Vec<KeyName> {
+    fn find_evicted(&self, count: usize, keys: &Keys, expired_before_ms: Option<i64>) -> Vec<KeyName> {
         let has_expired = |key: &KeyName| {
             let is_over = |(at_ms, other): &(i64, KeyName)| {
                 expired_before_ms.is_some_and(|now| *at_ms <= now) && other == key
             };
             self.deadlines.iter().any(is_over)
         };
-        let is_gone = |key: &&KeyName| keys.get(key).is_none();
+        let is_gone = |key: &&KeyName| !keys.entries.contains_key(*key);
         let untouched = self.present.difference(&self.written).filter(is_gone).cloned();
         let (overdue, unexplained): (Vec<_>, Vec<_>) = untouched.partition(has_expired);
         // The server evicts before a command, which may create the same key again.

@@ -95,8 +95,9 @@ impl RecordedWrites {
         if deleted == Some(0) || (gone == 0 && writes == *writes_before) {
             return;
         }
-        let key = rcsim_node::keys_of(command).map_or(command.word(1), |keys| keys.first().copied());
-        let has_ttl = |key| state.keys(cx.process).and_then(|keys| keys.get(key)?.expires_at_ms).is_some();
+        let key = (cx.command_keys.keys_of)(command).map_or(command.word(1), |keys| keys.first().copied());
+        let has_ttl =
+            |key| state.keys(cx.process).and_then(|keys| keys.entries.get(key)?.expires_at_ms).is_some();
         let ends = totals.keys_with_ttl > 0 && key.is_some_and(has_ttl);
         cx.emit(Event::KeysChanged { slot: key.map(key_slot), gone, ends });
     }

@@ -87,7 +87,7 @@ impl KeyInspectors {
         self.dropped.end_run(is_iteration_over, state, cx);
         if !is_iteration_over {
             self.writes.report_in_progress(clients, state, cx);
-            self.evictions.note_writes(clients.commands_in_progress());
+            self.evictions.note_writes(clients.commands_in_progress(), cx.command_keys);
         }
         self.evictions.end_run(state, cx);
     }

@@ -111,7 +111,7 @@ impl MigrateCommands {
         let keys = std::mem::take(&mut self.keys);
         let Some(key) = keys.keys().next() else { return };
         let has_key = |migrate: &&mut Migrate| {
-            rcsim_node::keys_of(&migrate.command).is_some_and(|it| it.contains(&&key[..]))
+            (cx.command_keys.keys_of)(&migrate.command).is_some_and(|it| it.contains(&&key[..]))
         };
         let Some(migrate) = self.unanswered.iter_mut().find(has_key) else { return };
         let count = |outcome| keys.values().filter(|it| **it == outcome).count() as u32;
@@ -128,7 +128,8 @@ impl MigrateCommands {
         let Some(index) = self.unanswered.iter().position(|migrate| migrate.client == client) else { return };
         let Migrate { command, unsure, .. } = self.unanswered.remove(index);
         let timed_out = !std::mem::take(&mut self.has_connection_failed);
-        let Some(slot) = rcsim_node::keys_of(&command).and_then(|keys| Some(key_slot(keys.first()?))) else {
+        let Some(slot) = (cx.command_keys.keys_of)(&command).and_then(|keys| Some(key_slot(keys.first()?)))
+        else {
             return;
         };
         let stage = match reply {

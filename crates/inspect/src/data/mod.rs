@@ -74,7 +74,7 @@ impl DataInspector {
     pub(crate) fn new(start: &Start) -> DataInspector {
         DataInspector {
             state: DataState::default(),
-            clients: ClientConnections::new(&start.settings),
+            clients: ClientConnections::new(start),
             keys: KeyInspectors::default(),
             master_link: MasterLink::default(),
             replicas: Replicas::default(),

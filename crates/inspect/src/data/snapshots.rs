@@ -3,11 +3,13 @@
 //! A snapshot forks the process and takes about a millisecond. It is therefore taken only when a key is needed, and is
 //! kept until the server's counters show a change.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use rcsim_binary::{BinaryProcess, Query};
-use rcsim_node::keyspace::{DatabaseId, KeyEntry, Keyspace};
-use rcsim_node::rdb;
+use rcsim_formats::rdb;
+use rcsim_formats::value::{Bytes, DatabaseId, KeyEntry, digest};
+use rcsim_protocol::{Slot, key_slot};
 
 use super::info::{KeyTotals, RemovalCounts, WriteCount};
 
@@ -20,9 +22,19 @@ const UNREADABLE: Obstacle = "the server's snapshot has a format or a data type 
 /// The counters of which at least one changes with the keys, unless the server loads a data set.
 type Counters = (KeyTotals, WriteCount, RemovalCounts);
 
+/// The keys in a snapshot.
+#[derive(Debug, Default)]
+pub(super) struct Keys {
+    pub entries: BTreeMap<Bytes, KeyEntry>,
+    /// The number of keys of each slot that has some.
+    pub counts: BTreeMap<Slot, usize>,
+    /// The digest that a simulated node with these keys has.
+    pub digest: u64,
+}
+
 #[derive(Clone, Debug)]
 struct Snapshot {
-    keys: Arc<Keyspace>,
+    keys: Arc<Keys>,
     counters: Option<Counters>,
 }
 
@@ -38,7 +50,7 @@ pub(super) struct Snapshots {
 
 impl Snapshots {
     /// The server's keys now; `None` if they are unknown.
-    pub(super) fn keys(&self, process: &dyn BinaryProcess) -> Option<&Keyspace> {
+    pub(super) fn keys(&self, process: &dyn BinaryProcess) -> Option<&Keys> {
         match self.current.get_or_init(|| self.take(process)) {
             Ok(snapshot) => Some(&snapshot.keys),
             Err(obstacle) => {
@@ -79,12 +91,18 @@ impl Snapshots {
             return Ok(previous.clone());
         }
         let bytes = process.query(Query::Snapshot).ok_or(NO_SNAPSHOT)?;
-        let mut keys = Keyspace::default();
+        let mut keys = Keys::default();
         for record in rdb::load_any(&bytes).map_err(|_| UNREADABLE)?.records {
             if record.database != DatabaseId::FIRST {
                 return Err(UNREADABLE);
             }
-            keys.insert(&record.key, KeyEntry { value: record.value, expires_at_ms: record.expires_at_ms });
+            keys.entries
+                .insert(record.key, KeyEntry { value: record.value, expires_at_ms: record.expires_at_ms });
+        }
+        for (key, entry) in &keys.entries {
+            *keys.counts.entry(key_slot(key)).or_default() += 1;
+            keys.digest =
+                keys.digest.wrapping_add(digest::of_key(digest::of_bytes(key), entry, entry.value.digest()));
         }
         Ok(Snapshot { keys: Arc::new(keys), counters })
     }

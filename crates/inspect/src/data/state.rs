@@ -3,12 +3,11 @@
 use std::sync::OnceLock;
 
 use rcsim_binary::{BinaryProcess, Query};
-use rcsim_node::keyspace::Keyspace;
 use rcsim_observe::{BlindSpot, Fact};
 use rcsim_protocol::Slot;
 
 use super::info::{ReplicationInfo, query_number};
-use super::snapshots::Snapshots;
+use super::snapshots::{Keys, Snapshots};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct DataState {
@@ -48,7 +47,7 @@ impl DataState {
         *self.are_writes_paused.get_or_init(|| query().is_none_or(|answer| answer.starts_with(b"1")))
     }
 
-    pub(super) fn keys(&self, process: &dyn BinaryProcess) -> Option<&Keyspace> {
+    pub(super) fn keys(&self, process: &dyn BinaryProcess) -> Option<&Keys> {
         self.snapshots.keys(process)
     }
 
@@ -61,9 +60,9 @@ impl DataState {
     ) -> Option<Vec<(Slot, usize)>> {
         let answer = process.query(Query::KeyCounts { first: first.number(), last: last.number() });
         answer.as_deref().and_then(parse_key_counts).or_else(|| {
-            let keys = self.keys(process)?;
-            let slots = keys.slots_with_keys(first, last).into_iter();
-            Some(slots.map(|slot| (slot, keys.count_in_slot(slot))).collect())
+            Some(
+                self.keys(process)?.counts.range(first..=last).map(|(slot, count)| (*slot, *count)).collect(),
+            )
         })
     }
 

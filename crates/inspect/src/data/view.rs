@@ -36,7 +36,7 @@ impl DataInspector {
         Some(DataPoint {
             stream: info.id,
             offset: info.offset,
-            data: DataDigest(self.state.keys(process)?.digest()),
+            data: DataDigest(self.state.keys(process)?.digest),
         })
     }
 
@@ -68,7 +68,7 @@ impl DataInspector {
 
     pub(crate) fn stored_value(&self, process: &dyn BinaryProcess, key: &[u8]) -> Option<StoredValue> {
         let keys = self.startup.is_none().then(|| self.state.keys(process))??;
-        keys.get(key).map(|entry| StoredValue::from(&entry.value))
+        keys.entries.get(key).map(|entry| StoredValue::from(&entry.value))
     }
 
     /// The events and facts that have been missed so far.

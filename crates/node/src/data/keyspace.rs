@@ -5,21 +5,10 @@
 //! Redirection, the hiding and deletion of expired keys, and propagation are decided elsewhere.
 
 mod databases;
-mod deadlines;
-mod digest;
 mod draw;
 mod expiring_fields;
-mod functions;
-mod hash;
 mod journal;
-mod list;
-mod ranked;
-mod set;
-mod sorted_set;
-mod stored_value;
-mod stream;
 mod usage;
-mod value;
 mod walk;
 mod watch;
 
@@ -27,30 +16,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
 use indexmap::{IndexMap, IndexSet};
+pub use rcsim_formats::value::*;
 use rcsim_observe::KeyState;
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{Slot, key_slot};
 
-pub use self::databases::DatabaseId;
 pub(crate) use self::draw::{Among, sample_distinct_indexes};
-pub use self::functions::Functions;
-#[cfg(not(target_family = "wasm"))]
-pub(crate) use self::functions::{WRONG_NAME, is_name};
-pub use self::hash::{HashValue, PackLimits};
 pub(crate) use self::journal::KeyChange;
 use self::journal::KeyJournal;
-pub use self::list::{ListValue, Side};
-pub use self::set::{SetForm, SetLimits, SetValue};
-pub use self::sorted_set::SortedSetValue;
-pub use self::stream::{
-    ConsumerGroup, DeletePolicy, EntryId, NodeLimits, PendingEntry, StreamConsumer, StreamNode, StreamRecord,
-    StreamTrim, StreamValue, TrimTo,
-};
-pub(crate) use self::stream::{ProducerLimits, Producers};
 pub(crate) use self::usage::FrequencyRules;
 use self::usage::UseClock;
-pub(crate) use self::value::Collection;
-pub use self::value::{Bytes, KeyEntry, Value};
 
 /// A node's keys and their values. Methods on keys act on the selected database.
 #[derive(Clone, Debug, Default)]
@@ -67,7 +42,7 @@ pub struct Keyspace {
     /// The keys with a TTL, indexed for random sampling. Built when eviction first samples them.
     expiring_to_draw: Option<IndexSet<Bytes, KeyHash>>,
     /// The hashes that have fields with a TTL.
-    expiring_fields: deadlines::Deadlines,
+    expiring_fields: Deadlines,
     /// The number of keys created so far, which is also the creation number of the newest key.
     created: u64,
     digest: u64,

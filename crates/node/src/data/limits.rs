@@ -1,37 +1,14 @@
 //! The size limits up to which Redis stores a collection in a compact encoding (listpack or intset), from the node's
 //! settings. They affect OBJECT ENCODING, DUMP and the element order of small collections.
 
-use rcsim_protocol::{Change, Version};
+pub(super) use rcsim_formats::value::ListLimits;
+use rcsim_protocol::Change;
 
 use super::Data;
 use super::keyspace::{NodeLimits, PackLimits, SetLimits, Value};
 
 fn size(setting: i64) -> usize {
     usize::try_from(setting).unwrap_or(usize::MAX)
-}
-
-/// The size limits of one quicklist node (CF-42).
-#[derive(Clone, Copy, Debug)]
-pub(super) struct ListLimits {
-    entries: usize,
-    bytes: usize,
-}
-
-impl ListLimits {
-    /// Interprets `list-max-listpack-size`: a number of elements, or -1 to -5 for 4 to 64 KiB.
-    pub(super) fn new(setting: i32, version: Version) -> ListLimits {
-        let is_known = setting >= -5 || version.has(Change::SetsArePacked);
-        match setting {
-            ..0 if is_known => {
-                ListLimits { entries: usize::MAX, bytes: 2048 << setting.unsigned_abs().min(5) }
-            }
-            _ => ListLimits { entries: size(setting.max(1).into()), bytes: 8192 },
-        }
-    }
-
-    pub(super) fn allow(self, entries: usize, bytes: usize) -> bool {
-        entries <= self.entries && bytes <= self.bytes
-    }
 }
 
 impl Data {

@@ -8,7 +8,6 @@
 //! | `commands` | the commands on keys, and on persistence |
 //! | `replication` | the replication stream, the link to the master, and the attached replicas |
 //! | `persistence`, `disk` | the AOF and RDB snapshots; disk requests |
-//! | `rdb`, `listpack` | the format of snapshots and of DUMP |
 //! | `key_events` | the events behind keyspace notifications and invalidations |
 //! | `limits` | the size limits of compact encodings |
 //! | `room` | refuses commands for which the machine of a served cluster has no memory |
@@ -30,10 +29,8 @@ mod import_mode;
 pub(crate) mod key_events;
 pub mod keyspace;
 mod limits;
-mod listpack;
 pub(crate) mod migration;
 pub(crate) mod persistence;
-pub mod rdb;
 pub mod replication;
 pub(crate) mod room;
 pub(crate) mod slot_channel;
@@ -42,6 +39,8 @@ mod slot_import;
 
 use std::sync::Arc;
 
+use rcsim_formats::listpack;
+pub(crate) use rcsim_formats::rdb::{self, SlotImport};
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{Behaviour, Command, NodeId, NodeIx, Registry, ReplicationId, Rule, Settings, SlotSet};
 
@@ -59,7 +58,6 @@ use migration::Migration;
 use persistence::Persistence;
 use replication::Replication;
 use slot_export::Exports;
-pub use slot_import::SlotImport;
 
 /// The calls that `Data` makes to the clients' side of the node.
 ///

@@ -3,29 +3,13 @@
 //! Rules: DV-58, DV-59. Until the target owns the slots, their keys are hidden from clients and do not expire: the
 //! source sends the deletions. A snapshot lists the running imports, so that whoever loads it hides the same keys.
 
+use rcsim_formats::rdb::SlotImport;
 use rcsim_protocol::{Command, NodeId, Slot, SlotSet, key_slot};
 
 use crate::command_table::CommandTable;
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::keyspace::DatabaseId;
-
-/// A running import.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SlotImport {
-    /// The name of its job.
-    pub name: NodeId,
-    /// The first and the last slot of each range.
-    pub ranges: Vec<(Slot, Slot)>,
-}
-
-impl SlotImport {
-    pub(crate) fn slots(&self) -> SlotSet {
-        self.ranges
-            .iter()
-            .fold(SlotSet::empty(), |all, (first, last)| all.union(&SlotSet::range(*first, *last)))
-    }
-}
 
 impl Data {
     /// Marks slots as being imported, which hides their keys from clients.

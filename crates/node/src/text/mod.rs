@@ -4,8 +4,8 @@
 
 pub(crate) mod arguments;
 pub(crate) mod long_double;
-pub(crate) mod numbers;
 pub(crate) mod pattern;
 pub(crate) mod wording;
 
+pub(crate) use rcsim_formats::numbers;
 pub(crate) use rcsim_protocol::words;

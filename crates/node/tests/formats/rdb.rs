@@ -1,8 +1,10 @@
 //! Snapshots and DUMP payloads.
 
 use proptest::prelude::*;
-use rcsim_node::keyspace::{Bytes, DatabaseId, Functions, ListValue, Value};
-use rcsim_node::rdb::{Aux, Loaded, LoadedKey, RdbFault, RecordRef, dump, encoded_len, load, restore, save};
+use rcsim_formats::rdb::{
+    Aux, Loaded, LoadedKey, RdbFault, RecordRef, dump, encoded_len, load, restore, save,
+};
+use rcsim_formats::value::{Bytes, DatabaseId, Functions, ListValue, Value};
 use rcsim_protocol::Version;
 
 use super::decompressed::decompressed;

@@ -1,7 +1,8 @@
 //! Hash fields that expire, in the versions that have them (DV-82).
 
+use rcsim_formats::rdb;
+use rcsim_node::DiskStep;
 use rcsim_node::keyspace::{HashValue, KeyEntry, Keyspace, PackLimits};
-use rcsim_node::{DiskStep, rdb};
 use rcsim_protocol::{Command, Reply, RespVersion, Version};
 
 use super::data::master_as;

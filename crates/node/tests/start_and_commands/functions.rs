@@ -140,7 +140,7 @@ fn cm_33_libraries_are_in_snapshots_and_outlive_flushall() {
 fn cm_33_a_start_with_a_library_that_cannot_run_ends() {
     let mut keyspace = Functions::default();
     keyspace.add(Arc::from(&b"#!lua name=wrong\nreturn ("[..]), false).expect("a good first line");
-    let snapshot = rcsim_node::rdb::save(&Default::default(), &keyspace, [], true);
+    let snapshot = rcsim_formats::rdb::save(&Default::default(), &keyspace, [], true);
     let files = Files::from([("dump.rdb".to_owned(), snapshot)]);
     let node = Bench::boot_with(6379, Settings::default(), None, files).expect("it starts");
     assert!(node.effects.iter().any(|effect| matches!(effect, Effect::Exit(ExitCause::DataCorrupt))));

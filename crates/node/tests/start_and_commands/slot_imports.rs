@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use rcsim_formats::rdb;
 use rcsim_node::replication::StreamChunk;
-use rcsim_node::{ClientInput, DiskStep, Input, rdb};
+use rcsim_node::{ClientInput, DiskStep, Input};
 use rcsim_protocol::{Command, Reply, RespVersion, Version};
 
 use super::following::{begin_transfer, bulk, from_master, loading, stream};

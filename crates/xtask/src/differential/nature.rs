@@ -3,8 +3,8 @@
 //! rcsim also has its own compressor, its own order of unsorted geo searches, and its own sentences in HELP and
 //! COMMAND INFO.
 
-use rcsim_node::keyspace::{Bytes, HashValue, Value};
-use rcsim_node::rdb;
+use rcsim_formats::rdb;
+use rcsim_formats::value::{Bytes, HashValue, Value};
 use rcsim_protocol::{Command, Reply, Version};
 
 use super::decompressed::decompressed;

@@ -20,7 +20,7 @@ use rcsim_protocol::{
     AddressIx, Card, Epoch, NodeFlags, NodeId, NodeIx, Registry, Settings, Slot, SlotSet, Version,
 };
 
-use crate::{InspectedServer, Start, Step};
+use crate::{CommandKeys, InspectedServer, Start, Step};
 
 const A: NodeIx = NodeIx(0);
 const B: NodeIx = NodeIx(1);
@@ -100,7 +100,10 @@ impl Bench {
         let mut settings = Settings::of(version);
         settings.cluster_node_timeout = TIMEOUT_MS.cast_signed();
         let process = FakeProcess::default();
-        let server = InspectedServer::new(Box::new(process.clone()), Start { settings, version });
+        let command_keys =
+            CommandKeys { keys_of: rcsim_node::keys_of, may_change_keys: rcsim_node::may_change_keys };
+        let server =
+            InspectedServer::new(Box::new(process.clone()), Start { settings, version, command_keys });
         Bench { process, server, registry, me, lines: CLUSTER.map(str::to_owned).into(), now_ms: 1_000_000 }
     }
 

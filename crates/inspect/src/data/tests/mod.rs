@@ -14,7 +14,7 @@ use rcsim_protocol::{Command, NodeIx, Registry, Settings, SlotSet, Version};
 use super::DataInspector;
 use crate::context::{ClusterFacts, Context};
 use crate::log_line::LogLine;
-use crate::{Start, Step};
+use crate::{CommandKeys, Start, Step};
 
 const CLIENT: SocketId = SocketId::Accepted(1);
 const MASTER: NodeIx = NodeIx(7);
@@ -103,7 +103,9 @@ struct Bench {
 impl Bench {
     /// A server that has not run yet.
     fn starting(settings: &[(&str, &str)]) -> Bench {
-        let mut start = Start { settings: Settings::default(), version: Version::default() };
+        let command_keys =
+            CommandKeys { keys_of: rcsim_node::keys_of, may_change_keys: rcsim_node::may_change_keys };
+        let mut start = Start { settings: Settings::default(), version: Version::default(), command_keys };
         for (name, value) in settings {
             start.settings.set(name, value).unwrap();
         }

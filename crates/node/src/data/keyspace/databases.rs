@@ -4,37 +4,11 @@
 //! database stays selected after use, so each command, replayed write and timer selects its own first. Methods named
 //! `total_…` cover all databases.
 
-use std::fmt;
 use std::mem::{replace, swap, take};
 
-use rcsim_protocol::{Command, Slot};
+use rcsim_protocol::Slot;
 
-use super::Keyspace;
-
-/// The number of a database.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct DatabaseId(pub u32);
-
-impl DatabaseId {
-    /// Database 0: the only one before Valkey 9, and the one that simulated clients use.
-    pub const FIRST: DatabaseId = DatabaseId(0);
-
-    /// The database with this number, if it is one of the first `count`.
-    pub(crate) fn among(number: i64, count: i64) -> Option<DatabaseId> {
-        u32::try_from(number).ok().filter(|_| number < count).map(DatabaseId)
-    }
-
-    /// The SELECT command for this database.
-    pub(crate) fn select_command(self) -> Command {
-        Command::new(["SELECT", &self.to_string()])
-    }
-}
-
-impl fmt::Display for DatabaseId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(formatter)
-    }
-}
+use super::{DatabaseId, Keyspace};
 
 impl Keyspace {
     /// The number of this database.

@@ -34,11 +34,3 @@ impl Keyspace {
         self.expiring_fields.due(now_ms)
     }
 }
-
-impl Value {
-    /// The earliest expiry time among the fields of a hash.
-    #[inline]
-    pub(super) fn next_field_expiry(&self) -> Option<i64> {
-        if let Value::Hash(hash) = self { hash.next_expiry() } else { None }
-    }
-}

@@ -24,7 +24,7 @@ mod translator;
 use rcsim_binary::{Binary, BinaryError, Input, Launch, Output, Wait};
 use rcsim_devices::{ConnId, Delivery, FsyncOp, What};
 use rcsim_engine::{Nanos, Span};
-use rcsim_inspect::{InspectedServer, Start, Step};
+use rcsim_inspect::{CommandKeys, InspectedServer, Start, Step};
 use rcsim_node::ConnectionId;
 use rcsim_observe::{Event, NodeView, StoredValue};
 use rcsim_protocol::Command;
@@ -153,7 +153,13 @@ impl HostedBinary {
         cx.io.binaries.note_start(cx.place());
         provide_config_file(cx);
         cx.machine.state = ProcessState::Running;
-        let start = Start { settings: cx.machine.settings.clone(), version: cx.machine.behaviour.version };
+        let command_keys =
+            CommandKeys { keys_of: rcsim_node::keys_of, may_change_keys: rcsim_node::may_change_keys };
+        let start = Start {
+            settings: cx.machine.settings.clone(),
+            version: cx.machine.behaviour.version,
+            command_keys,
+        };
         let mut hosted = Box::new(HostedBinary {
             server: InspectedServer::new(process, start),
             connections: Connections::default(),
