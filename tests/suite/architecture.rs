@@ -29,7 +29,11 @@ const HOUSE: &[Arrows] = &[
     arrows("engine", &["protocol"], &["rand", "rand_chacha", "thiserror", "xxhash-rust"]),
     arrows("observe", &["protocol"], &[]),
     arrows("devices", &["engine"], &["litemap", "petgraph", "prefetch-index", "thiserror"]),
-    arrows("formats", &["protocol", "observe"], &["crc", "indexmap", "rustc_apfloat", "thiserror"]),
+    arrows(
+        "formats",
+        &["protocol", "observe"],
+        &["anstream", "crc", "indexmap", "memchr", "rustc_apfloat", "serde_json", "thiserror"],
+    ),
     arrows(
         "node",
         &["protocol", "observe", "formats"],
@@ -99,11 +103,7 @@ const HOUSE: &[Arrows] = &[
         &["protocol", "observe", "scenario", "report", "rcsim"],
         &["anstream", "petgraph", "textwrap", "thiserror"],
     ),
-    arrows(
-        "logs",
-        &["protocol", "observe", "inspect", "scenario", "report"],
-        &["anstream", "memchr", "serde_json", "thiserror"],
-    ),
+    arrows("logs", &["protocol", "observe", "formats", "scenario", "report"], &["serde_json"]),
     arrows(
         "gateway",
         &["protocol", "observe", "scenario", "report", "runner", "rcsim"],

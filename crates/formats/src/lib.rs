@@ -6,9 +6,11 @@
 //! |---|---|
 //! | [`value`] | the values of keys, with their digests; function libraries |
 //! | [`rdb`], [`listpack`] | snapshots, and the payloads of DUMP |
+//! | [`logs`] | log files, their lines and their messages |
 //! | [`numbers`] | integers and floating-point numbers as text |
 
 pub mod listpack;
+pub mod logs;
 pub mod numbers;
 pub mod rdb;
 pub mod value;

@@ -8,7 +8,6 @@ mod context;
 mod crash_log;
 mod data;
 mod log_line;
-pub mod log_pattern;
 mod server;
 
 pub use server::{CommandKeys, InspectedServer, Start, Step};

@@ -4,11 +4,12 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::LoggedId;
+use rcsim_formats::logs::id::LoggedId;
+use rcsim_formats::logs::log::Log;
+use rcsim_formats::logs::said::{LogStatement, Takeover};
+use rcsim_formats::logs::time::ZONE_MS;
+
 use crate::identity::OwnIds;
-use crate::log::Log;
-use crate::said::{LogStatement, Takeover};
-use crate::time::ZONE_MS;
 
 /// Messages about the same thing are this close to each other.
 const CLOSE_MS: i64 = 300;

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_formats::logs::log::{Log, TimedStatement};
+use rcsim_formats::logs::said::{LogStatement, Trouble};
+use rcsim_formats::logs::time::clock;
+
 use crate::fault::{Fault, FaultKind};
-use crate::log::{Log, TimedStatement};
 use crate::night::Night;
-use crate::said::{LogStatement, Trouble};
-use crate::time::clock;
 
 /// Slow fsyncs within this time are one fault.
 const SAME_SLOWNESS_MS: i64 = 60_000;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_formats::logs::log::{Log, Unused};
+use rcsim_formats::logs::said::LogStatement;
+
 use crate::fault::{Fault, FaultKind, list};
-use crate::log::{Log, Unused};
 use crate::night::Night;
-use crate::said::LogStatement;
 use crate::stated::StatedEvent;
 use crate::sync_loop::{FoundLoop, SyncLoop};
 

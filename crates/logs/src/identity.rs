@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::LoggedId;
-
-use crate::line::LoggedRole;
-use crate::log::Log;
-use crate::said::LogStatement;
+use rcsim_formats::logs::id::LoggedId;
+use rcsim_formats::logs::line::LoggedRole;
+use rcsim_formats::logs::log::Log;
+use rcsim_formats::logs::said::LogStatement;
+use rcsim_formats::logs::speaker::without_rotation;
 
 /// An election is won, and the old master hears of it, within this time.
 const ELECTION_MS: i64 = 2_000;
@@ -194,23 +194,4 @@ fn sender(log: &Log, other: &Log) -> Vec<LoggedId> {
         same.any(|mark| (mark.at_ms - moment.at_ms).abs() < ELECTION_MS).then_some(from)
     });
     told.collect()
-}
-
-/// The path of a log without what rotation and habit put after its name: `a/n1` for `a/n1.log.2` and `a/n1-20261222.log`.
-pub(crate) fn without_rotation(path: &str) -> &str {
-    const ENDS: [&str; 5] = [".log", ".txt", ".out", ".old", ".md"];
-    let mut name = path;
-    loop {
-        let shorter = ENDS.iter().find_map(|end| name.strip_suffix(end));
-        let before = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
-        let is_date = name.len() - before.len() >= 8 && name[before.len()..].starts_with("20");
-        // `10.0.0.1.log` and `redis.1.log` are other nodes than `10.0.0.2.log` and `redis.2.log`.
-        let dated = before.strip_suffix(['.', '-', '_']).filter(|stem| {
-            before.len() < name.len() && (is_date || ENDS.iter().any(|end| stem.ends_with(end)))
-        });
-        match shorter.or(dated).filter(|shorter| !shorter.is_empty() && !shorter.ends_with('/')) {
-            Some(shorter) => name = shorter,
-            None => return name,
-        }
-    }
 }

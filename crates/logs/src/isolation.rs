@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::id::LoggedId;
+use rcsim_formats::logs::id::LoggedId;
+use rcsim_formats::logs::said::LogStatement;
 
 use crate::night::{Night, NightMember};
-use crate::said::LogStatement;
 
 /// From the beginning of a partition to the loss of the majority: hundredths of the node timeout.
 pub(crate) const TO_MINORITY: i64 = 125;

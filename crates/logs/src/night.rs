@@ -6,16 +6,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use member::NightMember;
 
+use rcsim_formats::logs::id::LoggedId;
+use rcsim_formats::logs::line::LoggedRole;
+use rcsim_formats::logs::log::{Log, TimedStatement};
+use rcsim_formats::logs::notice::Effect;
+use rcsim_formats::logs::said::LogStatement;
+use rcsim_formats::logs::speaker::without_rotation;
+use rcsim_formats::logs::time::{has_year, shift_into_year};
+use rcsim_formats::logs::unique_names::UniqueNames;
+
 use crate::clocks;
-use crate::id::LoggedId;
-use crate::identity::{OwnIds, owners, without_rotation};
-use crate::line::LoggedRole;
-use crate::log::{Log, TimedStatement};
-use crate::notice::Effect;
-use crate::said::LogStatement;
+use crate::identity::{OwnIds, owners};
 use crate::syncs;
-use crate::time::{has_year, shift_into_year};
-use crate::unique_names::UniqueNames;
 
 /// A replica connects to a new master, and plans an election after a FAIL, within this time.
 const REACTION_MS: i64 = 1_500;

@@ -1,12 +1,13 @@
 //! Partitions: nodes that ran, and had lost the majority of the masters.
 
+use rcsim_formats::logs::said::LogStatement;
+use rcsim_formats::logs::time::clock;
+
 use crate::fault::{Certainty, Fault, FaultKind, is_dead, list};
 use crate::isolation::{Isolation, TO_MINORITY, isolations};
 use crate::night::Night;
 use crate::outage::NodeOutage;
-use crate::said::LogStatement;
 use crate::sides::{Sides, sides};
-use crate::time::clock;
 
 /// A node that comes back writes this long before the others see it.
 pub(crate) const RETURN_MS: i64 = 700;

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_formats::logs::said::{LogStatement, Takeover, Trouble};
+use rcsim_formats::logs::time::{clock, written};
 use rcsim_protocol::{ServerFamily, Version};
 use rcsim_scenario::{
     Action, Address, Argument, DiskContents, Entry, FsyncFault, LogMoment, NodeOverride, Scenario, Span,
@@ -12,8 +14,6 @@ use crate::fault::{Certainty, Fault, FaultKind, list};
 use crate::inference::NightExplanation;
 use crate::night::Night;
 use crate::role_hints::{masters_with_slots, replaced_masters};
-use crate::said::{LogStatement, Takeover, Trouble};
-use crate::time::{clock, written};
 
 /// The quiet time before the first fault.
 const LEAD_MS: i64 = 10_000;

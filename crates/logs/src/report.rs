@@ -1,12 +1,12 @@
 //! The answer as text: the nodes, what the logs state, what is inferred from them, and what they leave open.
 
+use rcsim_formats::logs::time::{clock, day, written};
 use rcsim_report::table::{Align, table};
 
 use crate::fault::{Certainty, Fault, FaultKind};
 use crate::inference::NightExplanation;
 use crate::night::Night;
 use crate::stated::StatedEvent;
-use crate::time::{clock, day, written};
 
 /// Clocks that differ by less are the same.
 const SAME_CLOCK_MS: i64 = 300;

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_formats::logs::said::LogStatement;
+
 use crate::night::Night;
-use crate::said::LogStatement;
 
 /// Lines of one turn of the event loop are this close.
 const SAME_TURN_MS: i64 = 10;

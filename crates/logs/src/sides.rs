@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_formats::logs::said::LogStatement;
+
 use crate::fault::{Fault, is_dead};
 use crate::night::Night;
 use crate::partition::LostMajority;
-use crate::said::LogStatement;
 
 /// The sides of a partition.
 pub(crate) struct Sides {

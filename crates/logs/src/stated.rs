@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_formats::logs::id::LoggedId;
+use rcsim_formats::logs::log::TimedStatement;
+use rcsim_formats::logs::notice::{Effect, Notice};
+use rcsim_formats::logs::said::{IdOrigin, LogStatement};
+use rcsim_formats::logs::time::clock;
+
 use crate::fault::{Fault, FaultKind, Outcome, list};
-use crate::id::LoggedId;
-use crate::log::TimedStatement;
 use crate::night::{Night, NightMember};
-use crate::notice::{Effect, Notice};
 use crate::requests::RESULT_MS;
-use crate::said::{IdOrigin, LogStatement};
-use crate::time::clock;
 
 /// Nodes see the same thing within this time.
 const TOGETHER_MS: i64 = 3_000;

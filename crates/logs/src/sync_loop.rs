@@ -6,40 +6,17 @@ use std::collections::BTreeMap;
 
 use attempts::{Attempt, Attempts, Clue, SyncKind};
 
+use rcsim_formats::logs::notice::SyncCause;
+use rcsim_formats::logs::said::LogStatement;
+use rcsim_formats::logs::time::clock;
+
 use crate::fault::{Certainty, Fault, FaultKind};
 use crate::night::Night;
-use crate::said::LogStatement;
-use crate::time::clock;
 
 /// A link that breaks within this time of its sync was never of use.
 const AT_ONCE_MS: i64 = 5_000;
 /// A fault explains a broken link within this time before and after it, and both ends log a request within it.
 const NEAR_MS: i64 = 1_500;
-
-/// Why syncs fail, or have to be repeated.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum SyncCause {
-    /// The backlog lacks the replica's offset. This makes a sync full, but does not break a link.
-    Backlog,
-    /// The replica cannot load the snapshot.
-    ReplicaCannotLoad,
-    /// One end heard nothing for `repl-timeout`.
-    Timeout,
-    /// The master cannot fork, or its child cannot save.
-    MasterCannotSave,
-    /// The master answers even PING with MISCONF, because it cannot write its AOF.
-    MasterCannotWrite,
-    /// The replica cannot write the snapshot to its disk.
-    ReplicaCannotStore,
-    /// The replica does not know the RDB version.
-    RdbVersion,
-    /// The password or the user is wrong or missing.
-    Authentication,
-    /// The master accepts no more connections.
-    MaxClients,
-    /// The replica's output buffer on the master overflows.
-    BufferOverflow,
-}
 
 /// What is known of a loop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

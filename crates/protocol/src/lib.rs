@@ -5,7 +5,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`arguments`], [`words`] | splits a line into words, with quotes and escapes; lenient numbers |
-//! | [`span`] | durations |
+//! | [`span`], [`calendar`] | durations and dates |
 //! | [`slot`], [`slot_set`] | hash slots, the slot of a key (rule KS-1), sets of slots |
 //! | [`node_id`], [`registry`] | node ids, and the small integers that represent them |
 //! | [`address`] | the address of a node |
@@ -25,6 +25,7 @@
 pub mod address;
 pub mod arguments;
 pub mod bus;
+pub mod calendar;
 pub mod command;
 pub mod epoch;
 pub mod flags;

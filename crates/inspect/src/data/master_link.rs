@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_binary::SocketId;
+use rcsim_formats::logs::message;
 use rcsim_observe::Event;
 use rcsim_observe::reason::ReplicationDown;
 use rcsim_protocol::Offset;
@@ -20,16 +21,16 @@ const PING: &[u8] = b"*1\r\n$4\r\nPING\r\n";
 
 /// Parts of the log lines that explain why a replica closes its link.
 const LOGGED_CAUSES: [(&str, ReplicationDown); 11] = [
-    ("Timeout connecting to the", ReplicationDown::Timeout),
+    (message::CONNECT_TIMEOUT, ReplicationDown::Timeout),
     ("timeout: no data nor PING received", ReplicationDown::Timeout),
-    ("Timeout receiving bulk data", ReplicationDown::Timeout),
-    ("Write error or short write writing to the DB dump file", ReplicationDown::NotKept),
-    ("Opening the temp file needed for", ReplicationDown::NotKept),
+    (message::TRANSFER_TIMEOUT, ReplicationDown::Timeout),
+    (message::TEMP_NOT_WRITTEN_FILE, ReplicationDown::NotKept),
+    (message::TEMP_NOT_OPENED, ReplicationDown::NotKept),
     ("Failed trying to sync the temp DB", ReplicationDown::NotKept),
-    ("Failed trying to rename the temp DB", ReplicationDown::NotKept),
-    ("Can't handle RDB format version", ReplicationDown::Unreadable),
-    ("Wrong signature trying to load DB", ReplicationDown::Unreadable),
-    ("Bad protocol from", ReplicationDown::Refused),
+    (message::TEMP_NOT_RENAMED, ReplicationDown::NotKept),
+    (message::RDB_TOO_NEW, ReplicationDown::Unreadable),
+    (message::RDB_WRONG_SIGNATURE, ReplicationDown::Unreadable),
+    (message::BAD_PROTOCOL, ReplicationDown::Refused),
     ("aborted replication with an error", ReplicationDown::Refused),
 ];
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_binary::SocketId;
+use rcsim_formats::logs::message;
 use rcsim_observe::Event;
 use rcsim_observe::reason::ReplicaDropped;
 use rcsim_protocol::{Command, Offset};
@@ -12,10 +13,10 @@ use crate::context::Context;
 
 /// Parts of the log lines with which a master announces that it closes a replica's connection.
 const LOGGED_CAUSES: [(&str, ReplicaDropped); 5] = [
-    ("Disconnecting timedout replica", ReplicaDropped::Silent),
+    (message::REPLICA_TIMEOUT, ReplicaDropped::Silent),
     ("Replica generated a reply to command", ReplicaDropped::Answered),
-    ("SYNC failed. BGSAVE child returned an error", ReplicaDropped::NoSnapshot),
-    ("BGSAVE for replication failed", ReplicaDropped::NoSnapshot),
+    (message::SYNC_FAILED_IN_CHILD, ReplicaDropped::NoSnapshot),
+    (message::SYNC_SAVE_FAILED, ReplicaDropped::NoSnapshot),
     ("for overcoming of output buffer limits", ReplicaDropped::OutputLimit),
 ];
 

@@ -1,6 +1,7 @@
 //! The snapshots and append-only files that a running server writes, and its shutdown.
 
 use rcsim_binary::Task;
+use rcsim_formats::logs::message;
 use rcsim_observe::Event;
 
 use super::files::{FileFact, FileKind};
@@ -9,16 +10,16 @@ use crate::context::Context;
 
 /// The beginnings of log lines, each with its event. No checker depends on these events.
 const LOGGED_EVENTS: [(&str, Event); 9] = [
-    ("Background saving error", Event::RdbSaveFailed),
-    ("Can't save in background: fork", Event::RdbSaveFailed),
-    ("Error trying to save the DB", Event::RdbSaveFailed),
-    ("Background AOF rewrite terminated with error", Event::AofRewriteFailed),
-    ("Can't rewrite append only file in background", Event::AofRewriteFailed),
+    (message::BGSAVE_FAILED, Event::RdbSaveFailed),
+    (message::SAVE_NOT_FORKED, Event::RdbSaveFailed),
+    (message::SAVE_FAILED, Event::RdbSaveFailed),
+    (message::REWRITE_FAILED, Event::AofRewriteFailed),
+    (message::REWRITE_NOT_FORKED, Event::AofRewriteFailed),
     // The server waits for the fsync for 2 s (AO-7).
-    ("Asynchronous AOF fsync is taking too long", Event::AofWriteDelayed { for_s: 2 }),
+    (message::AOF_SYNC_SLOW, Event::AofWriteDelayed { for_s: 2 }),
     ("Waiting for replicas before shutting down", Event::ShutdownWaits),
     ("Shutdown manually aborted", Event::ShutdownCancelled),
-    ("Errors trying to shut down the server", Event::ShutdownCancelled),
+    (message::SERVER_SHUTDOWN_FAILED, Event::ShutdownCancelled),
 ];
 
 #[derive(Clone, Debug, Default)]

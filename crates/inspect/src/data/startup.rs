@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_binary::{BinaryProcess, Wait};
+use rcsim_formats::logs::message;
 use rcsim_observe::Event;
 use rcsim_observe::reason::{DamageCause, DataSource};
 use rcsim_protocol::Settings;
@@ -16,16 +17,16 @@ const LOGGED_DAMAGE: [(&str, DamageCause); 14] = [
     ("while reading the AOF manifest file", DamageCause::BadManifest),
     ("FATAL AOF MANIFEST FILE ERROR", DamageCause::BadManifest),
     ("Unable to obtain the AOF file", DamageCause::MissingFile),
-    ("Bad file format reading the append only file", DamageCause::BadFormat),
-    ("Unexpected end of file reading the append only file", DamageCause::EndsEarly),
+    (message::AOF_FILE_BAD_FORMAT, DamageCause::BadFormat),
+    (message::AOF_FILE_ENDS_EARLY, DamageCause::EndsEarly),
     ("the truncated file is not the last file", DamageCause::EndsEarlyBeforeOthers),
     ("' reading the append only file", DamageCause::UnknownCommand),
     ("Error reading the RDB base file", DamageCause::Snapshot),
-    ("Error reading the RDB preamble", DamageCause::Snapshot),
-    ("Fatal error loading the DB", DamageCause::Snapshot),
-    ("Internal error in RDB reading", DamageCause::Snapshot),
-    ("Short read or OOM loading DB", DamageCause::Snapshot),
-    ("Wrong RDB checksum", DamageCause::Snapshot),
+    (message::AOF_BAD_PREAMBLE, DamageCause::Snapshot),
+    (message::LOAD_FAILED, DamageCause::Snapshot),
+    (message::RDB_UNREADABLE, DamageCause::Snapshot),
+    (message::RDB_ENDS_EARLY, DamageCause::Snapshot),
+    (message::RDB_WRONG_CHECKSUM, DamageCause::Snapshot),
     ("keys in a DB different than DB 0", DamageCause::Snapshot),
 ];
 

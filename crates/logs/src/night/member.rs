@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_formats::logs::log::{Log, TimedStatement};
+use rcsim_formats::logs::said::{IdOrigin, LogStatement};
+
 use super::REACTION_MS;
 use crate::clocks::LogClock;
 use crate::identity::OwnIds;
-use crate::log::{Log, TimedStatement};
-use crate::said::{IdOrigin, LogStatement};
 
 /// A node of the cluster.
 #[derive(Clone, Debug, Default)]

@@ -1,7 +1,6 @@
 //! The name of a node in a text with several nodes: in the prefix of each line, or in a heading above the lines.
 
-use crate::identity::without_rotation;
-use crate::time::is_month;
+use super::time::is_month;
 
 /// A prefix with more words is a sentence.
 const MOST_PREFIX_WORDS: usize = 3;
@@ -163,6 +162,25 @@ fn name(text: &str) -> String {
     let letters =
         without_rotation(text).trim_start_matches(['.', '/']).chars().filter(|letter| !letter.is_control());
     letters.map(|letter| if letter == '.' { '-' } else { letter }).take(120).collect()
+}
+
+/// The path of a log without what rotation and habit put after its name: `a/n1` for `a/n1.log.2` and `a/n1-20261222.log`.
+pub fn without_rotation(path: &str) -> &str {
+    const ENDS: [&str; 5] = [".log", ".txt", ".out", ".old", ".md"];
+    let mut name = path;
+    loop {
+        let shorter = ENDS.iter().find_map(|end| name.strip_suffix(end));
+        let before = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
+        let is_date = name.len() - before.len() >= 8 && name[before.len()..].starts_with("20");
+        // `10.0.0.1.log` and `redis.1.log` are other nodes than `10.0.0.2.log` and `redis.2.log`.
+        let dated = before.strip_suffix(['.', '-', '_']).filter(|stem| {
+            before.len() < name.len() && (is_date || ENDS.iter().any(|end| stem.ends_with(end)))
+        });
+        match shorter.or(dated).filter(|shorter| !shorter.is_empty() && !shorter.ends_with('/')) {
+            Some(shorter) => name = shorter,
+            None => return name,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::mem::{Discriminant, discriminant};
 
-use crate::line::{LogLine, LoggedRole, unwrapped};
-use crate::log::{Log, TimedStatement, Unused};
-use crate::notice::{Notice, is_harmless};
-use crate::pattern::number;
-use crate::reader::Window;
-use crate::said::{IdOrigin, LogStatement};
-use crate::speaker::{OtherLine, other_line, speaker};
-use crate::time::ZONE_MS;
+use super::line::{LogLine, LoggedRole, unwrapped};
+use super::log::{Log, TimedStatement, Unused};
+use super::notice::{Notice, is_harmless};
+use super::pattern::number;
+use super::reader::Window;
+use super::said::{IdOrigin, LogStatement};
+use super::speaker::{OtherLine, other_line, speaker};
+use super::time::ZONE_MS;
 
 /// Log collectors swap lines that are this close.
 pub(crate) const DISORDER_MS: i64 = 1_000;
@@ -183,7 +183,7 @@ impl Segments {
             if self.child == Some(line.pid) || is_childs || is_new && line.text.starts_with("DB saved") {
                 line.role = LoggedRole::Child;
             } else if let Some((_, pid)) = line.text.split_once("started by pid ") {
-                self.child = crate::pattern::number(pid).and_then(|pid| pid.try_into().ok());
+                self.child = super::pattern::number(pid).and_then(|pid| pid.try_into().ok());
             }
         }
         let said = LogStatement::parse(line.text);

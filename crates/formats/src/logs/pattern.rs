@@ -1,4 +1,4 @@
-//! Matches log messages against patterns such as `Marking node {} as failing`.
+//! Matches log messages against patterns such as `Marking node {} as failing`, and quotes parts of them.
 
 use std::borrow::Cow;
 
@@ -46,4 +46,16 @@ pub fn in_common_words(text: &str) -> Cow<'_, str> {
 pub fn number(text: &str) -> Option<i64> {
     let end = text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len());
     text[..end].parse().ok()
+}
+
+/// The first word, without a full stop at its end.
+pub(crate) fn word(text: &str) -> String {
+    quotable(text.split_whitespace().next().unwrap_or_default())
+}
+
+/// A part of a message that may be shown: short, printable, and without the arguments of a command, which may be a password.
+pub(crate) fn quotable(text: &str) -> String {
+    let text = text.split(", with args").next().unwrap_or(text);
+    let text: String = text.chars().filter(|letter| !letter.is_control()).take(100).collect();
+    text.trim_matches(['.', ' ', '\'', '"', '`', ',']).to_owned()
 }

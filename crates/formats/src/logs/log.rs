@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::LoggedId;
-use crate::line::{LogLine, LoggedRole};
-use crate::notice::Effect;
-use crate::said::{LogStatement, Trouble};
+use super::id::LoggedId;
+use super::line::{LogLine, LoggedRole};
+use super::notice::Effect;
+use super::said::{LogStatement, Trouble};
 
 /// Lines that follow each other within this time count as one stretch of activity.
 const STRETCH_MS: i64 = 1000;
@@ -92,7 +92,7 @@ pub struct Log {
 
 impl Log {
     /// Whether the log ends before its process began to replicate: until then a replica marks its lines as a master's.
-    pub(crate) fn hides_its_role(&self) -> bool {
+    pub fn hides_its_role(&self) -> bool {
         let fails = |said: &LogStatement| said.has_effect(Effect::StartFails);
         let statements = || self.moments.iter().map(|moment| &moment.said);
         !self.moments.is_empty()
@@ -232,7 +232,7 @@ impl Log {
     }
 
     /// Adds another part of the same log, such as a rotated file. [`Log::sort`] must follow.
-    pub(crate) fn append(&mut self, other: Log) {
+    pub fn append(&mut self, other: Log) {
         self.moments.extend(other.moments);
         self.activity.extend(other.activity);
         self.recoveries.extend(other.recoveries);
@@ -248,7 +248,7 @@ impl Log {
     }
 
     /// Orders it by time, and drops lines that were given twice.
-    pub(crate) fn sort(&mut self) {
+    pub fn sort(&mut self) {
         self.moments.sort_by_key(|moment| moment.at_ms);
         let mut kept: Vec<TimedStatement> = Vec::new();
         for moment in std::mem::take(&mut self.moments) {

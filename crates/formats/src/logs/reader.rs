@@ -1,18 +1,19 @@
 //! Reads a file as a stream, and hands its lines to the processes that wrote them.
 
 use std::collections::BTreeSet;
-use std::io::{self, BufRead};
+use std::io::{self, BufReader, Read};
 
 use thiserror::Error;
 
-use crate::line::{LogLine, unwrapped};
-use crate::lines::Lines;
-use crate::log::Log;
-use crate::nodes;
-use crate::pattern::quotable;
-use crate::segments::Segments;
-use crate::wrapping::{Numbered, WholeLines};
+use super::line::{LogLine, unwrapped};
+use super::lines::Lines;
+use super::log::Log;
+use super::nodes;
+use super::pattern::quotable;
+use super::segments::Segments;
+use super::wrapping::{Numbered, WholeLines};
 
+const BUFFER_BYTES: usize = 1 << 18;
 /// Reading ends after this many lines without one of a server, and after this many messages of a server.
 const LINES_WITHOUT_SERVER: u64 = 50_000;
 const MOST_MOMENTS: usize = 1_000_000;
@@ -74,8 +75,13 @@ impl Default for Window {
 ///
 /// # Errors
 /// [`LogError`], if it cannot be read, is no log, or has too much.
-pub fn read(name: &str, source: impl BufRead, window: Window) -> Result<Vec<Log>, LogError> {
-    let mut lines = WholeLines::new(Lines::new(source)?);
+pub fn read(name: &str, mut source: impl Read, window: Window) -> Result<Vec<Log>, LogError> {
+    read_logs(name, &mut source, window)
+}
+
+/// Not generic, so that it is compiled with this crate's optimisation, and not with the caller's.
+fn read_logs(name: &str, source: &mut dyn Read, window: Window) -> Result<Vec<Log>, LogError> {
+    let mut lines = WholeLines::new(Lines::new(BufReader::with_capacity(BUFFER_BYTES, source))?);
     let mut head: Vec<Numbered> = Vec::new();
     while head.len() < SAMPLE_LINES
         && let Some(line) = lines.next()?

@@ -1,5 +1,7 @@
 //! Times as logs write them, and as ms since 1970.
 
+use rcsim_protocol::calendar::{self, days};
+
 /// `22 Dec 2026 21:39:24.442 ` at the beginning of a text, and what follows it: nearly all lines of long logs have this form.
 fn usual_time(text: &str) -> Option<(i64, &str)> {
     let (time, rest) = text.as_bytes().split_at_checked(25)?;
@@ -111,12 +113,12 @@ pub(crate) fn is_month(word: &str) -> bool {
 }
 
 /// Whether a time is from a line that has a year.
-pub(crate) fn has_year(at_ms: i64) -> bool {
+pub fn has_year(at_ms: i64) -> bool {
     date(at_ms).0 != NO_YEAR
 }
 
 /// The shift, in ms, that moves a time without a year into the year of another time.
-pub(crate) fn shift_into_year(at_ms: i64, other_ms: i64) -> i64 {
+pub fn shift_into_year(at_ms: i64, other_ms: i64) -> i64 {
     let (_, month, day) = date(at_ms);
     days(date(other_ms).0, month, day).map_or(0, |days| (days - at_ms.div_euclid(DAY_MS)) * DAY_MS)
 }
@@ -125,7 +127,7 @@ pub(crate) fn shift_into_year(at_ms: i64, other_ms: i64) -> i64 {
 const NO_YEAR: i64 = 2000;
 const DAY_MS: i64 = 86_400_000;
 /// Time zones differ by multiples of this.
-pub(crate) const ZONE_MS: i64 = 900_000;
+pub const ZONE_MS: i64 = 900_000;
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
@@ -142,27 +144,9 @@ fn of_day_ms(clock: &str) -> Option<i64> {
     is_time.then(|| ((hour * 60 + minute) * 60 + second) * 1000 + ms)
 }
 
-/// The days from 1970-01-01 to a day of the Gregorian calendar.
-fn days(year: i64, month: i64, day: i64) -> Option<i64> {
-    if !(1970..=9999).contains(&year) || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
-        return None;
-    }
-    // Years begin in March here, so that a leap day is the last day of its year.
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let leap_days = year / 4 - year / 100 + year / 400;
-    Some(year * 365 + leap_days + (month * 153 + 2) / 5 + day - 1 - 719_468)
-}
-
 /// Year, month and day.
 fn date(at_ms: i64) -> (i64, i64, i64) {
-    let days_since = at_ms.div_euclid(DAY_MS);
-    let mut year = 1970 + days_since / 366;
-    while days(year + 1, 1, 1).is_some_and(|first| first <= days_since) {
-        year += 1;
-    }
-    let first_of = |month: i64| days(year, month, 1).unwrap_or(0);
-    let month = (1..=12).rev().find(|month| first_of(*month) <= days_since).unwrap_or(1);
-    (year, month, days_since - first_of(month) + 1)
+    calendar::date(at_ms.div_euclid(DAY_MS))
 }
 
 /// The day as the logs write it: `22 Dec 2026`, or `22 Dec` if they have no year.

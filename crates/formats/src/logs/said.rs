@@ -1,9 +1,10 @@
 //! The log messages from which faults are inferred, in the wordings of Redis 3 to 8 and Valkey. Messages that are only
-//! reported are in [`crate::notice`].
+//! reported are in [`super::notice`].
 
-use crate::id::LoggedId;
-use crate::notice::{Effect, Notice};
-use crate::pattern::{Captures, captures, in_common_words, number, quotable, word};
+use super::id::LoggedId;
+use super::message;
+use super::notice::{Effect, Notice};
+use super::pattern::{Captures, captures, in_common_words, number, quotable, word};
 
 /// The kind of a manual failover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -228,8 +229,8 @@ const PATTERNS: &[(&str, Reader)] = &[
     ("monotonic clock", |_| Some(S::StillStarting)),
     ("Server initialized", |_| Some(S::StillStarting)),
     ("Running mode=cluster, port={}", |[port, ..]| number(port)?.try_into().ok().map(S::Port)),
-    ("Node configuration loaded, I'm {}", |[own, ..]| Some(S::Identity(id(own), IdOrigin::Loaded))),
-    ("No cluster configuration found, I'm {}", |[own, ..]| Some(S::Identity(id(own), IdOrigin::New))),
+    (message::ID_LOADED_AS, |[own, ..]| Some(S::Identity(id(own), IdOrigin::Loaded))),
+    (message::ID_CREATED_AS, |[own, ..]| Some(S::Identity(id(own), IdOrigin::New))),
     ("Node hard reset, now I'm {}", |[own, ..]| Some(S::Identity(id(own), IdOrigin::Reset))),
     ("IP address for this node updated to {}", |[ip, ..]| Some(S::OwnIp(word(ip)))),
     ("DB loaded from disk: {}", |[seconds, ..]| loaded_in(seconds)),
@@ -250,45 +251,45 @@ const PATTERNS: &[(&str, Reader)] = &[
     ("Valkey {} crashed by signal: {}", |[_, signal, _]| crashed_by(signal)),
     ("Guru Meditation: {}", |[why, ..]| Some(S::Fatal(format!("a panic, {}", quotable(why))))),
     ("Out Of Memory allocating {}", |[bytes, ..]| Some(S::Fatal(format!("out of memory when it asked for {} bytes", word(bytes))))),
-    ("Fatal: can't update cluster config", |_| Some(S::Fatal("it could not write nodes.conf".to_owned()))),
-    ("Can't recover from AOF write error", |_| Some(S::Fatal("it could not write its AOF with appendfsync always".to_owned()))),
-    ("Can't persist AOF for fsync error", |_| Some(S::Fatal("an fsync of its AOF failed with appendfsync always".to_owned()))),
+    (message::CONFIG_NOT_SAVED, |_| Some(S::Fatal("it could not write nodes.conf".to_owned()))),
+    (message::AOF_NOT_WRITTEN, |_| Some(S::Fatal("it could not write its AOF with appendfsync always".to_owned()))),
+    (message::AOF_NOT_SYNCED, |_| Some(S::Fatal("an fsync of its AOF failed with appendfsync always".to_owned()))),
     ("FATAL: {}AOF can't be turned on", |_| Some(S::Fatal("it could not turn its AOF on again after a full sync".to_owned()))),
     ("Replica was unable to write command to disk", |_| Some(S::Fatal("it could not write a command of its master to disk".to_owned()))),
 
-    ("NODE {} possibly failing", |[node, ..]| Some(S::Pfail(id(node)))),
-    ("Node {} reported node {} as not reachable", |[by, node, _]| Some(S::Reported(id(by), id(node)))),
-    ("Marking node {}", |[node, ..]| Some(S::Fail(id(node)))),
-    ("FAIL message received from {} about {}", |[by, node, _]| Some(S::FailReceived(id(by), id(node)))),
-    ("FAIL message received from {}", |[by, ..]| Some(S::FailReceived(id(by), LoggedId::UNKNOWN))),
-    ("Clear FAIL state for node {}after some time", |[node, ..]| Some(S::FailExpired(id(node)))),
-    ("Clear FAIL state for node {}", |[node, ..]| Some(S::FailCleared(id(node)))),
-    ("Cluster state changed: ok", |_| Some(S::StateOk)),
-    ("Cluster state changed: fail", |_| Some(S::StateFail)),
+    (message::PFAIL, |[node, ..]| Some(S::Pfail(id(node)))),
+    (message::FAILURE_REPORTED, |[by, node, _]| Some(S::Reported(id(by), id(node)))),
+    (message::MARKED, |[node, ..]| Some(S::Fail(id(node)))),
+    (message::FAIL_RECEIVED_ABOUT, |[by, node, _]| Some(S::FailReceived(id(by), id(node)))),
+    (message::FAIL_RECEIVED, |[by, ..]| Some(S::FailReceived(id(by), LoggedId::UNKNOWN))),
+    (message::FAIL_CLEARED_LATE, |[node, ..]| Some(S::FailExpired(id(node)))),
+    (message::FAIL_CLEARED, |[node, ..]| Some(S::FailCleared(id(node)))),
+    (message::STATE_OK, |_| Some(S::StateOk)),
+    (message::STATE_FAIL, |_| Some(S::StateFail)),
     ("Cluster is currently down: I am part of a minority", |_| Some(S::InMinority)),
     ("Cluster is currently down: At least one hash slot", |_| Some(S::SlotsUncovered)),
     ("Address updated for node {}, now {}", |[node, address, _]| Some(S::Moved(id(node), word(address)))),
 
-    ("Start of election delayed", |_| Some(S::ElectionScheduled)),
-    ("Starting a failover election for epoch {}", |[epoch, ..]| number(epoch).map(S::ElectionStarted)),
+    (message::ELECTION_DELAYED, |_| Some(S::ElectionScheduled)),
+    (message::ELECTION_STARTED, |[epoch, ..]| number(epoch).map(S::ElectionStarted)),
     ("Needed quorum: {}so far: {}", |[needed, got, _]| Some(S::Votes(number(got)?, number(needed)?))),
-    ("Currently unable to failover: Failover attempt expired", |_| Some(S::ElectionExpired)),
+    (message::ELECTION_EXPIRED, |_| Some(S::ElectionExpired)),
     ("Failover election {}Resetting", |_| Some(S::ElectionExpired)),
-    ("Failover election won", |_| Some(S::ElectionWon)),
+    (message::ELECTION_WON, |_| Some(S::ElectionWon)),
     ("Setting myself to master{}old master is {}", |[_, old, _]| Some(S::OldMaster(id(old)))),
-    ("Failover auth granted to {} for epoch {}", |[node, epoch, _]| Some(S::VoteGranted(id(node), number(epoch)?))),
-    ("Configuration change detected{} replica of {}", |[_, master, _]| Some(S::Reconfigured(id(master)))),
-    ("Lost my last slot{} replica of {}", |[_, master, _]| Some(S::Reconfigured(id(master)))),
-    ("I'm a sub-replica{} replica of grandmaster {}", |[_, master, _]| Some(S::Reconfigured(id(master)))),
-    ("I'm a sub-replica{} replica of {}", |[_, master, _]| Some(S::Reconfigured(id(master)))),
-    ("Migrating to orphaned master {}", |[master, ..]| Some(S::Migrating(id(master)))),
+    (message::VOTE_GRANTED, |[node, epoch, _]| Some(S::VoteGranted(id(node), number(epoch)?))),
+    (message::RECONFIGURED_TO, |[_, master, _]| Some(S::Reconfigured(id(master)))),
+    (message::LAST_SLOT_LOST_TO, |[_, master, _]| Some(S::Reconfigured(id(master)))),
+    (message::SUB_REPLICA_OF_GRANDMASTER, |[_, master, _]| Some(S::Reconfigured(id(master)))),
+    (message::SUB_REPLICA_OF, |[_, master, _]| Some(S::Reconfigured(id(master)))),
+    (message::MIGRATING_TO, |[master, ..]| Some(S::Migrating(id(master)))),
     ("A failover occurred in shard {}; node {} to node {}", |[_, old, new]| Some(S::ReplicaOf(id(old), id(new)))),
     ("Node {} is now a replica of node {}", |[node, master, _]| Some(S::ReplicaOf(id(node), id(master)))),
-    ("Manual failover user request", |_| Some(S::FailoverRequested(Takeover::Agreed))),
-    ("Forced failover user request", |_| Some(S::FailoverRequested(Takeover::Forced))),
-    ("Taking over the master", |_| Some(S::FailoverRequested(Takeover::Taken))),
-    ("Manual failover requested by replica {}", |[node, ..]| Some(S::HandoverRequested(id(node)))),
-    ("Manual failover timed out", |_| Some(S::FailoverTimedOut)),
+    (message::MANUAL_FAILOVER, |_| Some(S::FailoverRequested(Takeover::Agreed))),
+    (message::FORCED_FAILOVER, |_| Some(S::FailoverRequested(Takeover::Forced))),
+    (message::TAKEOVER, |_| Some(S::FailoverRequested(Takeover::Taken))),
+    (message::FAILOVER_REQUESTED_BY, |[node, ..]| Some(S::HandoverRequested(id(node)))),
+    (message::FAILOVER_TIMED_OUT, |_| Some(S::FailoverTimedOut)),
 
     ("Connecting to MASTER {}", |[address, ..]| Some(S::Connecting(word(address)))),
     ("Reconnecting to MASTER {}", |[address, ..]| Some(S::Connecting(word(address)))),
@@ -314,12 +315,12 @@ const PATTERNS: &[(&str, Reader)] = &[
 
     ("Slow script detected{} after {}", |[_, ms, _]| number(ms).filter(|ms| *ms < 1 << 40).map(S::SlowScript)),
     ("Lua slow script detected{} after {}", |[_, ms, _]| number(ms).filter(|ms| *ms < 1 << 40).map(S::SlowScript)),
-    ("Asynchronous AOF fsync is taking too long", |_| trouble(Trouble::SlowDisk, "")),
+    (message::AOF_SYNC_SLOW, |_| trouble(Trouble::SlowDisk, "")),
     ("Error writing to the AOF file: {}", |[error, ..]| trouble(Trouble::AofFailed, error)),
     ("Short write while writing to the AOF", |_| trouble(Trouble::AofFailed, "")),
     ("Fail to fsync the AOF file: {}", |[error, ..]| trouble(Trouble::FsyncFailed, error)),
-    ("Background saving error", |_| trouble(Trouble::SaveFailed, "")),
-    ("Error trying to save the DB", |_| trouble(Trouble::SaveFailed, "")),
+    (message::BGSAVE_FAILED, |_| trouble(Trouble::SaveFailed, "")),
+    (message::SAVE_FAILED, |_| trouble(Trouble::SaveFailed, "")),
     ("Write error {}saving DB{}: {}", |[.., error]| trouble(Trouble::SaveFailed, error)),
     ("Failed opening the {}RDB file{} for saving: {}", |[.., error]| trouble(Trouble::SaveFailed, error)),
     ("Failed opening .rdb for saving: {}", |[error, ..]| trouble(Trouble::SaveFailed, error)),
@@ -364,13 +365,14 @@ impl LogStatement {
     }
 
     /// The IDs of the other nodes in it.
-    pub(crate) fn others(&self) -> impl Iterator<Item = LoggedId> + use<> {
+    pub fn others(&self) -> impl Iterator<Item = LoggedId> + use<> {
         let mut copy = self.clone();
         let ids = copy.others_mut().map(|id| id.copied());
         ids.into_iter().flatten().filter(|id| *id != LoggedId::UNKNOWN)
     }
 
-    pub(crate) fn others_mut(&mut self) -> [Option<&mut LoggedId>; 2] {
+    /// The same, for editing.
+    pub fn others_mut(&mut self) -> [Option<&mut LoggedId>; 2] {
         match self {
             S::Pfail(id)
             | S::Fail(id)
@@ -390,7 +392,7 @@ impl LogStatement {
     }
 
     /// The node that is FAIL from now on.
-    pub(crate) fn failed(&self) -> Option<LoggedId> {
+    pub fn failed(&self) -> Option<LoggedId> {
         match self {
             S::Fail(id) | S::FailReceived(_, id) => Some(*id),
             _ => None,
@@ -407,17 +409,17 @@ impl LogStatement {
     }
 
     /// Whether it is a notice with this effect.
-    pub(crate) fn has_effect(&self, effect: Effect) -> bool {
+    pub fn has_effect(&self, effect: Effect) -> bool {
         matches!(self, S::Notice(notice) if notice.kind.effect == effect)
     }
 
     /// Whether it is a notice with this name in JSON.
-    pub(crate) fn is_notice(&self, word: &str) -> bool {
+    pub fn is_notice(&self, word: &str) -> bool {
         matches!(self, S::Notice(notice) if notice.kind.word == word)
     }
 
     /// Whether it turns a replica into a master, or a master into a replica.
-    pub(crate) fn changes_role(&self) -> bool {
+    pub fn changes_role(&self) -> bool {
         matches!(self, S::Reconfigured(_) | S::ElectionWon | S::FailoverRequested(Takeover::Taken))
             || self.has_effect(Effect::ChangesRole)
     }

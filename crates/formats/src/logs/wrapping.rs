@@ -7,10 +7,10 @@ use std::collections::{BTreeSet, VecDeque};
 use std::io::{self, BufRead};
 use std::mem::discriminant;
 
-use crate::line::{LogLine, LoggedRole, unwrapped};
-use crate::lines::Lines;
-use crate::said::LogStatement;
-use crate::speaker::{OtherLine, command_target, has_clock, other_line};
+use super::line::{LogLine, LoggedRole, unwrapped};
+use super::lines::Lines;
+use super::said::LogStatement;
+use super::speaker::{OtherLine, command_target, has_clock, other_line};
 
 /// The wrap column is found for blocks of about this many lines, or bytes.
 const BLOCK_LINES: usize = 300;

@@ -1,8 +1,8 @@
 //! The log messages that are reported as they stand: their patterns, their meaning in plain words, and the next step.
 
-use crate::id::LoggedId;
-use crate::pattern::{captures, in_common_words, quotable};
-use crate::sync_loop::SyncCause;
+use super::id::LoggedId;
+use super::message;
+use super::pattern::{captures, in_common_words, quotable};
 
 const NO_ROUTE: &str =
     "the host may be down, have a new address (as a restarted pod does), or be behind a firewall";
@@ -28,6 +28,31 @@ pub enum Effect {
     ChangesRole,
     /// The server starts without cluster mode.
     Standalone,
+}
+
+/// Why syncs fail, or have to be repeated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SyncCause {
+    /// The backlog lacks the replica's offset. This makes a sync full, but does not break a link.
+    Backlog,
+    /// The replica cannot load the snapshot.
+    ReplicaCannotLoad,
+    /// One end heard nothing for `repl-timeout`.
+    Timeout,
+    /// The master cannot fork, or its child cannot save.
+    MasterCannotSave,
+    /// The master answers even PING with MISCONF, because it cannot write its AOF.
+    MasterCannotWrite,
+    /// The replica cannot write the snapshot to its disk.
+    ReplicaCannotStore,
+    /// The replica does not know the RDB version.
+    RdbVersion,
+    /// The password or the user is wrong or missing.
+    Authentication,
+    /// The master accepts no more connections.
+    MaxClients,
+    /// The replica's output buffer on the master overflows.
+    BufferOverflow,
 }
 
 /// A kind of message.
@@ -70,7 +95,7 @@ impl Notice {
     }
 
     /// The address of the replica, if it says that a master has sent all its data.
-    pub(crate) fn synced_replica(&self) -> Option<&str> {
+    pub fn synced_replica(&self) -> Option<&str> {
         self.sentence.rsplit(' ').next().filter(|_| self.kind.word == "replica-synced")
     }
 
@@ -149,15 +174,15 @@ static KINDS: &[NoticeKind] = &[
         "denied its vote to {node}: it saw that node as a master", ""),
     kind("vote-denied", Trouble, &["Failover auth denied to {}: I don't know its master"],
         "denied its vote to {node}: it did not know that replica's master", ""),
-    kind("vote-denied", Routine, &["Failover auth denied to {}"], "denied its vote to {node}", ""),
-    kind("data-too-old", Trouble, &["Currently unable to failover: Disconnected from master"],
+    kind("vote-denied", Routine, &[message::VOTE_DENIED], "denied its vote to {node}", ""),
+    kind("data-too-old", Trouble, &[message::DATA_TOO_OLD_MASTER],
         "could not start an election: its replication link had been down for too long, or was never up",
         "the limit follows from cluster-replica-validity-factor; CLUSTER FAILOVER FORCE ignores it, and loses the writes that this replica lacks"),
-    kind("no-majority-yet", Routine, &["Currently unable to failover: Waiting for votes"],
+    kind("no-majority-yet", Routine, &[message::WAITING_FOR_VOTES],
         "was still waiting for a majority of votes", ""),
-    kind("shutdown-failover", ChangesRole, &["Forced failover master request accepted"],
+    kind("shutdown-failover", ChangesRole, &[message::HANDOVER_ACCEPTED],
         "was asked by its master to take over", ""),
-    kind("shutdown-failover", Routine, &["Perform auto failover to replica {} on shutdown"],
+    kind("shutdown-failover", Routine, &[message::HANDOVER_AT_SHUTDOWN],
         "asked its replica {0} to take over before it shut down", ""),
     kind("shutdown-failover-failed", Trouble, &["Unable to find a replica to perform", "Unable to perform auto failover"],
         "found no replica that could take over at its shutdown", ""),
@@ -184,7 +209,7 @@ static KINDS: &[NoticeKind] = &[
     kind("slot-imported", Routine, &["configEpoch updated after importing slot", "ConfigEpoch updated after importing slot"],
         "took over slots in a slot migration", ""),
     kind("last-slot-migrated", Routine, &["My last slot was migrated to node {}"], "gave its last slot to {node}", ""),
-    kind("cluster-created", Routine, &["configEpoch set to {} via CLUSTER SET-CONFIG-EPOCH"],
+    kind("cluster-created", Routine, &[message::EPOCH_SET_IN_FULL],
         "got CLUSTER SET-CONFIG-EPOCH, as when a cluster is created", ""),
     kind("config-write-failed", Trouble,
         &["Could not open temp cluster config file: {}", "Could not rename tmp cluster config file: {}", "Could not sync tmp cluster config file: {}"],
@@ -198,7 +223,7 @@ static KINDS: &[NoticeKind] = &[
         "closed the connection of a Pub/Sub client whose output buffer overflowed", BUFFER_HELP),
     kind("output-buffer-overflow", Trouble, &["Client {}output buffer limits"],
         "closed a connection whose output buffer overflowed", BUFFER_HELP),
-    kind("replica-timed-out", DropsReplica, &["Disconnecting timedout replica{}: {}"],
+    kind("replica-timed-out", DropsReplica, &[message::REPLICA_TIMEOUT_OF],
         "closed the connection of its replica {1}, which was silent for longer than repl-timeout", "").explains(SyncCause::Timeout),
     kind("backlog-too-small", Trouble, &["Unable to partial resync with replica {} for lack of backlog"],
         "could not continue replication for {0}: the requested offset was not in its backlog",
@@ -241,11 +266,11 @@ static KINDS: &[NoticeKind] = &[
         "could not connect to its master{master}: Host is unreachable", NO_ROUTE),
     kind("master-unreachable", MasterUnreachable, &["Error condition on socket for SYNC: {}", "Unable to connect to MASTER: {}"],
         "could not connect to its master{master}: {0}", ""),
-    kind("master-unreachable", MasterUnreachable, &["Timeout connecting to the MASTER"],
+    kind("master-unreachable", MasterUnreachable, &[message::CONNECT_TIMEOUT_MASTER],
         "timed out connecting to its master{master}", ""),
     kind("sync-failed", Trouble, &["Master did not respond to", "Master did not reply to PSYNC", "Failed to read response from the server", "Unable to send PSYNC", "Sending command to master"],
         "got no reply from its master in the replication handshake", ""),
-    kind("sync-failed", Trouble, &["Timeout receiving bulk data from MASTER"],
+    kind("sync-failed", Trouble, &[message::TRANSFER_TIMEOUT_MASTER],
         "gave up a full sync: no data came within repl-timeout", "").explains(SyncCause::Timeout),
     kind("sync-failed", Trouble, &["I/O error trying to sync with MASTER: {}", "I/O error reading bulk count from MASTER: {}", "Main channel error while reading from master: {}"],
         "lost the connection to its master during a full sync: {0}", ""),
@@ -253,13 +278,13 @@ static KINDS: &[NoticeKind] = &[
     kind("sync-failed", Trouble, &["Failed trying to load the MASTER sync{}from disk"],
         "could not load the data that its master sent", "").explains(SyncCause::ReplicaCannotLoad),
     kind("sync-failed", Trouble, &["Failed trying to load the MASTER sync"], "could not load the data that its master sent", ""),
-    kind("sync-failed", Trouble, &["Opening the temp file needed for MASTER{}: {}", "Write error or short write writing to the DB dump{}: {}", "Failed trying to rename the temp DB{}: {}"],
+    kind("sync-failed", Trouble, &[message::TEMP_NOT_OPENED_WHY, message::TEMP_NOT_WRITTEN_WHY, message::TEMP_NOT_RENAMED_WHY],
         "could not store the data that its master sent: {1}", "").explains(SyncCause::ReplicaCannotStore),
-    kind("sync-failed", Trouble, &["SYNC failed", "BGSAVE for replication failed", "Background transfer error", "Background RDB transfer error"],
+    kind("sync-failed", Trouble, &[message::SYNC_FAILED, message::SYNC_SAVE_FAILED, "Background transfer error", "Background RDB transfer error"],
         "could not send a snapshot to a replica", ""),
-    kind("sync-failed", Trouble, &["Bad protocol from MASTER"], "got something other than a snapshot from its master", ""),
+    kind("sync-failed", Trouble, &[message::BAD_PROTOCOL_MASTER], "got something other than a snapshot from its master", ""),
     kind("replication-error", Trouble, &["== CRITICAL =="], "logged an error in a replicated command", "master and replica may have different data"),
-    kind("rdb-too-new", Trouble, &["Can't handle RDB format version {}"],
+    kind("rdb-too-new", Trouble, &[message::RDB_TOO_NEW_VERSION],
         "could not read a snapshot in RDB format {0}", "another version of the server wrote it").explains(SyncCause::RdbVersion),
     kind("rdb-too-new", Trouble, &["Can't handle foreign type or opcode {} in RDB with version {}"],
         "could not read a snapshot in RDB format {1}", "another version of the server wrote it").explains(SyncCause::RdbVersion),
@@ -273,27 +298,27 @@ static KINDS: &[NoticeKind] = &[
     kind("start-failed", SecondProcess, &["Could not create server TCP{}Address already in use", "Warning: Could not create server TCP{}Address already in use", "Creating Server TCP{}Address already in use"],
         "failed to start: the port was in use", ""),
     kind("start-failed", StartFails, &["Failed listening on port {} ", "Failed listening on port {},"], "could not start: it could not listen on port {0}", ""),
-    kind("start-failed", StartFails, &["Unrecoverable error: corrupted cluster config"], "could not start: its nodes.conf is corrupt", ""),
+    kind("start-failed", StartFails, &[message::CONFIG_CORRUPT], "could not start: its nodes.conf is corrupt", ""),
     kind("start-failed", StartFails, &["Can't open {} in order to acquire a lock: {}"], "could not start: it could not open {0}: {1}", ""),
-    kind("start-failed", StartFails, &["Bad file format reading the append only", "Unexpected end of file reading the append only", "Unrecoverable error reading the append only", "Error reading the RDB preamble"],
+    kind("start-failed", StartFails, &[message::AOF_BAD_FORMAT, message::AOF_ENDS_EARLY, "Unrecoverable error reading the append only", message::AOF_BAD_PREAMBLE],
         "could not start: it could not load its AOF", "copy the AOF, then look at it with redis-check-aof"),
-    kind("start-failed", StartFails, &["Fatal error loading the DB"], "could not start: it could not load its data", ""),
-    kind("start-failed", StartFails, &["Can't open the append-only file{}: {}", "Can't open or create append-only dir{}: {}"],
+    kind("start-failed", StartFails, &[message::LOAD_FAILED], "could not start: it could not load its data", ""),
+    kind("start-failed", StartFails, &[message::AOF_NOT_OPENED_WHY, "Can't open or create append-only dir{}: {}"],
         "could not start: it could not open its AOF: {1}", ""),
     kind("start-failed", StartFails, &["You can't have keys in a DB different than DB 0"],
         "could not start: it has keys outside database 0, which a cluster does not allow", ""),
-    kind("bad-snapshot", Trouble, &["Short read or OOM loading DB", "Wrong RDB checksum", "Wrong signature trying to load DB", "Internal error in RDB reading"],
+    kind("bad-snapshot", Trouble, &[message::RDB_ENDS_EARLY, message::RDB_WRONG_CHECKSUM, message::RDB_WRONG_SIGNATURE, message::RDB_UNREADABLE],
         "could not read a snapshot to its end", ""),
     kind("aof-truncated", Trouble, &["!!! Warning: short read while loading the AOF", "AOF {}loaded anyway"], "found its AOF truncated", ""),
-    kind("shutdown-failed", ShutdownFails, &["SIGTERM received but errors trying to shut down", "Errors trying to shut down", "Writing initial AOF, can't exit"],
+    kind("shutdown-failed", ShutdownFails, &["SIGTERM received but errors trying to shut down", message::SHUTDOWN_FAILED, "Writing initial AOF, can't exit"],
         "was asked to shut down, but failed to and kept running", ""),
 
     // ---- memory and clients
-    kind("fork-failed", Trouble, &["Can't save in background: fork: {}", "Can't rewrite append only file in background: fork: {}"],
+    kind("fork-failed", Trouble, &[message::SAVE_NOT_FORKED_WHY, message::REWRITE_NOT_FORKED_WHY],
         "could not fork to save its data: {0}", "check free memory and vm.overcommit_memory"),
     kind("child-killed", Trouble, &["Background {} terminated by signal 9"],
         "had its background save process killed by SIGKILL", "the kernel's OOM killer sends this signal; see dmesg"),
-    kind("rewrite-failed", Trouble, &["Background AOF rewrite terminated with error"], "could not rewrite its AOF", ""),
+    kind("rewrite-failed", Trouble, &[message::REWRITE_FAILED], "could not rewrite its AOF", ""),
     kind("maxmemory-too-low", Trouble, &["WARNING: the new maxmemory value set via CONFIG SET ({}) is smaller than the current memory usage ({})"],
         "got a maxmemory of {0} bytes while it used {1}", "it then evicts keys or refuses writes, as maxmemory-policy says; it logs neither"),
     kind("query-buffer-overflow", Trouble, &["Closing client that reached max query buffer"],

@@ -5,14 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::LoggedId;
-use crate::line::LoggedRole;
-use crate::log::{Log, TimedStatement};
-use crate::notice::Effect;
-use crate::said::{IdOrigin, LogStatement};
-use crate::segments::{DISORDER_MS, Segment};
-use crate::time::{has_year, shift_into_year};
-use crate::unique_names::UniqueNames;
+use super::id::LoggedId;
+use super::line::LoggedRole;
+use super::log::{Log, TimedStatement};
+use super::notice::Effect;
+use super::said::{IdOrigin, LogStatement};
+use super::segments::{DISORDER_MS, Segment};
+use super::time::{has_year, shift_into_year};
+use super::unique_names::UniqueNames;
 
 /// Servers in different containers often have the same pid below this.
 const SHARED_PIDS: u32 = 200;

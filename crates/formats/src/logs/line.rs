@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
-use crate::time::{leading_time, syslog_time, wrapper_time};
+use super::time::{leading_time, syslog_time, wrapper_time};
 
 /// What a process was when it wrote a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 /// The names that are taken, each with the last number that was appended to it.
 #[derive(Debug, Default)]
-pub(crate) struct UniqueNames(BTreeMap<String, u32>);
+pub struct UniqueNames(BTreeMap<String, u32>);
 
 impl UniqueNames {
     /// Takes the name, or else the first free one of `name-2`, `name-3` and so on.
-    pub(crate) fn take(&mut self, name: String) -> String {
+    pub fn take(&mut self, name: String) -> String {
         let mut free = name.clone();
         while self.0.contains_key(&free) {
             let number = self.0.entry(name.clone()).or_insert(1);
