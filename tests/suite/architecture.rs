@@ -24,8 +24,8 @@ const fn arrows(
 
 /// From the bottom to the top. Beside the house stand `xtask`, which may use anything, and this package.
 const HOUSE: &[Arrows] = &[
-    arrows("shell", &[], &["regex-lite"]),
     arrows("protocol", &[], &["crc16", "itoa", "smallvec", "thiserror"]),
+    arrows("shell", &["protocol"], &["regex-lite"]),
     arrows("engine", &["protocol"], &["rand", "rand_chacha", "thiserror", "xxhash-rust"]),
     arrows("observe", &["protocol"], &[]),
     arrows("devices", &["engine"], &["litemap", "petgraph", "prefetch-index", "thiserror"]),

@@ -4,6 +4,7 @@
 //! other byte after a backslash represents itself. Within single quotes, `\'` is a quote. A quote may start inside a
 //! word; its end also ends the word (CF-34, NC-7).
 
+use std::fmt::Write as _;
 use std::ops::Range;
 
 /// A quote is open at the end of the line, or something follows a closing quote immediately.
@@ -92,6 +93,25 @@ impl<'a> Splitter<'a> {
             self.rest = &self.rest[length..];
         }
     }
+}
+
+/// A word in double quotes, with unprintable bytes escaped, as [`Splitter`] reads it back.
+pub fn quoted(bytes: &[u8]) -> String {
+    let mut text = String::from("\"");
+    for byte in bytes {
+        match byte {
+            b'\\' | b'"' => text.extend(['\\', char::from(*byte)]),
+            b'\n' => text.push_str("\\n"),
+            b'\r' => text.push_str("\\r"),
+            b'\t' => text.push_str("\\t"),
+            7 => text.push_str("\\a"),
+            8 => text.push_str("\\b"),
+            b' '..=b'~' => text.push(char::from(*byte)),
+            other => write!(text, "\\x{other:02x}").expect("memory takes everything"),
+        }
+    }
+    text.push('"');
+    text
 }
 
 /// As C's `isspace`, which includes the vertical tab.

@@ -2,6 +2,7 @@
 //!
 //! Rules: CL-4. An incomplete text is parsed as far as possible and never causes a panic.
 
+use rcsim_protocol::words::leading_integer;
 use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet};
 
 /// One line.
@@ -84,14 +85,7 @@ fn line_in(line: &str) -> Option<NodesLine<'_>> {
 
 /// The integer at the beginning of a text, as C's `atoi` parses it; 0 if there is none.
 pub(crate) fn number_in(text: &str) -> i64 {
-    let text = text.trim_start();
-    let (is_negative, unsigned) = match text.strip_prefix('-') {
-        Some(rest) => (true, rest),
-        None => (false, text.strip_prefix('+').unwrap_or(text)),
-    };
-    let digits = unsigned.chars().map_while(|character| character.to_digit(10));
-    let size = digits.fold(0_i64, |sum, digit| sum.saturating_mul(10).saturating_add(i64::from(digit)));
-    if is_negative { -size } else { size }
+    leading_integer(text.trim_start()).max(-i64::MAX)
 }
 
 /// The port at the beginning of a text; 0 if there is none.

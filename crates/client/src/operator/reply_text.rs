@@ -1,7 +1,6 @@
 //! Formats replies like redis-cli: raw for a pipe, or formatted for a terminal.
 
-use std::fmt::Write as _;
-
+use rcsim_protocol::arguments::quoted;
 use rcsim_protocol::{Command, Reply};
 
 /// The raw format: plain strings, with `between` between the items.
@@ -82,25 +81,6 @@ fn listed<T>(
         format!("{:indent$}{:>digits$}{mark} {}", "", index + 1, text(item, digits + 2))
     };
     items.iter().enumerate().map(item).collect()
-}
-
-/// Quotes a string and escapes unprintable bytes.
-fn quoted(bytes: &[u8]) -> String {
-    let mut text = String::from("\"");
-    for byte in bytes {
-        match byte {
-            b'\\' | b'"' => text.extend(['\\', char::from(*byte)]),
-            b'\n' => text.push_str("\\n"),
-            b'\r' => text.push_str("\\r"),
-            b'\t' => text.push_str("\\t"),
-            7 => text.push_str("\\a"),
-            8 => text.push_str("\\b"),
-            b' '..=b'~' => text.push(char::from(*byte)),
-            other => write!(text, "\\x{other:02x}").expect("memory takes everything"),
-        }
-    }
-    text.push('"');
-    text
 }
 
 #[cfg(test)]

@@ -296,7 +296,7 @@ pub fn lines_of_arguments(arguments: &[String]) -> String {
     let mut complete = true;
     for (index, argument) in arguments.iter().enumerate() {
         let Some(option) = argument.strip_prefix("--").filter(|_| complete) else {
-            lines.push_str(&words::quoted(argument));
+            lines.push_str(&crate::arguments::quoted(argument.as_bytes()));
             lines.push(' ');
             complete = true;
             continue;

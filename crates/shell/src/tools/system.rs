@@ -1,5 +1,7 @@
 //! Programs about time, the environment and the container, and `expr`.
 
+use rcsim_protocol::calendar;
+
 use crate::interpreter::{CommandOutcome, Interpreter, locked};
 use crate::options::Options;
 use crate::variables::is_name;
@@ -62,19 +64,6 @@ pub(crate) async fn sleep(shell: &mut Interpreter, options: &Options) -> Command
     }
 }
 
-/// Year, month and day, this many days after the start.
-fn calendar(mut days: u64) -> (u64, usize, u64) {
-    let (mut year, mut month) = (2026, 0);
-    loop {
-        let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-        let length = [31, 28 + u64::from(is_leap), 31, 30, 31, 30, 31, 31, 30, 31, 30, 31][month];
-        if days < length {
-            return (year, month, days + 1);
-        }
-        (days, year, month) = (days - length, year + u64::from(month == 11), (month + 1) % 12);
-    }
-}
-
 pub(crate) async fn date(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     let format = match options.words()[..] {
         [] => "%a %b %e %T %Z %Y",
@@ -83,7 +72,7 @@ pub(crate) async fn date(shell: &mut Interpreter, options: &Options) -> CommandO
     };
     let now_ms = shell.now_ms().await;
     let seconds = now_ms / 1_000;
-    let (year, month, day) = calendar(seconds / DAY_S);
+    let (year, month, day) = calendar::date(((START_S + seconds) / DAY_S) as i64);
     let (hour, minute, second) = (seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60);
     let (mut text, mut letters) = (String::new(), format.chars());
     while let Some(letter) = letters.next() {
@@ -91,16 +80,18 @@ pub(crate) async fn date(shell: &mut Interpreter, options: &Options) -> CommandO
             (_, None | Some('%')) => letter.to_string(),
             (_, Some('s')) => (START_S + seconds).to_string(),
             (_, Some('Y')) => year.to_string(),
-            (_, Some('m')) => format!("{:02}", month + 1),
+            (_, Some('m')) => format!("{month:02}"),
             (_, Some('d')) => format!("{day:02}"),
             (_, Some('e')) => format!("{day:2}"),
             (_, Some('H')) => format!("{hour:02}"),
             (_, Some('M')) => format!("{minute:02}"),
             (_, Some('S')) => format!("{second:02}"),
-            (_, Some('F')) => format!("{year}-{:02}-{day:02}", month + 1),
+            (_, Some('F')) => format!("{year}-{month:02}-{day:02}"),
             (_, Some('T')) => format!("{hour:02}:{minute:02}:{second:02}"),
             (_, Some('a')) => "ThuFriSatSunMonTueWed"[(seconds / DAY_S % 7 * 3) as usize..][..3].to_owned(),
-            (_, Some('b')) => "JanFebMarAprMayJunJulAugSepOctNovDec"[month * 3..][..3].to_owned(),
+            (_, Some('b')) => {
+                "JanFebMarAprMayJunJulAugSepOctNovDec"[(month as usize - 1) * 3..][..3].to_owned()
+            }
             (_, Some('Z')) => "UTC".to_owned(),
             (_, Some('z')) => "+0000".to_owned(),
             (_, Some('N')) if !shell.has_busybox() => format!("{:03}000000", now_ms % 1_000),

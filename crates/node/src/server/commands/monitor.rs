@@ -1,7 +1,6 @@
 //! MONITOR: a client receives every executed command, after that command's reply.
 
-use std::fmt::Write;
-
+use rcsim_protocol::arguments::quoted;
 use rcsim_protocol::{Command, Reply};
 
 use crate::command_table::Declaration;
@@ -49,20 +48,8 @@ fn format_monitor_line(command: &Command, client: &str, now_ms: i64) -> String {
     let mut line = format!("{}.{:03}000 [{client}]", now_ms.div_euclid(1000), now_ms.rem_euclid(1000));
     for (index, word) in command.words().enumerate() {
         let word = if is_secret(command, index) { b"(redacted)" } else { word };
-        line.push_str(" \"");
-        for byte in word {
-            match byte {
-                b'\\' | b'"' => line.extend(['\\', char::from(*byte)]),
-                b'\n' => line.push_str("\\n"),
-                b'\r' => line.push_str("\\r"),
-                b'\t' => line.push_str("\\t"),
-                7 => line.push_str("\\a"),
-                8 => line.push_str("\\b"),
-                b' '..=b'~' => line.push(char::from(*byte)),
-                _ => write!(line, "\\x{byte:02x}").expect("a string takes all"),
-            }
-        }
-        line.push('"');
+        line.push(' ');
+        line.push_str(&quoted(word));
     }
     line
 }

@@ -247,7 +247,7 @@ proptest! {
     /// An argument of a command line is never changed.
     #[test]
     fn an_argument_is_read_back_as_it_is(text in "\\PC{0,12}|[\"'\\\\ \n\t]{0,6}") {
-        let line = words::quoted(&text);
+        let line = crate::arguments::quoted(text.as_bytes());
         let read: Vec<String> = split(&line).expect("balanced").into_iter().map(|word| word.text).collect();
         prop_assert_eq!(read, [text]);
     }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::arguments::Splitter;
+use crate::arguments::{Splitter, quoted};
 
 /// One word of a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,21 +32,5 @@ pub(super) fn split_with(line: &str, joins_quotes: bool) -> Option<Vec<ConfigWor
 /// A word as [`split`] reads it back, without quotes if it needs none.
 pub fn quoted_if_needed(word: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b'"' | b'\'' | b'\\');
-    if !word.is_empty() && word.bytes().all(is_plain) { word.to_owned() } else { quoted(word) }
-}
-
-/// A word in double quotes, as [`split`] reads it back.
-pub(super) fn quoted(word: &str) -> String {
-    let escaped = word.bytes().map(|byte| match byte {
-        b'"' => "\\\"".to_owned(),
-        b'\\' => "\\\\".to_owned(),
-        b'\n' => "\\n".to_owned(),
-        b'\r' => "\\r".to_owned(),
-        b'\t' => "\\t".to_owned(),
-        8 => "\\b".to_owned(),
-        7 => "\\a".to_owned(),
-        b' '..=b'~' => char::from(byte).to_string(),
-        other => format!("\\x{other:02x}"),
-    });
-    format!("\"{}\"", escaped.collect::<String>())
+    if !word.is_empty() && word.bytes().all(is_plain) { word.to_owned() } else { quoted(word.as_bytes()) }
 }
