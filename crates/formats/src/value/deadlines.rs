@@ -12,8 +12,9 @@ pub struct Deadlines {
 }
 
 impl Deadlines {
+    /// Whether no name has a time.
     #[inline]
-    pub(super) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.by_name.is_empty()
     }
 
