@@ -170,7 +170,7 @@ fn no_part_hands_out_its_state_to_be_changed() {
 
 #[test]
 fn each_setting_that_claims_an_effect_is_read() {
-    let sources = [files(&source()), files_of_world()].concat();
+    let sources = [files(&source()), files_of_world(), files(&source().join("../../formats/src"))].concat();
     // These are read by methods of `Settings` and of `AnnouncedNames`.
     let is_read_elsewhere = |name: &str| {
         ["cluster-port", "cluster-ping-interval", "enable-protected-configs"].contains(&name)

@@ -16,6 +16,9 @@ use crate::context::{ClusterFacts, Context};
 use crate::log_line::LogLine;
 use crate::{CommandKeys, Start, Step};
 
+const COMMAND_KEYS: CommandKeys =
+    CommandKeys { keys_of: rcsim_node::keys_of, may_change_keys: rcsim_node::may_change_keys };
+
 const CLIENT: SocketId = SocketId::Accepted(1);
 const MASTER: NodeIx = NodeIx(7);
 const REPLICATION_ID: &str = "0123456789abcdef0123456789abcdef01234567";
@@ -103,9 +106,8 @@ struct Bench {
 impl Bench {
     /// A server that has not run yet.
     fn starting(settings: &[(&str, &str)]) -> Bench {
-        let command_keys =
-            CommandKeys { keys_of: rcsim_node::keys_of, may_change_keys: rcsim_node::may_change_keys };
-        let mut start = Start { settings: Settings::default(), version: Version::default(), command_keys };
+        let mut start =
+            Start { settings: Settings::default(), version: Version::default(), command_keys: COMMAND_KEYS };
         for (name, value) in settings {
             start.settings.set(name, value).unwrap();
         }
@@ -191,6 +193,7 @@ impl Bench {
             clock: Clock { monotonic_ns: 0, wall_ns: 0 },
             registry: &mut self.registry,
             version: Version::default(),
+            command_keys: COMMAND_KEYS,
             settings: &mut self.settings,
             cluster: self.cluster,
             steps: &mut steps,
