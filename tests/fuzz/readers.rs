@@ -9,14 +9,14 @@ use std::sync::Arc;
 use std::task::{Context, Waker};
 
 use rcsim_doctor::{ClusterState, Input};
+use rcsim_import::compose::{ComposeOptions, ComposeProject, Imported, Surroundings};
+use rcsim_import::fuzzer::{import_fuzzer, is_fuzzer_file};
 use rcsim_logs::{Night, NightExplanation, Window};
 use rcsim_node::rdb;
 use rcsim_protocol::Version::{Redis8, Redis70, Valkey91};
 use rcsim_protocol::bus::codec;
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ReplyDecoder};
 use rcsim_protocol::{Registry, RespVersion};
-use rcsim_scenario::compose::{ComposeOptions, ComposeProject, Imported, Surroundings};
-use rcsim_scenario::fuzzer::{import_fuzzer, is_fuzzer_file};
 use rcsim_scenario::{Colour, Diagnostics, Scenario};
 use rcsim_shell::{Call, Interpreter, Machine, RunningCall, Writer};
 

@@ -57,16 +57,12 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "scenario",
         &["shell", "protocol", "observe"],
-        &[
-            "serde_json",
-            "jsonc-parser",
-            "annotate-snippets",
-            "granit-parser",
-            "sha2",
-            "shell-words",
-            "strsim",
-            "thiserror",
-        ],
+        &["serde_json", "jsonc-parser", "annotate-snippets", "shell-words", "strsim", "thiserror"],
+    ),
+    arrows(
+        "import",
+        &["shell", "protocol", "scenario"],
+        &["granit-parser", "serde_json", "sha2", "shell-words"],
     ),
     arrows(
         "world",
@@ -120,7 +116,7 @@ const HOUSE: &[Arrows] = &[
         "cli",
         &[
             "protocol", "observe", "scenario", "report", "runner", "explore", "rcsim", "doctor", "logs",
-            "gateway", "lab", "trace", "driver",
+            "gateway", "lab", "trace", "driver", "import",
         ],
         &[
             "clap",
@@ -148,9 +144,9 @@ const HOUSE: &[Arrows] = &[
 const BESIDE: [&str; 2] = ["rcsim-xtask", "rcsim-tests"];
 
 /// The crates a run consists of: what they do depends on their input alone.
-const DETERMINISTIC: [&str; 13] = [
+const DETERMINISTIC: [&str; 14] = [
     "binary", "inspect", "shell", "engine", "protocol", "observe", "devices", "node", "client", "scenario",
-    "world", "check", "runner",
+    "import", "world", "check", "runner",
 ];
 
 /// Crates that bring threads, clocks, chance of the machine or an order by address into whatever uses them.
@@ -224,17 +220,11 @@ fn every_crate_uses_only_what_its_row_allows() {
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
-/// The library's users would wait for the importers to compile. `cargo xtask lab` builds the simulator without them, so
-/// that configuration is compiled in every `.ci/run`.
+/// The library's users would wait for the importers to compile.
 #[test]
-fn only_the_command_turns_the_importers_on() {
-    let metadata = metadata();
-    let turns_on = |package: &&Package| {
-        let mut used = package.dependencies.iter().filter(|it| it.kind != DependencyKind::Development);
-        used.any(|it| it.name == "rcsim-scenario" && (it.uses_default_features || !it.features.is_empty()))
-    };
-    let packages = metadata.packages.iter().filter(turns_on).map(|package| package.name.as_str());
-    assert_eq!(BTreeSet::from_iter(packages), BTreeSet::from(["rcsim-cli", "rcsim-xtask"]));
+fn only_the_command_uses_the_importers() {
+    let users = HOUSE.iter().filter(|row| row.ours.contains(&"import")).map(|row| row.name);
+    assert_eq!(Vec::from_iter(users), ["cli"]);
 }
 
 #[test]
@@ -315,7 +305,7 @@ const MAY_HAVE_FLOATS: &[&str] = &[
     "crates/node/src/server/commands/key_waits.rs",
     "crates/node/src/server/scripts/",
     "crates/node/src/text/",
-    "crates/scenario/src/yaml/number.rs",
+    "crates/import/src/yaml/number.rs",
     "crates/shell/src/tools/awk/",
 ];
 

@@ -1,8 +1,8 @@
 //! Scenario files of valkey-fuzzer (`tests/data/fuzzer`) run, however they were saved, and as the JSON that is made of them.
 
+use rcsim_import::fuzzer::import_fuzzer;
 use rcsim_observe::{Summary, Verdict};
 use rcsim_runner::Options;
-use rcsim_scenario::fuzzer::import_fuzzer;
 use rcsim_scenario::{Scenario, decode};
 
 use crate::committed::{on_threads, parse};

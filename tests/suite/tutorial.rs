@@ -217,7 +217,7 @@ fn what_is_settled_still_tells_who_owns_what() {
 /// The lesson is the cluster of the compose file, and its script is the one of the file.
 #[test]
 fn the_lesson_is_the_cluster_of_the_compose_file() {
-    use rcsim_scenario::compose::{Surroundings, import_compose};
+    use rcsim_import::compose::{Surroundings, import_compose};
     struct Repository;
     impl Surroundings for Repository {
         fn read(&self, path: &str) -> Result<String, String> {

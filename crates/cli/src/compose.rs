@@ -4,9 +4,9 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use rcsim_import::compose::{ComposeOptions, ComposeProject, Imported, MAIN_FILES, Surroundings};
 use rcsim_report::shell;
 use rcsim_scenario::Diagnostics;
-use rcsim_scenario::compose::{ComposeOptions, ComposeProject, Imported, MAIN_FILES, Surroundings};
 
 use crate::arguments::{CliCommand, ComposeFileArguments, ImportKind};
 use crate::source::ScenarioSource;

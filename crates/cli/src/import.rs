@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use rcsim_import::compose::{IgnoredKey, Imported};
+use rcsim_import::fuzzer::{import_fuzzer, is_fuzzer_file};
 use rcsim_report::escape::in_line;
 use rcsim_scenario::Diagnostics;
-use rcsim_scenario::compose::{IgnoredKey, Imported};
-use rcsim_scenario::fuzzer::{import_fuzzer, is_fuzzer_file};
 
 use crate::arguments::{ComposeArguments, ComposeFileArguments, FuzzerArguments, ImportKind};
 use crate::destination::Destination;

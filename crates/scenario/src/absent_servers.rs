@@ -1,4 +1,4 @@
-//! Answers the calls of an imported script to servers that are not simulated. `compose/absent.rs` finds these servers.
+//! Answers the calls of an imported script to servers that are not simulated. The Compose import finds these servers.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -7,7 +7,7 @@ use rcsim_shell::Call;
 use crate::cli_call::{CliCall, PretendedCluster};
 
 /// The variable in which an imported script lists the absent servers, as `host:port` with blanks between them.
-pub(crate) const ABSENT_VARIABLE: &str = "RCSIM_ABSENT";
+pub const ABSENT_VARIABLE: &str = "RCSIM_ABSENT";
 
 /// Answers the calls of one imported script to servers that are not simulated.
 #[derive(Default)]

@@ -14,26 +14,29 @@ const CERTAIN: [&str; 6] = ["ping", "create", "addslots", "addslotsrange", "meet
 
 /// A call of redis-cli.
 #[derive(Clone, Debug)]
-pub(crate) struct CliCall {
-    pub(crate) words: Vec<String>,
+pub struct CliCall {
+    /// The program and its arguments.
+    pub words: Vec<String>,
     /// The text on its standard input.
-    pub(crate) input: String,
-    pub(crate) environment: BTreeMap<String, String>,
+    pub input: String,
+    /// The exported variables.
+    pub environment: BTreeMap<String, String>,
 }
 
 impl CliCall {
-    pub(crate) fn of(call: &Call) -> CliCall {
+    /// The call of a script.
+    pub fn of(call: &Call) -> CliCall {
         let input = call.input.clone().unwrap_or_default();
         CliCall { words: call.words.clone(), input, environment: call.environment.clone() }
     }
 
     /// The addresses after `--cluster create`.
-    pub(crate) fn created(&self) -> Option<&[String]> {
+    pub fn created(&self) -> Option<&[String]> {
         self.managed().filter(|(subcommand, _)| *subcommand == "create").map(|(_, addresses)| addresses)
     }
 
     /// The subcommand after `--cluster`, and its arguments.
-    pub(crate) fn managed(&self) -> Option<(&str, &[String])> {
+    pub fn managed(&self) -> Option<(&str, &[String])> {
         let at = self.words.iter().position(|word| word == "--cluster")?;
         let mut rest = self.words.get(at + 2..)?;
         // Options may come before the addresses.
@@ -44,13 +47,13 @@ impl CliCall {
     }
 
     /// Whether nodes get slots or get to know each other.
-    pub(crate) fn forms_a_cluster(&self) -> bool {
+    pub fn forms_a_cluster(&self) -> bool {
         self.created().is_some()
             || ["addslots", "addslotsrange", "meet"].iter().any(|word| self.has_word(word))
     }
 
     /// The host and port that it connects to first.
-    pub(crate) fn target(&self) -> (String, u16) {
+    pub fn target(&self) -> (String, u16) {
         let after = |option: &str| self.words.iter().skip_while(|word| *word != option).nth(1);
         let (host, port) = match self.managed() {
             Some((_, [first, rest @ ..])) => {
@@ -71,7 +74,7 @@ impl CliCall {
     }
 
     /// All hosts and ports that it names.
-    pub(crate) fn addresses(&self) -> Vec<(String, u16)> {
+    pub fn addresses(&self) -> Vec<(String, u16)> {
         let listed = self.managed().map(|(_, words)| words).unwrap_or_default().iter().skip(1);
         let listed =
             listed.map(|word| host_and_port(word)).filter_map(|(host, port)| Some((host.to_owned(), port?)));
@@ -80,18 +83,19 @@ impl CliCall {
         std::iter::once(self.target()).chain(listed).chain(met).collect()
     }
 
-    pub(crate) fn has_option(&self, names: &[&str]) -> bool {
+    /// Whether one of these options is among its arguments.
+    pub fn has_option(&self, names: &[&str]) -> bool {
         self.words.iter().any(|word| names.contains(&word.as_str()))
     }
 
     /// Whether this word is among its arguments or on its input, in any case.
-    pub(crate) fn has_word(&self, sought: &str) -> bool {
+    pub fn has_word(&self, sought: &str) -> bool {
         let mut words = self.words.iter().map(String::as_str).chain(self.input.split_whitespace());
         words.any(|word| word.eq_ignore_ascii_case(sought))
     }
 
     /// Whether the question of `--cluster create` is answered, or is not asked.
-    pub(crate) fn is_confirmed(&self) -> bool {
+    pub fn is_confirmed(&self) -> bool {
         let is_set = |name: &&str| self.environment.get(*name).is_some_and(|value| !value.is_empty());
         !self.input.is_empty()
             || self.has_option(&["--cluster-yes"])
@@ -99,23 +103,24 @@ impl CliCall {
     }
 
     /// Whether the script has called `redis-trib.rb`, for which this call stands.
-    pub(crate) fn is_trib(&self) -> bool {
+    pub fn is_trib(&self) -> bool {
         self.environment.contains_key(rcsim_shell::REDIS_TRIB_VARIABLE)
     }
 
-    pub(crate) fn is_ping(&self) -> bool {
+    /// Whether it sends PING.
+    pub fn is_ping(&self) -> bool {
         self.has_word("ping")
     }
 
     /// Whether the cluster's answer may differ from that of a rehearsal.
-    pub(crate) fn has_uncertain_answer(&self) -> bool {
+    pub fn has_uncertain_answer(&self) -> bool {
         !CERTAIN.iter().any(|word| self.has_word(word))
     }
 }
 
 /// The cluster of a rehearsal. It is down until the script creates it, or has waited for a while.
 #[derive(Default)]
-pub(crate) struct PretendedCluster {
+pub struct PretendedCluster {
     is_formed: bool,
     nodes: Vec<String>,
     questions: u32,
@@ -123,7 +128,7 @@ pub(crate) struct PretendedCluster {
 
 impl PretendedCluster {
     /// The output of a call.
-    pub(crate) fn answer(&mut self, call: &CliCall) -> String {
+    pub fn answer(&mut self, call: &CliCall) -> String {
         let has = |word: &str| call.has_word(word);
         if let Some(addresses) = call.created() {
             self.nodes = addresses.to_vec();
@@ -159,12 +164,12 @@ impl PretendedCluster {
 }
 
 /// Whether this host is the machine that names it.
-pub(crate) fn is_local(host: &str) -> bool {
+pub fn is_local(host: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())
 }
 
 /// The two parts of `host:port`.
-pub(crate) fn host_and_port(text: &str) -> (&str, Option<u16>) {
+pub fn host_and_port(text: &str) -> (&str, Option<u16>) {
     match text.rsplit_once(':') {
         Some((host, port)) => (host, port.parse().ok()),
         None => (text, None),

@@ -14,7 +14,7 @@ pub struct Code {
 
 macro_rules! codes {
     ($($name:ident = $id:literal, $title:literal, $why:literal;)*) => {
-        $(pub(crate) const $name: Code = Code { id: $id, title: $title, why: $why };)*
+        $(#[doc = $title] pub const $name: Code = Code { id: $id, title: $title, why: $why };)*
         /// Every code, ascending.
         pub const CODES: &[Code] = &[$($name),*];
     };

@@ -5,7 +5,6 @@ use std::ops::Range;
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 
 use crate::code::{self, Code};
-use crate::passwords::Passwords;
 use crate::source::{SourceText, TextRange};
 
 /// The most errors that are kept, and the most warnings: a wrong file may have millions.
@@ -54,29 +53,31 @@ pub struct Diagnostic {
     also: Vec<(TextRange, String)>,
 }
 
+// For the readers of files. `rcsim` re-exports the type, but not as something to build.
+#[doc(hidden)]
 impl Diagnostic {
-    pub(crate) fn at(&mut self, pointer: &str) -> &mut Diagnostic {
+    pub fn at(&mut self, pointer: &str) -> &mut Diagnostic {
         pointer.clone_into(&mut self.pointer);
         self
     }
 
-    pub(crate) fn label(&mut self, label: impl Into<String>) -> &mut Diagnostic {
+    pub fn label(&mut self, label: impl Into<String>) -> &mut Diagnostic {
         self.label = Some(label.into());
         self
     }
 
-    pub(crate) fn help(&mut self, help: impl Into<String>) -> &mut Diagnostic {
+    pub fn help(&mut self, help: impl Into<String>) -> &mut Diagnostic {
         self.help = Some(help.into());
         self
     }
 
-    pub(crate) fn note(&mut self, note: impl Into<String>) -> &mut Diagnostic {
+    pub fn note(&mut self, note: impl Into<String>) -> &mut Diagnostic {
         self.note = Some(note.into());
         self
     }
 
     /// Points at a second place.
-    pub(crate) fn also(&mut self, place: TextRange, label: impl Into<String>) -> &mut Diagnostic {
+    pub fn also(&mut self, place: TextRange, label: impl Into<String>) -> &mut Diagnostic {
         self.also.push((place, label.into()));
         self
     }
@@ -93,14 +94,6 @@ pub struct Diagnostics {
 }
 
 impl Diagnostics {
-    pub(crate) fn new(sources: Vec<SourceText>) -> Diagnostics {
-        Diagnostics { sources, list: Vec::new(), dropped: None }
-    }
-
-    pub(crate) fn error(&mut self, code: Code, place: TextRange, message: String) -> &mut Diagnostic {
-        self.push(Severity::Error, code, place, message)
-    }
-
     pub(crate) fn warning(&mut self, code: Code, place: TextRange, message: String) -> &mut Diagnostic {
         self.push(Severity::Warning, code, place, message)
     }
@@ -131,38 +124,6 @@ impl Diagnostics {
         self.list.iter().filter(|diagnostic| diagnostic.severity == severity).count()
     }
 
-    /// Whether further errors are dropped, so that a search for their help is wasted.
-    pub(crate) fn is_full(&self) -> bool {
-        self.list.len() >= MOST_KEPT && self.count(Severity::Error) == MOST_KEPT
-    }
-
-    /// Removes all diagnostics, and returns them.
-    pub(crate) fn take_all(&mut self) -> Vec<Diagnostic> {
-        self.dropped = None;
-        std::mem::take(&mut self.list)
-    }
-
-    /// Puts back a diagnostic from [`Diagnostics::take_all`], unless its position has one.
-    pub(crate) fn put_back(&mut self, diagnostic: Diagnostic) {
-        if !self.is_full() && self.says_nothing_at(diagnostic.place) {
-            self.list.push(diagnostic);
-        }
-    }
-
-    /// Adds a sentence to the note of the first diagnostic that overlaps this place, or else of the first one.
-    pub(crate) fn add_note(&mut self, place: TextRange, text: &str) {
-        let overlaps = |other: &Diagnostic| {
-            other.place.source == place.source
-                && other.place.start <= place.end
-                && place.start <= other.place.end
-        };
-        let index = self.list.iter().position(overlaps).unwrap_or(0);
-        if let Some(diagnostic) = self.list.get_mut(index) {
-            diagnostic.note =
-                Some(diagnostic.note.take().map_or(text.to_owned(), |note| format!("{note}; {text}")));
-        }
-    }
-
     /// Replaces the help of each diagnostic for which `help` returns one; it also gets the marked text.
     pub(crate) fn replace_help(&mut self, help: impl Fn(&Diagnostic, &str) -> Option<String>) {
         for diagnostic in &mut self.list {
@@ -172,19 +133,6 @@ impl Diagnostics {
                 diagnostic.help = Some(help);
             }
         }
-    }
-
-    /// The place of the first diagnostic whose marked text contains this word.
-    pub(crate) fn place_with(&self, word: &str) -> Option<TextRange> {
-        let has_word = |place: &TextRange| {
-            self.text_of(place.source).get(place.range()).is_some_and(|text| text.contains(word))
-        };
-        self.list.iter().map(|diagnostic| diagnostic.place).find(has_word)
-    }
-
-    /// Sorts the list by position.
-    pub(crate) fn sort(&mut self) {
-        self.list.sort_by_key(|diagnostic| (diagnostic.place.source, diagnostic.place.start));
     }
 
     /// All of them.
@@ -213,54 +161,6 @@ impl Diagnostics {
         self.position_of(diagnostic.place)
     }
 
-    /// Adds a text to which diagnostics can refer; returns its number.
-    pub(crate) fn add_source(&mut self, source: SourceText) -> usize {
-        self.sources.push(source);
-        self.sources.len() - 1
-    }
-
-    /// The number of the source with this name, if it was added.
-    pub(crate) fn source_of(&self, name: &str) -> Option<usize> {
-        self.sources.iter().position(|source| source.name == name)
-    }
-
-    /// The position of a part of a value. `text` is the decoded value at `whole`. If the part is written differently
-    /// in the source, for example escaped, the result is the whole value.
-    pub(crate) fn place_in(&self, whole: TextRange, text: &str, part: Range<usize>) -> TextRange {
-        let sought = &text[part.clone()];
-        let earlier = text[..part.start].matches(sought).count();
-        let written = self.sources[whole.source].text.get(whole.range()).unwrap_or_default();
-        let found = written.match_indices(sought).nth(earlier).filter(|_| !sought.is_empty());
-        found.map_or(whole, |(at, _)| {
-            let start = whole.start + at;
-            TextRange { start, end: start + sought.len(), ..whole }
-        })
-    }
-
-    /// The text of a source.
-    pub(crate) fn text_of(&self, source: usize) -> &str {
-        &self.sources[source].text
-    }
-
-    /// The diagnostic that was added last.
-    pub(crate) fn last(&mut self) -> Option<&mut Diagnostic> {
-        self.dropped.as_deref_mut().or(self.list.last_mut())
-    }
-
-    /// Whether there is no diagnostic at this position.
-    pub(crate) fn says_nothing_at(&self, place: TextRange) -> bool {
-        self.list.iter().all(|diagnostic| diagnostic.place != place)
-    }
-
-    /// File name, line and column of a place.
-    pub(crate) fn position_of(&self, place: TextRange) -> (&str, u32, u32) {
-        let source = &self.sources[place.source];
-        let before = &source.text[..place.start];
-        let line = before.matches('\n').count() + 1;
-        let column = before.rsplit('\n').next().map_or(0, |line| line.chars().count()) + 1;
-        (&source.name, line as u32, column as u32)
-    }
-
     /// Applies `shown` to all names and messages, to escape control characters. The source lines are unchanged;
     /// [`Diagnostics::render`] escapes them.
     pub fn shown_by(&self, shown: &dyn Fn(&str) -> String) -> Diagnostics {
@@ -273,27 +173,6 @@ impl Diagnostics {
             texts.chain([message]).for_each(|text| *text = shown(text));
         }
         all
-    }
-
-    /// Puts stars in place of passwords, in messages and source lines. The passwords, which are returned, are those of the
-    /// sources and of `more` texts.
-    pub(crate) fn hide_passwords(&mut self, more: &[String]) -> Passwords {
-        // A source that was refused for its size is not searched, and none of its lines is shown.
-        for diagnostic in self.list.iter().filter(|it| it.code == code::TOO_LARGE && it.place.end == 0) {
-            let is_alone =
-                self.list.iter().filter(|it| it.place.source == diagnostic.place.source).count() == 1;
-            if is_alone {
-                self.sources[diagnostic.place.source].text.clear();
-            }
-        }
-        let sources = self.sources.iter().map(|source| source.text.as_str());
-        let passwords = Passwords::of(sources.chain(more.iter().map(String::as_str)));
-        *self = self.shown_by(&|text| passwords.starred(text));
-        for (index, source) in self.sources.iter_mut().enumerate() {
-            let is_shown = self.list.iter().any(|diagnostic| diagnostic.place.source == index);
-            source.text = if is_shown { passwords.starred(&source.text) } else { String::new() };
-        }
-        passwords
     }
 
     /// All of them as text, with the source lines, each followed by an empty line.
@@ -363,5 +242,132 @@ impl Diagnostics {
         let (_, line, _) = self.position_of(TextRange { start, ..place });
         let snippet = Snippet::source(&text[start..end]).line_start(line as usize).path(&**name);
         Some(snippet.annotation(primary).annotations(context))
+    }
+}
+
+// For the readers of files, here and in `rcsim-import`; no part of the stable API.
+#[doc(hidden)]
+impl Diagnostics {
+    pub fn new(sources: Vec<SourceText>) -> Diagnostics {
+        Diagnostics { sources, list: Vec::new(), dropped: None }
+    }
+
+    pub fn error(&mut self, code: Code, place: TextRange, message: String) -> &mut Diagnostic {
+        self.push(Severity::Error, code, place, message)
+    }
+
+    /// Whether further errors are dropped, so that a search for their help is wasted.
+    pub fn is_full(&self) -> bool {
+        self.list.len() >= MOST_KEPT && self.count(Severity::Error) == MOST_KEPT
+    }
+
+    /// Removes all diagnostics, and returns them.
+    pub fn take_all(&mut self) -> Vec<Diagnostic> {
+        self.dropped = None;
+        std::mem::take(&mut self.list)
+    }
+
+    /// Puts back a diagnostic from [`Diagnostics::take_all`], unless its position has one.
+    pub fn put_back(&mut self, diagnostic: Diagnostic) {
+        if !self.is_full() && self.says_nothing_at(diagnostic.place) {
+            self.list.push(diagnostic);
+        }
+    }
+
+    /// Adds a sentence to the note of the first diagnostic that overlaps this place, or else of the first one.
+    pub fn add_note(&mut self, place: TextRange, text: &str) {
+        let overlaps = |other: &Diagnostic| {
+            other.place.source == place.source
+                && other.place.start <= place.end
+                && place.start <= other.place.end
+        };
+        let index = self.list.iter().position(overlaps).unwrap_or(0);
+        if let Some(diagnostic) = self.list.get_mut(index) {
+            diagnostic.note =
+                Some(diagnostic.note.take().map_or(text.to_owned(), |note| format!("{note}; {text}")));
+        }
+    }
+
+    /// The place of the first diagnostic whose marked text contains this word.
+    pub fn place_with(&self, word: &str) -> Option<TextRange> {
+        let has_word = |place: &TextRange| {
+            self.text_of(place.source).get(place.range()).is_some_and(|text| text.contains(word))
+        };
+        self.list.iter().map(|diagnostic| diagnostic.place).find(has_word)
+    }
+
+    /// Sorts the list by position.
+    pub fn sort(&mut self) {
+        self.list.sort_by_key(|diagnostic| (diagnostic.place.source, diagnostic.place.start));
+    }
+
+    /// Adds a text to which diagnostics can refer; returns its number.
+    pub fn add_source(&mut self, source: SourceText) -> usize {
+        self.sources.push(source);
+        self.sources.len() - 1
+    }
+
+    /// The number of the source with this name, if it was added.
+    pub fn source_of(&self, name: &str) -> Option<usize> {
+        self.sources.iter().position(|source| source.name == name)
+    }
+
+    /// The position of a part of a value. `text` is the decoded value at `whole`. If the part is written differently
+    /// in the source, for example escaped, the result is the whole value.
+    pub fn place_in(&self, whole: TextRange, text: &str, part: Range<usize>) -> TextRange {
+        let sought = &text[part.clone()];
+        let earlier = text[..part.start].matches(sought).count();
+        let written = self.sources[whole.source].text.get(whole.range()).unwrap_or_default();
+        let found = written.match_indices(sought).nth(earlier).filter(|_| !sought.is_empty());
+        found.map_or(whole, |(at, _)| {
+            let start = whole.start + at;
+            TextRange { start, end: start + sought.len(), ..whole }
+        })
+    }
+
+    /// The text of a source.
+    pub fn text_of(&self, source: usize) -> &str {
+        &self.sources[source].text
+    }
+
+    /// The diagnostic that was added last.
+    pub fn last(&mut self) -> Option<&mut Diagnostic> {
+        self.dropped.as_deref_mut().or(self.list.last_mut())
+    }
+
+    /// Whether there is no diagnostic at this position.
+    pub fn says_nothing_at(&self, place: TextRange) -> bool {
+        self.list.iter().all(|diagnostic| diagnostic.place != place)
+    }
+
+    /// File name, line and column of a place.
+    pub fn position_of(&self, place: TextRange) -> (&str, u32, u32) {
+        let source = &self.sources[place.source];
+        let before = &source.text[..place.start];
+        let line = before.matches('\n').count() + 1;
+        let column = before.rsplit('\n').next().map_or(0, |line| line.chars().count()) + 1;
+        (&source.name, line as u32, column as u32)
+    }
+
+    /// Rewrites all names, messages and source lines with `hidden`, which must keep the length of a text.
+    pub fn hide(&mut self, hidden: &dyn Fn(&str) -> String) {
+        let mut all = self.shown_by(hidden);
+        for (index, source) in all.sources.iter_mut().enumerate() {
+            let is_shown = all.list.iter().any(|diagnostic| diagnostic.place.source == index);
+            source.text = if is_shown { hidden(&source.text) } else { String::new() };
+        }
+        *self = all;
+    }
+
+    /// The texts of all sources. One that was refused for its size is emptied first, so that none of its lines is shown.
+    pub fn accepted_texts(&mut self) -> Vec<&str> {
+        for diagnostic in self.list.iter().filter(|it| it.code == code::TOO_LARGE && it.place.end == 0) {
+            let is_alone =
+                self.list.iter().filter(|it| it.place.source == diagnostic.place.source).count() == 1;
+            if is_alone {
+                self.sources[diagnostic.place.source].text.clear();
+            }
+        }
+        self.sources.iter().map(|source| source.text.as_str()).collect()
     }
 }

@@ -15,67 +15,50 @@
 //! | `rules` | names of the rules that are switched off |
 //! | `typed` | parses actions that users type, such as `crash n1` |
 //! | `diagnostic`, `code` | errors and warnings, and their output |
-//! | `yaml` | parses YAML to the same kind of tree |
-//! | `passwords` | finds passwords in imported files; replaces them in scenarios and hides them in messages |
-//! | `compose` | converts Docker Compose files and redis.conf to scenarios |
-//! | `fuzzer` | converts scenario files of valkey-fuzzer |
 //! | `cli_call`, `absent_servers` | the redis-cli calls of an imported script, and the answers of servers that are not simulated |
 //! | `schema`, `reference` | the JSON Schema and the tables of the documentation, from the same table |
-//!
-//! The modules `yaml`, `compose` and `fuzzer` need the feature `import`. They are half of this crate and the library
-//! `rcsim` cannot reach them, so its users do not compile them.
 //!
 //! This crate runs nothing, reads no files and uses no random numbers: it converts text to a scenario or to
 //! diagnostics.
 
-#![cfg_attr(
-    not(feature = "import"),
-    allow(dead_code, reason = "some helpers are used only by the importers")
-)]
-
 mod absent_servers;
-mod cli_call;
-mod code;
-#[cfg(feature = "import")]
-pub mod compose;
+pub mod cli_call;
+pub mod code;
 mod diagnostic;
 mod encoding;
-#[cfg(feature = "import")]
-pub mod fuzzer;
 mod json;
 mod keys;
 mod limits;
 pub mod model;
 mod overrides;
-mod passwords;
 mod read;
 mod reference;
 mod rules;
 mod schema;
 mod settings;
 mod shape;
-mod source;
+pub mod source;
 mod suggest;
 mod table;
 mod timing;
 mod typed;
 mod words;
-#[cfg(feature = "import")]
-mod yaml;
 
-pub use absent_servers::AbsentServers;
+pub use absent_servers::{ABSENT_VARIABLE, AbsentServers};
 pub use code::{CODES, Code, explain};
 pub use diagnostic::{Colour, Diagnostic, Diagnostics, Severity};
-pub use encoding::{NotText, decode};
+pub use encoding::{BYTE_ORDER_MARK, NotText, decode, without_mark};
 pub use limits::{limited_duration, read_limited};
 pub use model::*;
 pub use read::Vocabulary;
 pub use reference::reference;
 pub use rules::{UnknownRule, unknown as unknown_rule};
 pub use schema::{schema, schema_text};
-pub use settings::setting_value;
-pub use suggest::nearest;
+pub use settings::{releases_with, setting_value};
+pub use shape::is_free;
+pub use suggest::{alternatives, nearest};
 pub use typed::{Addition, action_aliases, action_word, typed_entry};
+pub use words::{is_host_name, is_name};
 
 use source::SourceText;
 use table::{SCENARIO, ValueKind};

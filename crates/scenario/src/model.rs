@@ -44,11 +44,10 @@ pub use quantity::{Bandwidth, Ppm, Rate, Ratio, Shift, Span};
 pub use quantity_text::QuantityError;
 pub use reference::{END_OF, RestartChange, TARGETS_OF, followed_id};
 pub(crate) use rollout::{ROLLOUT, Readiness, ReadyState, Rollout, RolloutAddress, RolloutOrder};
-pub(crate) use script::{LATE_LOOKUP, SERVERS, shell_quoted};
-pub use script::{NODE_VARIABLE, Script, ScriptError};
-pub(crate) use server_call::absolute;
+pub(crate) use script::shell_quoted;
+pub use script::{LATE_LOOKUP, NODE_VARIABLE, SERVERS, Script, ScriptError};
 pub use server_call::{
-    AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, ServerCall, StartingServers, TOOL_VARIABLE,
+    AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, ServerCall, StartingServers, TOOL_VARIABLE, absolute,
 };
 pub use target::{SlotRef, Target};
 pub use timeline::{Awaited, Entry, When};

@@ -71,7 +71,7 @@ pub(crate) fn check_version(node: &TreeNode, version: Version, diagnostics: &mut
 }
 
 /// The releases that have a setting with this name, in words; `None` if there are none.
-pub(crate) fn releases_with(name: &str) -> Option<String> {
+pub fn releases_with(name: &str) -> Option<String> {
     let has = |release: &Release| Settings::directive_in(*release, name).is_some();
     let releases: Releases = Releases::ALL.iter().filter(has).collect();
     (releases != Releases::NONE).then(|| releases.to_string())

@@ -71,7 +71,7 @@ fn check_object(node: &TreeNode, object: &'static ObjectSpec, diagnostics: &mut 
 }
 
 /// Keys that are allowed everywhere and ignored.
-pub(crate) fn is_free(key: &str) -> bool {
+pub fn is_free(key: &str) -> bool {
     key == "$comment" || key.starts_with("x-")
 }
 

@@ -19,64 +19,75 @@ const LONGEST_POINTER: usize = 256;
 
 /// A text that diagnostics can point into.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct SourceText {
+pub struct SourceText {
     /// The file name, or what stands for one.
-    pub(crate) name: String,
+    pub name: String,
     /// The whole text.
-    pub(crate) text: String,
+    pub text: String,
 }
 
 /// A piece of one source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct TextRange {
+pub struct TextRange {
     /// Index of the source; the scenario file is 0, the options follow.
-    pub(crate) source: usize,
+    pub source: usize,
     /// First byte.
-    pub(crate) start: usize,
+    pub start: usize,
     /// The byte after the last.
-    pub(crate) end: usize,
+    pub end: usize,
 }
 
 /// A value, where it stands, and its JSON pointer.
 #[derive(Clone, Debug)]
-pub(crate) struct TreeNode {
-    pub(crate) place: TextRange,
-    pub(crate) pointer: String,
-    pub(crate) data: TreeData,
+pub struct TreeNode {
+    /// Where it stands.
+    pub place: TextRange,
+    /// Its JSON pointer.
+    pub pointer: String,
+    /// What it is.
+    pub data: TreeData,
 }
 
 /// What a value is.
 #[derive(Clone, Debug)]
-pub(crate) enum TreeData {
+pub enum TreeData {
+    /// `null`.
     Null,
+    /// `true` or `false`.
     Flag(bool),
     /// A number as it is written.
     Number(String),
+    /// A text.
     Text(String),
     /// The value of an option without quotes: text, number or flag, as the key wants it.
     Bare(String),
+    /// A list.
     List(Vec<TreeNode>),
+    /// An object, in the order of the text.
     Object(Vec<Field>),
 }
 
 /// One key of an object with its value.
 #[derive(Clone, Debug)]
-pub(crate) struct Field {
-    pub(crate) key: String,
-    pub(crate) key_place: TextRange,
-    pub(crate) value: TreeNode,
+pub struct Field {
+    /// The key.
+    pub key: String,
+    /// Where the key stands.
+    pub key_place: TextRange,
+    /// The value.
+    pub value: TreeNode,
 }
 
 impl TextRange {
     /// The bytes, for slicing the source's text.
-    pub(crate) fn range(self) -> Range<usize> {
+    pub fn range(self) -> Range<usize> {
         self.start..self.end
     }
 }
 
 impl TreeNode {
     /// The fields, of an object.
-    pub(crate) fn fields(&self) -> &[Field] {
+    pub fn fields(&self) -> &[Field] {
         match &self.data {
             TreeData::Object(fields) => fields,
             _ => &[],
@@ -84,7 +95,7 @@ impl TreeNode {
     }
 
     /// The elements, of a list.
-    pub(crate) fn elements(&self) -> &[TreeNode] {
+    pub fn elements(&self) -> &[TreeNode] {
         match &self.data {
             TreeData::List(elements) => elements,
             _ => &[],
@@ -92,17 +103,17 @@ impl TreeNode {
     }
 
     /// The field of this name, of an object.
-    pub(crate) fn field(&self, key: &str) -> Option<&Field> {
+    pub fn field(&self, key: &str) -> Option<&Field> {
         self.fields().iter().find(|field| field.key == key)
     }
 
     /// The value under this key, of an object.
-    pub(crate) fn get(&self, key: &str) -> Option<&TreeNode> {
+    pub fn get(&self, key: &str) -> Option<&TreeNode> {
         self.field(key).map(|field| &field.value)
     }
 
     /// The same object with this text under a key.
-    pub(crate) fn with(&self, key: &str, text: &str) -> TreeNode {
+    pub fn with(&self, key: &str, text: &str) -> TreeNode {
         let mut node = self.clone();
         if let TreeData::Object(fields) = &mut node.data {
             fields.retain(|field| field.key != key);
@@ -114,7 +125,7 @@ impl TreeNode {
     }
 
     /// The text, if the value is text or may be interpreted as text.
-    pub(crate) fn text(&self) -> Option<&str> {
+    pub fn text(&self) -> Option<&str> {
         match &self.data {
             TreeData::Text(text) | TreeData::Bare(text) => Some(text),
             _ => None,
@@ -122,7 +133,7 @@ impl TreeNode {
     }
 
     /// The integer as written, if the value is one or may be interpreted as one.
-    pub(crate) fn number(&self) -> Option<&str> {
+    pub fn number(&self) -> Option<&str> {
         match &self.data {
             TreeData::Number(text) | TreeData::Bare(text) => Some(text),
             _ => None,
@@ -130,7 +141,7 @@ impl TreeNode {
     }
 
     /// The flag, if the value is one or may be interpreted as one.
-    pub(crate) fn flag(&self) -> Option<bool> {
+    pub fn flag(&self) -> Option<bool> {
         match &self.data {
             TreeData::Flag(flag) => Some(*flag),
             TreeData::Bare(text) => text.parse().ok(),
@@ -139,7 +150,7 @@ impl TreeNode {
     }
 
     /// What this is, in words, for messages.
-    pub(crate) fn describe(&self) -> &'static str {
+    pub fn describe(&self) -> &'static str {
         match &self.data {
             TreeData::Null => "null",
             TreeData::Flag(_) => "a flag",
@@ -317,6 +328,6 @@ fn child_pointer(parent: &str, segment: &str) -> String {
 }
 
 /// A key as a segment of a JSON pointer (RFC 6901).
-pub(crate) fn escape(key: &str) -> String {
+pub fn escape(key: &str) -> String {
     key.replace('~', "~0").replace('/', "~1")
 }

@@ -25,7 +25,7 @@ pub(crate) const TARGET_WORDS: [(&str, Target); 8] = [
 ];
 
 /// Whether a text is a valid name: letters, digits, `-` and `_`, starting with a letter, and not a target word.
-pub(crate) fn is_name(text: &str) -> bool {
+pub fn is_name(text: &str) -> bool {
     let allowed = |letter: char| letter.is_ascii_alphanumeric() || letter == '-' || letter == '_';
     text.starts_with(|letter: char| letter.is_ascii_alphabetic())
         && text.chars().all(allowed)
@@ -33,7 +33,7 @@ pub(crate) fn is_name(text: &str) -> bool {
 }
 
 /// Whether a text can be the name of a host.
-pub(crate) fn is_host_name(text: &str) -> bool {
+pub fn is_host_name(text: &str) -> bool {
     let allowed = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '-' | '_' | '.');
     !text.is_empty() && text.chars().all(allowed) && text.parse::<IpAddr>().is_err()
 }

@@ -2,6 +2,8 @@
 //!
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 //!
+//! **The shell is frozen:** it gets corrections and refusals, and no new abilities.
+//!
 //! The interpreter runs no program of this machine and opens no file. Everything outside of the shell, such as
 //! `redis-cli` and the time, comes through a [`Machine`]; files that a script writes are kept in memory.
 //!

@@ -2,10 +2,10 @@
 
 mod projects;
 
+use rcsim_import::compose::{ComposeOptions, Imported, Surroundings, import_compose_with};
 use rcsim_observe::Summary;
 use rcsim_observe::summary::Verdict;
 use rcsim_runner::{Options, run, vocabulary};
-use rcsim_scenario::compose::{ComposeOptions, Imported, Surroundings, import_compose_with};
 
 type Files<'f> = &'f [(&'f str, &'f str)];
 

@@ -16,11 +16,10 @@ use crate::suggest::nearest;
 use crate::table::ValueKind;
 
 /// Servers that scripts start. Their nodes belong to the scenario and run from time 0.
-pub(crate) const SERVERS: [&str; 4] =
-    ["redis-server", "valkey-server", "redis-sentinel", "redis-stack-server"];
+pub const SERVERS: [&str; 4] = ["redis-server", "valkey-server", "redis-sentinel", "redis-stack-server"];
 
 /// A comment line in imported scripts. Such a script may name unknown programs; calling one is still refused.
-pub(crate) const LATE_LOOKUP: &str = "# rcsim: look up programs only when they are called";
+pub const LATE_LOOKUP: &str = "# rcsim: look up programs only when they are called";
 
 /// The start of a comment line that gives a script a title for reports.
 const TITLE: &str = "# rcsim: title: ";

@@ -33,9 +33,9 @@ pub struct ServerCall {
     pub port: u16,
     /// Whether the call returns at once, because of `daemonize yes`.
     pub is_daemon: bool,
-    pub(crate) is_sentinel: bool,
+    pub is_sentinel: bool,
     /// Whether a directive begins with `cluster`, or a file that might have one cannot be read.
-    pub(crate) may_be_node: bool,
+    pub may_be_node: bool,
     tls_port: u16,
     folder: String,
     pid_file: String,
@@ -76,7 +76,7 @@ impl ServerCall {
     }
 
     /// Reads a command line that is run in this folder.
-    pub(crate) fn read(argv: Vec<String>, folder: &str, read: &dyn Fn(&str) -> Option<String>) -> ServerCall {
+    pub fn read(argv: Vec<String>, folder: &str, read: &dyn Fn(&str) -> Option<String>) -> ServerCall {
         let mut server = ServerCall {
             is_sentinel: argv[0].ends_with("-sentinel") || argv.iter().any(|word| word == "--sentinel"),
             argv: Vec::new(),
@@ -102,7 +102,7 @@ impl ServerCall {
     }
 
     /// The lines of a configuration file that a script can notice.
-    pub(crate) fn excerpt(text: &str) -> String {
+    pub fn excerpt(text: &str) -> String {
         let is_read = |line: &&str| {
             line.split_whitespace()
                 .next()
@@ -168,7 +168,7 @@ impl StartingServers {
 }
 
 /// The absolute path, without `.` and `..`, of a path that is named in this folder.
-pub(crate) fn absolute(folder: &str, path: &str) -> String {
+pub fn absolute(folder: &str, path: &str) -> String {
     let before = if path.starts_with('/') { "" } else { folder };
     let mut parts = Vec::new();
     for part in before.split('/').chain(path.split('/')) {

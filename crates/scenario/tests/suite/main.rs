@@ -1,21 +1,12 @@
 //! Tests of the scenario format.
 
 mod broken;
-mod compose;
-mod compose_conditions;
-mod compose_host_network;
-mod compose_images;
-mod compose_model;
-mod compose_projects;
-mod compose_settings;
 mod files;
-mod fuzzer;
 mod generated;
 #[path = "../../../../tests/golden/compare.rs"]
 mod golden_file;
 mod limits;
 mod options;
-mod passwords;
 mod round_trip;
 
 use rcsim_scenario::Vocabulary;

@@ -1,0 +1,22 @@
+//! Converts Docker Compose and valkey-fuzzer files to scenarios.
+//!
+//! **Both importers are frozen:** they get corrections and refusals, and no new abilities.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | [`compose`] | converts Docker Compose files and redis.conf |
+//! | [`fuzzer`] | converts scenario files of valkey-fuzzer |
+//! | `yaml` | parses YAML to the same tree with positions as a JSON scenario |
+//! | `passwords` | finds passwords in imported files; replaces them in scenarios and hides them in messages |
+//!
+//! This crate opens no files and uses no random numbers: it converts text to a scenario or to diagnostics.
+
+pub mod compose;
+pub mod fuzzer;
+mod passwords;
+mod yaml;
+
+// One test binary with the unit tests. These tests read files, which nothing under src/ may.
+#[cfg(test)]
+#[path = "../tests/suite/mod.rs"]
+mod suite;
