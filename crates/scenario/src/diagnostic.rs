@@ -298,7 +298,11 @@ impl Diagnostics {
 
     /// Sorts the list by position.
     pub fn sort(&mut self) {
-        self.list.sort_by_key(|diagnostic| (diagnostic.place.source, diagnostic.place.start));
+        // The list is short, and this is much less code than the sort of the standard library.
+        let key = |diagnostic: &Diagnostic| (diagnostic.place.source, diagnostic.place.start);
+        for diagnostic in std::mem::take(&mut self.list) {
+            self.list.insert(self.list.partition_point(|other| key(other) <= key(&diagnostic)), diagnostic);
+        }
     }
 
     /// Adds a text to which diagnostics can refer; returns its number.

@@ -31,6 +31,10 @@ impl Json {
 
     /// An object.
     pub(crate) fn object<const N: usize>(fields: [(&str, Json); N]) -> Json {
+        Json::object_of(fields.into())
+    }
+
+    fn object_of(fields: Vec<(&str, Json)>) -> Json {
         Json::Object(fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect())
     }
 
@@ -44,7 +48,6 @@ impl Json {
 
     /// Writes the value with this indentation; `used` characters of the line are already written.
     fn write(&self, out: &mut String, indent: usize, used: usize) {
-        let line = self.on_one_line();
         let always_broken = match self {
             Json::Object(_) => indent == 0,
             Json::List(elements) => {
@@ -52,6 +55,7 @@ impl Json {
             }
             _ => false,
         };
+        let line = if always_broken { String::new() } else { self.on_one_line() };
         if !always_broken && used + line.chars().count() < WIDTH {
             out.push_str(&line);
             return;

@@ -45,21 +45,33 @@ pub(crate) trait KeyValue: Sized {
 
     /// Reads a list, or the text that stands for several values.
     fn read_all(node: &TreeNode, kind: &ValueKind, reading: &mut Reading<'_>) -> Option<Vec<Self>> {
-        let nodes = match kind {
-            ValueKind::List(..) => node.elements(),
-            _ if node.text().is_some() => std::slice::from_ref(node),
-            _ => node.elements(),
-        };
-        let kind = kind.of_each();
+        let nodes = members(node, kind);
+        let mut all = Vec::with_capacity(nodes.len());
         // All elements are read, so that one pass reports all errors.
-        let read: Vec<Option<Self>> = nodes.iter().map(|node| Self::read(node, kind, reading)).collect();
-        read.into_iter().collect()
+        for node in nodes {
+            if let Some(value) = Self::read(node, kind.of_each(), reading) {
+                all.push(value);
+            }
+        }
+        (all.len() == nodes.len()).then_some(all)
     }
 
     /// The counterpart of [`KeyValue::read_all`].
     fn write_all(all: &[Self], kind: &ValueKind) -> Option<Json> {
-        Some(Json::List(all.iter().filter_map(|one| one.write(kind.of_each())).collect()))
+        Some(list(all.len(), &|index| all[index].write(kind.of_each())))
     }
+}
+
+// Generic code is compiled for each type of the model, so it leaves its work to plain functions.
+
+/// The elements of a list; where the kind allows it, a text is a list of one.
+fn members<'n>(node: &'n TreeNode, kind: &ValueKind) -> &'n [TreeNode] {
+    let is_single = node.text().is_some() && !matches!(kind, ValueKind::List(..));
+    if is_single { std::slice::from_ref(node) } else { node.elements() }
+}
+
+fn list(length: usize, element: &dyn Fn(usize) -> Option<Json>) -> Json {
+    Json::List((0..length).filter_map(element).collect())
 }
 
 // ---- keys -------------------------------------------------------------------------------------------------
@@ -140,15 +152,27 @@ impl<'r, 'v> KeyReader<'r, 'v> {
 
     /// The value of the next key. A value that was refused counts as missing, so that one pass reports all errors.
     pub(crate) fn next<T: KeyValue>(&mut self) -> Option<T> {
+        let mut value = None;
+        let is_absent = self.read_next(&mut |node, kind, reading| {
+            value = T::read(node, kind, reading);
+            value.is_some()
+        });
+        if is_absent { T::absent() } else { value }
+    }
+
+    /// Offers `read` the given value, and then the default. Returns whether an optional key stays without a value.
+    fn read_next(&mut self, read: &mut dyn FnMut(&TreeNode, &ValueKind, &mut Reading<'v>) -> bool) -> bool {
         let key = self.keys.next().expect("each field has a key");
-        let given = self.node.and_then(|node| node.get(key.name));
-        let read = given.and_then(|node| T::read(node, &key.kind, self.reading));
-        self.reading.has_refused |= given.is_some() && read.is_none();
-        read.or_else(|| match key.need {
-            Need::Default(json) => T::read(&default(json), &key.kind, self.reading),
-            Need::Optional => T::absent(),
-            Need::Required => None,
-        })
+        if let Some(given) = self.node.and_then(|node| node.get(key.name)) {
+            if read(given, &key.kind, self.reading) {
+                return false;
+            }
+            self.reading.has_refused = true;
+        }
+        if let Need::Default(json) = key.need {
+            read(&default(json), &key.kind, self.reading);
+        }
+        matches!(key.need, Need::Optional)
     }
 
     /// The keys of the object under the next key.
@@ -186,14 +210,18 @@ impl KeyWriter {
 
     /// The value of the next key.
     pub(crate) fn put<T: KeyValue>(&mut self, value: &T) -> &mut KeyWriter {
+        self.put_next(&|kind| value.write(kind))
+    }
+
+    fn put_next(&mut self, write: &dyn Fn(&ValueKind) -> Option<Json>) -> &mut KeyWriter {
         let key = self.keys.next().expect("each field has a key");
-        let json = value.write(&key.kind).filter(|json| !key.implies(json));
+        let json = write(&key.kind).filter(|json| !key.implies(json));
         self.fields.extend(json.map(|json| (key.name.to_owned(), json)));
         self
     }
 
     /// The object under the next key.
-    pub(crate) fn put_inside(&mut self, write: impl FnOnce(&mut KeyWriter)) {
+    pub(crate) fn put_inside(&mut self, write: &dyn Fn(&mut KeyWriter)) {
         let key = self.keys.next().expect("each field has a key");
         let ValueKind::Object(object) = key.kind else { panic!("\"{}\" is no object", key.name) };
         let mut inside = KeyWriter::new(object.keys);

@@ -10,6 +10,7 @@ use rcsim_protocol::Settings;
 use rcsim_protocol::bus::MessageKind;
 use rcsim_protocol::rule::Rule as ProtocolRule;
 
+use crate::gather::Gather;
 use crate::json::Json;
 use crate::model::Traffic;
 use crate::table::{Key, KeyRule, Need, ObjectSpec, Quantity, TablePart, Union, ValueKind, parts};
@@ -271,7 +272,7 @@ fn plain_definitions() -> Vec<(&'static str, Json)> {
 
 /// The words of all reasons of all events, each once.
 fn reasons() -> BTreeSet<&'static str> {
-    EventKind::ALL.iter().flat_map(|kind| kind.reasons()).copied().collect()
+    EventKind::ALL.iter().flat_map(|kind| kind.reasons()).copied().gather()
 }
 
 fn settings() -> Json {

@@ -7,6 +7,10 @@ const LONGEST_WORD: usize = 200;
 /// words) inserted, left out, replaced, or swapped with a neighbour, or in upper and lower case and `_` for
 /// `-` only.
 pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    nearest_of(word, &mut known.into_iter())
+}
+
+fn nearest_of<'a>(word: &str, known: &mut dyn Iterator<Item = &'a str>) -> Option<&'a str> {
     if word.len() > LONGEST_WORD {
         return None;
     }
@@ -16,7 +20,6 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
     let length = word.chars().count();
     // The distance is at least the difference of the lengths, and takes their product to compute.
     let measured = known
-        .into_iter()
         .filter(|candidate| candidate.chars().count().abs_diff(length) <= allowed)
         .map(|candidate| (strsim::osa_distance(&word, &plain(candidate)), candidate));
     measured
@@ -27,7 +30,11 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 
 /// The words in quotes, joined by commas and a last "or".
 pub fn alternatives<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
-    let quoted: Vec<String> = words.into_iter().map(|word| format!("\"{word}\"")).collect();
+    alternatives_of(&mut words.into_iter())
+}
+
+fn alternatives_of(words: &mut dyn Iterator<Item = &str>) -> String {
+    let quoted: Vec<String> = words.map(|word| format!("\"{word}\"")).collect();
     match quoted.split_last() {
         None => "nothing".to_owned(),
         Some((last, [])) => last.clone(),

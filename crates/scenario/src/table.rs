@@ -33,6 +33,9 @@ impl Key {
         match self.need {
             Need::Required => false,
             Need::Optional => matches!(value, Json::List(elements) if elements.is_empty()),
+            // The largest values have these defaults, and need not be printed.
+            Need::Default("[]") if matches!(value, Json::List(elements) if !elements.is_empty()) => false,
+            Need::Default("{}") if matches!(value, Json::Object(fields) if !fields.is_empty()) => false,
             Need::Default(default) => {
                 let default: Option<serde_json::Value> = serde_json::from_str(default).ok();
                 default.is_some() && default == serde_json::from_str(&value.print()).ok()

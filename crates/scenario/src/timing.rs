@@ -1,6 +1,6 @@
 //! Validates times: events after the end of the run, faults that do not end, time limits that cannot be evaluated.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::code;
 use crate::diagnostic::Diagnostics;
@@ -46,12 +46,12 @@ struct Timing<'t> {
     entries: &'t [Placed],
     nemesis: Option<&'t Nemesis>,
     diagnostics: &'t mut Diagnostics,
-    /// Entries that were already reported as endless.
-    blamed: BTreeSet<usize>,
+    /// For each entry, whether it was already reported as endless.
+    blamed: Vec<bool>,
     /// The indexes of the entries by their id, and by their action word.
     by_name: BTreeMap<&'t str, Vec<usize>>,
-    /// The times of the entries that can end a fault without a length, by the fault's kind.
-    endings: BTreeMap<ActionKind, Endings>,
+    /// The times of the entries that can end a fault without a length, by the number of the fault's kind.
+    endings: Vec<Endings>,
     /// The results of [`Timing::latest`] by name (empty for all entries) and by whether the end is meant.
     latest_by_name: BTreeMap<(String, bool), Option<Span>>,
 }
@@ -78,11 +78,11 @@ impl<'t> Timing<'t> {
             by_name.entry(&entry.id).or_default().push(index);
             by_name.entry(entry.action.kind().word()).or_default().push(index);
         }
-        let mut endings: BTreeMap<ActionKind, Endings> = BTreeMap::new();
+        let mut endings: Vec<Endings> = ActionKind::ALL.iter().map(|_| Endings::default()).collect();
         for (_, entry) in valid().rev() {
             let is_ended = |fault: &ActionKind| actions_that_end(*fault).contains(&entry.action.kind());
             for fault in ActionKind::ALL.into_iter().filter(is_ended) {
-                let Endings { has_open_time, times } = endings.entry(fault).or_default();
+                let Endings { has_open_time, times } = &mut endings[fault as usize];
                 match last_time(&entry.when, until) {
                     EntryTime::At(time) if times.last() < Some(&time) => times.push(time),
                     EntryTime::At(_) | EntryTime::Never => {}
@@ -90,7 +90,7 @@ impl<'t> Timing<'t> {
                 }
             }
         }
-        let (blamed, latest_by_name) = Default::default();
+        let (blamed, latest_by_name) = (vec![false; entries.len()], BTreeMap::new());
         Timing { entries, nemesis, diagnostics, blamed, by_name, endings, latest_by_name }
     }
 
@@ -235,7 +235,7 @@ impl<'t> Timing<'t> {
 
     /// Reports that an entry does not end although an expectation refers to its end.
     fn blame(&mut self, index: usize, bound: &Bound, until: Span) {
-        if !self.blamed.insert(index) {
+        if std::mem::replace(&mut self.blamed[index], true) {
             return;
         }
         let placed = &self.entries[index];
@@ -287,9 +287,7 @@ impl<'t> Timing<'t> {
 
     /// When another entry ends a fault without a length.
     fn taken_back(&self, fault: &Entry, begin: EntryTime) -> EntryTime {
-        let Some(Endings { has_open_time, times }) = self.endings.get(&fault.action.kind()) else {
-            return EntryTime::Never;
-        };
+        let Endings { has_open_time, times } = &self.endings[fault.action.kind() as usize];
         if *has_open_time {
             return EntryTime::Open;
         }

@@ -120,7 +120,12 @@ impl Interpreter {
     /// A shell on this machine that prints to these writers: bash if `is_bash`, else the machine's `sh`.
     pub fn new(machine: Arc<dyn Machine>, out: Writer, err: Writer, is_bash: bool) -> Interpreter {
         let sh = machine.sh();
-        let streams = [Stream::Null, Stream::Terminal(Arc::clone(&out)), Stream::Terminal(Arc::clone(&err))];
+        let mut streams = BTreeMap::new();
+        streams.extend((0..).zip([
+            Stream::Null,
+            Stream::Terminal(Arc::clone(&out)),
+            Stream::Terminal(Arc::clone(&err)),
+        ]));
         let mut shell = Interpreter {
             machine,
             shared: Arc::default(),
@@ -132,7 +137,7 @@ impl Interpreter {
             arguments: Arc::default(),
             name: if is_bash { "bash" } else { "sh" }.to_owned(),
             folder: "/data".to_owned(),
-            streams: (0..).zip(streams).collect(),
+            streams,
             terminal: [out, err],
             pipes: Vec::new(),
             status: 0,

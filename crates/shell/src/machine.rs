@@ -147,12 +147,13 @@ impl Call {
 
     /// The files that scripts have written so far, by their absolute paths.
     pub fn written(&self) -> BTreeMap<String, String> {
-        let files = locked(&self.shared.files);
-        let texts = files.entries.iter().filter_map(|(path, entry)| match entry {
-            Entry::Text(text) => Some((path.clone(), text.clone())),
-            _ => None,
-        });
-        texts.collect()
+        let mut texts = BTreeMap::new();
+        for (path, entry) in &locked(&self.shared.files).entries {
+            if let Entry::Text(text) = entry {
+                texts.insert(path.clone(), text.clone());
+            }
+        }
+        texts
     }
 }
 

@@ -79,7 +79,8 @@ impl Processes {
 /// Drives a script and its jobs to the end.
 pub(crate) async fn supervise(machine: &dyn Machine, shared: &Shared, main: Task<'_>) -> Ending {
     locked(&shared.processes).living.insert(MAIN_PROCESS, Process::default());
-    let mut tasks = BTreeMap::from([(MAIN_PROCESS, main)]);
+    let mut tasks = BTreeMap::new();
+    tasks.insert(MAIN_PROCESS, main);
     loop {
         if let Some(ending) = poll_fn(|context| poll_tasks(shared, &mut tasks, context)).await {
             return ending;

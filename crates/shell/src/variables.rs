@@ -107,10 +107,11 @@ impl Variables {
 
     /// The variables that programs get.
     pub(crate) fn environment(&self) -> BTreeMap<String, String> {
-        let exported = self.by_name.iter().filter(|(_, variable)| variable.is_exported && !variable.is_array);
-        exported
-            .filter_map(|(name, variable)| Some((name.clone(), variable.elements.get(&0)?.clone())))
-            .collect()
+        let mut environment = BTreeMap::new();
+        for (name, variable) in self.by_name.iter().filter(|(_, it)| it.is_exported && !it.is_array) {
+            environment.extend(variable.elements.get(&0).map(|value| (name.clone(), value.clone())));
+        }
+        environment
     }
 }
 

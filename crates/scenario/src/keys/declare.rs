@@ -176,7 +176,7 @@ macro_rules! variants {
                                 let mut keys = KeyWriter::new(VariantKeys::$variant);
                                 $(
                                     $(keys.put($field);)?
-                                    $(keys.put_inside(|keys| { $(keys.put($part);)+ });)?
+                                    $(keys.put_inside(&|keys| { $(keys.put($part);)+ });)?
                                 )+
                                 keys.done()
                             })?

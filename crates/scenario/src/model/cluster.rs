@@ -8,6 +8,7 @@ use std::net::IpAddr;
 use rcsim_protocol::{RuleSet, SLOT_COUNT, Version};
 
 use super::{LivenessProbe, Ppm, RestartChange, Shift, Span, Zones};
+use crate::gather::Gather;
 use crate::keys::{completed, object, optional, required, with_default, words};
 use crate::table::{KeyRule, NAME, ValueKind};
 
@@ -194,16 +195,17 @@ impl Cluster {
         let masters = u32::from(self.masters.max(1));
         let total = masters + masters * u32::from(self.replicas);
         // A master with its own slots still has a share, which remains unused; a master without slots has none.
-        let overrides: BTreeMap<&str, &NodeOverride> =
-            self.nodes.iter().rev().map(|node| (&*node.name, node)).collect();
-        let own_slots = |index: u32| overrides.get(&*self.name_of(index))?.slots.as_ref();
+        let indexes: BTreeMap<&str, usize> =
+            self.nodes.iter().enumerate().rev().map(|(index, node)| (&*node.name, index)).gather();
+        let own = |name: &str| indexes.get(name).map(|index| &self.nodes[*index]);
+        let own_slots = |index: u32| own(&self.name_of(index))?.slots.as_ref();
         let owners =
             (0..masters).filter(|index| !own_slots(*index).is_some_and(Vec::is_empty)).count() as u32;
         let mut shares = (0..owners).map(|rank| even_share(rank, owners));
         let mut members = Vec::new();
         for index in 0..total {
             let name = self.name_of(index);
-            let role = self.initial_role(overrides.get(&*name).copied(), index, masters, &mut shares);
+            let role = self.initial_role(own(&name), index, masters, &mut shares);
             members.push(Member { name, role });
         }
         let extra = |index| Member { name: format!("e{index}"), role: MemberRole::Bare };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Cluster, MemberRole};
+use crate::gather::Gather;
 use crate::json::Json;
 use crate::keys::KeyValue;
 use crate::read::Reading;
@@ -44,8 +45,8 @@ impl Cluster {
     /// The zone of each node, in the order of [`Cluster::members`]; `None` for a node in no zone.
     pub fn zone_of_each_node(&self) -> Vec<Option<String>> {
         let members = self.members();
-        let own: BTreeMap<&str, &String> =
-            self.nodes.iter().filter_map(|node| Some((&*node.name, node.zone.as_ref()?))).collect();
+        let with_zone = self.nodes.iter().enumerate().filter(|(_, node)| node.zone.is_some());
+        let own: BTreeMap<&str, usize> = with_zone.map(|(index, node)| (&*node.name, index)).gather();
         let masters = usize::from(self.masters.max(1));
         // For each master: the turn of the last node of its shard.
         let mut turns: BTreeMap<&str, usize> = BTreeMap::new();
@@ -64,7 +65,9 @@ impl Cluster {
                 }
                 Zones::Named(names) => names.get(index).cloned(),
             };
-            zones.push(own.get(&*member.name).map(|zone| (*zone).clone()).or_else(dealt));
+            zones.push(
+                own.get(&*member.name).and_then(|index| self.nodes[*index].zone.clone()).or_else(dealt),
+            );
         }
         zones
     }

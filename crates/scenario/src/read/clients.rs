@@ -26,7 +26,7 @@ impl Reading<'_> {
                 continue;
             }
             let prefix = spec.prefix.as_ref().unwrap_or(&spec.name);
-            let is_shared = !written.insert(prefix);
+            let is_shared = !written.insert(prefix.as_str());
             let Some(place) = node.get("prefix").filter(|_| is_shared) else { continue };
             let message = format!("another client writes numbers to the keys of \"{prefix}\"");
             let help = "give this client \"reads\": \"1/1\", or its own prefix: the keys of registers, sessions, \

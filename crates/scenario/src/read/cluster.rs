@@ -8,6 +8,7 @@ use super::target::names_help;
 use super::{Placed, Reading};
 use crate::code;
 use crate::diagnostic::Diagnostic;
+use crate::gather::Gather;
 use crate::keys::KeyValue;
 use crate::model::{ActionKind, Cluster, Member, MemberRole, NodeOverride, SlotRange, Span};
 use crate::source::{Field, TreeNode};
@@ -39,9 +40,10 @@ impl Reading<'_> {
         cluster.nodes.clear();
         let plain = cluster.members();
         let overrides = node.get("nodes").map(TreeNode::elements).unwrap_or_default();
-        let mut unnamed = plain.iter().rev().map(|member| (&*member.name, Some(member))).collect();
+        let indexes = plain.iter().enumerate().rev().map(|(index, member)| (&*member.name, index)).gather();
+        let mut is_named = vec![false; plain.len()];
         for node in overrides {
-            if let Some(read) = self.node_override(node, &mut unnamed, &plain) {
+            if let Some(read) = self.node_override(node, &plain, &indexes, &mut is_named) {
                 cluster.nodes.push(read);
             }
         }
@@ -72,7 +74,7 @@ impl Reading<'_> {
             let message = format!("{} names for {wanted} nodes", cluster.names.len());
             self.diagnostics.error(code::IMPOSSIBLE_CLUSTER, list.place, message).at(&list.pointer);
         }
-        let mut taken: BTreeSet<String> = (1..=cluster.extra).map(|number| format!("e{number}")).collect();
+        let mut taken: BTreeSet<String> = (1..=cluster.extra).map(|number| format!("e{number}")).gather();
         for (node, name) in list.elements().iter().zip(&cluster.names) {
             if !taken.insert(name.clone()) {
                 let message = format!("two nodes would be called \"{name}\"");
@@ -83,13 +85,13 @@ impl Reading<'_> {
 
     /// Checks that host names are unique, and that nodes with the same address have different ports.
     fn check_hosts(&mut self, overrides: &[TreeNode], cluster: &Cluster, plain: &[Member]) {
-        let mut taken: BTreeSet<&str> = plain.iter().map(|member| member.name.as_str()).collect();
+        let mut taken: BTreeSet<&str> = plain.iter().map(|member| member.name.as_str()).gather();
         let mut endpoints = BTreeSet::new();
         for host in overrides {
             if let Some((node, address)) = host.get("address").and_then(|node| Some((node, node.text()?))) {
                 let own = host.get("settings").map(settings::read).unwrap_or_default();
                 let all: Vec<_> = cluster.settings.iter().chain(&own).cloned().collect();
-                let free = settings::ports(&all).map(|port| endpoints.insert((address, port)));
+                let free = settings::ports(&all).map(|port| endpoints.insert(format!("{address} {port}")));
                 taken.insert(address);
                 if free.contains(&false) {
                     let help = "nodes on one machine share its address, so each needs its own \"port\" and its own bus port";
@@ -140,25 +142,26 @@ impl Reading<'_> {
         self.diagnostics.error(code::NAME_TWICE, node.place, message).at(&node.pointer)
     }
 
-    /// `unnamed` has each member until an override names it.
+    /// `indexes` finds a member in `plain` and in `is_named`, which tells whether an earlier override has named it.
     fn node_override(
         &mut self,
         node: &TreeNode,
-        unnamed: &mut BTreeMap<&str, Option<&Member>>,
         plain: &[Member],
+        indexes: &BTreeMap<&str, usize>,
+        is_named: &mut [bool],
     ) -> Option<NodeOverride> {
         let place = node.get("name")?;
         let name = place.text()?;
-        let Some(member) = unnamed.get_mut(name) else {
+        let Some(&index) = indexes.get(name) else {
             self.no_such_node(place, name, plain);
             return None;
         };
-        let Some(member) = member.take() else {
+        if std::mem::replace(&mut is_named[index], true) {
             let message = format!("the node \"{name}\" appears twice in this list");
             self.diagnostics.error(code::NAME_TWICE, place.place, message).at(&place.pointer);
             return None;
-        };
-        self.check_role(node, member, plain);
+        }
+        self.check_role(node, &plain[index], plain);
         NodeOverride::read(node, &NodeOverride::KIND, self)
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Bound, Reading};
 use crate::code;
+use crate::gather::Gather;
 use crate::json::Json;
 use crate::keys::KeyValue;
 use crate::model::{EXPECT, Expectation};
@@ -62,7 +63,7 @@ impl Reading<'_> {
     fn check_contradictions(&mut self, nodes: &[TreeNode], read: &[Option<Expectation>]) {
         let events = read.iter().flatten().filter_map(Expectation::events);
         let wanted: BTreeSet<String> =
-            events.filter(|(_, count)| count.at_least > 0).map(|(event, _)| event.name).collect();
+            events.filter(|(_, count)| count.at_least > 0).map(|(event, _)| event.name).gather();
         for (forbidding, expectation) in nodes.iter().zip(read) {
             let Some(Expectation::Never { name, node: None }) = expectation else { continue };
             // A node that was refused is a node all the same.

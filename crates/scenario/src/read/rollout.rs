@@ -3,6 +3,7 @@
 
 use super::Reading;
 use crate::code;
+use crate::gather::Gather;
 use crate::model::{
     Action, Address, Awaited, END_OF, Entry, EventFilter, MemberRole, Readiness, ReadyState, RestartChange,
     Rollout, RolloutAddress, RolloutOrder, Script, Span, State, TARGETS_OF, Target, When, shell_quoted,
@@ -76,13 +77,13 @@ impl Reading<'_> {
             return Some(nodes);
         }
         let members = self.members.iter().enumerate();
-        let ranks: std::collections::BTreeMap<&str, _> = members
+        let ranks: std::collections::BTreeMap<&str, usize> = members
             .map(|(index, member)| {
                 let is_last =
                     rollout.order != RolloutOrder::Ordinal && matches!(member.role, MemberRole::Master(_));
-                (&*member.name, (is_last, std::cmp::Reverse(index)))
+                (&*member.name, (1 + usize::from(is_last)) * self.members.len() - index)
             })
-            .collect();
+            .gather();
         nodes.sort_by_key(|name| ranks.get(name.as_str()).copied());
         Some(nodes)
     }

@@ -3,6 +3,7 @@
 use super::{Reading, Vocabulary, did_you_mean};
 use crate::code;
 use crate::diagnostic::Diagnostics;
+use crate::gather::Gather;
 use crate::keys::KeyValue;
 use crate::model::{Cluster, Scenario};
 use crate::source::TreeNode;
@@ -22,7 +23,7 @@ pub(crate) fn scenario(
         (reading.members, reading.zones) = (cluster.members(), cluster.nodes_by_zone());
         reading.version = cluster.version;
         reading.nodes = Some(reading.members.iter().map(|member| member.name.clone()).collect());
-        reading.node_names = reading.nodes.iter().flatten().cloned().collect();
+        reading.node_names = reading.nodes.iter().flatten().cloned().gather();
         reading.has_replicas = cluster.replicas > 0 || !cluster.formed;
     }
     reading.name_clients(elements("clients"));

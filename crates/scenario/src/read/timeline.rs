@@ -6,6 +6,7 @@ use super::restart::restart_id;
 use super::rollout::{done_id, terminal_name};
 use super::{CurrentEntry, Placed, Reading, did_you_mean};
 use crate::code;
+use crate::gather::Gather;
 use crate::json::Json;
 use crate::keys::{KeyValue, default};
 use crate::model::{
@@ -156,7 +157,7 @@ impl Reading<'_> {
         else {
             return; // what was refused may be the one that is meant
         };
-        let ids: BTreeSet<&str> = complete.iter().map(|entry| entry.id.as_str()).collect();
+        let ids: BTreeSet<&str> = complete.iter().map(|entry| entry.id.as_str()).gather();
         let acting = acting_ids(&complete);
         for (placed, entry) in entries.iter().zip(&complete) {
             let since = placed.node.get("when").and_then(|when| when.get("since"));
@@ -214,11 +215,12 @@ impl Reading<'_> {
     fn ids(&mut self, nodes: &[TreeNode]) -> Vec<Option<String>> {
         let given = |node: &TreeNode| node.get("id").and_then(TreeNode::text).map(str::to_owned);
         let mut taken = BTreeMap::new();
-        for value in nodes.iter().filter_map(|node| node.get("id")) {
+        let values: Vec<&TreeNode> = nodes.iter().filter_map(|node| node.get("id")).collect();
+        for (index, value) in values.iter().enumerate() {
             let Some(id) = value.text() else { continue };
-            self.check_id(id, value, *taken.entry(id).or_insert(value.place));
+            self.check_id(id, value, values[*taken.entry(id).or_insert(index)].place);
         }
-        let mut numbers: BTreeMap<&str, u32> = BTreeMap::new();
+        let mut numbers: BTreeMap<&str, usize> = BTreeMap::new();
         let mut next = |word: &'static str| loop {
             let number = numbers.entry(word).or_default();
             *number += 1;
@@ -260,7 +262,7 @@ fn acting_ids<'e>(entries: &[&'e Entry]) -> BTreeSet<&'e str> {
     while let Some(index) = ready.pop() {
         let id = entries[index].id.as_str();
         acting.insert(id);
-        for follower in followers.remove(id).unwrap_or_default() {
+        for follower in followers.get_mut(id).map(std::mem::take).unwrap_or_default() {
             missing[follower] -= 1;
             ready.extend((missing[follower] == 0).then_some(follower));
         }

@@ -26,8 +26,8 @@ impl Reading<'_> {
             return;
         }
         let (members, zones) = (cluster.members(), cluster.zone_of_each_node());
-        let mut shards: BTreeMap<&str, Vec<Option<&str>>> = BTreeMap::new();
-        for (member, zone) in members.iter().zip(&zones) {
+        let mut shards: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        for (index, member) in members.iter().enumerate() {
             let shard = match &member.role {
                 MemberRole::Master(slots) if !slots.is_empty() => {
                     Some(shards.entry(&member.name).or_default())
@@ -35,10 +35,10 @@ impl Reading<'_> {
                 MemberRole::Replica(master) => shards.get_mut(master.as_str()),
                 MemberRole::Master(_) | MemberRole::Bare => None,
             };
-            shard.into_iter().for_each(|shard| shard.push(zone.as_deref()));
+            shard.into_iter().for_each(|shard| shard.push(index));
         }
         for zone in cluster.nodes_by_zone().keys() {
-            let is_here = |other: &Option<&str>| *other == Some(zone.as_str());
+            let is_here = |index: &usize| zones[*index].as_ref() == Some(zone);
             let masters = shards.values().filter(|shard| is_here(&shard[0])).count();
             let whole = shards.iter().find(|(_, shard)| shard.len() > 1 && shard.iter().all(is_here));
             let mut warn = |message: String, help: &str| {

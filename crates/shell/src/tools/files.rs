@@ -159,7 +159,7 @@ fn copy_tree(
 /// `ls` for files, or for one folder.
 pub(crate) fn list(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     let mut paths = if options.operands.is_empty() { vec!["."] } else { options.words() };
-    paths.sort_unstable();
+    paths.sort();
     let mut status = 0;
     for path in &paths {
         match shell.known_kind(path)? {
