@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use granit_parser::{Event, Parser, ScalarStyle, ScanError, Span};
 use rcsim_scenario::source::{Field, TextRange, TreeData, TreeNode, escape};
-use rcsim_scenario::{Diagnostics, code};
+use rcsim_scenario::{Diagnostics, Gather, code};
 
 /// Maximum number of values, counting each copy that an anchor, an alias or `extends` makes.
 const MOST_VALUES: usize = 200_000;
@@ -374,7 +374,7 @@ impl<'t, 'd> YamlParser<'t, 'd> {
             return Ok(fields);
         }
         let mut positions: BTreeMap<String, usize> =
-            fields.iter().map(|field| field.key.clone()).zip(0..).collect();
+            fields.iter().map(|field| field.key.clone()).zip(0..).gather();
         for field in merged {
             let position = *positions.entry(field.key.clone()).or_insert(fields.len());
             match fields.get_mut(position) {

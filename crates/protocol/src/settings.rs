@@ -305,6 +305,13 @@ impl Settings {
     pub fn get(&self, name: &str) -> Option<String> {
         Settings::directive(name).map(|directive| (directive.print)(self))
     }
+
+    /// The simulated directives of a version that have other values in `base`, with their values here.
+    pub fn changes_from(&self, base: &Settings, version: Version) -> Vec<(String, String)> {
+        let live = Settings::names().filter(|it| it.effect == DirectiveEffect::Live);
+        let changed = live.filter(|it| (it.print)(self) != (it.print)(base) && it.is_in(version));
+        changed.map(|it| (it.name.to_owned(), (it.print)(self))).collect()
+    }
 }
 
 fn error(name: &str, reason: Reason) -> SettingError {

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::ABSENT_VARIABLE;
 use rcsim_scenario::cli_call::CliCall;
+use rcsim_scenario::{ABSENT_VARIABLE, Gather};
 use rcsim_shell::Ending;
 
 use super::Import;
@@ -38,7 +38,7 @@ impl Project<'_> {
             }
         };
         let mut absent: BTreeSet<(String, u16)> =
-            container.calls().filter(is_absent).map(CliCall::target).collect();
+            container.calls().filter(is_absent).map(CliCall::target).gather();
         for call in container.calls().filter(|call| call.forms_a_cluster() && !is_absent(call)) {
             absent.remove(&call.target());
         }

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use rcsim_scenario::code;
 use rcsim_scenario::source::TextRange;
+use rcsim_scenario::{Gather, code};
 
 use super::container::{Container, Project};
 use super::health::Health;
@@ -105,9 +105,9 @@ impl Project<'_> {
             let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
             let written: BTreeSet<&str> = lines
                 .flat_map(|line| line.split(|letter: char| !letter.is_ascii_digit() && letter != '.'))
-                .collect();
+                .gather();
             let hosts: BTreeSet<String> =
-                container.calls().flat_map(|call| call.addresses()).map(|(host, _)| host).collect();
+                container.calls().flat_map(|call| call.addresses()).map(|(host, _)| host).gather();
             let is_dynamic = |address: IpAddr| {
                 network::is_in_networks(self.file, address) && !network::is_fixed(self.file, address)
             };

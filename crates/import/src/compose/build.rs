@@ -4,13 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
 use rcsim_scenario::{
-    Action, Cluster, ConfigFile, Entry, NodeOverride, Scenario, Script, Span, When, code, is_host_name,
+    Action, Cluster, ConfigFile, Entry, Gather, NodeOverride, Scenario, Script, Span, When, code,
+    is_host_name,
 };
 
 use super::container::{Container, ContainerServer, Project, project};
 use super::creation::{self, Creation};
 use super::file::File;
 use super::schedule::Planned;
+use super::service::Service;
 use super::startup::data_folder;
 use super::{Import, conf, image, mounts, network, script};
 
@@ -250,10 +252,12 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
     let shared: Vec<(String, String)> =
         first.iter().filter(|pair| others.iter().all(|other| other.contains(pair))).cloned().collect();
     let (machines, forwards) = (project.machine_addresses(), project.called_forwards());
+    let ports = project.file.services.iter().flat_map(|service| &service.ports);
+    let published = project.published_at(&machines, ports.map(|port| port.published).collect());
     let version =
         |node: &ContainerServer| project.containers[node.container].start.version.unwrap_or_default();
     let common = version(&nodes[0]);
-    let mut taken: BTreeSet<String> = nodes.iter().map(|node| node.name.clone()).collect();
+    let mut aliases = Aliases::new(project);
     let mut own = |node: &ContainerServer, pairs: &[(String, String)]| {
         let container = &project.containers[node.container];
         NodeOverride {
@@ -261,8 +265,8 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
             settings: pairs.iter().filter(|pair| !shared.contains(pair)).cloned().collect(),
             version: Some(version(node)).filter(|version| *version != common),
             address: Some(project.namespaces[container.namespace].address),
-            aliases: aliases(project, node, &mut taken),
-            published: project.published_ports(node, &machines, &forwards),
+            aliases: aliases.of(node),
+            published: project.published_ports(node, &machines, &published, &forwards),
             ephemeral: mounts::kept(&container.start.mounts, &data_folder(node)).is_none(),
             repairs_addresses: container.start.repairs_addresses,
             ..NodeOverride::default()
@@ -303,33 +307,45 @@ fn settings(node: &ContainerServer) -> Vec<(String, String)> {
     pairs
 }
 
-/// Names beside its own that lead to a node. The first node of a network namespace has those of all its containers.
-fn aliases(project: &Project<'_>, node: &ContainerServer, taken: &mut BTreeSet<String>) -> Vec<String> {
-    let namespace = project.namespace_of(node);
-    let shares = |container: &&Container<'_>| container.namespace == namespace;
-    let mut services: Vec<_> =
-        project.containers.iter().filter(shares).map(|container| container.service).collect();
-    let modes: Vec<String> = services
-        .iter()
-        .filter_map(|service| service.network_mode.as_ref())
-        .map(|(mode, _)| mode.clone())
-        .collect();
-    let hosts: Vec<&str> = modes.iter().filter_map(|mode| mode.strip_prefix("service:")).collect();
-    services.extend(hosts.iter().filter_map(|host| project.file.services.iter().find(|it| it.name == *host)));
-    let links = project.file.services.iter().flat_map(|service| &service.links);
-    let linked = links
-        .filter(|(_, target)| services.iter().any(|service| service.name == *target))
-        .map(|(name, _)| name);
-    let own = services
-        .iter()
-        .flat_map(|service| service.aliases.iter().map(|(name, _)| name).chain([&service.name]));
-    let called = project.containers.iter().flat_map(Container::calls).flat_map(|call| call.addresses());
-    let generated: Vec<String> = called
-        .map(|(host, _)| host)
-        .filter(|host| project.containers[node.container].has_generated_name(host))
-        .collect();
-    let names: BTreeSet<&String> = own.chain(linked).chain(&generated).collect();
-    names.into_iter().filter(|name| is_host_name(name) && taken.insert((*name).clone())).cloned().collect()
+/// Gives out the host names of the nodes.
+struct Aliases<'p> {
+    project: &'p Project<'p>,
+    /// The services in each namespace.
+    services: Vec<Vec<&'p Service>>,
+    links: Vec<&'p (String, String)>,
+    /// The hosts that scripts name.
+    called: Vec<String>,
+    taken: BTreeSet<String>,
+}
+
+impl<'p> Aliases<'p> {
+    fn new(project: &'p Project<'p>) -> Aliases<'p> {
+        let mut services = vec![Vec::new(); project.namespaces.len()];
+        project.containers.iter().for_each(|it| services[it.namespace].push(it.service));
+        let called = project.containers.iter().flat_map(Container::calls).flat_map(|call| call.addresses());
+        let called = called.map(|(host, _)| host).collect();
+        let taken = project.nodes.iter().map(|node| node.name.clone()).gather();
+        Aliases { project, services, links: project.file.links(), called, taken }
+    }
+
+    /// Names beside its own that lead to a node. The first node of a network namespace has those of all its containers.
+    fn of(&mut self, node: &ContainerServer) -> Vec<String> {
+        let container = &self.project.containers[node.container];
+        let sharing = &self.services[container.namespace];
+        let hosts = sharing.iter().filter_map(|it| it.network_mode.as_ref()?.0.strip_prefix("service:"));
+        let hosts = hosts.filter_map(|host| self.project.file.services.iter().find(|it| it.name == host));
+        let mut names: BTreeSet<&str> = BTreeSet::new();
+        for service in sharing.iter().copied().chain(hosts) {
+            names.insert(&service.name);
+            names.extend(service.aliases.iter().map(|(name, _)| name.as_str()));
+            let links = self.links.iter().filter(|(_, target)| *target == service.name);
+            names.extend(links.map(|(name, _)| name.as_str()));
+        }
+        names
+            .extend(self.called.iter().map(String::as_str).filter(|host| container.has_generated_name(host)));
+        let names = names.into_iter().filter(|name| is_host_name(name)).map(str::to_owned);
+        names.filter(|name| self.taken.insert(name.clone())).collect()
+    }
 }
 
 /// A script on a terminal of the same name.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::code;
+use rcsim_scenario::{Gather, code};
 
 use super::Import;
 use super::container::{Container, Project};
@@ -27,18 +27,16 @@ impl Project<'_> {
         let groups = self.groups(merged(joined.iter().flatten().cloned()));
         let Some(chosen) = self.chosen(&groups, import) else { return };
         let containers_of =
-            |nodes: &BTreeSet<usize>| nodes.iter().map(|node| self.nodes[*node].container).collect();
+            |nodes: &BTreeSet<usize>| nodes.iter().map(|node| self.nodes[*node].container).gather();
         let members: BTreeSet<usize> = containers_of(&chosen);
-        let with_nodes: BTreeSet<usize> = self.nodes.iter().map(|node| node.container).collect();
         let mut outside = Vec::new();
         for (index, container) in
             self.containers.iter().enumerate().filter(|(index, _)| !members.contains(index))
         {
             let asked: BTreeSet<usize> =
-                container.calls().flat_map(|call| self.nodes_of(container, call)).collect();
+                container.calls().flat_map(|call| self.nodes_of(container, call)).gather();
             let is_joining = joined[index].iter().any(|set| !set.is_disjoint(&chosen));
-            let has_other_nodes =
-                with_nodes.contains(&index) || joined[index].iter().any(|set| !set.is_empty());
+            let has_other_nodes = self.has_nodes(index) || joined[index].iter().any(|set| !set.is_empty());
             let is_of_other =
                 !is_joining && (has_other_nodes || (!asked.is_empty() && asked.is_disjoint(&chosen)));
             let asks_other_server = container.calls().any(|call| {
@@ -120,7 +118,7 @@ impl Project<'_> {
         }
         // A single node in another network is a mistake rather than a cluster, and is reported as one.
         if groups.is_empty() && apart.iter().any(|group| group.len() == 1) {
-            return vec![apart.into_iter().flatten().collect()];
+            return vec![apart.into_iter().flatten().gather()];
         }
         groups.sort_by_key(|group| self.position_of(group));
         groups.extend(apart);

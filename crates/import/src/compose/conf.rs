@@ -86,11 +86,7 @@ impl Configured {
     /// Settings that differ from the defaults of the simulated version and have an effect in it.
     pub(super) fn pairs(&self) -> Vec<(String, String)> {
         let default = Settings { cluster_enabled: true, ..Settings::of(self.version) };
-        let live =
-            Settings::names().filter(|it| it.effect == DirectiveEffect::Live && it.is_in(self.version));
-        let value = |settings: &Settings, name: &str| settings.get(name).unwrap_or_default();
-        let changed = live.filter(|it| value(&self.settings, it.name) != value(&default, it.name));
-        changed.map(|it| (it.name.to_owned(), value(&self.settings, it.name))).collect()
+        self.settings.changes_from(&default, self.version)
     }
 }
 
@@ -393,7 +389,7 @@ impl ConfigStart<'_, '_> {
         }
         let is_first = self.configured.origin.insert(directive, place).is_none();
         let lacks = |release: &Release| Settings::directive_in(*release, spelling).is_none();
-        if let Some(release) = self.release.nearest.iter().rfind(lacks).filter(|_| is_first) {
+        if is_first && let Some(release) = self.release.nearest.iter().rfind(lacks) {
             let image = self.at.image;
             let note =
                 format!("rcsim does not know whether {image} has the setting {spelling}: {release} does not");
@@ -529,8 +525,8 @@ fn judge(configured: &Configured, at: ServerStart<'_>, import: &mut Import<'_>) 
     }
     let version = configured.version;
     let mut simulated = Settings::of(version);
-    for directive in Settings::names() {
-        let Some(place) = configured.origin.get(directive.name).copied() else { continue };
+    let written = Settings::names().filter_map(|it| Some((it, *configured.origin.get(it.name)?)));
+    for (directive, place) in written.take(configured.origin.len()) {
         let (name, value) = (directive.name, settings.get(directive.name).unwrap_or_default());
         if directive.effect != DirectiveEffect::Live || !directive.is_in(version) {
             import.ignore(name, place);

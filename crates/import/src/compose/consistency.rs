@@ -2,18 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::code;
 use rcsim_scenario::source::{Field, TextRange, TreeNode};
+use rcsim_scenario::{Gather, code};
 
 use super::file::texts;
 use super::{Import, merge, paths, plain};
 
 /// Reports contradictions in the services that start, and their references to what the project lacks.
 pub(super) fn check(root: &TreeNode, chosen: &[&Field], import: &mut Import<'_>) {
-    let names =
-        |key: &str| section(root, key).iter().map(|field| field.key.as_str()).collect::<BTreeSet<_>>();
+    let names = |key: &str| section(root, key).iter().map(|field| field.key.as_str()).gather::<BTreeSet<_>>();
     let (all, networks) = (names("services"), names("networks"));
-    let started: BTreeSet<&str> = chosen.iter().map(|field| field.key.as_str()).collect();
+    let started: BTreeSet<&str> = chosen.iter().map(|field| field.key.as_str()).gather();
     let (mut mistakes, mut containers, mut waits) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
     for Field { key: name, value: service, .. } in chosen {
         mistakes.extend(contradictions(service));
@@ -114,7 +113,7 @@ fn contradictions(service: &TreeNode) -> Vec<(TextRange, String)> {
     let lacks_address = |host: &&TreeNode| host.text().is_some_and(|text| !text.contains([':', '=']));
     refuse(list(service, "extra_hosts").iter().find(lacks_address), "an extra host is NAME=ADDRESS");
     let target = |text: String| paths::normalized(text.split(':').next().unwrap_or_default());
-    let in_memory: BTreeSet<String> = texts(service.get("tmpfs")).into_iter().map(target).collect();
+    let in_memory: BTreeSet<String> = texts(service.get("tmpfs")).into_iter().map(target).gather();
     let is_taken = |volume: &&TreeNode| merge::mount_target(volume).is_some_and(|it| in_memory.contains(&it));
     refuse(list(service, "volumes").iter().find(is_taken), "tmpfs is mounted at the same path");
     found

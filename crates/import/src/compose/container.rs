@@ -58,8 +58,9 @@ pub(super) fn project<'f>(file: &'f File, import: &mut Import<'_>) -> Option<Pro
         return None;
     }
     let mut starts: Vec<(&Service, u32, ContainerStart)> = Vec::new();
+    let waiting: Vec<&Service> = file.services.iter().filter(|it| !it.waits_for.is_empty()).collect();
     for service in &file.services {
-        if let Some(start) = image::start(service, prepares_files(service, file), import) {
+        if let Some(start) = image::start(service, prepares_files(service, &waiting), import) {
             starts.extend((1..=service.replicas).map(|number| (service, number, start.clone())));
         }
         import.hold_errors(service);
@@ -106,14 +107,14 @@ pub(super) fn project<'f>(file: &'f File, import: &mut Import<'_>) -> Option<Pro
 }
 
 /// Whether a service may write files that another one needs: that one waits for it, and both have volumes.
-fn prepares_files(service: &Service, file: &File) -> bool {
+fn prepares_files(service: &Service, waiting: &[&Service]) -> bool {
     let shares = |other: &Service| mounts::shares(&service.mounts, &other.mounts);
     let waits = |other: &Service| other.waits_for.iter().any(|(name, _)| *name == service.name);
     let is_server = |other: &Service| {
         other.image.as_ref().is_some_and(|(name, _)| image::kind(name).0 != ImageKind::Unknown)
     };
     service.command.is_some() | service.entrypoint.is_some()
-        && file.services.iter().any(|other| waits(other) && is_server(other) && shares(other))
+        && waiting.iter().any(|other| waits(other) && is_server(other) && shares(other))
 }
 
 /// Goes through all scripts in the order of `depends_on`. A container finds the files that the services before it
@@ -162,9 +163,9 @@ fn host_names(
     indices: &[usize],
 ) -> BTreeMap<String, IpAddr> {
     let mut hosts = BTreeMap::new();
+    let links = file.links();
     for ((service, number), index) in members.iter().zip(indices) {
-        let links = file.services.iter().flat_map(|other| &other.links);
-        let linked = links.filter(|(_, target)| *target == service.name).map(|(name, _)| name);
+        let linked = links.iter().filter(|(_, target)| *target == service.name).map(|(name, _)| name);
         let numbered = (service.replicas > 1).then(|| format!("{}-{number}", service.name));
         for name in
             service.aliases.iter().map(|(name, _)| name).chain([&service.name]).chain(linked).chain(&numbered)
@@ -272,6 +273,11 @@ impl Project<'_> {
     pub(super) fn namespace_of(&self, server: &ContainerServer) -> usize {
         self.containers[server.container].namespace
     }
+
+    /// Whether a container runs nodes. The nodes are in the order of their containers.
+    pub(super) fn has_nodes(&self, container: usize) -> bool {
+        self.nodes.binary_search_by_key(&container, |node| node.container).is_ok()
+    }
 }
 
 /// The settings of a server. One that is clearly no node is passed over if its settings are not simulated.
@@ -299,7 +305,9 @@ fn configure_server(
     let awaited = |other: &&Service| container.service.waits_for.iter().any(|(name, _)| *name == other.name);
     let is_preparer =
         |other: &&Service| other.command.is_some() || other.entrypoint.is_some() || other.build.is_some();
-    let preparers = file.services.iter().filter(awaited).filter(is_preparer);
+    let awaits_unread =
+        container.service.waits_for.iter().any(|(name, _)| import.unread_services.contains(name));
+    let preparers = file.services.iter().take_while(|_| awaits_unread).filter(awaited).filter(is_preparer);
     let unread_mounts: Vec<_> = preparers
         .filter(|other| import.unread_services.contains(&other.name))
         .flat_map(|other| other.mounts.clone())

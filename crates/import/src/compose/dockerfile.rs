@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::{absolute, code};
+use rcsim_scenario::{Gather, absolute, code};
 
 use super::mounts::{self, Mount};
 use super::rehearsal::{Stage, StageNetwork, rehearse};
@@ -143,7 +143,7 @@ impl BuiltImage {
     /// The name of the official image with the server that this image builds from source, such as `redis:4.0.9`.
     pub(super) fn compiled_server(&self) -> Option<String> {
         self.steps.iter().find_map(|step| {
-            compiled_server::fetched_by(&filled(&step.text, &step.variables.iter().cloned().collect()))
+            compiled_server::fetched_by(&filled(&step.text, &step.variables.iter().cloned().gather()))
         })
     }
 

@@ -1,7 +1,7 @@
 //! The environment variables of a service: `env_file`, then `environment`, which takes precedence.
 
-use rcsim_scenario::code;
 use rcsim_scenario::source::TreeNode;
+use rcsim_scenario::{Gather, code};
 
 use super::env_file::{self, EnvFile, Values};
 use super::interpolate::Lookup;
@@ -14,7 +14,7 @@ pub(super) type Environment = Vec<(String, String)>;
 pub(super) fn read(service: &TreeNode, import: &mut Import<'_>) -> Environment {
     let written = service.get("environment").map_or_else(Vec::new, |node| own(node, import));
     let set = || written.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
-    let (own, mut from_files): (Values, _) = (set().collect(), Values::new());
+    let (own, mut from_files): (Values, _) = (set().gather(), Values::new());
     for file in service.get("env_file").map(TreeNode::elements).unwrap_or_default() {
         read_file(file, &own, &mut from_files, import);
     }

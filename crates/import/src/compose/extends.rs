@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::code;
 use rcsim_scenario::source::{TextRange, TreeData, TreeNode};
+use rcsim_scenario::{Gather, code};
 
 use super::merge::{Resets, merge, remove_mounts_of_base, remove_replaced};
 use super::paths::{self, Base};
@@ -25,7 +25,7 @@ pub(super) fn resolve(root: &mut TreeNode, resets: &Resets, import: &mut Import<
     if fields.iter().all(|field| field.value.get("extends").is_none()) {
         return Some(());
     }
-    let services = fields.iter().map(|field| ((None, field.key.clone()), field.value.clone())).collect();
+    let services = fields.iter().map(|field| ((None, field.key.clone()), field.value.clone())).gather();
     let mut resolver =
         Resolver { services, resets, other_resets: BTreeMap::new(), chain: Vec::new(), import };
     for field in fields.iter_mut().filter(|field| field.value.get("extends").is_some()) {

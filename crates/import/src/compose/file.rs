@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_scenario::source::{Field, TextRange, TreeData, TreeNode};
-use rcsim_scenario::{code, is_free, nearest};
+use rcsim_scenario::{Gather, code, is_free, nearest};
 
 use super::interpolate::Lookup;
 use super::network::ComposeNetwork;
@@ -20,6 +20,13 @@ pub(super) struct File {
     pub(super) name: Option<String>,
     pub(super) services: Vec<Service>,
     pub(super) networks: Vec<ComposeNetwork>,
+}
+
+impl File {
+    /// The links of all services, each as a name and its service.
+    pub(super) fn links(&self) -> Vec<&(String, String)> {
+        self.services.iter().flat_map(|service| &service.links).collect()
+    }
 }
 
 /// What stands beside the services and is mounted into them.
@@ -97,7 +104,7 @@ pub(super) fn read(root: &TreeNode, import: &mut Import<'_>) -> Option<File> {
 /// Gives a service the build of another service whose image it names.
 fn share_builds(services: &mut [Service]) {
     let name = |service: &Service| Some(service.image.as_ref()?.0.trim_end_matches(":latest").to_owned());
-    let builds: BTreeMap<_, _> = services.iter().filter_map(|it| name(it).zip(it.build.clone())).collect();
+    let builds: BTreeMap<_, _> = services.iter().filter_map(|it| name(it).zip(it.build.clone())).gather();
     for service in services.iter_mut().filter(|service| service.build.is_none()) {
         service.build = name(service).and_then(|name| builds.get(&name).cloned());
     }
@@ -165,7 +172,7 @@ fn declared(root: &TreeNode, import: &mut Import<'_>) -> Declared {
             contents.insert((kind, field.key.clone()), content);
         }
     }
-    Declared { volumes: fields("volumes").iter().map(|field| field.key.clone()).collect(), contents }
+    Declared { volumes: fields("volumes").iter().map(|field| field.key.clone()).gather(), contents }
 }
 
 /// One text, or a list of them.

@@ -1,8 +1,10 @@
 //! Health checks. Each becomes a script that ends with 0 when its container is healthy, and fails when Docker would
 //! call the container unhealthy.
 
+use std::collections::BTreeSet;
+
 use rcsim_scenario::source::{TextRange, TreeNode};
-use rcsim_scenario::{CANNOT_CONTINUE, Script, code};
+use rcsim_scenario::{CANNOT_CONTINUE, Gather, Script, code};
 use rcsim_shell::Dialect;
 
 use super::container::Project;
@@ -117,22 +119,21 @@ impl HealthCheck {
 impl Project<'_> {
     /// Decides for each container how its health is told.
     pub(super) fn plan_health_checks(&mut self, import: &mut Import<'_>) {
+        let waits = self.file.services.iter().flat_map(|service| &service.waits_for);
+        let awaited: BTreeSet<&str> = waits
+            .filter(|(_, condition)| condition == "service_healthy")
+            .map(|(name, _)| name.as_str())
+            .gather();
         for index in 0..self.containers.len() {
-            self.containers[index].health = self.health_of(index, import);
+            self.containers[index].health = self.health_of(index, &awaited, import);
             import.hold_errors(self.containers[index].service);
         }
     }
 
-    fn health_of(&self, index: usize, import: &mut Import<'_>) -> Health {
+    fn health_of(&self, index: usize, awaited: &BTreeSet<&str>, import: &mut Import<'_>) -> Health {
         let container = &self.containers[index];
         let service = container.service;
-        let is_awaited = self
-            .file
-            .services
-            .iter()
-            .flat_map(|other| &other.waits_for)
-            .any(|(name, condition)| *name == service.name && condition == "service_healthy");
-        let has_nodes = self.nodes.iter().any(|node| node.container == index);
+        let (is_awaited, has_nodes) = (awaited.contains(service.name.as_str()), self.has_nodes(index));
         if !has_nodes && container.script.is_none() {
             return Health::Assumed;
         }

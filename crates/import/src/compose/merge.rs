@@ -7,7 +7,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_scenario::source::{Field, TreeData, TreeNode};
-use rcsim_scenario::{code, is_free};
+use rcsim_scenario::{Gather, code, is_free};
 
 use super::tree::{child, children, field, in_place_of};
 use super::{Import, paths, plain};
@@ -96,12 +96,12 @@ pub(super) fn merge(below: &mut TreeNode, mut above: TreeNode, path: &[&str], im
         (TreeData::Object(old), TreeData::Object(new)) => merge_fields(old, new, path, import),
         (TreeData::List(old), TreeData::List(mut new)) => match path {
             ["services", _, key] if MOUNT_LISTS.contains(key) => {
-                keep_last(&mut new, |mount| Some(spelling(mount)));
+                keep_last(&mut new, &|mount| Some(spelling(mount)));
                 old.extend(new);
             }
             _ => {
                 old.extend(new);
-                keep_last(old, plain);
+                keep_last(old, &plain);
             }
         },
         (TreeData::Object(_) | TreeData::List(_), data) => {
@@ -118,7 +118,7 @@ pub(super) fn merge(below: &mut TreeNode, mut above: TreeNode, path: &[&str], im
 }
 
 fn merge_fields(old: &mut Vec<Field>, new: Vec<Field>, path: &[&str], import: &mut Import<'_>) {
-    let known: BTreeMap<String, usize> = old.iter().map(|field| field.key.clone()).zip(0..).collect();
+    let known: BTreeMap<String, usize> = old.iter().map(|field| field.key.clone()).zip(0..).gather();
     for field in new {
         match known.get(&field.key) {
             Some(&index) if is_free(&field.key) && path != ["services"] => old[index] = field,
@@ -135,7 +135,7 @@ fn merge_fields(old: &mut Vec<Field>, new: Vec<Field>, path: &[&str], import: &m
 /// then, so it recognises only a mount in the long form.
 pub(super) fn remove_mounts_of_earlier_documents(root: &mut TreeNode, earlier: &TreeNode) {
     let earlier = earlier.get("services").map(TreeNode::fields).unwrap_or_default();
-    let earlier: BTreeMap<&str, &TreeNode> = earlier.iter().map(|it| (it.key.as_str(), &it.value)).collect();
+    let earlier: BTreeMap<&str, &TreeNode> = earlier.iter().map(|it| (it.key.as_str(), &it.value)).gather();
     let Some(TreeNode { data: TreeData::Object(services), .. }) = child(root, "services") else { return };
     for Field { key, value, .. } in services {
         if let Some(base) = earlier.get(key.as_str()) {
@@ -161,7 +161,7 @@ fn remove_repeated_mounts<T: Ord>(
 ) {
     for key in MOUNT_LISTS {
         let known: BTreeSet<T> =
-            base.get(key).into_iter().flat_map(TreeNode::elements).filter_map(identity).collect();
+            base.get(key).into_iter().flat_map(TreeNode::elements).filter_map(identity).gather();
         if let Some(TreeNode { data: TreeData::List(own), .. }) = child(service, key) {
             own.retain(|mount| identity(mount).is_none_or(|identity| !known.contains(&identity)));
         }
@@ -171,7 +171,7 @@ fn remove_repeated_mounts<T: Ord>(
 /// A value as it is written, apart from the order of its keys.
 fn spelling(node: &TreeNode) -> String {
     let fields: BTreeSet<String> =
-        node.fields().iter().map(|it| it.key.clone() + ": " + &spelling(&it.value)).collect();
+        node.fields().iter().map(|it| it.key.clone() + ": " + &spelling(&it.value)).gather();
     plain(node).unwrap_or_else(|| format!("{{{}}}", Vec::from_iter(fields).join("\n")))
 }
 
@@ -184,22 +184,22 @@ pub(super) fn remove_replaced(root: &mut TreeNode) {
             let text = |node: &TreeNode, key: &str| node.get(key).and_then(plain);
             let source = |node: &TreeNode| plain(node).or_else(|| text(node, "source"));
             match key.as_str() {
-                "environment" => keep_last(elements, |it| Some(plain(it)?.split('=').next()?.to_owned())),
-                "env_file" => keep_last(elements, |it| plain(it).or_else(|| text(it, "path"))),
+                "environment" => keep_last(elements, &|it| Some(plain(it)?.split('=').next()?.to_owned())),
+                "env_file" => keep_last(elements, &|it| plain(it).or_else(|| text(it, "path"))),
                 "volumes" => {
                     // Docker compares the targets as they are written, and later once more without a `/` at the end.
-                    keep_last(elements, |volume| written_target(volume).map(str::to_owned));
+                    keep_last(elements, &|volume| written_target(volume).map(str::to_owned));
                     elements.iter_mut().for_each(normalize_short_target);
-                    keep_last(elements, mount_target);
+                    keep_last(elements, &mount_target);
                 }
-                "ports" => keep_last(elements, port_identity),
-                "secrets" => keep_last(elements, |it| {
+                "ports" => keep_last(elements, &port_identity),
+                "secrets" => keep_last(elements, &|it| {
                     text(it, "target").or(Some(format!("/run/secrets/{}", source(it)?)))
                 }),
                 "configs" => {
-                    keep_last(elements, |it| text(it, "target").or(Some(format!("/{}", source(it)?))))
+                    keep_last(elements, &|it| text(it, "target").or(Some(format!("/{}", source(it)?))))
                 }
-                "tmpfs" | "links" | "profiles" => keep_last(elements, plain),
+                "tmpfs" | "links" | "profiles" => keep_last(elements, &plain),
                 _ => (),
             }
         }
@@ -258,7 +258,7 @@ fn port_identity(port: &TreeNode) -> Option<String> {
 }
 
 /// Keeps the last element of each identity, at the position of the first.
-fn keep_last(elements: &mut Vec<TreeNode>, identity: impl Fn(&TreeNode) -> Option<String>) {
+fn keep_last(elements: &mut Vec<TreeNode>, identity: &dyn Fn(&TreeNode) -> Option<String>) {
     let mut positions = BTreeMap::new();
     for element in std::mem::take(elements) {
         match identity(&element).map(|identity| positions.entry(identity)) {
@@ -293,7 +293,7 @@ fn to_list(node: &mut TreeNode) {
 /// Turns a list of names into a mapping without values.
 fn to_mapping(node: &mut TreeNode) {
     let TreeData::List(names) = &mut node.data else { return };
-    keep_last(names, plain);
+    keep_last(names, &plain);
     let fields =
         names.iter().map(|name| field(&plain(name).unwrap_or_default(), in_place_of(name, TreeData::Null)));
     node.data = TreeData::Object(fields.collect());

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
-use rcsim_scenario::code;
 use rcsim_scenario::source::{TextRange, TreeData, TreeNode};
+use rcsim_scenario::{Gather, code};
 
 use super::file::{File, judge};
 use super::service::Service;
@@ -235,8 +235,8 @@ pub(super) fn namespaces(
 /// The names of the networks that a service is in.
 fn networks_of(service: &Service) -> BTreeSet<String> {
     match service.networks.is_empty() {
-        true => BTreeSet::from([DEFAULT.to_owned()]),
-        false => service.networks.iter().map(|used| used.network.clone()).collect(),
+        true => std::iter::once(DEFAULT.to_owned()).gather(),
+        false => service.networks.iter().map(|used| used.network.clone()).gather(),
     }
 }
 
@@ -260,7 +260,7 @@ fn in_networks(file: &File, owners: &[(&Service, u32)], import: &mut Import<'_>)
     };
     // Services that are no part of the cluster keep their addresses, too.
     let all = file.services.iter().flat_map(|service| &service.networks).filter_map(|used| used.address);
-    let reserved: BTreeSet<IpAddr> = all.map(|(address, _)| address).collect();
+    let reserved: BTreeSet<IpAddr> = all.map(|(address, _)| address).gather();
     let mut taken = BTreeSet::new();
     // The search in each subnet continues after the last address that it gave out.
     let mut unused = BTreeMap::new();
@@ -365,7 +365,7 @@ pub(super) fn check_shared<'n>(
         let own = &namespace.networks;
         let left: BTreeSet<String> = match &common {
             None => own.clone(),
-            Some(common) => common.intersection(own).cloned().collect(),
+            Some(common) => common.intersection(own).cloned().gather(),
         };
         if left.is_empty() {
             let message = "there is no network that all nodes and their scripts are in";

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::code;
+use rcsim_scenario::{Gather, code};
 
 use super::container::Project;
 use super::service::Service;
@@ -89,7 +89,7 @@ impl Project<'_> {
     fn check_unread_siblings(&self, import: &mut Import<'_>) {
         let stem = |name: &str| name.replace(|letter: char| letter.is_ascii_digit(), "");
         let stems: BTreeSet<String> =
-            self.nodes.iter().map(|node| stem(&self.containers[node.container].service.name)).collect();
+            self.nodes.iter().map(|node| stem(&self.containers[node.container].service.name)).gather();
         let is_sibling = |service: &&Service| {
             import.unread_services.contains(&service.name) && stems.contains(&stem(&service.name))
         };
@@ -116,7 +116,7 @@ impl Project<'_> {
                 // Any service with an error may be the one that should have a node at this address.
                 if call.addresses().iter().any(|(host, port)| self.node_at(container, host, *port).is_none())
                 {
-                    return self.file.services.iter().map(|service| &*service.name).collect();
+                    return self.file.services.iter().map(|service| &*service.name).gather();
                 }
                 open.push(container.service);
             }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use rcsim_scenario::cli_call::{CliCall, host_and_port, is_local};
-use rcsim_scenario::{PublishedPort, code};
+use rcsim_scenario::{Gather, PublishedPort, code};
 
 use super::container::{Container, ContainerServer, Project};
 use super::host_network::LOCALHOST;
@@ -40,7 +40,7 @@ impl Project<'_> {
                 && !is_own
                 && !network::is_in_networks(self.file, *address)
         };
-        addresses.filter(is_machine).collect()
+        addresses.filter(is_machine).gather()
     }
 
     /// The port of a namespace that a port of the machine leads to.
@@ -68,30 +68,40 @@ impl Project<'_> {
         Some((self.containers.iter().find(shares)?.namespace, target))
     }
 
+    /// Where these ports lead at each address of the machine: a namespace, and a port there.
+    pub(super) fn published_at(
+        &self,
+        machines: &BTreeSet<IpAddr>,
+        mut ports: Vec<u16>,
+    ) -> Vec<(usize, PublishedPort)> {
+        ports.sort_unstable();
+        ports.dedup();
+        let mut all = Vec::new();
+        for &address in machines {
+            for &port in &ports {
+                all.extend(
+                    self.published(address, port)
+                        .map(|(namespace, to)| (namespace, PublishedPort { address, port, to })),
+                );
+            }
+        }
+        all
+    }
+
     /// The ports of the machine that lead to a node.
     pub(super) fn published_ports(
         &self,
         node: &ContainerServer,
         machines: &BTreeSet<IpAddr>,
+        published: &[(usize, PublishedPort)],
         forwards: &BTreeMap<u16, (usize, u16)>,
     ) -> Vec<PublishedPort> {
         let (namespace, settings) = (self.namespace_of(node), &node.configured.settings);
         let own = [settings.port, settings.bus_port()];
-        let mut ports = Vec::new();
-        for &address in machines {
-            let candidates =
-                self.file.services.iter().flat_map(|service| &service.ports).map(|port| port.published);
-            let candidates: BTreeSet<u16> =
-                if self.namespaces[namespace].is_host { own.into() } else { candidates.collect() };
-            for port in candidates {
-                if let Some((to, target)) = self.published(address, port)
-                    && to == namespace
-                    && own.contains(&target)
-                {
-                    ports.push(PublishedPort { address, port, to: target });
-                }
-            }
-        }
+        let on_host = self.namespaces[namespace].is_host.then(|| self.published_at(machines, own.into()));
+        let is_own = |(to, port): &&(usize, PublishedPort)| *to == namespace && own.contains(&port.to);
+        let mut ports: Vec<PublishedPort> =
+            on_host.as_deref().unwrap_or(published).iter().filter(is_own).map(|(_, port)| *port).collect();
         for (&port, _) in forwards.iter().filter(|(_, to)| **to == (namespace, settings.port)) {
             ports.push(PublishedPort { address: LOCALHOST, port, to: settings.port });
         }
@@ -195,7 +205,7 @@ impl Project<'_> {
 
     /// The nodes that a call names.
     pub(super) fn nodes_of(&self, from: &Container<'_>, call: &CliCall) -> BTreeSet<usize> {
-        call.addresses().iter().filter_map(|(host, port)| self.node_at(from, host, *port)).collect()
+        call.addresses().iter().filter_map(|(host, port)| self.node_at(from, host, *port)).gather()
     }
 
     /// The server without a cluster that a call connects to.
@@ -511,11 +521,10 @@ impl Container<'_> {
     /// Whether this is the name that Docker makes of the project, the service and a number. The project is named after
     /// its folder, so any name passes for it.
     pub(super) fn has_generated_name(&self, host: &str) -> bool {
-        let own = if self.service.replicas > 1 {
-            format!("-{}", self.name)
-        } else {
-            format!("-{}-1", self.service.name)
+        let project = match self.service.replicas > 1 {
+            true => host.strip_suffix(&self.name),
+            false => host.strip_suffix("-1").and_then(|host| host.strip_suffix(&self.service.name)),
         };
-        host.ends_with(&own)
+        project.is_some_and(|project| project.ends_with('-'))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::{AWAIT_PROGRAM, ActionKind, BEFORE_7_0, Script, TOOL_VARIABLE, code};
+use rcsim_scenario::{AWAIT_PROGRAM, ActionKind, BEFORE_7_0, Gather, Script, TOOL_VARIABLE, code};
 
 use super::container::{Container, Project};
 use super::file::File;
@@ -26,7 +26,7 @@ pub(super) struct Planned {
 
 /// For each service, the length of the longest chain of services that it waits for.
 pub(super) fn depths(file: &File) -> BTreeMap<&str, usize> {
-    let mut depths: BTreeMap<&str, usize> = file.services.iter().map(|service| (&*service.name, 0)).collect();
+    let mut depths: BTreeMap<&str, usize> = file.services.iter().map(|service| (&*service.name, 0)).gather();
     for _ in 0..file.services.len() {
         let mut has_changed = false;
         for service in &file.services {
@@ -56,7 +56,7 @@ impl Project<'_> {
     /// The programs of the scenario.
     pub(super) fn programs(&self, import: &mut Import<'_>) -> Vec<Planned> {
         let mut programs = Vec::new();
-        for container in &self.containers {
+        for container in self.containers.iter().filter(|it| it.has_entry() || it.health_id().is_some()) {
             let awaited = Vec::from_iter(self.awaited(container.service, false)).join(" ");
             let wait =
                 if awaited.is_empty() { awaited } else { format!("{AWAIT_PROGRAM} {awaited} || exit;\n") };
@@ -91,9 +91,7 @@ impl Project<'_> {
     /// Reports waits that never end, and nodes whose late start would matter: all nodes run from time 0.
     pub(super) fn check_order(&self, import: &mut Import<'_>) {
         let members = self.containers.iter().enumerate();
-        let members = members.filter(|(index, it)| {
-            it.script.is_some() || self.nodes.iter().any(|node| node.container == *index)
-        });
+        let members = members.filter(|(index, it)| it.script.is_some() || self.has_nodes(*index));
         for (_, container) in members {
             let service = container.service;
             let completed = service.waits_for.iter().filter(|(_, condition)| condition == COMPLETED);
@@ -130,7 +128,7 @@ impl Project<'_> {
         }
         let own = self.awaited(creator.service, true);
         let is_late = |service: &&Service| {
-            let missed: BTreeSet<String> = self.awaited(service, false).difference(&own).cloned().collect();
+            let missed: BTreeSet<String> = self.awaited(service, false).difference(&own).cloned().gather();
             let checked =
                 self.containers.iter().filter(|it| it.health_id().is_some_and(|id| missed.contains(&id)));
             checked

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::code;
 use rcsim_scenario::source::{Field, TextRange, TreeData, TreeNode};
+use rcsim_scenario::{Gather, code};
 
 use super::environment::{self, Environment};
 use super::file::{Declared, judge, texts};
@@ -152,7 +152,7 @@ fn build(node: &TreeNode) -> Build {
     let text = |key: &str| node.get(key).and_then(plain);
     let pairs = |key: &str| match node.get(key).map(|pairs| &pairs.data) {
         Some(TreeData::Object(fields)) => {
-            fields.iter().filter_map(|field| Some((field.key.clone(), plain(&field.value)?))).collect()
+            fields.iter().filter_map(|field| Some((field.key.clone(), plain(&field.value)?))).gather()
         }
         Some(TreeData::List(elements)) => elements
             .iter()
@@ -160,7 +160,7 @@ fn build(node: &TreeNode) -> Build {
                 Some(plain(element)?.split_once('=')?)
                     .map(|(name, value)| (name.to_owned(), value.to_owned()))
             })
-            .collect(),
+            .gather(),
         _ => BTreeMap::new(),
     };
     Build {
@@ -192,7 +192,7 @@ fn extra_hosts(service: &TreeNode) -> BTreeMap<String, String> {
         let (name, address) = text.split_once(['=', ':'])?;
         Some((name.to_owned(), address.to_owned()))
     });
-    own.chain(listed).collect()
+    own.chain(listed).gather()
 }
 
 /// `depends_on`, as a list or with conditions.

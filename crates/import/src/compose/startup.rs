@@ -11,6 +11,7 @@ use rcsim_shell::Folder;
 
 use super::container::{Container, ContainerServer, Project};
 use super::image::{self, ImageKind};
+use super::service::Service;
 use super::{Import, mounts, network, script};
 
 /// Directives that Redis 7.0 brought and that have no older name.
@@ -57,13 +58,23 @@ fn refuse(place: TextRange, message: String, help: impl Into<String>, import: &m
     }
 }
 
+/// An address of a node in a call of redis-cli.
+#[derive(Clone)]
+struct Contact<'f> {
+    from: &'f Service,
+    forms_a_cluster: bool,
+    host: String,
+    port: u16,
+}
+
 impl Project<'_> {
     /// Reports nodes that would not start, and calls that their redis-cli cannot make.
     pub(super) fn check_startup(&self, import: &mut Import<'_>) {
-        for node in &self.nodes {
+        let contacts = self.contacts();
+        for (node, contacts) in self.nodes.iter().zip(&contacts) {
             self.check_folders(node, import);
-            self.check_protected_mode(node, import);
-            self.check_bind(node, import);
+            self.check_protected_mode(node, contacts, import);
+            self.check_bind(node, contacts, import);
 
             self.check_old_server(node, import);
         }
@@ -75,6 +86,22 @@ impl Project<'_> {
         for node in &self.nodes {
             check_end(&self.containers[node.container], import);
         }
+    }
+
+    /// For each node, the calls that name it.
+    fn contacts(&self) -> Vec<Vec<Contact<'_>>> {
+        let mut contacts = vec![Vec::new(); self.nodes.len()];
+        for from in &self.containers {
+            for call in from.calls() {
+                let forms_a_cluster = call.forms_a_cluster();
+                for (host, port) in call.addresses() {
+                    if let Some(node) = self.node_at(from, &host, port) {
+                        contacts[node].push(Contact { from: from.service, forms_a_cluster, host, port });
+                    }
+                }
+            }
+        }
+        contacts
     }
 
     fn check_folders(&self, node: &ContainerServer, import: &mut Import<'_>) {
@@ -112,7 +139,12 @@ impl Project<'_> {
     }
 
     /// Only the official images turn the protected mode off by default.
-    fn check_protected_mode(&self, node: &ContainerServer, import: &mut Import<'_>) {
+    fn check_protected_mode(
+        &self,
+        node: &ContainerServer,
+        contacts: &[Contact<'_>],
+        import: &mut Import<'_>,
+    ) {
         let container = &self.containers[node.container];
         let image = &container.start.system.name;
         let is_on_by_default = match image::kind(image).0 {
@@ -134,15 +166,7 @@ impl Project<'_> {
         let is_protected = is_on
             && settings.requirepass.is_empty()
             && !(container.start.is_old && place_of(node, "bind").is_some());
-        let names_it = |other: &Container<'_>| {
-            let mut addresses =
-                other.calls().filter(|call| call.forms_a_cluster()).flat_map(|call| call.addresses());
-            addresses.any(|(host, port)| {
-                !is_local(&host)
-                    && self.node_at(other, &host, port).is_some_and(|it| self.nodes[it].name == node.name)
-            })
-        };
-        if is_protected && self.containers.iter().any(names_it) {
+        if is_protected && contacts.iter().any(|it| it.forms_a_cluster && !is_local(&it.host)) {
             let message = format!(
                 "\"{}\" is in protected mode without a password, and only accepts clients at 127.0.0.1",
                 node.name
@@ -153,7 +177,7 @@ impl Project<'_> {
     }
 
     /// A server ends if it cannot listen at an address of `bind`, and is not reached at other addresses.
-    fn check_bind(&self, node: &ContainerServer, import: &mut Import<'_>) {
+    fn check_bind(&self, node: &ContainerServer, contacts: &[Contact<'_>], import: &mut Import<'_>) {
         let Some(place) = place_of(node, "bind") else { return };
         let (bind, namespace) = (&node.configured.settings.bind, &self.namespaces[self.namespace_of(node)]);
         let is_foreign = |word: &&str| {
@@ -182,18 +206,13 @@ impl Project<'_> {
         if words().any(|word| ["*", "0.0.0.0"].contains(&word)) {
             return;
         }
-        for container in &self.containers {
-            for (host, port) in container.calls().flat_map(|call| call.addresses()) {
-                let is_meant =
-                    self.node_at(container, &host, port).is_some_and(|it| self.nodes[it].name == node.name);
-                if is_meant && !words().any(|word| is_local(word) == is_local(&host)) {
-                    let message = format!(
-                        "\"{}\" connects to {host}:{port}, where \"{}\" does not listen",
-                        container.service.name, node.name
-                    );
-                    return refuse(place, message, "bind 0.0.0.0", import);
-                }
-            }
+        let is_unheard = |it: &&Contact<'_>| !words().any(|word| is_local(word) == is_local(&it.host));
+        if let Some(Contact { from, host, port, .. }) = contacts.iter().find(is_unheard) {
+            let message = format!(
+                "\"{}\" connects to {host}:{port}, where \"{}\" does not listen",
+                from.name, node.name
+            );
+            refuse(place, message, "bind 0.0.0.0", import);
         }
     }
 
@@ -249,7 +268,7 @@ impl Project<'_> {
     /// Docker does not start a container whose port of the machine another one has.
     fn check_published_ports(&self, import: &mut Import<'_>) {
         let mut taken: BTreeMap<u16, (&str, Option<IpAddr>)> = BTreeMap::new();
-        let has_nodes = |index: &usize| self.nodes.iter().any(|node| node.container == *index);
+        let has_nodes = |index: &usize| self.has_nodes(*index);
         for container in (0..self.containers.len()).filter(has_nodes).map(|index| &self.containers[index]) {
             let is_on_host = self.namespaces[container.namespace].is_host;
             let service = container.service;

@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_protocol::version::ServerFamily;
 use rcsim_shell::{Dialect, Folder};
 
+use rcsim_scenario::Gather;
+
 use super::Surroundings;
 use super::image::{self, ImageKind};
 use super::mounts::{self, Mount, MountedFile};
@@ -142,7 +144,7 @@ impl ImageSystem {
         };
         let inside = format!("{}/", path.trim_end_matches('/'));
         let children = known().filter_map(|other| other.strip_prefix(&inside)?.split('/').next());
-        let mut names: BTreeSet<String> = children.map(str::to_owned).collect();
+        let mut names: BTreeSet<String> = children.map(str::to_owned).gather();
         let usual =
             FOLDERS.iter().find(|(folder, _)| *folder == path).map(|(_, names)| names.split_whitespace());
         match mounts::file(mounts, path, surroundings) {

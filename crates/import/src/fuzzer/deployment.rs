@@ -154,7 +154,7 @@ pub(super) fn read(
     if let Some(binary) = of.and_then(|of| of.get("valkey_binary")) {
         deployment.cluster.version = binary::version(binary, artifacts, import)?;
     }
-    for_instances(of, "instance_binaries", &mut deployment, import, |node, value, import| {
+    for_instances(of, "instance_binaries", &mut deployment, import, &|node, value, import| {
         node.version = binary::version(value, artifacts, import);
     });
     let names: Vec<String> = deployment.shards.iter().flatten().cloned().collect();
@@ -163,7 +163,7 @@ pub(super) fn read(
     versions.dedup();
     let settings = of.and_then(|of| of.get("server_config"));
     deployment.cluster.settings = server_config::of_all(settings, &versions, import);
-    for_instances(of, "instance_configs", &mut deployment, import, |node, value, import| {
+    for_instances(of, "instance_configs", &mut deployment, import, &|node, value, import| {
         let own = server_config::read(value, &versions, import);
         node.settings.retain(|(name, _)| own.iter().all(|(own, _)| own != name));
         node.settings.extend(own);
@@ -177,12 +177,12 @@ fn for_instances(
     key: &str,
     deployment: &mut Deployment,
     import: &mut FuzzerImport,
-    mut change: impl FnMut(&mut NodeOverride, &TreeNode, &mut FuzzerImport),
+    change: &dyn Fn(&mut NodeOverride, &TreeNode, &mut FuzzerImport),
 ) {
     let Some(instances) = of.and_then(|of| of.get(key)) else { return };
-    let mut fields: Vec<_> = instances.fields().iter().collect();
-    fields.sort_by_key(|field| !["primary", "replica"].contains(&field.key.as_str()));
-    for field in fields {
+    let (roles, others): (Vec<_>, Vec<_>) =
+        instances.fields().iter().partition(|field| ["primary", "replica"].contains(&field.key.as_str()));
+    for field in roles.into_iter().chain(others) {
         let Some(names) = deployment.meant(&field.key) else {
             let message = format!("\"{}\" is neither a role nor an instance of this deployment", field.key);
             let help = "write primary, replica, or a name such as valkey-0";

@@ -11,7 +11,7 @@ mod uses;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use rcsim_scenario::Diagnostics;
+use rcsim_scenario::{Diagnostics, Gather};
 
 use self::scan::scan;
 
@@ -103,12 +103,12 @@ impl Passwords {
         let lines = texts.flat_map(str::lines).filter(|line| !line.trim_start().starts_with('#'));
         let (all, mut variables) = (lines.collect::<Vec<_>>().join("\n"), BTreeSet::new());
         let values: BTreeSet<String> =
-            scan(&all, &mut variables).into_iter().map(|found| found.value).collect();
+            scan(&all, &mut variables).into_iter().map(|found| found.value).gather();
         let names = all.lines().flat_map(names_in).collect::<Vec<_>>().join("\n");
         let is_word =
             |value: &&String| value.bytes().all(|byte| byte.is_ascii_alphabetic() || b"-_".contains(&byte));
         let searched = values.iter().filter(|value| is_distinctive(value)).take(MOST_SEARCHED);
-        let words = searched.filter(is_word).filter(|value| names.contains(*value)).cloned().collect();
+        let words = searched.filter(is_word).filter(|value| names.contains(*value)).cloned().gather();
         Passwords { values, words, variables }
     }
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::{Action, Scenario, Script};
+use rcsim_scenario::{Action, Gather, Scenario, Script};
 use sha2::{Digest, Sha256};
 
 use super::uses::Uses;
@@ -28,14 +28,14 @@ pub(crate) fn replace(
 ) -> Vec<String> {
     let whole = scenario.to_json();
     let nodes = &scenario.cluster.nodes;
-    let names = nodes.iter().flat_map(|node| node.aliases.iter().chain([&node.name])).cloned().collect();
+    let names = nodes.iter().flat_map(|node| node.aliases.iter().chain([&node.name])).cloned().gather();
     let mut texts = Texts::of(scenario, names);
     let mut free = (1..).map(|number| format!("password-{number}")).filter(|name| !whole.contains(name));
     let (mut replaced, mut kept) = (BTreeMap::new(), BTreeSet::new());
     let (hashes, passwords): (Vec<_>, Vec<_>) =
         texts.passwords().into_iter().partition(|it| texts.is_hash(it));
     let by_hash: BTreeMap<String, &String> =
-        passwords.iter().map(|password| (hash(password), password)).collect();
+        passwords.iter().map(|password| (hash(password), password)).gather();
     for password in passwords.iter().chain(&hashes) {
         let placeholder = match (texts.is_hash(password), by_hash.get(password)) {
             (true, Some(original)) => replaced.get(*original).map(|placeholder: &String| hash(placeholder)),
@@ -257,7 +257,7 @@ impl Trial<'_, '_> {
             return Some(new);
         }
         // Otherwise an occurrence is replaced if it changes nothing but passwords, and either does change one or is named.
-        let starts: BTreeSet<usize> = named.iter().map(|it| it.at.start).collect();
+        let starts: BTreeSet<usize> = named.iter().map(|it| it.at.start).gather();
         let mut chosen = Vec::new();
         for occurrence in all.into_iter().filter(|it| is_whole_word(&self.text, it)).collect::<Vec<_>>() {
             self.effort.spend(0)?;
@@ -294,7 +294,7 @@ impl Trial<'_, '_> {
 /// The occurrences of a password that the words before them mark as one.
 fn named(text: &str, password: &str) -> Vec<Occurrence> {
     let starts: BTreeSet<usize> =
-        scan(text, &mut BTreeSet::new()).iter().map(|found| found.at.start).collect();
+        scan(text, &mut BTreeSet::new()).iter().map(|found| found.at.start).gather();
     let is_named = |it: &Occurrence| starts.contains(&it.at.start) && is_whole_word(text, it);
     occurrences(text, password).into_iter().filter(is_named).collect()
 }
