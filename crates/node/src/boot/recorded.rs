@@ -5,6 +5,8 @@
 
 use std::net::SocketAddr;
 
+use rcsim_protocol::nodes_conf::SavedConfig;
+
 use super::{LongRunning, effective_settings};
 use crate::cluster::formed::FORMED_FOR_MS;
 use crate::context::Context;

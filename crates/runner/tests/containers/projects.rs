@@ -218,8 +218,14 @@ fn keys_that_the_docker_engine_refuses_are_errors() {
 fn a_creator_does_not_hide_a_stale_nodes_conf_or_the_protected_mode() {
     let creator = scripted("init", "redis:7.4", CREATE);
     let text = three("redis:7.4", "", "", &creator).replacen(", }", ", volumes: ['./a:/data']}", 1);
-    let files = [("a/nodes.conf", "f00 172.30.0.9:6379@16379 master - 0 0 1 connected 0-16383\n")];
-    assert!(import(&text, &files, None).is_err_and(|said| said.contains("starts from the /data/nodes.conf")));
+    let stale = format!(
+        "{:040} :0@0 myself,master - 0 0 0 connected\n{:040} 172.30.0.9:6379@16379 master - 0 0 1 connected 0-16383\n",
+        1, 2
+    );
+    for file in [&*stale, "damaged\n"] {
+        let refused = import(&text, &[("a/nodes.conf", file)], None);
+        assert!(refused.is_err_and(|said| said.contains("starts from the /data/nodes.conf")), "{file}");
+    }
     assert_refused(&three("redis/redis-stack-server", "", "", &creator), "protected mode");
 }
 
@@ -241,13 +247,14 @@ fn a_server_that_is_built_from_source_has_the_version_of_its_archive() {
 
 #[test]
 fn the_cluster_of_mounted_nodes_files_is_built_again() {
+    let [a, b, c] = ["a", "b", "c"].map(|digit| digit.repeat(40));
     let rows = [
-        "a 127.0.0.1:7001@17001 master - 0 0 1 connected 0-99 101-16383",
-        "b 127.0.0.1:7002@17002 master - 0 0 2 connected 100",
-        "c 127.0.0.1:7003@17003 slave b 0 0 2 connected",
+        format!("{a} 127.0.0.1:7001@17001 master - 0 0 1 connected 0-99 101-16383"),
+        format!("{b} 127.0.0.1:7002@17002 master - 0 0 2 connected 100"),
+        format!("{c} 127.0.0.1:7003@17003 slave {b} 0 0 2 connected"),
     ];
     let texts = [0, 1, 2].map(|own| {
-        let mut rows = rows.map(str::to_owned);
+        let mut rows = rows.clone();
         rows[own] = rows[own].replace(" master", " myself,master").replace(" slave", " myself,slave");
         rows.join("\n")
     });
