@@ -8,6 +8,7 @@
 //! | `keys` | declares the types of the model together with their keys, readers and writers |
 //! | `table` | every key of the format, from these declarations |
 //! | `encoding` | decodes files |
+//! | `gather` | builds maps and sets with little machine code |
 //! | `limits` | the largest files, counts and depths |
 //! | `source`, `overrides` | parses texts to a tree with positions; applies `--set` options |
 //! | `shape` | validates a tree against the table |

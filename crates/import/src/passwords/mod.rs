@@ -104,7 +104,8 @@ impl Passwords {
         let (all, mut variables) = (lines.collect::<Vec<_>>().join("\n"), BTreeSet::new());
         let values: BTreeSet<String> =
             scan(&all, &mut variables).into_iter().map(|found| found.value).gather();
-        let names = all.lines().flat_map(names_in).collect::<Vec<_>>().join("\n");
+        let names =
+            all.lines().take_while(|_| !values.is_empty()).flat_map(names_in).collect::<Vec<_>>().join("\n");
         let is_word =
             |value: &&String| value.bytes().all(|byte| byte.is_ascii_alphabetic() || b"-_".contains(&byte));
         let searched = values.iter().filter(|value| is_distinctive(value)).take(MOST_SEARCHED);

@@ -55,7 +55,7 @@ pub(crate) fn is_password_name(name: &str) -> bool {
 }
 
 /// The facts about the command that is being read.
-#[derive(Default)]
+#[derive(Default, PartialEq)]
 struct Command {
     /// Whether it calls redis-cli.
     is_cli: bool,
@@ -84,7 +84,9 @@ impl Scanner<'_, '_> {
                     self.word(start..start + length, previous);
                     previous = &text[start..start + length];
                 }
-                b'\n' if !continues(text, start) => self.command = Command::default(),
+                b'\n' if self.command != Command::default() && !continues(text, start) => {
+                    self.command = Command::default()
+                }
                 b'[' if text[start..].starts_with("[ ") => self.command.is_other = true,
                 b'>' | b'<' | b'#' | b'!' if self.command.has_rules => self.rule(start),
                 // The letter of `\n` is no part of the next word.

@@ -33,6 +33,7 @@ pub struct ServerCall {
     pub port: u16,
     /// Whether the call returns at once, because of `daemonize yes`.
     pub is_daemon: bool,
+    /// Whether it starts a sentinel.
     pub is_sentinel: bool,
     /// Whether a directive begins with `cluster`, or a file that might have one cannot be read.
     pub may_be_node: bool,

@@ -37,9 +37,8 @@ fn every_broken_file_is_answered_with_its_diagnostics() {
 fn every_code_is_shown_by_some_broken_file() {
     let mut answers: String = files().iter().map(answer).collect();
     answers += &crate::options::broken_option().to_string();
-    answers.extend(crate::compose::broken().iter().map(|path| crate::compose::answer(path)));
-    answers.extend(crate::fuzzer::broken().iter().map(|path| crate::fuzzer::answer(path)));
-    for code in CODES {
+    // The importers have the same test for their codes.
+    for code in CODES.iter().filter(|code| !code.id.starts_with("RC06")) {
         assert!(answers.contains(&format!("[{}]", code.id)), "no broken file shows {}", code.id);
     }
 }
