@@ -8,8 +8,7 @@ mod number;
 use std::collections::BTreeMap;
 
 use granit_parser::{Event, Parser, ScalarStyle, ScanError, Span};
-use rcsim_scenario::source::{Field, TextRange, TreeData, TreeNode, escape};
-use rcsim_scenario::{Diagnostics, Gather, code};
+use rcsim_scenario::{Diagnostics, Field, Gather, TextRange, TreeData, TreeNode, code, escape};
 
 /// Maximum number of values, counting each copy that an anchor, an alias or `extends` makes.
 const MOST_VALUES: usize = 200_000;
@@ -412,7 +411,7 @@ impl<'t, 'd> YamlParser<'t, 'd> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rcsim_scenario::source::SourceText;
+    use rcsim_scenario::SourceText;
 
     fn parse(text: &str) -> Result<TreeNode, String> {
         let mut diagnostics =

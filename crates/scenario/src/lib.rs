@@ -23,7 +23,7 @@
 //! diagnostics.
 
 mod absent_servers;
-pub mod cli_call;
+mod cli_call;
 pub mod code;
 mod diagnostic;
 mod encoding;
@@ -39,7 +39,7 @@ mod rules;
 mod schema;
 mod settings;
 mod shape;
-pub mod source;
+mod source;
 mod suggest;
 mod table;
 mod timing;
@@ -47,6 +47,7 @@ mod typed;
 mod words;
 
 pub use absent_servers::{ABSENT_VARIABLE, AbsentServers};
+pub use cli_call::{CliCall, PretendedCluster, host_and_port, is_local};
 pub use code::{CODES, Code, explain};
 pub use diagnostic::{Colour, Diagnostic, Diagnostics, Severity};
 pub use encoding::{BYTE_ORDER_MARK, NotText, decode, without_mark};
@@ -59,11 +60,11 @@ pub use rules::{UnknownRule, unknown as unknown_rule};
 pub use schema::{schema, schema_text};
 pub use settings::{releases_with, setting_value};
 pub use shape::is_free;
+pub use source::{Field, SourceText, TextRange, TreeData, TreeNode, escape};
 pub use suggest::{alternatives, nearest};
 pub use typed::{Addition, action_aliases, action_word, typed_entry};
 pub use words::{is_host_name, is_name};
 
-use source::SourceText;
 use table::{SCENARIO, ValueKind};
 
 /// Reads a scenario. `name` is the name of the file, for diagnostics.

@@ -3,8 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::cli_call::CliCall;
-use rcsim_scenario::{ABSENT_VARIABLE, Gather};
+use rcsim_scenario::{ABSENT_VARIABLE, CliCall, Gather};
 use rcsim_shell::Ending;
 
 use super::Import;

@@ -4,8 +4,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use rcsim_scenario::source::TextRange;
-use rcsim_scenario::{Gather, code};
+use rcsim_scenario::{Gather, TextRange, code};
 
 use super::container::{Container, Project};
 use super::health::Health;

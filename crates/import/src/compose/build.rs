@@ -143,11 +143,7 @@ fn no_nodes(project: &Project<'_>, import: &mut Import<'_>) {
             "\"{}\" is not a node: {path} does not exist, so Docker mounts an empty folder and Redis starts with its defaults",
             other.name
         );
-        if import.diagnostics.says_nothing_at(place) {
-            import
-                .error(code::NOT_COMPOSE, place, message)
-                .help(format!("write {path}, with cluster-enabled yes"));
-        }
+        import.refuse(code::NOT_COMPOSE, place, message, format!("write {path}, with cluster-enabled yes"));
     }
     if !import.diagnostics.has_errors() {
         let container = &project.containers[other.container];
@@ -215,9 +211,7 @@ fn check_ports(project: &Project<'_>, import: &mut Import<'_>) {
                     server.name
                 );
                 let place = server.configured.place_of("port", container.service.argv_place);
-                if import.diagnostics.says_nothing_at(place) {
-                    import.error(code::NOT_SIMULATED, place, message).help("give each node its own port");
-                }
+                import.refuse(code::NOT_SIMULATED, place, message, "give each node its own port");
             }
         }
     }

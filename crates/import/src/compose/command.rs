@@ -2,8 +2,7 @@
 //!
 //! No shell is involved: `#` begins no comment, and the text ends at the first `;`, `&`, `|`, `<` or `>` outside quotes.
 
-use rcsim_scenario::code;
-use rcsim_scenario::source::{TextRange, TreeNode};
+use rcsim_scenario::{TextRange, TreeNode, code};
 
 use super::Import;
 

@@ -7,8 +7,7 @@ use rcsim_protocol::settings::file::{
 };
 use rcsim_protocol::settings::{DirectiveEffect, Reason, Release, Releases};
 use rcsim_protocol::{Settings, Version};
-use rcsim_scenario::source::{SourceText, TextRange};
-use rcsim_scenario::{BYTE_ORDER_MARK, code};
+use rcsim_scenario::{BYTE_ORDER_MARK, SourceText, TextRange, code};
 
 use super::mounts::{self, Mount, MountedFile};
 use super::rehearsal::StartedServer;
@@ -436,9 +435,7 @@ impl ConfigStart<'_, '_> {
     /// Reports an error once, although several services may read the same file.
     fn refuse(&mut self, code: rcsim_scenario::Code, place: TextRange, message: String) {
         self.errors += 1;
-        if self.import.diagnostics.says_nothing_at(place) {
-            self.import.error(code, place, message);
-        }
+        self.import.error_once(code, place, message);
     }
 
     /// Reports that a limit is reached, and reads no further line.
@@ -481,18 +478,13 @@ fn judge(configured: &Configured, at: ServerStart<'_>, import: &mut Import<'_>) 
     // Before 7.0 any `bind` ended the protected mode.
     let may_be_old = at.is_old || at.version.is_none();
     let open_to_nobody = is_protected && !(may_be_old && set("bind"));
-    if is_protected
-        && at.version.is_none()
-        && set("bind")
-        && import.diagnostics.says_nothing_at(configured.place_of("protected-mode", at.place))
-    {
+    if is_protected && at.version.is_none() && set("bind") {
         let message = format!(
             "rcsim does not know the version in {}; since 7.0 the protected mode applies in spite of bind",
             at.image
         );
-        import
-            .error(code::NOT_SIMULATED, configured.place_of("protected-mode", at.place), message)
-            .help("set protected-mode no");
+        let place = configured.place_of("protected-mode", at.place);
+        import.refuse(code::NOT_SIMULATED, place, message, "set protected-mode no");
     }
     // A `-` before an address: it may be missing.
     let is_loopback =
@@ -519,9 +511,7 @@ fn judge(configured: &Configured, at: ServerStart<'_>, import: &mut Import<'_>) 
 
     for (_, name, why) in wrong.into_iter().filter(|(wrong, ..)| *wrong) {
         let place = configured.place_of(name, at.place);
-        if import.diagnostics.says_nothing_at(place) {
-            import.error(code::NOT_SIMULATED, place, format!("\"{name}\" cannot be simulated: {why}"));
-        }
+        import.error_once(code::NOT_SIMULATED, place, format!("\"{name}\" cannot be simulated: {why}"));
     }
     let version = configured.version;
     let mut simulated = Settings::of(version);
@@ -563,10 +553,8 @@ fn check_tls(configured: &mut Configured, at: ServerStart<'_>, import: &mut Impo
             Some(MountedFile::Host(host, _)) => format!("{} does not exist", host.trim_start_matches("./")),
             None => format!("no file is mounted at {path}"),
         };
-        if import.diagnostics.says_nothing_at(*place) {
-            let message = format!("Redis does not start without its certificates: {missing}");
-            import.error(code::NOT_COMPOSE, *place, message);
-        }
+        let message = format!("Redis does not start without its certificates: {missing}");
+        import.error_once(code::NOT_COMPOSE, *place, message);
         return None;
     }
     if configured.settings.port == 0 {

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::source::{Field, TextRange, TreeNode};
-use rcsim_scenario::{Gather, code};
+use rcsim_scenario::{Field, Gather, TextRange, TreeNode, code};
 
 use super::file::texts;
 use super::{Import, merge, paths, plain};

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use rcsim_scenario::cli_call::CliCall;
-use rcsim_scenario::{ServerCall, code, is_name};
+use rcsim_scenario::{CliCall, ServerCall, code, is_name};
 
 use super::conf::{Configured, ServerStart, configure};
 use super::file::File;
@@ -356,13 +355,12 @@ fn check_restart(
         }
         None => !configured.settings.cluster_enabled,
     };
-    if !is_same && import.diagnostics.says_nothing_at(container.service.argv_place) {
+    if !is_same {
         let message = format!(
             "this script starts the server at port {} again with other settings, which is not simulated",
             configured.settings.port
         );
-        import
-            .error(code::NOT_SIMULATED, container.service.argv_place, message)
-            .help("use the same settings for both starts");
+        let help = "use the same settings for both starts";
+        import.refuse(code::NOT_SIMULATED, container.service.argv_place, message, help);
     }
 }

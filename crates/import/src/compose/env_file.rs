@@ -5,8 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::source::{SourceText, TextRange};
-use rcsim_scenario::{code, without_mark};
+use rcsim_scenario::{SourceText, TextRange, code, without_mark};
 
 use super::Import;
 use super::interpolate::{self, Lookup};

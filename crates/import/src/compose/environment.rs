@@ -1,7 +1,6 @@
 //! The environment variables of a service: `env_file`, then `environment`, which takes precedence.
 
-use rcsim_scenario::source::TreeNode;
-use rcsim_scenario::{Gather, code};
+use rcsim_scenario::{Gather, TreeNode, code};
 
 use super::env_file::{self, EnvFile, Values};
 use super::interpolate::Lookup;
@@ -65,9 +64,9 @@ fn read_file(file: &TreeNode, own: &Values, values: &mut Values, import: &mut Im
         }
         Err(why) => {
             let message = format!("cannot read {}: {why}", path.trim_start_matches("./"));
-            if let Some(error) = import.error_once(code::NOT_COMPOSE, file.place, message) {
-                error.help("Docker starts no service of the project without it: write the file, or leave env_file out");
-            }
+            let help =
+                "Docker starts no service of the project without it: write the file, or leave env_file out";
+            import.refuse(code::NOT_COMPOSE, file.place, message, help);
         }
     }
 }

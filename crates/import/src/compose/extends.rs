@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::source::{TextRange, TreeData, TreeNode};
-use rcsim_scenario::{Gather, code};
+use rcsim_scenario::{Gather, TextRange, TreeData, TreeNode, code};
 
 use super::merge::{Resets, merge, remove_mounts_of_base, remove_replaced};
 use super::paths::{self, Base};

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::source::{Field, TextRange, TreeData, TreeNode};
-use rcsim_scenario::{Gather, code, is_free, nearest};
+use rcsim_scenario::{Field, Gather, TextRange, TreeData, TreeNode, code, is_free, nearest};
 
 use super::interpolate::Lookup;
 use super::network::ComposeNetwork;

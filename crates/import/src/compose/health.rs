@@ -3,8 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::source::{TextRange, TreeNode};
-use rcsim_scenario::{CANNOT_CONTINUE, Gather, Script, code};
+use rcsim_scenario::{CANNOT_CONTINUE, Gather, Script, TextRange, TreeNode, code};
 use rcsim_shell::Dialect;
 
 use super::container::Project;
@@ -199,9 +198,7 @@ impl Project<'_> {
 
 /// Reports an error once, although several services may share the check.
 fn refuse(code: code::Code, place: TextRange, message: String, import: &mut Import<'_>) -> Health {
-    if import.diagnostics.says_nothing_at(place) {
-        import.error(code, place, message);
-    }
+    import.error_once(code, place, message);
     Health::Assumed
 }
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use rcsim_scenario::cli_call::CliCall;
-use rcsim_scenario::code;
+use rcsim_scenario::{CliCall, code};
 
 use super::Import;
 use super::container::{Container, Project};
@@ -55,11 +54,8 @@ impl Project<'_> {
                     "port {port} of localhost is one server for \"{}\" and another one in the host network, which is not simulated",
                     container.service.name
                 );
-                if let Some(error) = import.error_once(code::NOT_SIMULATED, container.service.place, message)
-                {
-                    error.help("publish the node at another port");
-                }
-                return;
+                let help = "publish the node at another port";
+                return import.refuse(code::NOT_SIMULATED, container.service.place, message, help);
             }
         }
     }

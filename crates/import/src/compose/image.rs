@@ -1,8 +1,7 @@
 //! What the image of a service starts: servers, a script, or nothing that belongs to a cluster.
 
 use rcsim_protocol::{ServerFamily, Version};
-use rcsim_scenario::code;
-use rcsim_scenario::source::TextRange;
+use rcsim_scenario::{TextRange, code};
 
 use super::dockerfile::{self, BuiltImage};
 use super::mounts::Mount;

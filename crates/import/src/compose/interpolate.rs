@@ -2,8 +2,7 @@
 //!
 //! `$$` is a dollar sign, and so is a `$` before anything but a name or a brace. The keys of a file are not changed.
 
-use rcsim_scenario::code;
-use rcsim_scenario::source::{TextRange, TreeData, TreeNode};
+use rcsim_scenario::{TextRange, TreeData, TreeNode, code};
 
 use super::Import;
 

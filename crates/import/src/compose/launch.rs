@@ -106,13 +106,11 @@ fn lacking<T>(
     start: &ContainerStart,
     import: &mut Import<'_>,
 ) -> Option<T> {
-    if import.diagnostics.says_nothing_at(service.argv_place) {
-        let message =
-            format!("\"{}\" cannot start: the image {} has no {program}", service.name, start.system.name);
-        let help =
-            if program == "bash" { "use sh, or an image without Alpine" } else { "use an image that has it" };
-        import.error(code::NOT_COMPOSE, service.argv_place, message).help(help);
-    }
+    let message =
+        format!("\"{}\" cannot start: the image {} has no {program}", service.name, start.system.name);
+    let help =
+        if program == "bash" { "use sh, or an image without Alpine" } else { "use an image that has it" };
+    import.refuse(code::NOT_COMPOSE, service.argv_place, message, help);
     None
 }
 

@@ -3,8 +3,7 @@
 //! Each file has its variables replaced and its paths rewritten. Then it gets what it includes and extends, is merged into
 //! the files before it, and the result is checked.
 
-use rcsim_scenario::source::{SourceText, TextRange, TreeData, TreeNode};
-use rcsim_scenario::{code, is_free, without_mark};
+use rcsim_scenario::{SourceText, TextRange, TreeData, TreeNode, code, is_free, without_mark};
 
 use super::env_file::{self, EnvFile, Values};
 use super::interpolate::{self, Lookup};

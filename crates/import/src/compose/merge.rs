@@ -6,8 +6,7 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::source::{Field, TreeData, TreeNode};
-use rcsim_scenario::{Gather, code, is_free};
+use rcsim_scenario::{Field, Gather, TreeData, TreeNode, code, is_free};
 
 use super::tree::{child, children, field, in_place_of};
 use super::{Import, paths, plain};

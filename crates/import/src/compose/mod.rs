@@ -77,8 +77,9 @@ mod variables;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::source::{SourceText, TextRange, TreeNode};
-use rcsim_scenario::{Code, Diagnostic, Diagnostics, Scenario, code, without_mark};
+use rcsim_scenario::{
+    Code, Diagnostic, Diagnostics, Scenario, SourceText, TextRange, TreeNode, code, without_mark,
+};
 
 pub use self::loader::MAIN_FILES;
 use crate::passwords::{self, Passwords, placeholders};
@@ -352,6 +353,13 @@ impl<'s> Import<'s> {
     ) -> Option<&mut Diagnostic> {
         let is_new = !self.diagnostics.is_full() && self.diagnostics.says_nothing_at(place);
         is_new.then(|| self.error(code, place, message))
+    }
+
+    /// As `error_once`, with a help.
+    fn refuse(&mut self, code: Code, place: TextRange, message: String, help: impl Into<String>) {
+        if let Some(error) = self.error_once(code, place, message) {
+            error.help(help);
+        }
     }
 
     /// Counts values and bytes against the limits of a project; `None` past them, which has been reported.

@@ -3,8 +3,7 @@
 //! A path is resolved inside the container before it becomes a path of the user's machine, so neither `..` nor a symbolic
 //! link leads out of a mount.
 
-use rcsim_scenario::code;
-use rcsim_scenario::source::{TextRange, TreeData, TreeNode};
+use rcsim_scenario::{TextRange, TreeData, TreeNode, code};
 
 use super::file::{Declared, FileSource};
 use super::{Import, Surroundings, paths, plain};

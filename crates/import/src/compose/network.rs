@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
-use rcsim_scenario::source::{TextRange, TreeData, TreeNode};
-use rcsim_scenario::{Gather, code};
+use rcsim_scenario::{Gather, TextRange, TreeData, TreeNode, code};
 
 use super::file::{File, judge};
 use super::service::Service;

@@ -1,6 +1,6 @@
 //! The paths of the user's machine in a compose file. All of them are rewritten to begin at the working folder.
 
-use rcsim_scenario::source::{TreeData, TreeNode};
+use rcsim_scenario::{TreeData, TreeNode};
 
 use super::Surroundings;
 use super::tree::{child, children};

@@ -2,8 +2,7 @@
 
 use std::net::IpAddr;
 
-use rcsim_scenario::code;
-use rcsim_scenario::source::TreeNode;
+use rcsim_scenario::{TreeNode, code};
 
 use super::{Import, plain};
 

@@ -2,8 +2,7 @@
 
 use std::fmt;
 
-use rcsim_scenario::code;
-use rcsim_scenario::source::TextRange;
+use rcsim_scenario::{TextRange, code};
 
 use super::Import;
 use super::service::Service;

@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use rcsim_scenario::cli_call::{CliCall, host_and_port, is_local};
-use rcsim_scenario::{Gather, PublishedPort, code};
+use rcsim_scenario::{CliCall, Gather, PublishedPort, code, host_and_port, is_local};
 
 use super::container::{Container, ContainerServer, Project};
 use super::host_network::LOCALHOST;
@@ -381,11 +380,9 @@ impl Project<'_> {
                     AddressTarget::Node { .. } => None,
                 }
             };
-            if let Some((why, help)) = wrong
-                && import.diagnostics.says_nothing_at(place)
-            {
+            if let Some((why, help)) = wrong {
                 let message = format!("\"{}\" cannot be reached where it announces itself: {why}", node.name);
-                import.error(code::NOT_SIMULATED, place, message).help(help);
+                import.refuse(code::NOT_SIMULATED, place, message, help);
             }
         }
     }
@@ -450,9 +447,7 @@ impl Project<'_> {
         let whole = container.service.argv_place;
         let mut refuse = |sought: &str, message: String, help: String| {
             let place = import.diagnostics.place_in(whole, sought, 0..sought.len());
-            if import.diagnostics.says_nothing_at(place) {
-                import.error(code::NOT_SIMULATED, place, message).help(help);
-            }
+            import.refuse(code::NOT_SIMULATED, place, message, help);
         };
         let mut needs_password = false;
         let found = self.find_members(container, addresses);

@@ -9,8 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
 use rcsim_protocol::version::ServerFamily;
-use rcsim_scenario::cli_call::{CliCall, PretendedCluster, is_local};
-use rcsim_scenario::{ServerCall, StartingServers};
+use rcsim_scenario::{CliCall, PretendedCluster, ServerCall, StartingServers, is_local};
 use rcsim_shell::{
     Call, DETACHED, Dialect, Ending, Folder, Interpreter, Machine, RunningCall, STAYS, Signal,
 };

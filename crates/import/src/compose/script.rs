@@ -2,8 +2,7 @@
 
 use std::net::IpAddr;
 
-use rcsim_scenario::source::TextRange;
-use rcsim_scenario::{LATE_LOOKUP, Script, ScriptError, ServerCall, code};
+use rcsim_scenario::{LATE_LOOKUP, Script, ScriptError, ServerCall, TextRange, code};
 use rcsim_shell::Dialect;
 use rcsim_shell::syntax::visit_commands;
 

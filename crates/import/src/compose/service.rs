@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::source::{Field, TextRange, TreeData, TreeNode};
-use rcsim_scenario::{Gather, code};
+use rcsim_scenario::{Field, Gather, TextRange, TreeData, TreeNode, code};
 
 use super::environment::{self, Environment};
 use super::file::{Declared, judge, texts};

@@ -4,8 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::source::{Field, TreeData, TreeNode};
-use rcsim_scenario::{code, is_free, nearest};
+use rcsim_scenario::{Field, TreeData, TreeNode, code, is_free, nearest};
 
 use self::Shape::{
     Any, Count, Duration, Either, Flag, Judged, List, Map, Names, Null, Number, Record, Set, Syntax, Text,

@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use rcsim_protocol::Change;
-use rcsim_scenario::cli_call::{CliCall, host_and_port, is_local};
-use rcsim_scenario::source::TextRange;
-use rcsim_scenario::{absolute, code};
+use rcsim_scenario::{CliCall, TextRange, absolute, code, host_and_port, is_local};
 use rcsim_shell::Folder;
 
 use super::container::{Container, ContainerServer, Project};
@@ -53,9 +51,7 @@ fn place_of(node: &ContainerServer, directive: &str) -> Option<TextRange> {
 }
 
 fn refuse(place: TextRange, message: String, help: impl Into<String>, import: &mut Import<'_>) {
-    if import.diagnostics.says_nothing_at(place) {
-        import.error(code::NOT_COMPOSE, place, message).help(help);
-    }
+    import.refuse(code::NOT_COMPOSE, place, message, help);
 }
 
 /// An address of a node in a call of redis-cli.
@@ -193,9 +189,7 @@ impl Project<'_> {
                 let message = format!(
                     "this server only starts on a machine that has the address {address}, and rcsim does not know yours"
                 );
-                if import.diagnostics.says_nothing_at(place) {
-                    import.error(code::NOT_SIMULATED, place, message).help("bind 0.0.0.0");
-                }
+                import.refuse(code::NOT_SIMULATED, place, message, "bind 0.0.0.0");
                 return;
             }
             let message =

@@ -1,6 +1,6 @@
 //! Changes to the tree of a compose file.
 
-use rcsim_scenario::source::{Field, TreeData, TreeNode};
+use rcsim_scenario::{Field, TreeData, TreeNode};
 
 /// The value under a key of a mapping.
 pub(super) fn child<'t>(node: &'t mut TreeNode, key: &str) -> Option<&'t mut TreeNode> {

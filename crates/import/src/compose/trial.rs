@@ -4,9 +4,7 @@
 //! A terminal has neither the files nor the gaps of a container. So the script is rehearsed in both, and is accepted
 //! only if it starts the same servers and makes the same calls there.
 
-use rcsim_scenario::cli_call::CliCall;
-use rcsim_scenario::source::TextRange;
-use rcsim_scenario::{Code, Script, ScriptError, code};
+use rcsim_scenario::{CliCall, Code, Script, ScriptError, TextRange, code};
 use rcsim_shell::Dialect;
 
 use super::container::Container;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::source::TextRange;
+use rcsim_scenario::TextRange;
 
 use super::interpolate::Lookup;
 use super::{Import, paths};

@@ -1,8 +1,7 @@
 //! Which version a server is, by the path of its binary.
 
 use rcsim_protocol::{ServerFamily, Version};
-use rcsim_scenario::code;
-use rcsim_scenario::source::{TreeData, TreeNode};
+use rcsim_scenario::{TreeData, TreeNode, code};
 
 use super::FuzzerImport;
 

@@ -1,8 +1,9 @@
 //! The cluster that a file deploys.
 
 use rcsim_protocol::{SLOT_COUNT, Version};
-use rcsim_scenario::source::TreeNode;
-use rcsim_scenario::{Cluster, MemberRole, NodeOverride, SlotRange, SlotRef, Target, code, nearest};
+use rcsim_scenario::{
+    Cluster, MemberRole, NodeOverride, SlotRange, SlotRef, Target, TreeNode, code, nearest,
+};
 
 use super::mapping::Mapping;
 use super::{FuzzerImport, binary, server_config};

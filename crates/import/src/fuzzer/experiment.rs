@@ -1,7 +1,6 @@
 //! Today's format: an experiment with its inputs, and a deployment.
 
-use rcsim_scenario::source::TreeNode;
-use rcsim_scenario::{Expectation, Scenario, Span, Target, alternatives, code, nearest};
+use rcsim_scenario::{Expectation, Scenario, Span, Target, TreeNode, alternatives, code, nearest};
 
 use super::deployment::{self, Deployment};
 use super::mapping::Mapping;
@@ -59,7 +58,7 @@ pub(super) fn scenario(root: &TreeNode, import: &mut FuzzerImport) -> Option<Sce
     let experiment = import.mapping(node, "an experiment", &["id", "inputs"], &[])?;
     let (_, keys, reader) = known(node, experiment, import)?;
     let deployment = deployment::read(file.get("deployment"), file.get("artifacts"), import)?;
-    let empty = TreeNode { data: rcsim_scenario::source::TreeData::Object(Vec::new()), ..node.clone() };
+    let empty = TreeNode { data: rcsim_scenario::TreeData::Object(Vec::new()), ..node.clone() };
     let inputs = experiment.get("inputs").unwrap_or(&empty);
     let keys: Vec<&str> = keys.iter().copied().chain(["validation", "mutation_rate"]).collect();
     let inputs = import.mapping(inputs, "the inputs of this experiment", &keys, &["keys_per_slot"])?;
@@ -144,7 +143,7 @@ fn chaos(inputs: Mapping<'_>, deployment: &Deployment, import: &mut FuzzerImport
     let validation = validation(inputs, import)?;
     let mut waves: Vec<Wave> = Vec::new();
     for wave in inputs.list("waves", import) {
-        if !matches!(wave.data, rcsim_scenario::source::TreeData::List(_)) {
+        if !matches!(wave.data, rcsim_scenario::TreeData::List(_)) {
             import.expected(wave, "a list (the operations of a wave)");
             continue;
         }

@@ -1,7 +1,6 @@
 //! Reads the values of a mapping, and refuses unknown keys as valkey-fuzzer does.
 
-use rcsim_scenario::source::{TreeData, TreeNode};
-use rcsim_scenario::{Span, alternatives, code, nearest};
+use rcsim_scenario::{Span, TreeData, TreeNode, alternatives, code, nearest};
 
 use super::FuzzerImport;
 

@@ -25,8 +25,10 @@ mod server_config;
 mod upgrade;
 mod waves;
 
-use rcsim_scenario::source::{SourceText, TextRange, TreeNode};
-use rcsim_scenario::{ClientSpec, Code, Diagnostic, Diagnostics, Rate, Scenario, Span, code, without_mark};
+use rcsim_scenario::{
+    ClientSpec, Code, Diagnostic, Diagnostics, Rate, Scenario, SourceText, Span, TextRange, TreeNode, code,
+    without_mark,
+};
 
 use crate::compose::{IgnoredKey, Imported};
 use crate::yaml;

@@ -1,7 +1,6 @@
 //! The earlier format: operations one after the other, each with a kill beside it.
 
-use rcsim_scenario::source::TreeNode;
-use rcsim_scenario::{Scenario, Span, Target, code};
+use rcsim_scenario::{Scenario, Span, Target, TreeNode, code};
 
 use super::deployment::{Deployment, nodes};
 use super::experiment::{FAILOVER_TIMEOUT, scenario_of, timeline_of};

@@ -3,8 +3,7 @@
 use rcsim_protocol::settings::file::{ConfigReader, LineError, LineMeaning};
 use rcsim_protocol::settings::{DirectiveEffect, Reason, Releases};
 use rcsim_protocol::{Settings, Version};
-use rcsim_scenario::source::{Field, TreeData, TreeNode};
-use rcsim_scenario::{code, nearest};
+use rcsim_scenario::{Field, TreeData, TreeNode, code, nearest};
 
 use super::FuzzerImport;
 

@@ -2,8 +2,7 @@
 //! them, and the old primary restarts.
 
 use rcsim_protocol::Version;
-use rcsim_scenario::source::TreeNode;
-use rcsim_scenario::{Action, Address, Count, DiskContents, Expectation, Span, Target, code};
+use rcsim_scenario::{Action, Address, Count, DiskContents, Expectation, Span, Target, TreeNode, code};
 
 use super::deployment::Deployment;
 use super::experiment::{ExperimentPlan, FAILOVER_TIMEOUT, validation};

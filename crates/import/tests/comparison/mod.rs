@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
-use rcsim_scenario::source::{TreeData, TreeNode};
+use rcsim_scenario::{TreeData, TreeNode};
 use serde_json::{Value, json};
 
 use self::generator::{Generated, generate};
