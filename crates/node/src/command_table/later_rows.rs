@@ -8,8 +8,10 @@ use rcsim_protocol::Change::{
 
 use crate::command_table::key_places::{COUNTED_PAIRS, KeyPlaces, one};
 use crate::command_table::{Declaration, container, data, server, session, subcommands};
-use crate::commands::scan;
-use crate::data::Data;
+use crate::commands::scan::clusterscan_command;
+use crate::data::commands::{
+    comparisons, field_commands, stream_deletions, stream_producers, strings, trim_slots,
+};
 
 const READ: KeyPlaces = one("RO access");
 const UPDATE: KeyPlaces = one("RW update");
@@ -19,37 +21,37 @@ const UPDATE: KeyPlaces = one("RW update");
 pub(super) const LATER_COMMANDS: &[(Change, Declaration)] = &[
     (
         ClustersAreScanned,
-        server("clusterscan", -2, "readonly @keyspace", scan::clusterscan_command)
+        server("clusterscan", -2, "readonly @keyspace", clusterscan_command)
             .keys(one("not_key"))
             .tips("nondeterministic_output request_policy:special response_policy:special"),
     ),
     (CommandLogs, container("commandlog", subcommands::COMMANDLOG)),
-    (ValuesHaveDigests, data("delex", -2, "write fast @string", one("RW delete variable_flags"), Data::delex_command)),
-    (DelifeqDeletes, data("delifeq", 3, "write fast @string", one("RM delete"), Data::delifeq_command)),
-    (ValuesHaveDigests, data("digest", 2, "readonly fast @string", READ, Data::digest_command)),
-    (FieldsExpire, data("hexpire", -6, "write fast @hash", UPDATE, Data::hexpire_command)),
-    (FieldsExpire, data("hexpireat", -6, "write fast @hash", UPDATE, Data::hexpireat_command)),
-    (FieldsExpire, data("hexpiretime", -5, "readonly fast @hash", READ, Data::hexpiretime_command)),
-    (FieldsAreTaken, data("hgetdel", -5, "write fast @hash", one("RW access delete"), Data::hgetdel_command)),
-    (FieldsAreSetWithExpiry, data("hgetex", -5, "write fast @hash", one("RW access update"), Data::hgetex_command)),
+    (ValuesHaveDigests, data("delex", -2, "write fast @string", one("RW delete variable_flags"), comparisons::delex)),
+    (DelifeqDeletes, data("delifeq", 3, "write fast @string", one("RM delete"), comparisons::delifeq)),
+    (ValuesHaveDigests, data("digest", 2, "readonly fast @string", READ, comparisons::digest_command)),
+    (FieldsExpire, data("hexpire", -6, "write fast @hash", UPDATE, field_commands::hexpire)),
+    (FieldsExpire, data("hexpireat", -6, "write fast @hash", UPDATE, field_commands::hexpireat)),
+    (FieldsExpire, data("hexpiretime", -5, "readonly fast @hash", READ, field_commands::hexpiretime)),
+    (FieldsAreTaken, data("hgetdel", -5, "write fast @hash", one("RW access delete"), field_commands::hgetdel)),
+    (FieldsAreSetWithExpiry, data("hgetex", -5, "write fast @hash", one("RW access update"), field_commands::hgetex)),
     (HotKeysAreTracked, container("hotkeys", subcommands::HOTKEYS)),
-    (FieldsExpire, data("hpersist", -5, "write fast @hash", UPDATE, Data::hpersist_command)),
-    (FieldsExpire, data("hpexpire", -6, "write fast @hash", UPDATE, Data::hpexpire_command)),
-    (FieldsExpire, data("hpexpireat", -6, "write fast @hash", UPDATE, Data::hpexpireat_command)),
-    (FieldsExpire, data("hpexpiretime", -5, "readonly fast @hash", READ, Data::hpexpiretime_command)),
-    (FieldsExpire, data("hpttl", -5, "readonly fast @hash", READ, Data::hpttl_command)),
-    (FieldsAreSetWithExpiry, data("hsetex", -6, "write denyoom fast @hash", UPDATE, Data::hsetex_command)),
-    (FieldsExpire, data("httl", -5, "readonly fast @hash", READ, Data::httl_command)),
+    (FieldsExpire, data("hpersist", -5, "write fast @hash", UPDATE, field_commands::hpersist)),
+    (FieldsExpire, data("hpexpire", -6, "write fast @hash", UPDATE, field_commands::hpexpire)),
+    (FieldsExpire, data("hpexpireat", -6, "write fast @hash", UPDATE, field_commands::hpexpireat)),
+    (FieldsExpire, data("hpexpiretime", -5, "readonly fast @hash", READ, field_commands::hpexpiretime)),
+    (FieldsExpire, data("hpttl", -5, "readonly fast @hash", READ, field_commands::hpttl)),
+    (FieldsAreSetWithExpiry, data("hsetex", -6, "write denyoom fast @hash", UPDATE, field_commands::hsetex)),
+    (FieldsExpire, data("httl", -5, "readonly fast @hash", READ, field_commands::httl)),
     (
         KeysAreSetWithExpiry,
-        data("msetex", -4, "write denyoom movablekeys @string", COUNTED_PAIRS, Data::msetex_command)
+        data("msetex", -4, "write denyoom movablekeys @string", COUNTED_PAIRS, strings::msetex)
             .tips("request_policy:multi_shard response_policy:all_succeeded"),
     ),
     (
         TargetsFetchSlots,
         server("trimslots", -5, "write @keyspace @dangerous", |node, command, _| {
             let cluster = &node.cluster;
-            node.data.trimslots_command(command, |slot| cluster.am_master() && !cluster.looks_empty(slot))
+            trim_slots::trimslots(&mut node.data.keys(), command, |slot| cluster.am_master() && !cluster.looks_empty(slot))
         }),
     ),
     (
@@ -61,9 +63,9 @@ pub(super) const LATER_COMMANDS: &[(Change, Declaration)] = &[
     ),
     (
         StreamsHaveDeletePolicies,
-        data("xackdel", -6, "write fast @stream", one("RW update delete"), Data::xackdel_command),
+        data("xackdel", -6, "write fast @stream", one("RW update delete"), stream_deletions::xackdel),
     ),
-    (StreamsHaveProducers, data("xcfgset", -2, "write fast @stream", UPDATE, Data::xcfgset_command)),
-    (StreamsHaveDeletePolicies, data("xdelex", -5, "write fast @stream", one("RW delete"), Data::xdelex_command)),
-    (StreamsHaveProducers, data("xidmprecord", 5, "write denyoom fast @stream", UPDATE, Data::xidmprecord_command)),
+    (StreamsHaveProducers, data("xcfgset", -2, "write fast @stream", UPDATE, stream_producers::xcfgset)),
+    (StreamsHaveDeletePolicies, data("xdelex", -5, "write fast @stream", one("RW delete"), stream_deletions::xdelex)),
+    (StreamsHaveProducers, data("xidmprecord", 5, "write denyoom fast @stream", UPDATE, stream_producers::xidmprecord)),
 ];

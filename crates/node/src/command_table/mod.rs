@@ -28,13 +28,13 @@ use rcsim_protocol::{Command, Reply};
 use crate::command_table::flags::Flags;
 use crate::command_table::key_places::{KeyPlaces, NONE};
 use crate::context::Context;
-use crate::data::Data;
+use crate::data::commands::KeyContext;
 use crate::input::ConnectionId;
 use crate::node::Node;
 use crate::text::arguments::ReplyResult;
 
 /// What runs a command on keys: it needs no client. The replication stream runs these too.
-pub(crate) type DataHandler = fn(&mut Data, &Command) -> ReplyResult;
+pub(crate) type DataHandler = fn(&mut KeyContext<'_>, &Command) -> ReplyResult;
 
 /// What runs a command about the server or the cluster, for any client.
 pub(crate) type ServerHandler = fn(&mut Node, &Command, &mut Context<'_>) -> ReplyResult;

@@ -5,6 +5,7 @@ use rcsim_protocol::{Change, Reply};
 use crate::command_table::key_places::one_at;
 use crate::command_table::{Declaration, server, session};
 use crate::commands::config::config_set;
+use crate::data::commands::functions;
 use crate::server::clients::SubscriptionKind::{Channel, Shard};
 use crate::server::commands::{
     acl, client, command_log, config, hot_keys, memory, module, monitoring, pubsub,
@@ -175,7 +176,7 @@ pub(super) const FUNCTION: &[Declaration] = &[
     })
     .tips("request_policy:all_shards response_policy:all_succeeded"),
     server("function|dump", 2, "noscript @scripting", |node, _, _| {
-        Ok(Reply::Bulk(node.data.functions_payload()))
+        Ok(Reply::Bulk(functions::functions_payload(&node.data.keys())))
     }),
     server("function|flush", -2, "write noscript @scripting", |node, command, _| {
         node.server.change_functions(command, &mut node.data)

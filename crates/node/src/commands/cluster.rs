@@ -9,6 +9,7 @@ use crate::command_table::key_places::NONE;
 use crate::command_table::{Declaration, data, server, session};
 use crate::context::Context;
 use crate::data::Data;
+use crate::data::commands::keys;
 use crate::data::disk::DiskJob;
 use crate::input::ConnectionId;
 use crate::node::Node;
@@ -56,13 +57,7 @@ pub(crate) const LATER: &[(Change, Declaration)] = &[
     ),
     (
         Change::SlotsAreFlushed,
-        data(
-            "cluster|flushslot",
-            -3,
-            "write admin no_async_loading @keyspace",
-            NONE,
-            Data::flushslot_command,
-        ),
+        data("cluster|flushslot", -3, "write admin no_async_loading @keyspace", NONE, keys::flushslot),
     ),
     (
         Change::SlotsMoveWhole,

@@ -6,8 +6,8 @@
 //! for lack of memory is the caller's job.
 
 use rcsim_observe::Event;
-use rcsim_protocol::Command;
 use rcsim_protocol::settings::MaxmemoryPolicy;
+use rcsim_protocol::{Command, Settings};
 
 use super::keyspace::{Among, Bytes, DatabaseId, FrequencyRules, KeyChange};
 use crate::command_table::CommandTable;
@@ -49,6 +49,15 @@ impl Eviction {
             self.pool.insert(place - 1, candidate);
         }
     }
+}
+
+/// The parameters of the LFU counter, if the policy is an LFU policy (EV-5).
+pub(super) fn frequency_rules(settings: &Settings) -> Option<FrequencyRules> {
+    let policy = settings.maxmemory_policy;
+    matches!(policy, MaxmemoryPolicy::AllkeysLfu | MaxmemoryPolicy::VolatileLfu).then(|| FrequencyRules {
+        log_factor: settings.lfu_log_factor.unsigned_abs(),
+        decay_min: settings.lfu_decay_time.unsigned_abs(),
+    })
 }
 
 impl Data {
@@ -149,7 +158,7 @@ impl Data {
                 let entry = self.keyspace.get(&key);
                 let is_candidate =
                     entry.is_some_and(|entry| among == Among::All || entry.expires_at_ms.is_some());
-                if is_candidate && !self.is_key_being_imported(&key) {
+                if is_candidate && !self.imports.hides(&key) {
                     return Some(key);
                 }
             }
@@ -165,13 +174,13 @@ impl Data {
         below: &mut dyn FnMut(u32) -> u32,
     ) -> Vec<Bytes> {
         let has_any = match among {
-            Among::All => self.keyspace.len() > self.count_keys_being_imported(),
-            Among::Expiring => self.keyspace.expiring().any(|(_, key)| !self.is_key_being_imported(key)),
+            Among::All => self.keyspace.len() > self.imports.count_hidden(&self.keyspace),
+            Among::Expiring => self.keyspace.expiring().any(|(_, key)| !self.imports.hides(key)),
         };
         let mut drawn = Vec::new();
         while has_any && drawn.is_empty() {
             drawn = self.keyspace.draw(among, count, below);
-            drawn.retain(|key| !self.is_key_being_imported(key));
+            drawn.retain(|key| !self.imports.hides(key));
         }
         drawn
     }
@@ -183,19 +192,10 @@ impl Data {
             let expires_at_ms = self.keyspace.get(key).and_then(|entry| entry.expires_at_ms);
             return u64::MAX - expires_at_ms.map_or(0, |at| at.max(0) as u64);
         }
-        match self.frequency_rules() {
+        match frequency_rules(&self.settings) {
             Some(rules) => u64::from(u8::MAX - self.keyspace.frequency(key, rules).unwrap_or(0)),
             None => self.keyspace.idle_s(key).unwrap_or(0).max(0) as u64,
         }
-    }
-
-    /// The parameters of the LFU counter, if the policy is an LFU policy (EV-5).
-    pub(super) fn frequency_rules(&self) -> Option<FrequencyRules> {
-        let policy = self.settings.maxmemory_policy;
-        matches!(policy, MaxmemoryPolicy::AllkeysLfu | MaxmemoryPolicy::VolatileLfu).then(|| FrequencyRules {
-            log_factor: self.settings.lfu_log_factor.unsigned_abs(),
-            decay_min: self.settings.lfu_decay_time.unsigned_abs(),
-        })
     }
 
     /// Switches no-touch mode on or off: in that mode, reads do not update a key's LRU or LFU data (DV-75).
@@ -205,7 +205,7 @@ impl Data {
 
     /// Under an LFU policy, draws the seed for the probabilistic counter increments of the next command (EV-5).
     pub(crate) fn seed_lfu_increments(&mut self, cx: &mut Context<'_>) {
-        if self.frequency_rules().is_some() {
+        if frequency_rules(&self.settings).is_some() {
             self.keyspace.seed_lfu(cx.chance.bits());
         }
     }

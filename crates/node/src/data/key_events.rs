@@ -4,11 +4,11 @@
 //! as on a real server. As there, a command that reads several keys may record the same miss more than once. Rules:
 //! CM-34, DV-132.
 
-use rcsim_protocol::{Change, Command};
+use rcsim_protocol::Command;
 
 use crate::command_table::CommandTable;
 use crate::data::Data;
-use crate::data::keyspace::{Bytes, DatabaseId, KeyChange};
+use crate::data::keyspace::{Bytes, DatabaseId, KeyChange, Keyspace};
 
 /// A keyspace event: its class letter in `notify-keyspace-events`, and its name.
 pub(crate) type KeyEvent = (char, &'static str);
@@ -57,20 +57,6 @@ impl Data {
         }
     }
 
-    /// Records the events for a key whose whole value is about to be replaced by one of the type `new_type` (DV-132).
-    #[inline]
-    pub(in crate::data) fn announce_overwrite(&mut self, key: &[u8], new_type: &str) {
-        if self.keyspace.has_journal()
-            && self.behaviour.has(Change::OverwritesAreAnnounced)
-            && let Some(old_type) = self.keyspace.get(key).map(|entry| entry.value.type_name())
-        {
-            self.keyspace.note(KeyChange::Announced('o', "overwritten"), key);
-            if old_type != new_type {
-                self.keyspace.note(KeyChange::Announced('c', "type_changed"), key);
-            }
-        }
-    }
-
     /// Whether keyspace notifications or client tracking need key events.
     #[inline]
     pub(crate) fn has_journal(&self) -> bool {
@@ -79,16 +65,24 @@ impl Data {
 
     /// Takes the key events since the last call.
     pub(crate) fn take_key_notices(&mut self) -> Vec<KeyNotice> {
-        self.collect_key_events_without_command();
+        collect_key_events_without_command(&mut self.keyspace, &mut self.notices);
         std::mem::take(&mut self.notices)
     }
+}
 
-    /// Turns key changes into events whose names depend on no command, such as expired keys, evicted keys and lost slots.
-    pub(in crate::data) fn collect_key_events_without_command(&mut self) {
-        let (database, records) = (self.keyspace.id(), self.keyspace.take_key_events());
-        self.notices
-            .extend(records.into_iter().map(|(change, key)| build_key_notice(change, database, key, None)));
+/// Selects a database. The journal does not say to which database a key belongs, so it is emptied first.
+#[inline]
+pub(super) fn select_database(keyspace: &mut Keyspace, notices: &mut Vec<KeyNotice>, database: DatabaseId) {
+    if database != keyspace.id() {
+        collect_key_events_without_command(keyspace, notices);
+        keyspace.select(database);
     }
+}
+
+/// Turns key changes into events whose names depend on no command, such as expired keys, evicted keys and lost slots.
+fn collect_key_events_without_command(keyspace: &mut Keyspace, notices: &mut Vec<KeyNotice>) {
+    let (database, records) = (keyspace.id(), keyspace.take_key_events());
+    notices.extend(records.into_iter().map(|(change, key)| build_key_notice(change, database, key, None)));
 }
 
 fn build_key_notices(

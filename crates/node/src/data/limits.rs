@@ -1,9 +1,8 @@
 //! The size limits up to which Redis stores a collection in a compact encoding (listpack or intset), from the node's
 //! settings. They affect OBJECT ENCODING, DUMP and the element order of small collections.
 
-use rcsim_protocol::{Change, Version};
+use rcsim_protocol::{Behaviour, Change, Settings, Version};
 
-use super::Data;
 use super::keyspace::{NodeLimits, PackLimits, SetLimits, Value};
 
 fn size(setting: i64) -> usize {
@@ -34,64 +33,56 @@ impl ListLimits {
     }
 }
 
-impl Data {
-    /// The maximum string length: `proto-max-bulk-len`, capped at its default to bound the simulator's memory. Replayed
-    /// commands get the default, because the master has already accepted them.
-    pub(super) fn max_string_length(&self) -> usize {
-        const DEFAULT: usize = 512 << 20;
-        if self.is_replayed() { DEFAULT } else { size(self.settings.proto_max_bulk_len).min(DEFAULT) }
-    }
+/// The maximum string length: `proto-max-bulk-len`, capped at its default to bound the simulator's memory. Replayed
+/// commands get the default, because the master has already accepted them.
+pub(super) fn max_string_length(settings: &Settings, is_replayed: bool) -> usize {
+    const DEFAULT: usize = 512 << 20;
+    if is_replayed { DEFAULT } else { size(settings.proto_max_bulk_len).min(DEFAULT) }
+}
 
-    pub(super) fn hash_limits(&self) -> PackLimits {
-        let settings = &self.settings;
-        PackLimits {
-            entries: size(settings.hash_max_listpack_entries),
-            value: size(settings.hash_max_listpack_value),
-        }
+pub(super) fn hash_limits(settings: &Settings) -> PackLimits {
+    PackLimits {
+        entries: size(settings.hash_max_listpack_entries),
+        value: size(settings.hash_max_listpack_value),
     }
+}
 
-    pub(super) fn set_limits(&self) -> SetLimits {
-        let settings = &self.settings;
-        let others = PackLimits {
-            entries: size(settings.set_max_listpack_entries),
-            value: size(settings.set_max_listpack_value),
-        };
-        SetLimits {
-            numbers: size(settings.set_max_intset_entries),
-            others: self.behaviour.has(Change::SetsArePacked).then_some(others),
-        }
+pub(super) fn set_limits(settings: &Settings, behaviour: Behaviour) -> SetLimits {
+    let others = PackLimits {
+        entries: size(settings.set_max_listpack_entries),
+        value: size(settings.set_max_listpack_value),
+    };
+    SetLimits {
+        numbers: size(settings.set_max_intset_entries),
+        others: behaviour.has(Change::SetsArePacked).then_some(others),
     }
+}
 
-    pub(super) fn sorted_set_limits(&self) -> PackLimits {
-        let settings = &self.settings;
-        PackLimits {
-            entries: size(settings.zset_max_listpack_entries),
-            value: size(settings.zset_max_listpack_value),
-        }
+pub(super) fn sorted_set_limits(settings: &Settings) -> PackLimits {
+    PackLimits {
+        entries: size(settings.zset_max_listpack_entries),
+        value: size(settings.zset_max_listpack_value),
     }
+}
 
-    pub(super) fn stream_limits(&self) -> NodeLimits {
-        let settings = &self.settings;
-        NodeLimits {
-            entries: size(settings.stream_node_max_entries),
-            bytes: size(settings.stream_node_max_bytes),
-        }
+pub(super) fn stream_limits(settings: &Settings) -> NodeLimits {
+    NodeLimits {
+        entries: size(settings.stream_node_max_entries),
+        bytes: size(settings.stream_node_max_bytes),
     }
+}
 
-    /// Converts a value from an RDB file or another node to the encoding that this node's settings demand.
-    pub(super) fn packed(&self, mut value: Value) -> Value {
-        match &mut value {
-            Value::String(_) | Value::List(_) | Value::Stream(_) => {}
-            // Valkey never stores a hash with field TTLs as a listpack (DV-82).
-            Value::Hash(hash)
-                if hash.supports_field_ttls() && self.behaviour.has(Change::OwnFieldTtlEncoding) =>
-            {
-                hash.set_packed(false)
-            }
-            Value::Hash(hash) => hash.pack(self.hash_limits()),
-            Value::Set(set) => set.pack(self.set_limits()),
-            Value::SortedSet(set) => set.pack(self.sorted_set_limits()),
+/// Converts a value from an RDB file or another node to the encoding that this node's settings demand.
+pub(super) fn packed(settings: &Settings, behaviour: Behaviour, mut value: Value) -> Value {
+    match &mut value {
+        Value::String(_) | Value::List(_) | Value::Stream(_) => {}
+        // Valkey never stores a hash with field TTLs as a listpack (DV-82).
+        Value::Hash(hash) if hash.supports_field_ttls() && behaviour.has(Change::OwnFieldTtlEncoding) => {
+            hash.set_packed(false)
         }
-        value
+        Value::Hash(hash) => hash.pack(hash_limits(settings)),
+        Value::Set(set) => set.pack(set_limits(settings, behaviour)),
+        Value::SortedSet(set) => set.pack(sorted_set_limits(settings)),
     }
+    value
 }

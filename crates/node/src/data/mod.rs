@@ -4,8 +4,9 @@
 //! |---|---|
 //! | `keyspace`, `eviction` | the keys and their values; eviction under `maxmemory` |
 //! | `import_mode` | the suspension of expiry and eviction while a tool fills a Valkey master |
-//! | `databases` | the selected database; MOVE and COPY between databases |
-//! | `commands` | the commands on keys, and on persistence |
+//! | `databases` | the selected database |
+//! | `commands` | the commands on keys |
+//! | `execution`, `expiry` | runs those commands and propagates their writes; active expiry |
 //! | `replication` | the replication stream, the link to the master, and the attached replicas |
 //! | `persistence`, `disk` | the AOF and RDB snapshots; disk requests |
 //! | `rdb`, `listpack` | the format of snapshots and of DUMP |
@@ -26,6 +27,8 @@ mod counts;
 pub(crate) mod databases;
 pub mod disk;
 mod eviction;
+pub(crate) mod execution;
+mod expiry;
 mod import_mode;
 pub(crate) mod key_events;
 pub mod keyspace;
@@ -43,15 +46,15 @@ mod slot_import;
 use std::sync::Arc;
 
 use rcsim_observe::reason::ExitCause;
-use rcsim_protocol::{Behaviour, Command, NodeId, NodeIx, Registry, ReplicationId, Rule, Settings, SlotSet};
+use rcsim_protocol::{Behaviour, Command, NodeId, NodeIx, Registry, ReplicationId, Rule, Settings};
 
 use crate::clock::Clock;
 use crate::context::Context;
 use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
-use commands::access::Execution;
 use counts::DataCounts;
 use eviction::Eviction;
+use execution::Execution;
 use import_mode::ImportMode;
 use key_events::KeyNotice;
 use keyspace::Keyspace;
@@ -59,6 +62,7 @@ use migration::Migration;
 use persistence::Persistence;
 use replication::Replication;
 use slot_export::Exports;
+use slot_import::Imports;
 pub use slot_import::SlotImport;
 
 /// The calls that `Data` makes to the clients' side of the node.
@@ -110,9 +114,7 @@ pub(crate) struct Data {
     counts: DataCounts,
     /// The running exports of atomic slot migrations.
     exports: Exports,
-    imports: Vec<SlotImport>,
-    /// The slots of `imports`; their keys are hidden from clients.
-    imported: SlotSet,
+    imports: Imports,
     /// Key events for keyspace notifications and client tracking.
     notices: Vec<KeyNotice>,
     /// At least one client has tracking on, and needs invalidations.
@@ -148,8 +150,7 @@ impl Data {
             migration: Migration::default(),
             counts: DataCounts::default(),
             exports: Exports::new(),
-            imports: Vec::new(),
-            imported: SlotSet::empty(),
+            imports: Imports::new(Vec::new()),
             notices: Vec::new(),
             is_cached_by_clients: false,
             was_flushed: false,
@@ -181,11 +182,6 @@ impl Data {
     /// Whether a MIGRATE is blocking the process (MG-1).
     pub(crate) fn is_migrating(&self) -> bool {
         self.migration.is_running()
-    }
-
-    /// Records that all keys were flushed, which fails the running slot migrations (DV-59).
-    fn note_flush_during_slot_migration(&mut self) {
-        self.was_flushed = !self.exports.is_empty() || !self.imported.is_empty();
     }
 
     /// Returns whether all keys were flushed during a slot migration, and clears that flag.

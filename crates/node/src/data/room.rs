@@ -11,6 +11,7 @@ use super::Data;
 use super::keyspace::Value;
 use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
+use crate::data::limits::max_string_length;
 use crate::text::arguments::{integer, word};
 
 /// The memory of one key or one element of a reply, beside its own bytes.
@@ -52,7 +53,7 @@ impl Data {
         let number = |index| integer(command, index).and_then(|it| u64::try_from(it).ok()).unwrap_or(0);
         // A longer string is refused by the command itself, with the error of a real server.
         let padding_to = |len: u64| {
-            let is_allowed = len < self.max_string_length() as u64;
+            let is_allowed = len < max_string_length(&self.settings, self.execution.replayed) as u64;
             if is_allowed { len.saturating_sub(self.size_at(command, 1)) } else { 0 }
         };
         match name {

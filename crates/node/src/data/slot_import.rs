@@ -8,7 +8,7 @@ use rcsim_protocol::{Command, NodeId, Slot, SlotSet, key_slot};
 use crate::command_table::CommandTable;
 use crate::context::Context;
 use crate::data::Data;
-use crate::data::keyspace::DatabaseId;
+use crate::data::keyspace::{DatabaseId, Keyspace};
 
 /// A running import.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,43 +27,58 @@ impl SlotImport {
     }
 }
 
+/// The running imports.
+#[derive(Clone, Debug)]
+pub(crate) struct Imports {
+    running: Vec<SlotImport>,
+    slots: SlotSet,
+}
+
+impl Imports {
+    pub(super) fn new(running: Vec<SlotImport>) -> Imports {
+        Imports {
+            slots: running.iter().fold(SlotSet::empty(), |all, import| all.union(&import.slots())),
+            running,
+        }
+    }
+
+    pub(super) fn has_slots(&self) -> bool {
+        !self.slots.is_empty()
+    }
+
+    /// Whether a key is in a slot that is still being imported.
+    pub(crate) fn hides(&self, key: &[u8]) -> bool {
+        self.has_slots() && self.slots.contains(key_slot(key))
+    }
+
+    /// The number of keys of the selected database in slots that are still being imported.
+    pub(super) fn count_hidden(&self, keyspace: &Keyspace) -> usize {
+        self.slots.iter().map(|slot| keyspace.count_in_slot(slot)).sum()
+    }
+}
+
 impl Data {
     /// Marks slots as being imported, which hides their keys from clients.
     pub(crate) fn begin_import(&mut self, name: NodeId, ranges: &[(Slot, Slot)]) {
-        let mut imports = std::mem::take(&mut self.imports);
+        let mut imports = std::mem::take(&mut self.imports.running);
         imports.push(SlotImport { name, ranges: ranges.to_vec() });
-        self.set_imports(imports);
+        self.imports = Imports::new(imports);
     }
 
     /// Clears the import mark of a job's slots, after the import has succeeded or failed.
     pub(crate) fn end_import(&mut self, name: NodeId) {
-        let mut imports = std::mem::take(&mut self.imports);
+        let mut imports = std::mem::take(&mut self.imports.running);
         imports.retain(|import| import.name != name);
-        self.set_imports(imports);
+        self.imports = Imports::new(imports);
     }
 
     pub(crate) fn imports(&self) -> &[SlotImport] {
-        &self.imports
+        &self.imports.running
     }
 
-    pub(in crate::data) fn set_imports(&mut self, imports: Vec<SlotImport>) {
-        self.imported = imports.iter().fold(SlotSet::empty(), |all, import| all.union(&import.slots()));
-        self.imports = imports;
-    }
-
-    /// Whether a key is in a slot that is still being imported.
-    pub(crate) fn is_key_being_imported(&self, key: &[u8]) -> bool {
-        !self.imported.is_empty() && self.imported.contains(key_slot(key))
-    }
-
-    /// The number of keys of the selected database in slots that are still being imported.
-    pub(crate) fn count_keys_being_imported(&self) -> usize {
-        self.imported.iter().map(|slot| self.keyspace.count_in_slot(slot)).sum()
-    }
-
-    /// The same for all databases.
+    /// The number of keys of all databases in slots that are still being imported.
     pub(crate) fn total_keys_being_imported(&self) -> usize {
-        self.imported.iter().map(|slot| self.keyspace.total_in_slot(slot)).sum()
+        self.imports.slots.iter().map(|slot| self.keyspace.total_in_slot(slot)).sum()
     }
 
     /// Applies and propagates a write from the migration's source. Returns false if `maxmemory` leaves no room for it.

@@ -18,8 +18,9 @@ const SHARED: [&str; 7] = ["clock", "command_table", "context", "drafts", "effec
 const TYPES: [(&str, &str); 4] =
     [("data", "Data"), ("cluster", "Cluster"), ("migration", "SlotMigrations"), ("server", "Server")];
 
-/// The limit for the methods of `Node`, including those of traits.
-const MAX_HUB_METHODS: usize = 100;
+/// The limits for the methods of the hub and of the parts, including those of traits.
+const MAX_METHODS: [(&str, usize); 5] =
+    [("Node", 100), ("Data", 330), ("Cluster", 380), ("SlotMigrations", 100), ("Server", 340)];
 
 fn source() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src")
@@ -115,22 +116,32 @@ fn only_command_handlers_take_the_hub_as_an_argument() {
 }
 
 #[test]
-fn the_hub_has_few_methods() {
-    let mut methods = 0;
-    for (_, text) in files(&source()) {
-        let mut is_in_hub = false;
-        for (_, line) in code(&text) {
+fn the_hub_and_the_parts_do_not_grow_without_limit() {
+    let sources = files(&source());
+    for (name, limit) in MAX_METHODS {
+        let (mut methods, mut is_inside) = (0, false);
+        for (_, line) in sources.iter().flat_map(|(_, text)| code(text)) {
             if line.starts_with("impl") || line.starts_with('}') {
-                is_in_hub = line.ends_with(" Node {");
+                is_inside = line.ends_with(&format!(" {name} {{"));
             }
-            methods += usize::from(is_in_hub && line.split_whitespace().any(|word| word == "fn"));
+            methods += usize::from(is_inside && line.split_whitespace().any(|word| word == "fn"));
         }
+        assert!(
+            (1..=limit).contains(&methods),
+            "{name} has {methods} methods, and {limit} are allowed. Move the new work to the type that owns its state."
+        );
     }
-    assert!(methods > 0, "the methods of Node were not found");
-    assert!(
-        methods <= MAX_HUB_METHODS,
-        "Node has {methods} methods, and {MAX_HUB_METHODS} are allowed. Move the new work into the part that owns its state."
-    );
+}
+
+#[test]
+fn a_command_on_keys_gets_only_its_context() {
+    for (path, text) in files(&source().join("data/commands")) {
+        let mut words = code(&text).flat_map(|(_, line)| line.split(|letter| !is_in_identifier(letter)));
+        assert!(
+            !words.any(|word| word == "Data"),
+            "src/{path} names `Data`. Add what it needs to `KeyContext`."
+        );
+    }
 }
 
 #[test]

@@ -2,9 +2,10 @@
 
 use rcsim_protocol::{Command, Reply};
 
+use super::KeyContext;
 use super::bitmaps::bit_offset;
-use crate::data::Data;
 use crate::data::keyspace::{KeyChange, StringForm};
+use crate::data::limits::max_string_length;
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word};
 use crate::text::numbers::parse_canonical_integer;
 
@@ -142,58 +143,60 @@ fn parse_operations(
     Ok(operations)
 }
 
-impl Data {
-    pub(crate) fn bitfield_command(&mut self, command: &Command) -> ReplyResult {
-        let operations = parse_operations(command, false, self.max_string_length())?;
-        self.run_bitfield_operations(word(command, 1), &operations)
-    }
+pub(crate) fn bitfield(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let operations = parse_operations(command, false, max_string_length(cx.settings, cx.execution.replayed))?;
+    run_bitfield_operations(cx, word(command, 1), &operations)
+}
 
-    pub(crate) fn bitfield_ro_command(&mut self, command: &Command) -> ReplyResult {
-        let operations = parse_operations(command, true, self.max_string_length())?;
-        self.run_bitfield_operations(word(command, 1), &operations)
-    }
+pub(crate) fn bitfield_ro(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let operations = parse_operations(command, true, max_string_length(cx.settings, cx.execution.replayed))?;
+    run_bitfield_operations(cx, word(command, 1), &operations)
+}
 
-    fn run_bitfield_operations(&mut self, key: &[u8], operations: &[FieldOperation]) -> ReplyResult {
-        let writes = operations.iter().filter(|operation| !matches!(operation.action, FieldAction::Get));
-        if writes.clone().next().is_none() {
-            self.begin_reading_sources();
-        }
-        let old = self.string_at(key)?.unwrap_or_default();
-        let needed = writes.clone().map(|it| (it.offset + it.kind.bits as usize - 1) / 8 + 1).max();
-        let mut bytes = old.to_vec();
-        if let Some(needed) = needed {
-            bytes.resize(bytes.len().max(needed), 0);
-        }
-        let (mut replies, mut changes) = (Vec::new(), 0);
-        for FieldOperation { kind, offset, overflow, action } in operations {
-            let before = kind.get(&bytes, *offset);
-            let (wanted, tells_old) = match action {
-                FieldAction::Get => {
-                    replies.push(Reply::Integer(before as i64));
-                    continue;
-                }
-                FieldAction::Set(number) if kind.is_signed => (i128::from(*number), true),
-                // The value for an unsigned field is read as an unsigned 64-bit number.
-                FieldAction::Set(number) => (i128::from(*number as u64), true),
-                FieldAction::Add(number) => (before + i128::from(*number), false),
-            };
-            let Some(new) = kind.apply_overflow(wanted, *overflow) else {
-                replies.push(Reply::Null);
+fn run_bitfield_operations(
+    cx: &mut KeyContext<'_>,
+    key: &[u8],
+    operations: &[FieldOperation],
+) -> ReplyResult {
+    let writes = operations.iter().filter(|operation| !matches!(operation.action, FieldAction::Get));
+    if writes.clone().next().is_none() {
+        cx.begin_reading_sources();
+    }
+    let old = cx.string_at(key)?.unwrap_or_default();
+    let needed = writes.clone().map(|it| (it.offset + it.kind.bits as usize - 1) / 8 + 1).max();
+    let mut bytes = old.to_vec();
+    if let Some(needed) = needed {
+        bytes.resize(bytes.len().max(needed), 0);
+    }
+    let (mut replies, mut changes) = (Vec::new(), 0);
+    for FieldOperation { kind, offset, overflow, action } in operations {
+        let before = kind.get(&bytes, *offset);
+        let (wanted, tells_old) = match action {
+            FieldAction::Get => {
+                replies.push(Reply::Integer(before as i64));
                 continue;
-            };
-            kind.put(&mut bytes, *offset, new);
-            changes += usize::from(new != before || bytes.len() > old.len());
-            replies.push(Reply::Integer(if tells_old { before } else { new } as i64));
-        }
-        if needed.is_some() {
-            // A string that was only extended with zeros counts as unchanged, so the command is not propagated.
-            self.store_string_without_dirty(key, bytes);
-            if changes == 0 {
-                self.keyspace.explain(KeyChange::Lengthened);
             }
-            self.keyspace.set_string_form(key, StringForm::Edited);
-            self.add_dirty(changes);
-        }
-        Ok(Reply::Array(replies))
+            FieldAction::Set(number) if kind.is_signed => (i128::from(*number), true),
+            // The value for an unsigned field is read as an unsigned 64-bit number.
+            FieldAction::Set(number) => (i128::from(*number as u64), true),
+            FieldAction::Add(number) => (before + i128::from(*number), false),
+        };
+        let Some(new) = kind.apply_overflow(wanted, *overflow) else {
+            replies.push(Reply::Null);
+            continue;
+        };
+        kind.put(&mut bytes, *offset, new);
+        changes += usize::from(new != before || bytes.len() > old.len());
+        replies.push(Reply::Integer(if tells_old { before } else { new } as i64));
     }
+    if needed.is_some() {
+        // A string that was only extended with zeros counts as unchanged, so the command is not propagated.
+        cx.store_string_without_dirty(key, bytes);
+        if changes == 0 {
+            cx.keyspace.explain(KeyChange::Lengthened);
+        }
+        cx.keyspace.set_string_form(key, StringForm::Edited);
+        cx.add_dirty(changes);
+    }
+    Ok(Reply::Array(replies))
 }

@@ -2,8 +2,9 @@
 
 use rcsim_protocol::{Change, Command, Reply};
 
-use crate::data::Data;
+use super::KeyContext;
 use crate::data::keyspace::{Bytes, KeyEntry, StringForm, Value};
+use crate::data::limits::max_string_length;
 use crate::text::arguments::{ReplyResult, integer, required_integer, syntax_error, text, word};
 
 /// Checks that a bit offset fits into a string of at most `longest` bytes.
@@ -117,117 +118,115 @@ fn parse_operator(command: &Command, has_more: bool) -> Result<BitOperator, Repl
     })
 }
 
-impl Data {
-    pub(crate) fn getbit_command(&mut self, command: &Command) -> ReplyResult {
-        let offset = bit_offset(integer(command, 2), self.max_string_length())?;
-        let bytes = self.string_at(word(command, 1))?.unwrap_or_default();
-        Ok(Reply::Integer(bit_at(&bytes, offset).into()))
-    }
+pub(crate) fn getbit(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let offset = bit_offset(integer(command, 2), max_string_length(cx.settings, cx.execution.replayed))?;
+    let bytes = cx.string_at(word(command, 1))?.unwrap_or_default();
+    Ok(Reply::Integer(bit_at(&bytes, offset).into()))
+}
 
-    pub(crate) fn setbit_command(&mut self, command: &Command) -> ReplyResult {
-        let offset = bit_offset(integer(command, 2), self.max_string_length())?;
-        let value = integer(command, 3).filter(|value| matches!(value, 0 | 1));
-        let value = value.ok_or_else(|| Reply::err("bit is not an integer or out of range"))? as u8;
-        let key = word(command, 1);
-        let before = self.string_at(key)?;
-        let mut bytes = before.as_deref().unwrap_or_default().to_vec();
-        let is_longer = offset >> 3 >= bytes.len();
-        if is_longer {
-            bytes.resize((offset >> 3) + 1, 0);
-        }
-        let old = bit_at(&bytes, offset);
-        if is_longer || old != value || before.is_none() {
-            bytes[offset >> 3] ^= (old ^ value) << (7 - offset % 8);
-            self.store_string(key, bytes);
-        }
-        // SETBIT changes the encoding to `raw`, even if the bit keeps its value.
-        self.keyspace.set_string_form(key, StringForm::Edited);
-        Ok(Reply::Integer(old.into()))
+pub(crate) fn setbit(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let offset = bit_offset(integer(command, 2), max_string_length(cx.settings, cx.execution.replayed))?;
+    let value = integer(command, 3).filter(|value| matches!(value, 0 | 1));
+    let value = value.ok_or_else(|| Reply::err("bit is not an integer or out of range"))? as u8;
+    let key = word(command, 1);
+    let before = cx.string_at(key)?;
+    let mut bytes = before.as_deref().unwrap_or_default().to_vec();
+    let is_longer = offset >> 3 >= bytes.len();
+    if is_longer {
+        bytes.resize((offset >> 3) + 1, 0);
     }
+    let old = bit_at(&bytes, offset);
+    if is_longer || old != value || before.is_none() {
+        bytes[offset >> 3] ^= (old ^ value) << (7 - offset % 8);
+        cx.store_string(key, bytes);
+    }
+    // SETBIT changes the encoding to `raw`, even if the bit keeps its value.
+    cx.keyspace.set_string_form(key, StringForm::Edited);
+    Ok(Reply::Integer(old.into()))
+}
 
-    /// `BITCOUNT key [start end [BYTE | BIT]]`
-    pub(crate) fn bitcount_command(&mut self, command: &Command) -> ReplyResult {
-        let bounds = match command.len() {
-            3 if !self.behaviour.has(Change::BitcountEndIsOptional) => Err(syntax_error()),
-            5 if self.behaviour.has(Change::BitcountEndIsOptional) => parse_bounds_unit_first(command, 2),
-            _ => parse_bounds(command, 2),
-        };
-        let Some((bytes, (start, end, in_bits))) = self.read_bitmap(word(command, 1), bounds)? else {
-            return Ok(Reply::Integer(0));
-        };
-        let range = BitRange::resolve(start, end, bytes.len(), in_bits);
-        let count =
-            range.map_or(0, |range| range.bytes(&bytes).map(|(_, byte)| i64::from(byte.count_ones())).sum());
-        Ok(Reply::Integer(count))
-    }
+/// `BITCOUNT key [start end [BYTE | BIT]]`
+pub(crate) fn bitcount(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let bounds = match command.len() {
+        3 if !cx.behaviour.has(Change::BitcountEndIsOptional) => Err(syntax_error()),
+        5 if cx.behaviour.has(Change::BitcountEndIsOptional) => parse_bounds_unit_first(command, 2),
+        _ => parse_bounds(command, 2),
+    };
+    let Some((bytes, (start, end, in_bits))) = read_bitmap(cx, word(command, 1), bounds)? else {
+        return Ok(Reply::Integer(0));
+    };
+    let range = BitRange::resolve(start, end, bytes.len(), in_bits);
+    let count =
+        range.map_or(0, |range| range.bytes(&bytes).map(|(_, byte)| i64::from(byte.count_ones())).sum());
+    Ok(Reply::Integer(count))
+}
 
-    /// `BITPOS key bit [start [end [BYTE | BIT]]]`
-    pub(crate) fn bitpos_command(&mut self, command: &Command) -> ReplyResult {
-        let wanted = required_integer(command, 2)?;
-        if !matches!(wanted, 0 | 1) {
-            return Err(Reply::err("The bit argument must be 1 or 0."));
-        }
-        let bounds = parse_bounds_unit_first(command, 3);
-        let Some((bytes, (start, end, in_bits))) = self.read_bitmap(word(command, 1), bounds)? else {
-            return Ok(Reply::Integer(-wanted));
-        };
-        let Some(range) = BitRange::resolve(start, end, bytes.len(), in_bits) else {
-            return Ok(Reply::Integer(-1));
-        };
-        let place = if wanted == 1 {
-            let mut set = range.bytes(&bytes).filter(|(_, byte)| *byte != 0);
-            set.next().map(|(index, byte)| index * 8 + byte.leading_zeros() as usize)
-        } else {
-            (range.first..=range.last).find(|offset| bit_at(&bytes, *offset) == 0)
-        };
-        Ok(Reply::Integer(match place {
-            Some(place) => place as i64,
-            // Without an explicit end, the string counts as padded with zeros.
-            None if wanted == 0 && command.len() <= 4 => bytes.len() as i64 * 8,
-            None => -1,
-        }))
+/// `BITPOS key bit [start [end [BYTE | BIT]]]`
+pub(crate) fn bitpos(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let wanted = required_integer(command, 2)?;
+    if !matches!(wanted, 0 | 1) {
+        return Err(Reply::err("The bit argument must be 1 or 0."));
     }
+    let bounds = parse_bounds_unit_first(command, 3);
+    let Some((bytes, (start, end, in_bits))) = read_bitmap(cx, word(command, 1), bounds)? else {
+        return Ok(Reply::Integer(-wanted));
+    };
+    let Some(range) = BitRange::resolve(start, end, bytes.len(), in_bits) else {
+        return Ok(Reply::Integer(-1));
+    };
+    let place = if wanted == 1 {
+        let mut set = range.bytes(&bytes).filter(|(_, byte)| *byte != 0);
+        set.next().map(|(index, byte)| index * 8 + byte.leading_zeros() as usize)
+    } else {
+        (range.first..=range.last).find(|offset| bit_at(&bytes, *offset) == 0)
+    };
+    Ok(Reply::Integer(match place {
+        Some(place) => place as i64,
+        // Without an explicit end, the string counts as padded with zeros.
+        None if wanted == 0 && command.len() <= 4 => bytes.len() as i64 * 8,
+        None => -1,
+    }))
+}
 
-    /// Looks up a bitmap, unless the version reports invalid `bounds` before that (DV-91). `None` for a missing key.
-    fn read_bitmap(
-        &mut self,
-        key: &[u8],
-        bounds: Result<Bounds, Reply>,
-    ) -> Result<Option<(Bytes, Bounds)>, Reply> {
-        match bounds {
-            Err(error) if self.behaviour.has(Change::BitRangesAreCheckedFirst) => Err(error),
-            _ => self.string_at(key)?.map(|bytes| Ok((bytes, bounds?))).transpose(),
-        }
+/// Looks up a bitmap, unless the version reports invalid `bounds` before that (DV-91). `None` for a missing key.
+fn read_bitmap(
+    cx: &mut KeyContext<'_>,
+    key: &[u8],
+    bounds: Result<Bounds, Reply>,
+) -> Result<Option<(Bytes, Bounds)>, Reply> {
+    match bounds {
+        Err(error) if cx.behaviour.has(Change::BitRangesAreCheckedFirst) => Err(error),
+        _ => cx.string_at(key)?.map(|bytes| Ok((bytes, bounds?))).transpose(),
     }
+}
 
-    /// `BITOP operator destination key...`
-    pub(crate) fn bitop_command(&mut self, command: &Command) -> ReplyResult {
-        let combine = parse_operator(command, self.behaviour.has(Change::BitopHasMoreOperators))?;
-        self.begin_reading_sources();
-        let mut sources: Vec<Bytes> = Vec::new();
-        for key in command.words().skip(3) {
-            sources.push(self.string_at(key)?.unwrap_or_default());
-        }
-        self.end_reading_sources();
-        let (key, len) = (word(command, 2), sources.iter().map(|bytes| bytes.len()).max().unwrap_or(0));
-        if len == 0 {
-            let was_there = self.keyspace.remove(key).is_some();
-            self.add_dirty(usize::from(was_there));
-            return Ok(Reply::Integer(0));
-        }
-        let mut others = Vec::new();
-        let combined = |index: usize| {
-            let byte = |bytes: &Bytes| bytes.get(index).copied().unwrap_or(0);
-            others.clear();
-            others.extend(sources[1..].iter().map(byte));
-            combine(byte(&sources[0]), &others)
-        };
-        let result: Vec<u8> = (0..len).map(combined).collect();
-        self.look_up(key);
-        self.announce_overwrite(key, "string");
-        self.keyspace.insert(key, KeyEntry::without_ttl(Value::String(result.into())));
-        self.keyspace.set_string_form(key, StringForm::Edited);
-        self.add_dirty(1);
-        Ok(Reply::Integer(len as i64))
+/// `BITOP operator destination key...`
+pub(crate) fn bitop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let combine = parse_operator(command, cx.behaviour.has(Change::BitopHasMoreOperators))?;
+    cx.begin_reading_sources();
+    let mut sources: Vec<Bytes> = Vec::new();
+    for key in command.words().skip(3) {
+        sources.push(cx.string_at(key)?.unwrap_or_default());
     }
+    cx.end_reading_sources();
+    let (key, len) = (word(command, 2), sources.iter().map(|bytes| bytes.len()).max().unwrap_or(0));
+    if len == 0 {
+        let was_there = cx.keyspace.remove(key).is_some();
+        cx.add_dirty(usize::from(was_there));
+        return Ok(Reply::Integer(0));
+    }
+    let mut others = Vec::new();
+    let combined = |index: usize| {
+        let byte = |bytes: &Bytes| bytes.get(index).copied().unwrap_or(0);
+        others.clear();
+        others.extend(sources[1..].iter().map(byte));
+        combine(byte(&sources[0]), &others)
+    };
+    let result: Vec<u8> = (0..len).map(combined).collect();
+    cx.look_up(key);
+    cx.announce_overwrite(key, "string");
+    cx.keyspace.insert(key, KeyEntry::without_ttl(Value::String(result.into())));
+    cx.keyspace.set_string_form(key, StringForm::Edited);
+    cx.add_dirty(1);
+    Ok(Reply::Integer(len as i64))
 }

@@ -6,8 +6,8 @@
 
 use rcsim_protocol::{Command, Reply, Slot, key_slot};
 
-use super::scan::{ScanFilter, pattern_slot};
-use crate::data::Data;
+use super::KeyContext;
+use super::scan::{ScanFilter, pattern_slot, scan_keys};
 use crate::data::keyspace::Keyspace;
 use crate::text::arguments::{ReplyResult, word};
 
@@ -37,40 +37,38 @@ fn parse_cursor(cursor: &[u8]) -> Option<(&[u8], Slot, u64)> {
     Some((parts.next()?, key_slot(parts.next()?), std::str::from_utf8(parts.next()?).ok()?.parse().ok()?))
 }
 
-impl Data {
-    /// `CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]`. `fingerprint` identifies this process;
-    /// `end_of_range` returns the last of the consecutive slots that have the same owner as a given slot.
-    pub(crate) fn clusterscan_command(
-        &mut self,
-        command: &Command,
-        fingerprint: &str,
-        end_of_range: impl FnOnce(Slot) -> Slot,
-    ) -> ReplyResult {
-        let reply = |cursor: String, keys| Ok(Reply::Array(vec![Reply::bulk(cursor), Reply::Array(keys)]));
-        let filter = ScanFilter::parse(command, 1, self.behaviour.version)?;
-        let matching = filter.pattern.and_then(pattern_slot);
-        let only = filter.slot.or(matching);
-        let first = only.or(Slot::new(0)).filter(|_| matching.is_none() || matching == only);
-        if word(command, 1) == b"0" {
-            return reply(start_cursor(first), Vec::new());
-        }
-        let (issuer, slot, position) =
-            parse_cursor(word(command, 1)).ok_or_else(|| Reply::err("Invalid cursor"))?;
-        if filter.slot.is_some_and(|given| given != slot) {
-            return Err(Reply::err("Cursor slot mismatch with SLOT argument"));
-        }
-        if matching.is_some_and(|matching| matching != slot) {
-            return reply(start_cursor(first.filter(|first| *first > slot)), Vec::new());
-        }
-        let is_valid = issuer == fingerprint.as_bytes() && Keyspace::slot_of_cursor(position) == Some(slot);
-        let from = if is_valid { position } else { Keyspace::cursor_of_slot(slot) };
-        let last = only.unwrap_or_else(|| end_of_range(slot));
-        let (next, keys) = self.scan_keys(from, Some(last), &filter);
-        filter.check_limit()?;
-        let cursor = match Keyspace::slot_of_cursor(next).filter(|_| next != 0) {
-            Some(slot) => format!("{fingerprint}-{{{}}}-{next}", find_tag(slot)),
-            None => start_cursor(Slot::new(last.number() + 1).filter(|_| only.is_none())),
-        };
-        reply(cursor, keys)
+/// `CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]`. `fingerprint` identifies this process;
+/// `end_of_range` returns the last of the consecutive slots that have the same owner as a given slot.
+pub(crate) fn clusterscan(
+    cx: &mut KeyContext<'_>,
+    command: &Command,
+    fingerprint: &str,
+    end_of_range: impl FnOnce(Slot) -> Slot,
+) -> ReplyResult {
+    let reply = |cursor: String, keys| Ok(Reply::Array(vec![Reply::bulk(cursor), Reply::Array(keys)]));
+    let filter = ScanFilter::parse(command, 1, cx.behaviour.version)?;
+    let matching = filter.pattern.and_then(pattern_slot);
+    let only = filter.slot.or(matching);
+    let first = only.or(Slot::new(0)).filter(|_| matching.is_none() || matching == only);
+    if word(command, 1) == b"0" {
+        return reply(start_cursor(first), Vec::new());
     }
+    let (issuer, slot, position) =
+        parse_cursor(word(command, 1)).ok_or_else(|| Reply::err("Invalid cursor"))?;
+    if filter.slot.is_some_and(|given| given != slot) {
+        return Err(Reply::err("Cursor slot mismatch with SLOT argument"));
+    }
+    if matching.is_some_and(|matching| matching != slot) {
+        return reply(start_cursor(first.filter(|first| *first > slot)), Vec::new());
+    }
+    let is_valid = issuer == fingerprint.as_bytes() && Keyspace::slot_of_cursor(position) == Some(slot);
+    let from = if is_valid { position } else { Keyspace::cursor_of_slot(slot) };
+    let last = only.unwrap_or_else(|| end_of_range(slot));
+    let (next, keys) = scan_keys(cx, from, Some(last), &filter);
+    filter.check_limit()?;
+    let cursor = match Keyspace::slot_of_cursor(next).filter(|_| next != 0) {
+        Some(slot) => format!("{fingerprint}-{{{}}}-{next}", find_tag(slot)),
+        None => start_cursor(Slot::new(last.number() + 1).filter(|_| only.is_none())),
+    };
+    reply(cursor, keys)
 }

@@ -5,7 +5,8 @@
 use rcsim_protocol::{Change, Command, Reply, Version};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::data::Data;
+use super::KeyContext;
+use super::keys::del;
 use crate::text::arguments::{ReplyResult, word, wrong_arity};
 
 /// The number of hexadecimal digits in a digest.
@@ -55,39 +56,37 @@ fn digest(value: &[u8]) -> String {
     format!("{:0DIGEST_DIGITS$x}", xxh3_64(value))
 }
 
-impl Data {
-    pub(crate) fn digest_command(&mut self, command: &Command) -> ReplyResult {
-        Ok(self.string_at(word(command, 1))?.map_or(Reply::Null, |value| Reply::bulk(digest(&value))))
-    }
+pub(crate) fn digest_command(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    Ok(cx.string_at(word(command, 1))?.map_or(Reply::Null, |value| Reply::bulk(digest(&value))))
+}
 
-    /// `DELEX key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]`
-    pub(crate) fn delex_command(&mut self, command: &Command) -> ReplyResult {
-        match command.len() {
-            2 => return self.del_command(command),
-            4 => {}
-            _ => return Err(wrong_arity("delex")),
-        }
-        let key = word(command, 1);
-        let no_string = |_| Reply::err("Key should be of string type if conditions are specified");
-        let Some(value) = self.read_old_string(key).map_err(no_string)? else { return Ok(Reply::Integer(0)) };
-        let comparison = Comparison::parse(command, 2, self.behaviour.version)
-            .ok_or_else(|| Reply::err("Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"))?;
-        Ok(self.delete_if(comparison.is_met_by(Some(&value))?, key))
+/// `DELEX key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]`
+pub(crate) fn delex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    match command.len() {
+        2 => return del(cx, command),
+        4 => {}
+        _ => return Err(wrong_arity("delex")),
     }
+    let key = word(command, 1);
+    let no_string = |_| Reply::err("Key should be of string type if conditions are specified");
+    let Some(value) = cx.read_old_string(key).map_err(no_string)? else { return Ok(Reply::Integer(0)) };
+    let comparison = Comparison::parse(command, 2, cx.behaviour.version)
+        .ok_or_else(|| Reply::err("Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"))?;
+    Ok(delete_if(cx, comparison.is_met_by(Some(&value))?, key))
+}
 
-    pub(crate) fn delifeq_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        let is_equal = self.string_at(key)?.as_deref() == command.word(2);
-        Ok(self.delete_if(is_equal, key))
-    }
+pub(crate) fn delifeq(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    let is_equal = cx.string_at(key)?.as_deref() == command.word(2);
+    Ok(delete_if(cx, is_equal, key))
+}
 
-    /// Deletes an existing key if its condition is met, and propagates that as DEL. Returns the number of deleted keys.
-    fn delete_if(&mut self, is_met: bool, key: &[u8]) -> Reply {
-        if is_met {
-            self.keyspace.remove(key);
-            self.add_dirty(1);
-            self.propagate_as(&[b"DEL", key]);
-        }
-        Reply::Integer(is_met.into())
+/// Deletes an existing key if its condition is met, and propagates that as DEL. Returns the number of deleted keys.
+fn delete_if(cx: &mut KeyContext<'_>, is_met: bool, key: &[u8]) -> Reply {
+    if is_met {
+        cx.keyspace.remove(key);
+        cx.add_dirty(1);
+        cx.propagate_as(&[b"DEL", key]);
     }
+    Reply::Integer(is_met.into())
 }

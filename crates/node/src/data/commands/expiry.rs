@@ -2,9 +2,9 @@
 //!
 //! Rules: RP-32. Expiry is always propagated as an absolute time (PEXPIREAT), or as DEL if the time has already passed.
 
-use rcsim_protocol::{Change, Command, Reply};
+use rcsim_protocol::{Behaviour, Change, Command, Reply, Settings};
 
-use crate::data::Data;
+use super::KeyContext;
 use crate::data::keyspace::KeyChange;
 use crate::text::arguments::{ReplyResult, argument_for_error, required_integer, word};
 
@@ -99,100 +99,102 @@ impl Conditions {
     }
 }
 
-impl Data {
-    /// The command that is propagated for a key that has expired (CF-42).
-    pub(in crate::data) fn expiry_delete_command(&self) -> &'static [u8] {
-        if self.settings.lazyfree_lazy_expire { b"UNLINK" } else { b"DEL" }
-    }
+/// The command that is propagated for a key that has expired (CF-42).
+pub(in crate::data) fn expiry_delete_command(settings: &Settings) -> &'static [u8] {
+    if settings.lazyfree_lazy_expire { b"UNLINK" } else { b"DEL" }
+}
 
-    /// The command that is propagated for a key that another command deletes as a side effect.
-    pub(in crate::data) fn server_delete_command(&self) -> &'static [u8] {
-        let unlinks = self.settings.lazyfree_lazy_server_del && self.behaviour.has(Change::SideEffectsUnlink);
-        if unlinks { b"UNLINK" } else { b"DEL" }
-    }
+/// The command that is propagated for a key that another command deletes as a side effect.
+pub(in crate::data) fn server_delete_command(settings: &Settings, behaviour: Behaviour) -> &'static [u8] {
+    let unlinks = settings.lazyfree_lazy_server_del && behaviour.has(Change::SideEffectsUnlink);
+    if unlinks { b"UNLINK" } else { b"DEL" }
+}
 
-    pub(crate) fn expire_command(&mut self, command: &Command) -> ReplyResult {
-        self.expire(command, Expiry { index: 2, seconds: true, relative: true })
-    }
+pub(crate) fn expire_command(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    expire(cx, command, Expiry { index: 2, seconds: true, relative: true })
+}
 
-    pub(crate) fn pexpire_command(&mut self, command: &Command) -> ReplyResult {
-        self.expire(command, Expiry { index: 2, seconds: false, relative: true })
-    }
+pub(crate) fn pexpire(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    expire(cx, command, Expiry { index: 2, seconds: false, relative: true })
+}
 
-    pub(crate) fn expireat_command(&mut self, command: &Command) -> ReplyResult {
-        self.expire(command, Expiry { index: 2, seconds: true, relative: false })
-    }
+pub(crate) fn expireat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    expire(cx, command, Expiry { index: 2, seconds: true, relative: false })
+}
 
-    pub(crate) fn pexpireat_command(&mut self, command: &Command) -> ReplyResult {
-        self.expire(command, Expiry { index: 2, seconds: false, relative: false })
-    }
+pub(crate) fn pexpireat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    expire(cx, command, Expiry { index: 2, seconds: false, relative: false })
+}
 
-    fn expire(&mut self, command: &Command, expiry: Expiry) -> ReplyResult {
-        let (key, conditions) = (word(command, 1), Conditions::parse(command, 3..command.len())?);
-        let number = required_integer(command, expiry.index)?;
-        let until =
-            expiry.to_unix_ms(number, self.clock.key_ms()).ok_or_else(|| invalid_expire_time(command))?;
-        let Some(entry) = self.look_up(key) else { return Ok(Reply::Integer(0)) };
-        if !conditions.are_met(entry.expires_at_ms, until) {
-            return Ok(Reply::Integer(0));
+fn expire(cx: &mut KeyContext<'_>, command: &Command, expiry: Expiry) -> ReplyResult {
+    let (key, conditions) = (word(command, 1), Conditions::parse(command, 3..command.len())?);
+    let number = required_integer(command, expiry.index)?;
+    let until = expiry.to_unix_ms(number, cx.clock.key_ms()).ok_or_else(|| invalid_expire_time(command))?;
+    let Some(entry) = cx.look_up(key) else { return Ok(Reply::Integer(0)) };
+    if !conditions.are_met(entry.expires_at_ms, until) {
+        return Ok(Reply::Integer(0));
+    }
+    let options: Vec<&[u8]> = command.words().skip(3).collect();
+    set_expiry_or_delete(cx, key, until, &options);
+    Ok(Reply::Integer(1))
+}
+
+/// Sets the expiry time of an existing key; a master deletes the key if that time has passed. Options such as NX are
+/// propagated too, although they were already checked.
+pub(in crate::data) fn set_expiry_or_delete(
+    cx: &mut KeyContext<'_>,
+    key: &[u8],
+    until: i64,
+    options: &[&[u8]],
+) {
+    cx.add_dirty(1);
+    if cx.expires_immediately(until) {
+        if cx.behaviour.has(Change::PastExpiryDeletes) {
+            cx.keyspace.remove_with_reason(KeyChange::Expired, key);
+            cx.counts.expired_keys += 1;
+        } else {
+            cx.keyspace.remove(key);
         }
-        let options: Vec<&[u8]> = command.words().skip(3).collect();
-        self.set_expiry_or_delete(key, until, &options);
-        Ok(Reply::Integer(1))
+        return cx.propagate_as(&[expiry_delete_command(cx.settings), key]);
     }
+    cx.keyspace.set_expiry(key, Some(until));
+    let until = until.to_string();
+    cx.propagate_as(&[&[b"PEXPIREAT", key, until.as_bytes()], options].concat());
+}
 
-    /// Sets the expiry time of an existing key; a master deletes the key if that time has passed. Options such as NX are
-    /// propagated too, although they were already checked.
-    pub(in crate::data) fn set_expiry_or_delete(&mut self, key: &[u8], until: i64, options: &[&[u8]]) {
-        self.add_dirty(1);
-        if self.expires_immediately(until) {
-            if self.behaviour.has(Change::PastExpiryDeletes) {
-                self.keyspace.remove_with_reason(KeyChange::Expired, key);
-                self.counts.expired_keys += 1;
-            } else {
-                self.keyspace.remove(key);
-            }
-            return self.propagate_as(&[self.expiry_delete_command(), key]);
-        }
-        self.keyspace.set_expiry(key, Some(until));
-        let until = until.to_string();
-        self.propagate_as(&[&[b"PEXPIREAT", key, until.as_bytes()], options].concat());
-    }
+pub(crate) fn ttl(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let now = cx.clock.key_ms();
+    expiry_reply(cx, command, |until| ((until - now).max(0) + 500) / 1000)
+}
 
-    pub(crate) fn ttl_command(&mut self, command: &Command) -> ReplyResult {
-        let now = self.clock.key_ms();
-        self.expiry_reply(command, |until| ((until - now).max(0) + 500) / 1000)
-    }
+pub(crate) fn pttl(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let now = cx.clock.key_ms();
+    expiry_reply(cx, command, |until| (until - now).max(0))
+}
 
-    pub(crate) fn pttl_command(&mut self, command: &Command) -> ReplyResult {
-        let now = self.clock.key_ms();
-        self.expiry_reply(command, |until| (until - now).max(0))
-    }
+pub(crate) fn expiretime(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    expiry_reply(cx, command, |until| until.saturating_add(500) / 1000)
+}
 
-    pub(crate) fn expiretime_command(&mut self, command: &Command) -> ReplyResult {
-        self.expiry_reply(command, |until| until.saturating_add(500) / 1000)
-    }
+pub(crate) fn pexpiretime(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    expiry_reply(cx, command, |until| until)
+}
 
-    pub(crate) fn pexpiretime_command(&mut self, command: &Command) -> ReplyResult {
-        self.expiry_reply(command, |until| until)
-    }
+/// Replies with a key's expiry time, converted by `form`; -1 if it has no TTL, -2 if it does not exist.
+fn expiry_reply(cx: &mut KeyContext<'_>, command: &Command, form: impl Fn(i64) -> i64) -> ReplyResult {
+    let time = match cx.peek(word(command, 1)) {
+        None => -2,
+        Some(entry) => entry.expires_at_ms.map_or(-1, form),
+    };
+    Ok(Reply::Integer(time))
+}
 
-    /// Replies with a key's expiry time, converted by `form`; -1 if it has no TTL, -2 if it does not exist.
-    fn expiry_reply(&mut self, command: &Command, form: impl Fn(i64) -> i64) -> ReplyResult {
-        let time = match self.peek(word(command, 1)) {
-            None => -2,
-            Some(entry) => entry.expires_at_ms.map_or(-1, form),
-        };
-        Ok(Reply::Integer(time))
+pub(crate) fn persist(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    let ends = cx.look_up(key).is_some_and(|entry| entry.expires_at_ms.is_some());
+    if ends {
+        cx.keyspace.set_expiry(key, None);
+        cx.add_dirty(1);
     }
-
-    pub(crate) fn persist_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        let ends = self.look_up(key).is_some_and(|entry| entry.expires_at_ms.is_some());
-        if ends {
-            self.keyspace.set_expiry(key, None);
-            self.add_dirty(1);
-        }
-        Ok(Reply::Integer(i64::from(ends)))
-    }
+    Ok(Reply::Integer(i64::from(ends)))
 }

@@ -3,68 +3,69 @@
 //! This file handles only their source code. `server/scripts` runs a client's library to validate it before it is stored;
 //! a replicated library was validated by the master. Rules: CM-33.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 
-use crate::data::Data;
-use crate::data::keyspace::{Bytes, Functions};
+use super::KeyContext;
+use crate::data::keyspace::{Bytes, Functions, Keyspace};
 use crate::data::rdb;
 use crate::text::arguments::{ReplyResult, argument_for_error, text, word};
 
-impl Data {
-    /// Computes the libraries after FUNCTION LOAD, DELETE, FLUSH or RESTORE, and the reply, without storing them.
-    pub(crate) fn compute_function_change(&self, command: &Command) -> Result<(Functions, Reply), Reply> {
-        let mut functions = self.keyspace.functions().clone();
-        let reply = match () {
-            () if command.is(1, "load") => Reply::bulk(load_library(&mut functions, command)?),
-            () if command.is(1, "delete") && functions.remove(&text(command, 2)) => Reply::ok(),
-            () if command.is(1, "delete") => return Err(Reply::err("Library not found")),
-            () if command.is(1, "flush") => flush_libraries(&mut functions, command)?,
-            () => self.restore_functions(&mut functions, command)?,
-        };
-        Ok((functions, reply))
-    }
+/// Computes the libraries after FUNCTION LOAD, DELETE, FLUSH or RESTORE, and the reply, without storing them.
+pub(crate) fn compute_function_change(
+    keyspace: &Keyspace,
+    version: Version,
+    command: &Command,
+) -> Result<(Functions, Reply), Reply> {
+    let mut functions = keyspace.functions().clone();
+    let reply = match () {
+        () if command.is(1, "load") => Reply::bulk(load_library(&mut functions, command)?),
+        () if command.is(1, "delete") && functions.remove(&text(command, 2)) => Reply::ok(),
+        () if command.is(1, "delete") => return Err(Reply::err("Library not found")),
+        () if command.is(1, "flush") => flush_libraries(&mut functions, command)?,
+        () => restore_functions(version, &mut functions, command)?,
+    };
+    Ok((functions, reply))
+}
 
-    /// Stores the libraries that result from a client's FUNCTION command, and propagates the command unchanged.
-    pub(crate) fn store_functions(&mut self, functions: Functions, command: &Command) {
-        self.keyspace.set_functions(functions);
-        self.add_dirty(1);
-        self.queue_propagation_as_sent(command.clone());
-    }
+/// Stores the libraries that result from a client's FUNCTION command, and propagates the command unchanged.
+pub(crate) fn store_functions(cx: &mut KeyContext<'_>, functions: Functions, command: &Command) {
+    cx.keyspace.set_functions(functions);
+    cx.add_dirty(1);
+    cx.queue_propagation_as_sent(command.clone());
+}
 
-    /// Replays a FUNCTION command from the replication stream or the AOF.
-    pub(in crate::data) fn replay_function_command(&mut self, command: &Command) -> ReplyResult {
-        let (functions, reply) = self.compute_function_change(command)?;
-        self.keyspace.set_functions(functions);
-        self.add_dirty(1);
-        Ok(reply)
-    }
+/// Replays a FUNCTION command from the replication stream or the AOF.
+pub(in crate::data) fn replay_function(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (functions, reply) = compute_function_change(cx.keyspace, cx.behaviour.version, command)?;
+    cx.keyspace.set_functions(functions);
+    cx.add_dirty(1);
+    Ok(reply)
+}
 
-    /// The payload that FUNCTION DUMP returns.
-    pub(crate) fn functions_payload(&self) -> Vec<u8> {
-        let functions = self.keyspace.functions();
-        rdb::dump_functions(functions, self.settings.rdbcompression, self.behaviour.version)
-    }
+/// The payload that FUNCTION DUMP returns.
+pub(crate) fn functions_payload(cx: &KeyContext<'_>) -> Vec<u8> {
+    let functions = cx.keyspace.functions();
+    rdb::dump_functions(functions, cx.settings.rdbcompression, cx.behaviour.version)
+}
 
-    fn restore_functions(&self, functions: &mut Functions, command: &Command) -> ReplyResult {
-        if command.len() > 4 {
-            return Err(too_many_arguments_error("RESTORE"));
-        }
-        let replaces = command.is(3, "REPLACE");
-        let flushes = command.is(3, "FLUSH");
-        if command.len() == 4 && !replaces && !flushes && !command.is(3, "APPEND") {
-            return Err(Reply::err(
-                "Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.",
-            ));
-        }
-        let restored =
-            rdb::restore_functions(word(command, 2), self.behaviour.version).map_err(Reply::err)?;
-        if flushes {
-            *functions = restored;
-        } else if let Err(name) = functions.join(&restored, replaces) {
-            return Err(Reply::err(format_args!("Library {name} already exists")));
-        }
-        Ok(Reply::ok())
+fn restore_functions(version: Version, functions: &mut Functions, command: &Command) -> ReplyResult {
+    if command.len() > 4 {
+        return Err(too_many_arguments_error("RESTORE"));
     }
+    let replaces = command.is(3, "REPLACE");
+    let flushes = command.is(3, "FLUSH");
+    if command.len() == 4 && !replaces && !flushes && !command.is(3, "APPEND") {
+        return Err(Reply::err(
+            "Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.",
+        ));
+    }
+    let restored = rdb::restore_functions(word(command, 2), version).map_err(Reply::err)?;
+    if flushes {
+        *functions = restored;
+    } else if let Err(name) = functions.join(&restored, replaces) {
+        return Err(Reply::err(format_args!("Library {name} already exists")));
+    }
+    Ok(Reply::ok())
 }
 
 /// FUNCTION LOAD: adds the library in the last argument, and returns its name.

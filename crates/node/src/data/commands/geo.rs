@@ -2,8 +2,9 @@
 
 use rcsim_protocol::{Command, Reply};
 
+use super::KeyContext;
 use super::geohash::Coordinates;
-use crate::data::Data;
+use super::sorted_sets::zadd;
 use crate::data::keyspace::SortedSetValue;
 use crate::text::arguments::{ReplyResult, syntax_error, word};
 use crate::text::numbers::float;
@@ -42,52 +43,50 @@ pub(super) fn coordinates(place: Coordinates) -> Reply {
     Reply::Array(vec![digits(place.longitude), digits(place.latitude)])
 }
 
-impl Data {
-    /// `GEOADD key [NX | XX] [CH] longitude latitude member...`
-    pub(crate) fn geoadd_command(&mut self, command: &Command) -> ReplyResult {
-        let is_option = |index: &usize| ["nx", "xx", "ch"].iter().any(|option| command.is(*index, option));
-        let first = (2..command.len()).take_while(is_option).count() + 2;
-        let says = |option: &str| (2..first).any(|index| command.is(index, option));
-        if !(command.len() - first).is_multiple_of(3) || says("nx") && says("xx") {
-            return Err(syntax_error());
-        }
-        let mut words: Vec<Vec<u8>> = vec![b"zadd".to_vec()];
-        words.extend((1..first).map(|index| word(command, index).to_vec()));
-        for index in (first..command.len()).step_by(3) {
-            let score = parse_coordinates(command, index)?.score() as u64;
-            words.extend([score.to_string().into_bytes(), word(command, index + 2).to_vec()]);
-        }
-        let added = Command::new(&words);
-        self.propagate_as(&added.words().collect::<Vec<_>>());
-        self.zadd_command(&added)
+/// `GEOADD key [NX | XX] [CH] longitude latitude member...`
+pub(crate) fn geoadd(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let is_option = |index: &usize| ["nx", "xx", "ch"].iter().any(|option| command.is(*index, option));
+    let first = (2..command.len()).take_while(is_option).count() + 2;
+    let says = |option: &str| (2..first).any(|index| command.is(index, option));
+    if !(command.len() - first).is_multiple_of(3) || says("nx") && says("xx") {
+        return Err(syntax_error());
     }
+    let mut words: Vec<Vec<u8>> = vec![b"zadd".to_vec()];
+    words.extend((1..first).map(|index| word(command, index).to_vec()));
+    for index in (first..command.len()).step_by(3) {
+        let score = parse_coordinates(command, index)?.score() as u64;
+        words.extend([score.to_string().into_bytes(), word(command, index + 2).to_vec()]);
+    }
+    let added = Command::new(&words);
+    cx.propagate_as(&added.words().collect::<Vec<_>>());
+    zadd(cx, &added)
+}
 
-    /// The coordinates of each member that the command names; `None` for a missing member.
-    fn member_coordinates(&mut self, command: &Command) -> Result<Vec<Option<Coordinates>>, Reply> {
-        let set = self.collection::<SortedSetValue>(word(command, 1))?;
-        let score = |member: &[u8]| set.and_then(|set| set.score(member));
-        Ok(command.words().skip(2).map(|member| score(member).map(Coordinates::of_score)).collect())
-    }
+/// The coordinates of each member that the command names; `None` for a missing member.
+fn member_coordinates(cx: &mut KeyContext<'_>, command: &Command) -> Result<Vec<Option<Coordinates>>, Reply> {
+    let set = cx.collection::<SortedSetValue>(word(command, 1))?;
+    let score = |member: &[u8]| set.and_then(|set| set.score(member));
+    Ok(command.words().skip(2).map(|member| score(member).map(Coordinates::of_score)).collect())
+}
 
-    pub(crate) fn geopos_command(&mut self, command: &Command) -> ReplyResult {
-        let places = self.member_coordinates(command)?.into_iter();
-        Ok(Reply::Array(places.map(|place| place.map_or(Reply::NullArray, coordinates)).collect()))
-    }
+pub(crate) fn geopos(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let places = member_coordinates(cx, command)?.into_iter();
+    Ok(Reply::Array(places.map(|place| place.map_or(Reply::NullArray, coordinates)).collect()))
+}
 
-    pub(crate) fn geohash_command(&mut self, command: &Command) -> ReplyResult {
-        let places = self.member_coordinates(command)?.into_iter();
-        let text = |place: Coordinates| Reply::bulk(place.geohash());
-        Ok(Reply::Array(places.map(|place| place.map_or(Reply::Null, text)).collect()))
-    }
+pub(crate) fn geohash(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let places = member_coordinates(cx, command)?.into_iter();
+    let text = |place: Coordinates| Reply::bulk(place.geohash());
+    Ok(Reply::Array(places.map(|place| place.map_or(Reply::Null, text)).collect()))
+}
 
-    pub(crate) fn geodist_command(&mut self, command: &Command) -> ReplyResult {
-        let unit = match command.len() {
-            4 => 1.0,
-            5 => parse_unit(command, 4)?,
-            _ => return Err(syntax_error()),
-        };
-        let places = self.member_coordinates(command)?;
-        let both = places[0].zip(places[1]);
-        Ok(both.map_or(Reply::Null, |(one, other)| distance_reply(one.distance(other), unit)))
-    }
+pub(crate) fn geodist(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let unit = match command.len() {
+        4 => 1.0,
+        5 => parse_unit(command, 4)?,
+        _ => return Err(syntax_error()),
+    };
+    let places = member_coordinates(cx, command)?;
+    let both = places[0].zip(places[1]);
+    Ok(both.map_or(Reply::Null, |(one, other)| distance_reply(one.distance(other), unit)))
 }

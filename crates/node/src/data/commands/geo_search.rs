@@ -2,12 +2,13 @@
 
 use rcsim_protocol::{Change, Command, Reply};
 
+use super::KeyContext;
 use super::access::as_collection;
 use super::geo::{coordinates, distance_reply, parse_coordinates, parse_unit};
 use super::geohash::{Cell, Coordinates, MapArea};
 use super::polygon::Polygon;
-use crate::data::Data;
 use crate::data::keyspace::{Bytes, SortedSetValue};
+use crate::data::limits::sorted_set_limits;
 use crate::text::arguments::{ReplyResult, argument_for_error, required_integer, syntax_error, word};
 use crate::text::numbers::float;
 
@@ -111,177 +112,174 @@ fn parse_box(command: &Command, index: usize) -> Result<(Shape, f64), Reply> {
     Ok((Shape::Box { width: width * unit, height: height * unit }, unit))
 }
 
-impl Data {
-    pub(crate) fn georadius_command(&mut self, command: &Command) -> ReplyResult {
-        self.run_geo_search(command, 1, Form::Point, true)
-    }
+pub(crate) fn georadius(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    run_geo_search(cx, command, 1, Form::Point, true)
+}
 
-    pub(crate) fn georadius_ro_command(&mut self, command: &Command) -> ReplyResult {
-        self.run_geo_search(command, 1, Form::Point, false)
-    }
+pub(crate) fn georadius_ro(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    run_geo_search(cx, command, 1, Form::Point, false)
+}
 
-    pub(crate) fn georadiusbymember_command(&mut self, command: &Command) -> ReplyResult {
-        self.run_geo_search(command, 1, Form::Member, true)
-    }
+pub(crate) fn georadiusbymember(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    run_geo_search(cx, command, 1, Form::Member, true)
+}
 
-    pub(crate) fn georadiusbymember_ro_command(&mut self, command: &Command) -> ReplyResult {
-        self.run_geo_search(command, 1, Form::Member, false)
-    }
+pub(crate) fn georadiusbymember_ro(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    run_geo_search(cx, command, 1, Form::Member, false)
+}
 
-    pub(crate) fn geosearch_command(&mut self, command: &Command) -> ReplyResult {
-        self.run_geo_search(command, 1, Form::Search, false)
-    }
+pub(crate) fn geosearch(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    run_geo_search(cx, command, 1, Form::Search, false)
+}
 
-    pub(crate) fn geosearchstore_command(&mut self, command: &Command) -> ReplyResult {
-        self.run_geo_search(command, 2, Form::Search, true)
-    }
+pub(crate) fn geosearchstore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    run_geo_search(cx, command, 2, Form::Search, true)
+}
 
-    /// Runs a geo search on the key in the argument at index `source`.
-    fn run_geo_search(&mut self, command: &Command, source: usize, form: Form, stores: bool) -> ReplyResult {
-        self.begin_reading_sources();
-        let options = self.parse_search_options(command, source, form, stores)?;
-        let set = as_collection::<SortedSetValue>(self.look_up_untracked(word(command, source)))?;
-        let Some((middle, (shape, unit))) =
-            options.middle.zip(options.shape.clone()).filter(|_| set.is_some())
-        else {
-            return Ok(match &options.store {
-                Some(key) => {
-                    self.store_result(key, SortedSetValue::default());
-                    Reply::Integer(0)
-                }
-                None => Reply::Array(Vec::new()),
-            });
-        };
-        let most = if options.any { options.count } else { 0 };
-        let mut found = set.map(|set| find_members_in_shape(set, middle, &shape, most)).unwrap_or_default();
-        let by_distance = |one: &Found, other: &Found| one.meters.total_cmp(&other.meters);
-        match options.order {
-            Some(DistanceOrder::NearestFirst) => found.sort_by(by_distance),
-            Some(DistanceOrder::FarthestFirst) => found.sort_by(|one, other| by_distance(other, one)),
-            None => {}
-        }
-        if options.count > 0 {
-            found.truncate(options.count);
-        }
-        if let Some(key) = &options.store {
-            return Ok(self.store_geo_result(key, &found, options.stores_distance.then_some(unit)));
-        }
-        Ok(Reply::Array(found.iter().map(|place| options.reply(place, unit)).collect()))
-    }
-
-    /// Stores the search result as a sorted set. The scores are distances in `unit` if given, otherwise geohashes.
-    fn store_geo_result(&mut self, key: &[u8], found: &[Found], unit: Option<f64>) -> Reply {
-        let (mut result, limits) = (SortedSetValue::default(), self.sorted_set_limits());
-        for Found { member, score, meters } in found {
-            result.set(member, unit.map_or(*score, |unit| meters / unit), limits);
-        }
-        self.store_result(key, result);
-        self.add_dirty(found.len().max(1) - 1);
-        Reply::Integer(found.len() as i64)
-    }
-
-    fn parse_search_options(
-        &mut self,
-        command: &Command,
-        source: usize,
-        form: Form,
-        stores: bool,
-    ) -> Result<SearchOptions, Reply> {
-        let has_polygons = self.behaviour.has(Change::SearchesTakePolygons);
-        let set = self.collection::<SortedSetValue>(word(command, source))?;
-        let member = |index: usize| match set {
-            // If the key does not exist, the other options are still validated.
-            None => Ok(None),
-            Some(set) => match set.score(word(command, index)) {
-                Some(score) => Ok(Some(Coordinates::of_score(score))),
-                None if has_polygons => Err(Reply::err(format_args!(
-                    "member {} does not exist",
-                    argument_for_error(command, index)
-                ))),
-                None => Err(Reply::err("could not decode requested zset member")),
-            },
-        };
-        let (mut middle, mut shape, mut index) = (None, None, source + 1);
-        match form {
-            Form::Point => {
-                (middle, shape, index) =
-                    (Some(parse_coordinates(command, 2)?), Some(parse_radius(command, 4)?), 6);
+/// Runs a geo search on the key in the argument at index `source`.
+fn run_geo_search(
+    cx: &mut KeyContext<'_>,
+    command: &Command,
+    source: usize,
+    form: Form,
+    stores: bool,
+) -> ReplyResult {
+    cx.begin_reading_sources();
+    let options = parse_search_options(cx, command, source, form, stores)?;
+    let set = as_collection::<SortedSetValue>(cx.look_up_untracked(word(command, source)))?;
+    let Some((middle, (shape, unit))) = options.middle.zip(options.shape.clone()).filter(|_| set.is_some())
+    else {
+        return Ok(match &options.store {
+            Some(key) => {
+                cx.store_result(key, SortedSetValue::default());
+                Reply::Integer(0)
             }
-            Form::Member => {
-                middle = member(2)?;
-                if set.is_some() {
-                    shape = Some(parse_radius(command, 3)?);
-                }
-                index = 5;
+            None => Reply::Array(Vec::new()),
+        });
+    };
+    let most = if options.any { options.count } else { 0 };
+    let mut found = set.map(|set| find_members_in_shape(set, middle, &shape, most)).unwrap_or_default();
+    let by_distance = |one: &Found, other: &Found| one.meters.total_cmp(&other.meters);
+    match options.order {
+        Some(DistanceOrder::NearestFirst) => found.sort_by(by_distance),
+        Some(DistanceOrder::FarthestFirst) => found.sort_by(|one, other| by_distance(other, one)),
+        None => {}
+    }
+    if options.count > 0 {
+        found.truncate(options.count);
+    }
+    if let Some(key) = &options.store {
+        return Ok(store_geo_result(cx, key, &found, options.stores_distance.then_some(unit)));
+    }
+    Ok(Reply::Array(found.iter().map(|place| options.reply(place, unit)).collect()))
+}
+
+/// Stores the search result as a sorted set. The scores are distances in `unit` if given, otherwise geohashes.
+fn store_geo_result(cx: &mut KeyContext<'_>, key: &[u8], found: &[Found], unit: Option<f64>) -> Reply {
+    let (mut result, limits) = (SortedSetValue::default(), sorted_set_limits(cx.settings));
+    for Found { member, score, meters } in found {
+        result.set(member, unit.map_or(*score, |unit| meters / unit), limits);
+    }
+    cx.store_result(key, result);
+    cx.add_dirty(found.len().max(1) - 1);
+    Reply::Integer(found.len() as i64)
+}
+
+fn parse_search_options(
+    cx: &mut KeyContext<'_>,
+    command: &Command,
+    source: usize,
+    form: Form,
+    stores: bool,
+) -> Result<SearchOptions, Reply> {
+    let has_polygons = cx.behaviour.has(Change::SearchesTakePolygons);
+    let set = cx.collection::<SortedSetValue>(word(command, source))?;
+    let member = |index: usize| match set {
+        // If the key does not exist, the other options are still validated.
+        None => Ok(None),
+        Some(set) => match set.score(word(command, index)) {
+            Some(score) => Ok(Some(Coordinates::of_score(score))),
+            None if has_polygons => {
+                Err(Reply::err(format_args!("member {} does not exist", argument_for_error(command, index))))
             }
-            Form::Search => {}
+            None => Err(Reply::err("could not decode requested zset member")),
+        },
+    };
+    let (mut middle, mut shape, mut index) = (None, None, source + 1);
+    match form {
+        Form::Point => {
+            (middle, shape, index) =
+                (Some(parse_coordinates(command, 2)?), Some(parse_radius(command, 4)?), 6);
         }
-        let is_search = form == Form::Search;
-        let mut options = SearchOptions::new((is_search && stores).then(|| word(command, 1).into()));
-        let (mut has_middle, mut has_shape) = (!is_search, !is_search);
-        while index < command.len() {
-            let behind = command.len() - index - 1;
-            if options.parse_flag_option(command, index) {
-            } else if command.is(index, "count") && behind >= 1 {
-                index += 1;
-                let count = required_integer(command, index)?;
-                let count = usize::try_from(count).ok().filter(|count| *count > 0);
-                options.count = count.ok_or_else(|| Reply::err("COUNT must be > 0"))?;
-            } else if !is_search
-                && stores
-                && behind >= 1
-                && (command.is(index, "store") || command.is(index, "storedist"))
-            {
-                options.stores_distance = command.is(index, "storedist");
-                options.store = Some(word(command, index + 1).into());
-                index += 1;
-            } else if is_search && stores && command.is(index, "storedist") {
-                options.stores_distance = true;
-            } else if is_search && !has_middle && command.is(index, "frommember") && behind >= 1 {
-                (middle, has_middle, index) = (member(index + 1)?, true, index + 1);
-            } else if is_search && !has_middle && command.is(index, "fromlonlat") && behind >= 2 {
-                (middle, has_middle, index) = (Some(parse_coordinates(command, index + 1)?), true, index + 2);
-            } else if is_search && !has_shape && command.is(index, "byradius") && behind >= 2 {
-                (shape, has_shape, index) = (Some(parse_radius(command, index + 1)?), true, index + 2);
-            } else if is_search && !has_shape && command.is(index, "bybox") && behind >= 3 {
-                (shape, has_shape, index) = (Some(parse_box(command, index + 1)?), true, index + 3);
-            } else if has_polygons
-                && !has_middle
-                && !has_shape
-                && command.is(index, "bypolygon")
-                && behind >= 2
-            {
-                let polygon = Polygon::parse(command, index + 1)?;
-                (has_middle, has_shape, index) = (true, true, index + polygon.argument_count());
-                (middle, shape) = (Some(polygon.center()), Some((Shape::Polygon(polygon), 1.0)));
-            } else {
-                return Err(syntax_error());
+        Form::Member => {
+            middle = member(2)?;
+            if set.is_some() {
+                shape = Some(parse_radius(command, 3)?);
             }
+            index = 5;
+        }
+        Form::Search => {}
+    }
+    let is_search = form == Form::Search;
+    let mut options = SearchOptions::new((is_search && stores).then(|| word(command, 1).into()));
+    let (mut has_middle, mut has_shape) = (!is_search, !is_search);
+    while index < command.len() {
+        let behind = command.len() - index - 1;
+        if options.parse_flag_option(command, index) {
+        } else if command.is(index, "count") && behind >= 1 {
             index += 1;
+            let count = required_integer(command, index)?;
+            let count = usize::try_from(count).ok().filter(|count| *count > 0);
+            options.count = count.ok_or_else(|| Reply::err("COUNT must be > 0"))?;
+        } else if !is_search
+            && stores
+            && behind >= 1
+            && (command.is(index, "store") || command.is(index, "storedist"))
+        {
+            options.stores_distance = command.is(index, "storedist");
+            options.store = Some(word(command, index + 1).into());
+            index += 1;
+        } else if is_search && stores && command.is(index, "storedist") {
+            options.stores_distance = true;
+        } else if is_search && !has_middle && command.is(index, "frommember") && behind >= 1 {
+            (middle, has_middle, index) = (member(index + 1)?, true, index + 1);
+        } else if is_search && !has_middle && command.is(index, "fromlonlat") && behind >= 2 {
+            (middle, has_middle, index) = (Some(parse_coordinates(command, index + 1)?), true, index + 2);
+        } else if is_search && !has_shape && command.is(index, "byradius") && behind >= 2 {
+            (shape, has_shape, index) = (Some(parse_radius(command, index + 1)?), true, index + 2);
+        } else if is_search && !has_shape && command.is(index, "bybox") && behind >= 3 {
+            (shape, has_shape, index) = (Some(parse_box(command, index + 1)?), true, index + 3);
+        } else if has_polygons && !has_middle && !has_shape && command.is(index, "bypolygon") && behind >= 2 {
+            let polygon = Polygon::parse(command, index + 1)?;
+            (has_middle, has_shape, index) = (true, true, index + polygon.argument_count());
+            (middle, shape) = (Some(polygon.center()), Some((Shape::Polygon(polygon), 1.0)));
+        } else {
+            return Err(syntax_error());
         }
-        let name = String::from_utf8_lossy(command.name()).to_ascii_lowercase();
-        if options.store.is_some() && options.has_with_options() {
-            let what = if is_search { "GEOSEARCHSTORE" } else { "STORE option in GEORADIUS" };
-            return Err(Reply::err(format_args!(
-                "{what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
-            )));
-        }
-        if !has_middle {
-            let text = format_args!("exactly one of FROMMEMBER or FROMLONLAT can be specified for {name}");
-            return Err(Reply::err(text));
-        }
-        if !has_shape {
-            let shapes = if has_polygons { "BYRADIUS, BYBOX and BYPOLYGON" } else { "BYRADIUS and BYBOX" };
-            return Err(Reply::err(format_args!("exactly one of {shapes} can be specified for {name}")));
-        }
-        if options.any && options.count == 0 {
-            return Err(Reply::err("the ANY argument requires COUNT argument"));
-        }
-        if options.count > 0 && !options.any {
-            options.order = options.order.or(Some(DistanceOrder::NearestFirst));
-        }
-        Ok(SearchOptions { middle, shape, ..options })
+        index += 1;
     }
+    let name = String::from_utf8_lossy(command.name()).to_ascii_lowercase();
+    if options.store.is_some() && options.has_with_options() {
+        let what = if is_search { "GEOSEARCHSTORE" } else { "STORE option in GEORADIUS" };
+        return Err(Reply::err(format_args!(
+            "{what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
+        )));
+    }
+    if !has_middle {
+        let text = format_args!("exactly one of FROMMEMBER or FROMLONLAT can be specified for {name}");
+        return Err(Reply::err(text));
+    }
+    if !has_shape {
+        let shapes = if has_polygons { "BYRADIUS, BYBOX and BYPOLYGON" } else { "BYRADIUS and BYBOX" };
+        return Err(Reply::err(format_args!("exactly one of {shapes} can be specified for {name}")));
+    }
+    if options.any && options.count == 0 {
+        return Err(Reply::err("the ANY argument requires COUNT argument"));
+    }
+    if options.count > 0 && !options.any {
+        options.order = options.order.or(Some(DistanceOrder::NearestFirst));
+    }
+    Ok(SearchOptions { middle, shape, ..options })
 }
 
 impl SearchOptions {

@@ -3,225 +3,224 @@
 
 use rcsim_protocol::{Change, Command, Reply};
 
+use super::KeyContext;
+use super::field_expiry::{drop_expired_fields, filter_expired_fields, notify_overwritten_expired_fields};
+use super::random_elements::choose;
 use super::rebuild::set_field_with_ttl_commands;
-use crate::data::Data;
 use crate::data::keyspace::{Bytes, HashValue};
+use crate::data::limits::hash_limits;
 use crate::text::arguments::{ReplyResult, required_integer, word, wrong_arity};
 use crate::text::long_double::LongDouble;
 use crate::text::numbers::parse_canonical_integer;
 
-impl Data {
-    pub(crate) fn hset_command(&mut self, command: &Command) -> ReplyResult {
-        if command.len() % 2 == 1 {
-            return Err(wrong_arity("hset"));
+pub(crate) fn hset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    if command.len() % 2 == 1 {
+        return Err(wrong_arity("hset"));
+    }
+    Ok(Reply::Integer(set_fields(cx, command)?))
+}
+
+pub(crate) fn hmset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    if command.len() % 2 == 1 {
+        return Err(wrong_arity("hmset"));
+    }
+    set_fields(cx, command)?;
+    Ok(Reply::ok())
+}
+
+/// Sets the fields of HSET or HMSET; returns how many of them are new.
+fn set_fields(cx: &mut KeyContext<'_>, command: &Command) -> Result<i64, Reply> {
+    let (key, limits) = (word(command, 1), hash_limits(cx.settings));
+    let mut created = 0;
+    if cx.collection::<HashValue>(key)?.is_some_and(HashValue::supports_field_ttls) {
+        created +=
+            notify_overwritten_expired_fields(cx, key, command.words().skip(2).step_by(2)).len() as i64;
+    }
+    cx.edit(key, |hash: &mut HashValue| {
+        for index in (2..command.len()).step_by(2) {
+            created += i64::from(hash.set(word(command, index), word(command, index + 1).into(), limits));
         }
-        Ok(Reply::Integer(self.set_fields(command)?))
-    }
+        (command.len() - 2) / 2
+    });
+    Ok(created)
+}
 
-    pub(crate) fn hmset_command(&mut self, command: &Command) -> ReplyResult {
-        if command.len() % 2 == 1 {
-            return Err(wrong_arity("hmset"));
+/// Sets one field and keeps its TTL, unless it has expired. Returns whether the hash had fields with a TTL, and this
+/// field's expiry time.
+fn set_field(cx: &mut KeyContext<'_>, key: &[u8], field: &[u8], value: &[u8]) -> (bool, Option<i64>) {
+    let (limits, now_ms) = (hash_limits(cx.settings), cx.expiry_now_ms);
+    notify_overwritten_expired_fields(cx, key, std::iter::once(field));
+    let mut times = (false, None);
+    cx.edit(key, |hash: &mut HashValue| {
+        times = (hash.next_expiry().is_some(), hash.expiry(field).filter(|at_ms| *at_ms >= now_ms));
+        let set = if times.1.is_some() { HashValue::set_keeping_expiry } else { HashValue::set };
+        set(hash, field, value.into(), limits);
+        1
+    });
+    times
+}
+
+/// Propagates the running command as a plain write of one field, with this expiry time.
+fn propagate_as_field_write(
+    cx: &mut KeyContext<'_>,
+    key: &[u8],
+    field: &[u8],
+    value: &[u8],
+    at_ms: Option<i64>,
+) {
+    let Some(at_ms) = at_ms else { return cx.propagate_as(&[b"HSET", key, field, value]) };
+    cx.propagate_as_many(set_field_with_ttl_commands(
+        key,
+        (field, value),
+        at_ms,
+        ("HSET", cx.behaviour.version),
+    ));
+}
+
+pub(crate) fn hsetnx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, field, value) = (word(command, 1), word(command, 2), word(command, 3));
+    if read_field_value(cx, command)?.is_some() {
+        return Ok(Reply::Integer(0));
+    }
+    // A Valkey replica may still hold the expired field, so HSETNX is propagated as HSET.
+    if set_field(cx, key, field, value).0 && cx.behaviour.has(Change::ExpiredFieldsAreHidden) {
+        propagate_as_field_write(cx, key, field, value, None);
+    }
+    Ok(Reply::Integer(1))
+}
+
+/// Reads the field that the command names; `None` if it is missing or has expired.
+fn read_field_value(cx: &mut KeyContext<'_>, command: &Command) -> Result<Option<Bytes>, Reply> {
+    let (key, field, now_ms) = (word(command, 1), word(command, 2), cx.expiry_now_ms);
+    let Some(hash) = cx.collection::<HashValue>(key)? else { return Ok(None) };
+    if hash.is_expired(field, now_ms) {
+        drop_expired_fields(cx, key, &[field.into()]);
+        return Ok(None);
+    }
+    Ok(hash.get(field).cloned())
+}
+
+pub(crate) fn hget(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    Ok(read_field_value(cx, command)?.map_or(Reply::Null, Reply::bulk))
+}
+
+pub(crate) fn hexists(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    Ok(Reply::Integer(read_field_value(cx, command)?.is_some().into()))
+}
+
+pub(crate) fn hstrlen(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    Ok(Reply::Integer(read_field_value(cx, command)?.map_or(0, |value| value.len() as i64)))
+}
+
+pub(crate) fn hmget(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, fields, now_ms) = (word(command, 1), || command.words().skip(2), cx.expiry_now_ms);
+    let hash = cx.collection::<HashValue>(key)?;
+    let value = |field| hash.and_then(|hash| hash.get_live(field, now_ms)).map_or(Reply::Null, Reply::bulk);
+    let values = fields().map(value).collect();
+    if hash.is_some_and(HashValue::supports_field_ttls) {
+        drop_expired_fields(cx, key, &filter_expired_fields(cx, key, fields()));
+    }
+    Ok(Reply::Array(values))
+}
+
+pub(crate) fn hlen(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let hash = cx.collection::<HashValue>(word(command, 1))?;
+    Ok(Reply::Integer(hash.map_or(0, |hash| hash.len() as i64)))
+}
+
+pub(crate) fn hdel(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    if cx.collection::<HashValue>(key)?.is_none() {
+        return Ok(Reply::Integer(0));
+    }
+    // Valkey does not find an expired field; Redis deletes and counts it.
+    let now_ms = if cx.behaviour.has(Change::ExpiredFieldsAreHidden) { cx.expiry_now_ms } else { i64::MIN };
+    let removed = cx.edit(key, |hash: &mut HashValue| {
+        command.words().skip(2).filter(|field| !hash.is_expired(field, now_ms) && hash.remove(field)).count()
+    });
+    Ok(Reply::Integer(removed as i64))
+}
+
+fn live_fields<'a>(
+    cx: &'a mut KeyContext<'_>,
+    key: &[u8],
+) -> Result<impl Iterator<Item = (&'a Bytes, &'a Bytes)>, Reply> {
+    let now_ms = cx.expiry_now_ms;
+    Ok(cx.collection::<HashValue>(key)?.into_iter().flat_map(move |hash| hash.live(now_ms)))
+}
+
+pub(crate) fn hgetall(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let pairs = live_fields(cx, word(command, 1))?;
+    Ok(Reply::Map(pairs.map(|(field, value)| (Reply::bulk(field), Reply::bulk(value))).collect()))
+}
+
+pub(crate) fn hkeys(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let pairs = live_fields(cx, word(command, 1))?;
+    Ok(Reply::Array(pairs.map(|(field, _)| Reply::bulk(field)).collect()))
+}
+
+pub(crate) fn hvals(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let pairs = live_fields(cx, word(command, 1))?;
+    Ok(Reply::Array(pairs.map(|(_, value)| Reply::bulk(value)).collect()))
+}
+
+pub(crate) fn hincrby(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let amount = required_integer(command, 3)?;
+    let old = match read_field_value(cx, command)? {
+        Some(digits) => {
+            parse_canonical_integer(&digits).ok_or_else(|| Reply::err("hash value is not an integer"))?
         }
-        self.set_fields(command)?;
-        Ok(Reply::ok())
+        None => 0,
+    };
+    let overflow = || Reply::err("increment or decrement would overflow");
+    let new = old.checked_add(amount).ok_or_else(overflow)?;
+    let (key, field, digits) = (word(command, 1), word(command, 2), new.to_string());
+    let (has_times, at_ms) = set_field(cx, key, field, digits.as_bytes());
+    if has_times && cx.behaviour.has(Change::OwnFieldTtlPropagation) {
+        propagate_as_field_write(cx, key, field, digits.as_bytes(), at_ms);
     }
+    Ok(Reply::Integer(new))
+}
 
-    /// Sets the fields of HSET or HMSET; returns how many of them are new.
-    fn set_fields(&mut self, command: &Command) -> Result<i64, Reply> {
-        let (key, limits) = (word(command, 1), self.hash_limits());
-        let mut created = 0;
-        if self.collection::<HashValue>(key)?.is_some_and(HashValue::supports_field_ttls) {
-            created +=
-                self.notify_overwritten_expired_fields(key, command.words().skip(2).step_by(2)).len() as i64;
+pub(crate) fn hincrbyfloat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let amount =
+        LongDouble::parse(word(command, 3)).ok_or_else(|| Reply::err("value is not a valid float"))?;
+    if !amount.is_finite() {
+        return Err(Reply::err("value is NaN or Infinity"));
+    }
+    let old = match read_field_value(cx, command)? {
+        Some(digits) => digits,
+        None => b"0"[..].into(),
+    };
+    let old = LongDouble::parse(&old).ok_or_else(|| Reply::err("hash value is not a float"))?;
+    let new = old.plus(amount).ok_or_else(|| Reply::err("increment would produce NaN or Infinity"))?.text();
+    let (key, field) = (word(command, 1), word(command, 2));
+    let (_, at_ms) = set_field(cx, key, field, new.as_bytes());
+    if cx.behaviour.has(Change::FloatIncrementKeepsTtl) {
+        cx.propagate_as(&[b"HSETEX", key, b"KEEPTTL", b"FIELDS", b"1", field, new.as_bytes()]);
+    } else {
+        propagate_as_field_write(cx, key, field, new.as_bytes(), at_ms);
+    }
+    Ok(Reply::bulk(new))
+}
+
+pub(crate) fn hrandfield(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, now_ms) = (word(command, 1), cx.expiry_now_ms);
+    let expired = |hash: &HashValue| hash.expired(now_ms).cloned().collect::<Vec<_>>();
+    if cx.behaviour.has(Change::FieldsExpire) && cx.live_entry(key).is_some() {
+        drop_expired_fields(cx, key, &cx.keyspace.hash(key).map(expired).unwrap_or_default());
+    }
+    let live_len = |hash: &HashValue| hash.len() - hash.expired(now_ms).count();
+    let Some(choice) = choose::<HashValue>(cx, command, "withvalues", live_len)? else {
+        return Ok(Reply::Null);
+    };
+    let shown = |(field, value): (&Bytes, &Bytes)| (Reply::bulk(field), Reply::bulk(value));
+    let chosen: Vec<(Reply, Reply)> = match cx.collection::<HashValue>(key)? {
+        Some(hash) if hash.expired(now_ms).next().is_some() => {
+            let live: Vec<_> = hash.live(now_ms).collect();
+            choice.places.iter().map(|place| shown(live[*place])).collect()
         }
-        self.edit(key, |hash: &mut HashValue| {
-            for index in (2..command.len()).step_by(2) {
-                created += i64::from(hash.set(word(command, index), word(command, index + 1).into(), limits));
-            }
-            (command.len() - 2) / 2
-        });
-        Ok(created)
-    }
-
-    /// Sets one field and keeps its TTL, unless it has expired. Returns whether the hash had fields with a TTL, and this
-    /// field's expiry time.
-    fn set_field(&mut self, key: &[u8], field: &[u8], value: &[u8]) -> (bool, Option<i64>) {
-        let (limits, now_ms) = (self.hash_limits(), self.field_expiry_now_ms());
-        self.notify_overwritten_expired_fields(key, std::iter::once(field));
-        let mut times = (false, None);
-        self.edit(key, |hash: &mut HashValue| {
-            times = (hash.next_expiry().is_some(), hash.expiry(field).filter(|at_ms| *at_ms >= now_ms));
-            let set = if times.1.is_some() { HashValue::set_keeping_expiry } else { HashValue::set };
-            set(hash, field, value.into(), limits);
-            1
-        });
-        times
-    }
-
-    /// Propagates the running command as a plain write of one field, with this expiry time.
-    fn propagate_as_field_write(&mut self, key: &[u8], field: &[u8], value: &[u8], at_ms: Option<i64>) {
-        let Some(at_ms) = at_ms else { return self.propagate_as(&[b"HSET", key, field, value]) };
-        self.propagate_as_many(set_field_with_ttl_commands(
-            key,
-            (field, value),
-            at_ms,
-            ("HSET", self.behaviour.version),
-        ));
-    }
-
-    pub(crate) fn hsetnx_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, field, value) = (word(command, 1), word(command, 2), word(command, 3));
-        if self.read_field_value(command)?.is_some() {
-            return Ok(Reply::Integer(0));
-        }
-        // A Valkey replica may still hold the expired field, so HSETNX is propagated as HSET.
-        if self.set_field(key, field, value).0 && self.behaviour.has(Change::ExpiredFieldsAreHidden) {
-            self.propagate_as_field_write(key, field, value, None);
-        }
-        Ok(Reply::Integer(1))
-    }
-
-    /// Reads the field that the command names; `None` if it is missing or has expired.
-    fn read_field_value(&mut self, command: &Command) -> Result<Option<Bytes>, Reply> {
-        let (key, field, now_ms) = (word(command, 1), word(command, 2), self.field_expiry_now_ms());
-        let Some(hash) = self.collection::<HashValue>(key)? else { return Ok(None) };
-        if hash.is_expired(field, now_ms) {
-            self.drop_expired_fields(key, &[field.into()]);
-            return Ok(None);
-        }
-        Ok(hash.get(field).cloned())
-    }
-
-    pub(crate) fn hget_command(&mut self, command: &Command) -> ReplyResult {
-        Ok(self.read_field_value(command)?.map_or(Reply::Null, Reply::bulk))
-    }
-
-    pub(crate) fn hexists_command(&mut self, command: &Command) -> ReplyResult {
-        Ok(Reply::Integer(self.read_field_value(command)?.is_some().into()))
-    }
-
-    pub(crate) fn hstrlen_command(&mut self, command: &Command) -> ReplyResult {
-        Ok(Reply::Integer(self.read_field_value(command)?.map_or(0, |value| value.len() as i64)))
-    }
-
-    pub(crate) fn hmget_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, fields, now_ms) =
-            (word(command, 1), || command.words().skip(2), self.field_expiry_now_ms());
-        let hash = self.collection::<HashValue>(key)?;
-        let value =
-            |field| hash.and_then(|hash| hash.get_live(field, now_ms)).map_or(Reply::Null, Reply::bulk);
-        let values = fields().map(value).collect();
-        if hash.is_some_and(HashValue::supports_field_ttls) {
-            self.drop_expired_fields(key, &self.filter_expired_fields(key, fields()));
-        }
-        Ok(Reply::Array(values))
-    }
-
-    pub(crate) fn hlen_command(&mut self, command: &Command) -> ReplyResult {
-        let hash = self.collection::<HashValue>(word(command, 1))?;
-        Ok(Reply::Integer(hash.map_or(0, |hash| hash.len() as i64)))
-    }
-
-    pub(crate) fn hdel_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        if self.collection::<HashValue>(key)?.is_none() {
-            return Ok(Reply::Integer(0));
-        }
-        // Valkey does not find an expired field; Redis deletes and counts it.
-        let now_ms = if self.behaviour.has(Change::ExpiredFieldsAreHidden) {
-            self.field_expiry_now_ms()
-        } else {
-            i64::MIN
-        };
-        let removed = self.edit(key, |hash: &mut HashValue| {
-            command
-                .words()
-                .skip(2)
-                .filter(|field| !hash.is_expired(field, now_ms) && hash.remove(field))
-                .count()
-        });
-        Ok(Reply::Integer(removed as i64))
-    }
-
-    fn live_fields(&mut self, key: &[u8]) -> Result<impl Iterator<Item = (&Bytes, &Bytes)>, Reply> {
-        let now_ms = self.field_expiry_now_ms();
-        Ok(self.collection::<HashValue>(key)?.into_iter().flat_map(move |hash| hash.live(now_ms)))
-    }
-
-    pub(crate) fn hgetall_command(&mut self, command: &Command) -> ReplyResult {
-        let pairs = self.live_fields(word(command, 1))?;
-        Ok(Reply::Map(pairs.map(|(field, value)| (Reply::bulk(field), Reply::bulk(value))).collect()))
-    }
-
-    pub(crate) fn hkeys_command(&mut self, command: &Command) -> ReplyResult {
-        let pairs = self.live_fields(word(command, 1))?;
-        Ok(Reply::Array(pairs.map(|(field, _)| Reply::bulk(field)).collect()))
-    }
-
-    pub(crate) fn hvals_command(&mut self, command: &Command) -> ReplyResult {
-        let pairs = self.live_fields(word(command, 1))?;
-        Ok(Reply::Array(pairs.map(|(_, value)| Reply::bulk(value)).collect()))
-    }
-
-    pub(crate) fn hincrby_command(&mut self, command: &Command) -> ReplyResult {
-        let amount = required_integer(command, 3)?;
-        let old = match self.read_field_value(command)? {
-            Some(digits) => {
-                parse_canonical_integer(&digits).ok_or_else(|| Reply::err("hash value is not an integer"))?
-            }
-            None => 0,
-        };
-        let overflow = || Reply::err("increment or decrement would overflow");
-        let new = old.checked_add(amount).ok_or_else(overflow)?;
-        let (key, field, digits) = (word(command, 1), word(command, 2), new.to_string());
-        let (has_times, at_ms) = self.set_field(key, field, digits.as_bytes());
-        if has_times && self.behaviour.has(Change::OwnFieldTtlPropagation) {
-            self.propagate_as_field_write(key, field, digits.as_bytes(), at_ms);
-        }
-        Ok(Reply::Integer(new))
-    }
-
-    pub(crate) fn hincrbyfloat_command(&mut self, command: &Command) -> ReplyResult {
-        let amount =
-            LongDouble::parse(word(command, 3)).ok_or_else(|| Reply::err("value is not a valid float"))?;
-        if !amount.is_finite() {
-            return Err(Reply::err("value is NaN or Infinity"));
-        }
-        let old = match self.read_field_value(command)? {
-            Some(digits) => digits,
-            None => b"0"[..].into(),
-        };
-        let old = LongDouble::parse(&old).ok_or_else(|| Reply::err("hash value is not a float"))?;
-        let new =
-            old.plus(amount).ok_or_else(|| Reply::err("increment would produce NaN or Infinity"))?.text();
-        let (key, field) = (word(command, 1), word(command, 2));
-        let (_, at_ms) = self.set_field(key, field, new.as_bytes());
-        if self.behaviour.has(Change::FloatIncrementKeepsTtl) {
-            self.propagate_as(&[b"HSETEX", key, b"KEEPTTL", b"FIELDS", b"1", field, new.as_bytes()]);
-        } else {
-            self.propagate_as_field_write(key, field, new.as_bytes(), at_ms);
-        }
-        Ok(Reply::bulk(new))
-    }
-
-    pub(crate) fn hrandfield_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, now_ms) = (word(command, 1), self.field_expiry_now_ms());
-        let expired = |hash: &HashValue| hash.expired(now_ms).cloned().collect::<Vec<_>>();
-        if self.behaviour.has(Change::FieldsExpire) && self.is_live_key(self.keyspace.id(), key) {
-            self.drop_expired_fields(key, &self.keyspace.hash(key).map(expired).unwrap_or_default());
-        }
-        let live_len = |hash: &HashValue| hash.len() - hash.expired(now_ms).count();
-        let Some(choice) = self.choose::<HashValue>(command, "withvalues", live_len)? else {
-            return Ok(Reply::Null);
-        };
-        let shown = |(field, value): (&Bytes, &Bytes)| (Reply::bulk(field), Reply::bulk(value));
-        let chosen: Vec<(Reply, Reply)> = match self.collection::<HashValue>(key)? {
-            Some(hash) if hash.expired(now_ms).next().is_some() => {
-                let live: Vec<_> = hash.live(now_ms).collect();
-                choice.places.iter().map(|place| shown(live[*place])).collect()
-            }
-            hash => choice.places.iter().filter_map(|place| hash?.nth(*place)).map(shown).collect(),
-        };
-        Ok(choice.reply(self, chosen))
-    }
+        hash => choice.places.iter().filter_map(|place| hash?.nth(*place)).map(shown).collect(),
+    };
+    Ok(choice.reply(cx, chosen))
 }

@@ -3,76 +3,74 @@
 
 use rcsim_protocol::{Command, Reply};
 
+use super::KeyContext;
 use super::hll_registers::{BadRegisters, Registers};
-use crate::data::Data;
 use crate::data::keyspace::StringForm;
 use crate::text::arguments::{ReplyResult, word};
 
-impl Data {
-    /// The HyperLogLog at a key.
-    fn read_hyperloglog(&mut self, key: &[u8]) -> Result<Option<Registers>, Reply> {
-        let read = self.string_at(key)?.map(|bytes| Registers::read(&bytes)).transpose();
-        read.map_err(|why| {
-            Reply::error(match why {
-                BadRegisters::OtherString => "WRONGTYPE Key is not a valid HyperLogLog string value.",
-                BadRegisters::Corrupted => "INVALIDOBJ Corrupted HLL object detected",
-            })
+/// The HyperLogLog at a key.
+fn read_hyperloglog(cx: &mut KeyContext<'_>, key: &[u8]) -> Result<Option<Registers>, Reply> {
+    let read = cx.string_at(key)?.map(|bytes| Registers::read(&bytes)).transpose();
+    read.map_err(|why| {
+        Reply::error(match why {
+            BadRegisters::OtherString => "WRONGTYPE Key is not a valid HyperLogLog string value.",
+            BadRegisters::Corrupted => "INVALIDOBJ Corrupted HLL object detected",
         })
-    }
+    })
+}
 
-    fn store_hyperloglog(&mut self, key: &[u8], mut registers: Registers) {
-        let longest = usize::try_from(self.settings.hll_sparse_max_bytes).unwrap_or(usize::MAX);
-        self.store_string(key, registers.write(longest));
-        self.keyspace.set_string_form(key, StringForm::Edited);
-    }
+fn store_hyperloglog(cx: &mut KeyContext<'_>, key: &[u8], mut registers: Registers) {
+    let longest = usize::try_from(cx.settings.hll_sparse_max_bytes).unwrap_or(usize::MAX);
+    cx.store_string(key, registers.write(longest));
+    cx.keyspace.set_string_form(key, StringForm::Edited);
+}
 
-    pub(crate) fn pfadd_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        let known = self.read_hyperloglog(key)?;
-        let is_new = known.is_none();
-        let mut registers = known.unwrap_or_default();
-        let changes =
-            command.words().skip(2).filter(|element| registers.add(element)).count() + usize::from(is_new);
-        if changes > 0 {
-            registers.invalidate_cached_count();
-            self.store_hyperloglog(key, registers);
-            self.add_dirty(changes - 1);
-        }
-        Ok(Reply::Integer(i64::from(changes > 0)))
+pub(crate) fn pfadd(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    let known = read_hyperloglog(cx, key)?;
+    let is_new = known.is_none();
+    let mut registers = known.unwrap_or_default();
+    let changes =
+        command.words().skip(2).filter(|element| registers.add(element)).count() + usize::from(is_new);
+    if changes > 0 {
+        registers.invalidate_cached_count();
+        store_hyperloglog(cx, key, registers);
+        cx.add_dirty(changes - 1);
     }
+    Ok(Reply::Integer(i64::from(changes > 0)))
+}
 
-    pub(crate) fn pfcount_command(&mut self, command: &Command) -> ReplyResult {
-        if command.len() > 2 {
-            let mut all = Registers::default();
-            for key in command.words().skip(1) {
-                all.merge(&self.read_hyperloglog(key)?.unwrap_or_default());
-            }
-            return Ok(Reply::Integer(all.count() as i64));
+pub(crate) fn pfcount(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    if command.len() > 2 {
+        let mut all = Registers::default();
+        for key in command.words().skip(1) {
+            all.merge(&read_hyperloglog(cx, key)?.unwrap_or_default());
         }
-        let key = word(command, 1);
-        let Some(mut registers) = self.read_hyperloglog(key)? else { return Ok(Reply::Integer(0)) };
-        if let Some(count) = registers.cached_count() {
-            return Ok(Reply::Integer(count as i64));
-        }
-        let count = registers.count();
-        registers.cache_count(count);
-        self.store_hyperloglog(key, registers);
-        Ok(Reply::Integer(count as i64))
+        return Ok(Reply::Integer(all.count() as i64));
     }
+    let key = word(command, 1);
+    let Some(mut registers) = read_hyperloglog(cx, key)? else { return Ok(Reply::Integer(0)) };
+    if let Some(count) = registers.cached_count() {
+        return Ok(Reply::Integer(count as i64));
+    }
+    let count = registers.count();
+    registers.cache_count(count);
+    store_hyperloglog(cx, key, registers);
+    Ok(Reply::Integer(count as i64))
+}
 
-    pub(crate) fn pfmerge_command(&mut self, command: &Command) -> ReplyResult {
-        self.begin_reading_sources();
-        let mut all = self.read_hyperloglog(word(command, 1))?.unwrap_or_default();
-        for key in command.words().skip(2) {
-            all.merge(&self.read_hyperloglog(key)?.unwrap_or_default());
-        }
-        all.invalidate_cached_count();
-        // In import mode, reading the destination has not deleted it (DV-131).
-        self.end_reading_sources();
-        self.drop_if_expired(word(command, 1));
-        self.store_hyperloglog(word(command, 1), all);
-        Ok(Reply::ok())
+pub(crate) fn pfmerge(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    cx.begin_reading_sources();
+    let mut all = read_hyperloglog(cx, word(command, 1))?.unwrap_or_default();
+    for key in command.words().skip(2) {
+        all.merge(&read_hyperloglog(cx, key)?.unwrap_or_default());
     }
+    all.invalidate_cached_count();
+    // In import mode, reading the destination has not deleted it (DV-131).
+    cx.end_reading_sources();
+    cx.drop_if_expired(word(command, 1));
+    store_hyperloglog(cx, word(command, 1), all);
+    Ok(Reply::ok())
 }
 
 /// PFSELFTEST: at each power of ten both encodings must give the same estimate, and that must be within five

@@ -2,7 +2,7 @@
 
 use rcsim_protocol::{Command, Reply};
 
-use crate::data::Data;
+use super::KeyContext;
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word};
 
 /// The largest product of the two string lengths that LCS accepts.
@@ -15,63 +15,58 @@ struct Match {
     len: usize,
 }
 
-impl Data {
-    /// `LCS key key [LEN] [IDX] [MINMATCHLEN n] [WITHMATCHLEN]`
-    pub(crate) fn lcs_command(&mut self, command: &Command) -> ReplyResult {
-        let text = |data: &mut Data, index| {
-            let entry = data.string_at(word(command, index));
-            entry
-                .map(Option::unwrap_or_default)
-                .map_err(|_| Reply::err("The specified keys must contain string values"))
-        };
-        // Both keys are looked up before either is refused, so a missing key always counts as a miss.
-        let (one, other) = (text(self, 1), text(self, 2));
-        let (one, other) = (one?, other?);
-        let (mut tells_len, mut tells_places, mut least, mut with_len, mut index) =
-            (false, false, 0, false, 3);
-        while index < command.len() {
-            match () {
-                () if command.is(index, "len") => tells_len = true,
-                () if command.is(index, "idx") => tells_places = true,
-                () if command.is(index, "withmatchlen") => with_len = true,
-                () if command.is(index, "minmatchlen") && index + 1 < command.len() => {
-                    index += 1;
-                    least = required_integer(command, index)?.max(0) as usize;
-                }
-                () => return Err(syntax_error()),
+/// `LCS key key [LEN] [IDX] [MINMATCHLEN n] [WITHMATCHLEN]`
+pub(crate) fn lcs(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let text = |cx: &mut KeyContext<'_>, index| {
+        let entry = cx.string_at(word(command, index));
+        entry
+            .map(Option::unwrap_or_default)
+            .map_err(|_| Reply::err("The specified keys must contain string values"))
+    };
+    // Both keys are looked up before either is refused, so a missing key always counts as a miss.
+    let (one, other) = (text(cx, 1), text(cx, 2));
+    let (one, other) = (one?, other?);
+    let (mut tells_len, mut tells_places, mut least, mut with_len, mut index) = (false, false, 0, false, 3);
+    while index < command.len() {
+        match () {
+            () if command.is(index, "len") => tells_len = true,
+            () if command.is(index, "idx") => tells_places = true,
+            () if command.is(index, "withmatchlen") => with_len = true,
+            () if command.is(index, "minmatchlen") && index + 1 < command.len() => {
+                index += 1;
+                least = required_integer(command, index)?.max(0) as usize;
             }
-            index += 1;
+            () => return Err(syntax_error()),
         }
-        if tells_len && tells_places {
-            return Err(Reply::err("If you want both the length and indexes, please just use IDX."));
-        }
-        if (one.len() + 1).saturating_mul(other.len() + 1) > MOST_PAIRS {
-            return Err(Reply::err(
-                "Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len",
-            ));
-        }
-        let matches = find_matching_runs(&one, &other);
-        let len: usize = matches.iter().map(|part| part.len).sum();
-        if tells_len {
-            return Ok(Reply::Integer(len as i64));
-        }
-        if !tells_places {
-            let parts = matches.iter().rev().flat_map(|part| &one[part.first..part.first + part.len]);
-            return Ok(Reply::Bulk(parts.copied().collect()));
-        }
-        let place = |first: usize, len: usize| {
-            Reply::Array(vec![Reply::Integer(first as i64), Reply::Integer((first + len) as i64 - 1)])
-        };
-        let shown = matches.iter().filter(|part| part.len >= least).map(|part| {
-            let mut told = vec![place(part.first, part.len), place(part.second, part.len)];
-            told.extend(with_len.then_some(Reply::Integer(part.len as i64)));
-            Reply::Array(told)
-        });
-        Ok(Reply::Map(vec![
-            (Reply::bulk("matches"), Reply::Array(shown.collect())),
-            (Reply::bulk("len"), Reply::Integer(len as i64)),
-        ]))
+        index += 1;
     }
+    if tells_len && tells_places {
+        return Err(Reply::err("If you want both the length and indexes, please just use IDX."));
+    }
+    if (one.len() + 1).saturating_mul(other.len() + 1) > MOST_PAIRS {
+        return Err(Reply::err("Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len"));
+    }
+    let matches = find_matching_runs(&one, &other);
+    let len: usize = matches.iter().map(|part| part.len).sum();
+    if tells_len {
+        return Ok(Reply::Integer(len as i64));
+    }
+    if !tells_places {
+        let parts = matches.iter().rev().flat_map(|part| &one[part.first..part.first + part.len]);
+        return Ok(Reply::Bulk(parts.copied().collect()));
+    }
+    let place = |first: usize, len: usize| {
+        Reply::Array(vec![Reply::Integer(first as i64), Reply::Integer((first + len) as i64 - 1)])
+    };
+    let shown = matches.iter().filter(|part| part.len >= least).map(|part| {
+        let mut told = vec![place(part.first, part.len), place(part.second, part.len)];
+        told.extend(with_len.then_some(Reply::Integer(part.len as i64)));
+        Reply::Array(told)
+    });
+    Ok(Reply::Map(vec![
+        (Reply::bulk("matches"), Reply::Array(shown.collect())),
+        (Reply::bulk("len"), Reply::Integer(len as i64)),
+    ]))
 }
 
 /// The matching runs of the longest common subsequence, from last to first.

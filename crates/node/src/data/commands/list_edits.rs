@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use rcsim_protocol::{Command, Reply};
 
+use super::KeyContext;
 use super::lists::resolve_index_range;
-use crate::data::Data;
 use crate::data::keyspace::{Bytes, KeyChange, ListValue, Side};
 use crate::text::arguments::{ReplyResult, integer, required_integer, syntax_error, word};
 
@@ -75,118 +75,116 @@ impl PositionSearch {
     }
 }
 
-impl Data {
-    pub(crate) fn lpos_command(&mut self, command: &Command) -> ReplyResult {
-        let search = PositionSearch::parse(command)?;
-        let items = self.collection::<ListValue>(word(command, 1))?;
-        let mut found = items.map(|items| search.run(items, word(command, 2))).unwrap_or_default();
-        let one = search.count.is_none();
-        Ok(if one { found.pop().unwrap_or(Reply::Null) } else { Reply::Array(found) })
-    }
+pub(crate) fn lpos(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let search = PositionSearch::parse(command)?;
+    let items = cx.collection::<ListValue>(word(command, 1))?;
+    let mut found = items.map(|items| search.run(items, word(command, 2))).unwrap_or_default();
+    let one = search.count.is_none();
+    Ok(if one { found.pop().unwrap_or(Reply::Null) } else { Reply::Array(found) })
+}
 
-    pub(crate) fn linsert_command(&mut self, command: &Command) -> ReplyResult {
-        let behind = match (command.is(2, "before"), command.is(2, "after")) {
-            (true, _) => 0,
-            (_, true) => 1,
-            _ => return Err(syntax_error()),
-        };
-        let (key, pivot, element) = (word(command, 1), word(command, 3), word(command, 4));
-        let Some(mut items) = self.collection::<ListValue>(key)?.map(|list| VecDeque::clone(list)) else {
-            return Ok(Reply::Integer(0));
-        };
-        let Some(place) = items.iter().position(|item| &**item == pivot) else {
-            return Ok(Reply::Integer(-1));
-        };
-        items.insert(place + behind, element.into());
-        let len = items.len();
-        self.store_list(key, items, 1);
-        Ok(Reply::Integer(len as i64))
-    }
+pub(crate) fn linsert(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let behind = match (command.is(2, "before"), command.is(2, "after")) {
+        (true, _) => 0,
+        (_, true) => 1,
+        _ => return Err(syntax_error()),
+    };
+    let (key, pivot, element) = (word(command, 1), word(command, 3), word(command, 4));
+    let Some(mut items) = cx.collection::<ListValue>(key)?.map(|list| VecDeque::clone(list)) else {
+        return Ok(Reply::Integer(0));
+    };
+    let Some(place) = items.iter().position(|item| &**item == pivot) else {
+        return Ok(Reply::Integer(-1));
+    };
+    items.insert(place + behind, element.into());
+    let len = items.len();
+    store_list(cx, key, items, 1);
+    Ok(Reply::Integer(len as i64))
+}
 
-    pub(crate) fn lset_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        let Some(mut items) = self.collection::<ListValue>(key)?.map(|list| VecDeque::clone(list)) else {
-            return Err(Reply::err("no such key"));
-        };
-        let index = required_integer(command, 2)?;
-        let place = if index < 0 { index.saturating_add(items.len() as i64) } else { index };
-        let item = usize::try_from(place).ok().and_then(|place| items.get_mut(place));
-        *item.ok_or_else(|| Reply::err("index out of range"))? = word(command, 3).into();
-        self.store_list(key, items, 1);
-        Ok(Reply::ok())
-    }
+pub(crate) fn lset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    let Some(mut items) = cx.collection::<ListValue>(key)?.map(|list| VecDeque::clone(list)) else {
+        return Err(Reply::err("no such key"));
+    };
+    let index = required_integer(command, 2)?;
+    let place = if index < 0 { index.saturating_add(items.len() as i64) } else { index };
+    let item = usize::try_from(place).ok().and_then(|place| items.get_mut(place));
+    *item.ok_or_else(|| Reply::err("index out of range"))? = word(command, 3).into();
+    store_list(cx, key, items, 1);
+    Ok(Reply::ok())
+}
 
-    /// LREM: removes `count` matching elements from the head, from the tail if `count` is negative, or all if it is 0.
-    pub(crate) fn lrem_command(&mut self, command: &Command) -> ReplyResult {
-        let count = required_integer(command, 2)?;
-        let (key, element) = (word(command, 1), word(command, 3));
-        let Some(items) = self.collection::<ListValue>(key)? else { return Ok(Reply::Integer(0)) };
-        let most = if count == 0 { u64::MAX } else { count.unsigned_abs() };
-        let mut removed = 0;
-        let mut keep = |item: &&Bytes| {
-            let goes = removed < most && &***item == element;
-            removed += u64::from(goes);
-            !goes
-        };
-        let mut left: VecDeque<Bytes> = VecDeque::with_capacity(items.len());
-        if count < 0 {
-            items.iter().rev().filter(&mut keep).for_each(|item| left.push_front(item.clone()));
-        } else {
-            left.extend(items.iter().filter(&mut keep).cloned());
-        }
-        if removed > 0 {
-            self.store_list(key, left, removed as usize);
-        }
-        Ok(Reply::Integer(removed as i64))
+/// LREM: removes `count` matching elements from the head, from the tail if `count` is negative, or all if it is 0.
+pub(crate) fn lrem(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let count = required_integer(command, 2)?;
+    let (key, element) = (word(command, 1), word(command, 3));
+    let Some(items) = cx.collection::<ListValue>(key)? else { return Ok(Reply::Integer(0)) };
+    let most = if count == 0 { u64::MAX } else { count.unsigned_abs() };
+    let mut removed = 0;
+    let mut keep = |item: &&Bytes| {
+        let goes = removed < most && &***item == element;
+        removed += u64::from(goes);
+        !goes
+    };
+    let mut left: VecDeque<Bytes> = VecDeque::with_capacity(items.len());
+    if count < 0 {
+        items.iter().rev().filter(&mut keep).for_each(|item| left.push_front(item.clone()));
+    } else {
+        left.extend(items.iter().filter(&mut keep).cloned());
     }
+    if removed > 0 {
+        store_list(cx, key, left, removed as usize);
+    }
+    Ok(Reply::Integer(removed as i64))
+}
 
-    /// LTRIM: keeps only the elements in the given range.
-    pub(crate) fn ltrim_command(&mut self, command: &Command) -> ReplyResult {
-        let (start, end) = (required_integer(command, 2)?, required_integer(command, 3)?);
-        let key = word(command, 1);
-        let Some(items) = self.collection::<ListValue>(key)? else { return Ok(Reply::ok()) };
-        let (len, kept) = (items.len(), resolve_index_range(start, end, items.len()));
-        self.edit(key, |list: &mut ListValue| {
-            (kept.end..len).for_each(|_| _ = list.pop(Side::Right));
-            (0..kept.start.min(kept.end)).for_each(|_| _ = list.pop(Side::Left));
-            len - kept.len()
-        });
-        if len == kept.len() {
-            self.keyspace.note(KeyChange::Written, key);
-        }
-        Ok(Reply::ok())
+/// LTRIM: keeps only the elements in the given range.
+pub(crate) fn ltrim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (start, end) = (required_integer(command, 2)?, required_integer(command, 3)?);
+    let key = word(command, 1);
+    let Some(items) = cx.collection::<ListValue>(key)? else { return Ok(Reply::ok()) };
+    let (len, kept) = (items.len(), resolve_index_range(start, end, items.len()));
+    cx.edit(key, |list: &mut ListValue| {
+        (kept.end..len).for_each(|_| _ = list.pop(Side::Right));
+        (0..kept.start.min(kept.end)).for_each(|_| _ = list.pop(Side::Left));
+        len - kept.len()
+    });
+    if len == kept.len() {
+        cx.keyspace.note(KeyChange::Written, key);
     }
+    Ok(Reply::ok())
+}
 
-    pub(crate) fn rpoplpush_command(&mut self, command: &Command) -> ReplyResult {
-        self.move_element(command, Side::Right, Side::Left)
-    }
+pub(crate) fn rpoplpush(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    move_element(cx, command, Side::Right, Side::Left)
+}
 
-    pub(crate) fn lmove_command(&mut self, command: &Command) -> ReplyResult {
-        let (from, to) = (parse_left_or_right(command, 3)?, parse_left_or_right(command, 4)?);
-        self.move_element(command, from, to)
-    }
+pub(crate) fn lmove(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (from, to) = (parse_left_or_right(command, 3)?, parse_left_or_right(command, 4)?);
+    move_element(cx, command, from, to)
+}
 
-    /// Moves an element from the first list to the second, which may be the same.
-    fn move_element(&mut self, command: &Command, from: Side, to: Side) -> ReplyResult {
-        let (source, destination) = (word(command, 1), word(command, 2));
-        let Some(items) = self.collection::<ListValue>(source)? else { return Ok(Reply::Null) };
-        let end = if from == Side::Left { items.front() } else { items.back() };
-        let element = Bytes::clone(end.expect("no list is empty"));
-        self.collection::<ListValue>(destination)?;
-        // Push before popping, so that a list that is both source and destination is never deleted in between.
-        self.edit(destination, |list: &mut ListValue| {
-            list.push(to, element.clone());
-            1
-        });
-        self.keyspace.edit(source, |list: &mut ListValue| usize::from(list.pop(from).is_some()));
-        Ok(Reply::bulk(element))
-    }
+/// Moves an element from the first list to the second, which may be the same.
+fn move_element(cx: &mut KeyContext<'_>, command: &Command, from: Side, to: Side) -> ReplyResult {
+    let (source, destination) = (word(command, 1), word(command, 2));
+    let Some(items) = cx.collection::<ListValue>(source)? else { return Ok(Reply::Null) };
+    let end = if from == Side::Left { items.front() } else { items.back() };
+    let element = Bytes::clone(end.expect("no list is empty"));
+    cx.collection::<ListValue>(destination)?;
+    // Push before popping, so that a list that is both source and destination is never deleted in between.
+    cx.edit(destination, |list: &mut ListValue| {
+        list.push(to, element.clone());
+        1
+    });
+    cx.keyspace.edit(source, |list: &mut ListValue| usize::from(list.pop(from).is_some()));
+    Ok(Reply::bulk(element))
+}
 
-    /// Replaces all elements of a list, and adds `changes` to the dirty counter.
-    fn store_list(&mut self, key: &[u8], items: VecDeque<Bytes>, changes: usize) {
-        self.edit(key, |list: &mut ListValue| {
-            *list = items.into_iter().collect();
-            changes
-        });
-    }
+/// Replaces all elements of a list, and adds `changes` to the dirty counter.
+fn store_list(cx: &mut KeyContext<'_>, key: &[u8], items: VecDeque<Bytes>, changes: usize) {
+    cx.edit(key, |list: &mut ListValue| {
+        *list = items.into_iter().collect();
+        changes
+    });
 }

@@ -2,92 +2,90 @@
 
 use rcsim_protocol::{Command, Reply};
 
-use crate::data::Data;
+use super::KeyContext;
 use crate::data::keyspace::{ListValue, Side};
 use crate::text::arguments::{ReplyResult, count, required_integer, word, wrong_arity};
 
-impl Data {
-    pub(crate) fn lpush_command(&mut self, command: &Command) -> ReplyResult {
-        self.push_all(command, Side::Left, false)
-    }
+pub(crate) fn lpush(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    push_all(cx, command, Side::Left, false)
+}
 
-    pub(crate) fn rpush_command(&mut self, command: &Command) -> ReplyResult {
-        self.push_all(command, Side::Right, false)
-    }
+pub(crate) fn rpush(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    push_all(cx, command, Side::Right, false)
+}
 
-    pub(crate) fn lpushx_command(&mut self, command: &Command) -> ReplyResult {
-        self.push_all(command, Side::Left, true)
-    }
+pub(crate) fn lpushx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    push_all(cx, command, Side::Left, true)
+}
 
-    pub(crate) fn rpushx_command(&mut self, command: &Command) -> ReplyResult {
-        self.push_all(command, Side::Right, true)
-    }
+pub(crate) fn rpushx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    push_all(cx, command, Side::Right, true)
+}
 
-    /// Pushes the command's elements one by one. With `only_old` (LPUSHX, RPUSHX) the list must already exist.
-    fn push_all(&mut self, command: &Command, side: Side, only_old: bool) -> ReplyResult {
-        let key = word(command, 1);
-        if self.collection::<ListValue>(key)?.is_none() && only_old {
-            return Ok(Reply::Integer(0));
-        }
-        let mut len = 0;
-        self.edit(key, |list: &mut ListValue| {
-            command.words().skip(2).for_each(|element| list.push(side, element.into()));
-            len = list.len();
-            command.len() - 2
-        });
-        Ok(Reply::Integer(len as i64))
+/// Pushes the command's elements one by one. With `only_old` (LPUSHX, RPUSHX) the list must already exist.
+fn push_all(cx: &mut KeyContext<'_>, command: &Command, side: Side, only_old: bool) -> ReplyResult {
+    let key = word(command, 1);
+    if cx.collection::<ListValue>(key)?.is_none() && only_old {
+        return Ok(Reply::Integer(0));
     }
+    let mut len = 0;
+    cx.edit(key, |list: &mut ListValue| {
+        command.words().skip(2).for_each(|element| list.push(side, element.into()));
+        len = list.len();
+        command.len() - 2
+    });
+    Ok(Reply::Integer(len as i64))
+}
 
-    pub(crate) fn lpop_command(&mut self, command: &Command) -> ReplyResult {
-        self.pop_with_count(command, "lpop", Side::Left)
-    }
+pub(crate) fn lpop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    pop_with_count(cx, command, "lpop", Side::Left)
+}
 
-    pub(crate) fn rpop_command(&mut self, command: &Command) -> ReplyResult {
-        self.pop_with_count(command, "rpop", Side::Right)
-    }
+pub(crate) fn rpop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    pop_with_count(cx, command, "rpop", Side::Right)
+}
 
-    fn pop_with_count(&mut self, command: &Command, name: &str, side: Side) -> ReplyResult {
-        if command.len() > 3 {
-            return Err(wrong_arity(name));
-        }
-        let (key, wanted) = (word(command, 1), count(command, 2)?);
-        if self.collection::<ListValue>(key)?.is_none() {
-            return Ok(if wanted.is_some() { Reply::NullArray } else { Reply::Null });
-        }
-        let mut popped = self.pop_elements(key, side, wanted.unwrap_or(1));
-        Ok(if wanted.is_some() { Reply::Array(popped) } else { popped.pop().unwrap_or(Reply::Null) })
+fn pop_with_count(cx: &mut KeyContext<'_>, command: &Command, name: &str, side: Side) -> ReplyResult {
+    if command.len() > 3 {
+        return Err(wrong_arity(name));
     }
+    let (key, wanted) = (word(command, 1), count(command, 2)?);
+    if cx.collection::<ListValue>(key)?.is_none() {
+        return Ok(if wanted.is_some() { Reply::NullArray } else { Reply::Null });
+    }
+    let mut popped = pop_elements(cx, key, side, wanted.unwrap_or(1));
+    Ok(if wanted.is_some() { Reply::Array(popped) } else { popped.pop().unwrap_or(Reply::Null) })
+}
 
-    /// Pops up to `most` elements from an existing list.
-    pub(super) fn pop_elements(&mut self, key: &[u8], side: Side, most: usize) -> Vec<Reply> {
-        let mut popped = Vec::new();
-        self.edit(key, |list: &mut ListValue| {
-            popped.extend(std::iter::from_fn(|| list.pop(side)).take(most).map(Reply::bulk));
-            popped.len()
-        });
-        popped
-    }
+/// Pops up to `most` elements from an existing list.
+pub(super) fn pop_elements(cx: &mut KeyContext<'_>, key: &[u8], side: Side, most: usize) -> Vec<Reply> {
+    let mut popped = Vec::new();
+    cx.edit(key, |list: &mut ListValue| {
+        popped.extend(std::iter::from_fn(|| list.pop(side)).take(most).map(Reply::bulk));
+        popped.len()
+    });
+    popped
+}
 
-    pub(crate) fn llen_command(&mut self, command: &Command) -> ReplyResult {
-        let items = self.collection::<ListValue>(word(command, 1))?;
-        Ok(Reply::Integer(items.map_or(0, |items| items.len() as i64)))
-    }
+pub(crate) fn llen(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let items = cx.collection::<ListValue>(word(command, 1))?;
+    Ok(Reply::Integer(items.map_or(0, |items| items.len() as i64)))
+}
 
-    pub(crate) fn lrange_command(&mut self, command: &Command) -> ReplyResult {
-        let (start, end) = (required_integer(command, 2)?, required_integer(command, 3)?);
-        let Some(items) = self.collection::<ListValue>(word(command, 1))? else {
-            return Ok(Reply::Array(Vec::new()));
-        };
-        Ok(Reply::Array(items.range(resolve_index_range(start, end, items.len())).map(Reply::bulk).collect()))
-    }
+pub(crate) fn lrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (start, end) = (required_integer(command, 2)?, required_integer(command, 3)?);
+    let Some(items) = cx.collection::<ListValue>(word(command, 1))? else {
+        return Ok(Reply::Array(Vec::new()));
+    };
+    Ok(Reply::Array(items.range(resolve_index_range(start, end, items.len())).map(Reply::bulk).collect()))
+}
 
-    pub(crate) fn lindex_command(&mut self, command: &Command) -> ReplyResult {
-        let Some(items) = self.collection::<ListValue>(word(command, 1))? else { return Ok(Reply::Null) };
-        let index = required_integer(command, 2)?;
-        let place = if index < 0 { index + items.len() as i64 } else { index };
-        let item = usize::try_from(place).ok().and_then(|place| items.get(place));
-        Ok(item.map_or(Reply::Null, Reply::bulk))
-    }
+pub(crate) fn lindex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let Some(items) = cx.collection::<ListValue>(word(command, 1))? else { return Ok(Reply::Null) };
+    let index = required_integer(command, 2)?;
+    let place = if index < 0 { index + items.len() as i64 } else { index };
+    let item = usize::try_from(place).ok().and_then(|place| items.get(place));
+    Ok(item.map_or(Reply::Null, Reply::bulk))
 }
 
 /// Converts inclusive indexes, negative ones counting from the end, to a range within `len` elements.

@@ -3,10 +3,12 @@
 
 use rcsim_protocol::{Command, Reply};
 
+use super::KeyContext;
 use super::counted_keys::parse_numkeys;
-use super::list_edits::parse_left_or_right;
-use super::sorted_sets::ScoreEnd;
-use crate::data::Data;
+use super::list_edits::{lmove, parse_left_or_right, rpoplpush};
+use super::lists::pop_elements;
+use super::sorted_sets::{ScoreEnd, pop_members};
+use crate::command_table::DataHandler;
 use crate::data::keyspace::{ListValue, Side, SortedSetValue};
 use crate::text::arguments::{ReplyResult, integer, syntax_error, word};
 
@@ -54,115 +56,108 @@ pub(crate) fn check_blocking_mpop_arguments(command: &Command) -> Result<(), Rep
     parse_pop_count(command, end).map(drop)
 }
 
-impl Data {
-    pub(crate) fn lmpop_command(&mut self, command: &Command) -> ReplyResult {
-        self.pop_first_list(command, 1)
-    }
+pub(crate) fn lmpop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    pop_first_list(cx, command, 1)
+}
 
-    pub(crate) fn blmpop_command(&mut self, command: &Command) -> ReplyResult {
-        self.pop_first_list(command, 2)
-    }
+pub(crate) fn blmpop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    pop_first_list(cx, command, 2)
+}
 
-    /// Pops from the first non-empty list; `numkeys` is the argument at `index`.
-    fn pop_first_list(&mut self, command: &Command, index: usize) -> ReplyResult {
-        let (keys, end) = parse_pop_keys(command, index)?;
-        let (side, count) = (parse_left_or_right(command, end)?, parse_pop_count(command, end)?);
-        let name = if side == Side::Left { "LPOP" } else { "RPOP" };
-        for key in keys {
-            let Some(len) = self.collection::<ListValue>(key)?.map(|list| list.len()) else { continue };
-            let popped = self.pop_elements(key, side, count);
-            self.propagate_as(&[name.as_bytes(), key, count.min(len).to_string().as_bytes()]);
-            return Ok(Reply::Array(vec![Reply::bulk(key), Reply::Array(popped)]));
+/// Pops from the first non-empty list; `numkeys` is the argument at `index`.
+fn pop_first_list(cx: &mut KeyContext<'_>, command: &Command, index: usize) -> ReplyResult {
+    let (keys, end) = parse_pop_keys(command, index)?;
+    let (side, count) = (parse_left_or_right(command, end)?, parse_pop_count(command, end)?);
+    let name = if side == Side::Left { "LPOP" } else { "RPOP" };
+    for key in keys {
+        let Some(len) = cx.collection::<ListValue>(key)?.map(|list| list.len()) else { continue };
+        let popped = pop_elements(cx, key, side, count);
+        cx.propagate_as(&[name.as_bytes(), key, count.min(len).to_string().as_bytes()]);
+        return Ok(Reply::Array(vec![Reply::bulk(key), Reply::Array(popped)]));
+    }
+    Ok(Reply::NullArray)
+}
+
+pub(crate) fn zmpop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    pop_first_sorted_set(cx, command, 1)
+}
+
+pub(crate) fn bzmpop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    pop_first_sorted_set(cx, command, 2)
+}
+
+fn pop_first_sorted_set(cx: &mut KeyContext<'_>, command: &Command, index: usize) -> ReplyResult {
+    let (keys, end) = parse_pop_keys(command, index)?;
+    let (from, name) = parse_min_or_max(command, end)?;
+    let count = parse_pop_count(command, end)?;
+    for key in keys {
+        let Some(len) = cx.collection::<SortedSetValue>(key)?.map(SortedSetValue::len) else {
+            continue;
+        };
+        let popped = pop_members(cx, key, from, count).into_iter();
+        cx.propagate_as(&[name.as_bytes(), key, count.min(len).to_string().as_bytes()]);
+        let popped = popped.map(|(member, score)| Reply::Array(vec![member, score]));
+        return Ok(Reply::Array(vec![Reply::bulk(key), Reply::Array(popped.collect())]));
+    }
+    Ok(Reply::NullArray)
+}
+
+pub(crate) fn blpop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    pop_one_element(cx, command, Side::Left, "LPOP")
+}
+
+pub(crate) fn brpop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    pop_one_element(cx, command, Side::Right, "RPOP")
+}
+
+/// BLPOP and BRPOP without blocking; the arguments are `key… timeout`.
+fn pop_one_element(cx: &mut KeyContext<'_>, command: &Command, side: Side, name: &str) -> ReplyResult {
+    for key in command.words().take(command.len() - 1).skip(1) {
+        if cx.collection::<ListValue>(key)?.is_none() {
+            continue;
         }
-        Ok(Reply::NullArray)
+        let mut popped = pop_elements(cx, key, side, 1);
+        cx.propagate_as(&[name.as_bytes(), key]);
+        popped.insert(0, Reply::bulk(key));
+        return Ok(Reply::Array(popped));
     }
+    Ok(Reply::NullArray)
+}
 
-    pub(crate) fn zmpop_command(&mut self, command: &Command) -> ReplyResult {
-        self.pop_first_sorted_set(command, 1)
-    }
+pub(crate) fn bzpopmin(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    pop_one_member(cx, command, ScoreEnd::Least, "ZPOPMIN")
+}
 
-    pub(crate) fn bzmpop_command(&mut self, command: &Command) -> ReplyResult {
-        self.pop_first_sorted_set(command, 2)
-    }
+pub(crate) fn bzpopmax(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    pop_one_member(cx, command, ScoreEnd::Greatest, "ZPOPMAX")
+}
 
-    fn pop_first_sorted_set(&mut self, command: &Command, index: usize) -> ReplyResult {
-        let (keys, end) = parse_pop_keys(command, index)?;
-        let (from, name) = parse_min_or_max(command, end)?;
-        let count = parse_pop_count(command, end)?;
-        for key in keys {
-            let Some(len) = self.collection::<SortedSetValue>(key)?.map(SortedSetValue::len) else {
-                continue;
-            };
-            let popped = self.pop_members(key, from, count).into_iter();
-            self.propagate_as(&[name.as_bytes(), key, count.min(len).to_string().as_bytes()]);
-            let popped = popped.map(|(member, score)| Reply::Array(vec![member, score]));
-            return Ok(Reply::Array(vec![Reply::bulk(key), Reply::Array(popped.collect())]));
+fn pop_one_member(cx: &mut KeyContext<'_>, command: &Command, end: ScoreEnd, name: &str) -> ReplyResult {
+    for key in command.words().take(command.len() - 1).skip(1) {
+        if cx.collection::<SortedSetValue>(key)?.is_none() {
+            continue;
         }
-        Ok(Reply::NullArray)
+        let popped = pop_members(cx, key, end, 1).into_iter().flat_map(|(member, score)| [member, score]);
+        cx.propagate_as(&[name.as_bytes(), key]);
+        return Ok(Reply::Array([Reply::bulk(key)].into_iter().chain(popped).collect()));
     }
+    Ok(Reply::NullArray)
+}
 
-    pub(crate) fn blpop_command(&mut self, command: &Command) -> ReplyResult {
-        self.pop_one_element(command, Side::Left, "LPOP")
-    }
+pub(crate) fn blmove(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let moved = Command::new([&b"LMOVE"[..]].into_iter().chain(command.words().take(5).skip(1)));
+    run_and_propagate_move(cx, &moved, lmove)
+}
 
-    pub(crate) fn brpop_command(&mut self, command: &Command) -> ReplyResult {
-        self.pop_one_element(command, Side::Right, "RPOP")
-    }
+pub(crate) fn brpoplpush(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let moved = Command::new([&b"RPOPLPUSH"[..]].into_iter().chain(command.words().take(3).skip(1)));
+    run_and_propagate_move(cx, &moved, rpoplpush)
+}
 
-    /// BLPOP and BRPOP without blocking; the arguments are `key… timeout`.
-    fn pop_one_element(&mut self, command: &Command, side: Side, name: &str) -> ReplyResult {
-        for key in command.words().take(command.len() - 1).skip(1) {
-            if self.collection::<ListValue>(key)?.is_none() {
-                continue;
-            }
-            let mut popped = self.pop_elements(key, side, 1);
-            self.propagate_as(&[name.as_bytes(), key]);
-            popped.insert(0, Reply::bulk(key));
-            return Ok(Reply::Array(popped));
-        }
-        Ok(Reply::NullArray)
+fn run_and_propagate_move(cx: &mut KeyContext<'_>, command: &Command, run: DataHandler) -> ReplyResult {
+    let reply = run(cx, command)?;
+    if reply != Reply::Null {
+        cx.propagate_as(&command.words().collect::<Vec<_>>());
     }
-
-    pub(crate) fn bzpopmin_command(&mut self, command: &Command) -> ReplyResult {
-        self.pop_one_member(command, ScoreEnd::Least, "ZPOPMIN")
-    }
-
-    pub(crate) fn bzpopmax_command(&mut self, command: &Command) -> ReplyResult {
-        self.pop_one_member(command, ScoreEnd::Greatest, "ZPOPMAX")
-    }
-
-    fn pop_one_member(&mut self, command: &Command, end: ScoreEnd, name: &str) -> ReplyResult {
-        for key in command.words().take(command.len() - 1).skip(1) {
-            if self.collection::<SortedSetValue>(key)?.is_none() {
-                continue;
-            }
-            let popped =
-                self.pop_members(key, end, 1).into_iter().flat_map(|(member, score)| [member, score]);
-            self.propagate_as(&[name.as_bytes(), key]);
-            return Ok(Reply::Array([Reply::bulk(key)].into_iter().chain(popped).collect()));
-        }
-        Ok(Reply::NullArray)
-    }
-
-    pub(crate) fn blmove_command(&mut self, command: &Command) -> ReplyResult {
-        let moved = Command::new([&b"LMOVE"[..]].into_iter().chain(command.words().take(5).skip(1)));
-        self.run_and_propagate_move(&moved, Data::lmove_command)
-    }
-
-    pub(crate) fn brpoplpush_command(&mut self, command: &Command) -> ReplyResult {
-        let moved = Command::new([&b"RPOPLPUSH"[..]].into_iter().chain(command.words().take(3).skip(1)));
-        self.run_and_propagate_move(&moved, Data::rpoplpush_command)
-    }
-
-    fn run_and_propagate_move(
-        &mut self,
-        command: &Command,
-        run: fn(&mut Data, &Command) -> ReplyResult,
-    ) -> ReplyResult {
-        let reply = run(self, command)?;
-        if reply != Reply::Null {
-            self.propagate_as(&command.words().collect::<Vec<_>>());
-        }
-        Ok(reply)
-    }
+    Ok(reply)
 }

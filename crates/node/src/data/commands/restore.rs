@@ -5,8 +5,12 @@
 
 use rcsim_protocol::{Change, Command, Reply};
 
+use super::KeyContext;
+use super::expiry::server_delete_command;
+use crate::data::eviction::frequency_rules;
 use crate::data::keyspace::KeyEntry;
-use crate::data::{Data, rdb};
+use crate::data::limits::packed;
+use crate::data::rdb;
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word};
 
 /// The options of RESTORE.
@@ -47,59 +51,61 @@ impl RestoreOptions {
     }
 }
 
-impl Data {
-    pub(crate) fn dump_command(&mut self, command: &Command) -> ReplyResult {
-        let (options, server) = (rdb::RdbOptions::from(&*self.settings), self.behaviour.version);
-        let entry = self.look_up(word(command, 1));
-        Ok(entry.map_or(Reply::Null, |entry| Reply::bulk(rdb::dump(&entry.value, options, server))))
-    }
+pub(crate) fn dump(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (options, server) = (rdb::RdbOptions::from(&*cx.settings), cx.behaviour.version);
+    let entry = cx.look_up(word(command, 1));
+    Ok(entry.map_or(Reply::Null, |entry| Reply::bulk(rdb::dump(&entry.value, options, server))))
+}
 
-    pub(crate) fn restore_command(&mut self, command: &Command) -> ReplyResult {
-        let options = RestoreOptions::parse(command)?;
-        let key = word(command, 1);
-        if !options.replace && self.look_up(key).is_some() {
-            return Err(Reply::error("BUSYKEY Target key name already exists."));
-        }
-        if options.replace && self.behaviour.has(Change::OverwritesAreAnnounced) {
-            // An expired key is not overwritten, but deleted first (DV-132).
-            self.drop_if_expired(key);
-        }
-        let time = required_integer(command, 2)?;
-        if time < 0 {
-            return Err(Reply::err("Invalid TTL value, must be >= 0"));
-        }
-        let value = self.packed(rdb::restore(word(command, 3), self.behaviour.version).map_err(Reply::err)?);
-        let relative = time > 0 && !options.absolute;
-        // As in Redis, a huge TTL overflows to a time in the past.
-        let until = if relative { self.clock.key_ms().wrapping_add(time) } else { time };
-        let expires_at_ms = (time > 0).then_some(until);
-        let is_over = expires_at_ms.is_some_and(|until| self.expires_immediately(until));
-        if !is_over {
-            self.announce_overwrite(key, value.type_name());
-        }
-        let replaced = self.keyspace.remove(key).is_some();
-        if is_over {
-            if replaced {
-                self.add_dirty(1);
-                self.propagate_as(&[self.server_delete_command(), key]);
-            }
-            return Ok(Reply::ok());
-        }
-        self.keyspace.insert(key, KeyEntry { value, expires_at_ms });
-        let looks_at_frequency = self.frequency_rules().is_some();
-        match (options.idle_s, options.frequency) {
-            (Some(idle_s), _) if !looks_at_frequency => self.keyspace.set_idle_s(key, idle_s),
-            (_, Some(frequency)) if looks_at_frequency => self.keyspace.set_frequency(key, frequency),
-            _ => {}
-        }
-        self.add_dirty(1);
-        if relative {
-            let until = until.to_string();
-            let mut words: Vec<&[u8]> = command.words().collect();
-            words[2] = until.as_bytes();
-            words.push(b"ABSTTL");
-            self.propagate_as(&words);
-        }
-        Ok(Reply::ok())
+pub(crate) fn restore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let options = RestoreOptions::parse(command)?;
+    let key = word(command, 1);
+    if !options.replace && cx.look_up(key).is_some() {
+        return Err(Reply::error("BUSYKEY Target key name already exists."));
     }
+    if options.replace && cx.behaviour.has(Change::OverwritesAreAnnounced) {
+        // An expired key is not overwritten, but deleted first (DV-132).
+        cx.drop_if_expired(key);
+    }
+    let time = required_integer(command, 2)?;
+    if time < 0 {
+        return Err(Reply::err("Invalid TTL value, must be >= 0"));
+    }
+    let value = packed(
+        cx.settings,
+        cx.behaviour,
+        rdb::restore(word(command, 3), cx.behaviour.version).map_err(Reply::err)?,
+    );
+    let relative = time > 0 && !options.absolute;
+    // As in Redis, a huge TTL overflows to a time in the past.
+    let until = if relative { cx.clock.key_ms().wrapping_add(time) } else { time };
+    let expires_at_ms = (time > 0).then_some(until);
+    let is_over = expires_at_ms.is_some_and(|until| cx.expires_immediately(until));
+    if !is_over {
+        cx.announce_overwrite(key, value.type_name());
+    }
+    let replaced = cx.keyspace.remove(key).is_some();
+    if is_over {
+        if replaced {
+            cx.add_dirty(1);
+            cx.propagate_as(&[server_delete_command(cx.settings, cx.behaviour), key]);
+        }
+        return Ok(Reply::ok());
+    }
+    cx.keyspace.insert(key, KeyEntry { value, expires_at_ms });
+    let looks_at_frequency = frequency_rules(cx.settings).is_some();
+    match (options.idle_s, options.frequency) {
+        (Some(idle_s), _) if !looks_at_frequency => cx.keyspace.set_idle_s(key, idle_s),
+        (_, Some(frequency)) if looks_at_frequency => cx.keyspace.set_frequency(key, frequency),
+        _ => {}
+    }
+    cx.add_dirty(1);
+    if relative {
+        let until = until.to_string();
+        let mut words: Vec<&[u8]> = command.words().collect();
+        words[2] = until.as_bytes();
+        words.push(b"ABSTTL");
+        cx.propagate_as(&words);
+    }
+    Ok(Reply::ok())
 }

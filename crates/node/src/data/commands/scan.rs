@@ -6,8 +6,8 @@
 use rcsim_protocol::slot::hash_tag;
 use rcsim_protocol::{Change, Command, Reply, Slot, Version, key_slot};
 
-use crate::context::Context;
-use crate::data::Data;
+use super::KeyContext;
+use crate::context::Chance;
 use crate::data::keyspace::{Bytes, Keyspace};
 use crate::text::arguments::{ReplyResult, parse_slot_argument, required_integer, shown, syntax_error, word};
 use crate::text::pattern::Glob;
@@ -124,67 +124,62 @@ pub(super) fn parse_cursor(word: &[u8], version: Version) -> Option<u64> {
     Some(if negative { number.wrapping_neg() } else { number })
 }
 
-impl Data {
-    /// RANDOMKEY. If all keys have a TTL and the node may not delete them, the reply can be an expired key.
-    pub(crate) fn randomkey_command(&mut self, cx: &mut Context<'_>) -> ReplyResult {
-        let mut tries = 0;
-        loop {
-            if self.keyspace.len() == self.count_keys_being_imported() {
-                return Ok(Reply::Null);
-            }
-            let keys = self.keyspace.len() as u32;
-            let index = cx.chance.below(keys) as usize;
-            let key =
-                Bytes::clone(self.keyspace.nth_key(index).expect("the index is below the number of keys"));
-            if self.is_key_being_imported(&key) {
-                continue;
-            }
-            tries += 1;
-            let all_end = self.keyspace.expiring_len() == self.keyspace.len();
-            if self.look_up_untracked(&key).is_some()
-                || (all_end && tries >= TRIES && !self.keyspace.is_empty())
-            {
-                return Ok(Reply::bulk(key));
-            }
+/// RANDOMKEY. If all keys have a TTL and the node may not delete them, the reply can be an expired key.
+pub(crate) fn randomkey(cx: &mut KeyContext<'_>, chance: &mut dyn Chance) -> ReplyResult {
+    let mut tries = 0;
+    loop {
+        if cx.keyspace.len() == cx.imports.count_hidden(cx.keyspace) {
+            return Ok(Reply::Null);
+        }
+        let keys = cx.keyspace.len() as u32;
+        let index = chance.below(keys) as usize;
+        let key = Bytes::clone(cx.keyspace.nth_key(index).expect("the index is below the number of keys"));
+        if cx.imports.hides(&key) {
+            continue;
+        }
+        tries += 1;
+        let all_end = cx.keyspace.expiring_len() == cx.keyspace.len();
+        if cx.look_up_untracked(&key).is_some() || (all_end && tries >= TRIES && !cx.keyspace.is_empty()) {
+            return Ok(Reply::bulk(key));
         }
     }
+}
 
-    pub(crate) fn scan_command(&mut self, command: &Command) -> ReplyResult {
-        let cursor = parse_cursor(word(command, 1), self.behaviour.version)
-            .ok_or_else(|| Reply::err("invalid cursor"))?;
-        let wanted = ScanFilter::parse(command, 1, self.behaviour.version)?;
-        let (next, found) = self.scan_keys(cursor, None, &wanted);
-        wanted.check_limit()?;
-        Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
-    }
+pub(crate) fn scan(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let cursor =
+        parse_cursor(word(command, 1), cx.behaviour.version).ok_or_else(|| Reply::err("invalid cursor"))?;
+    let wanted = ScanFilter::parse(command, 1, cx.behaviour.version)?;
+    let (next, found) = scan_keys(cx, cursor, None, &wanted);
+    wanted.check_limit()?;
+    Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
+}
 
-    /// Scans from a cursor on, at most to the end of the slot `last`. Returns the next cursor, 0 at the end, and the keys.
-    pub(super) fn scan_keys(
-        &mut self,
-        cursor: u64,
-        last: Option<Slot>,
-        wanted: &ScanFilter<'_>,
-    ) -> (u64, Vec<Reply>) {
-        let is_in_range =
-            |(cursor, _): &(u64, &Bytes)| last.is_none() || Keyspace::slot_of_cursor(*cursor) <= last;
-        let is_shown = |(_, key): &(u64, &Bytes)| !self.is_key_being_imported(key);
-        let mut keys = self.keyspace.keys_from(cursor).take_while(is_in_range).filter(is_shown).fuse();
-        let looked_at: Vec<Bytes> = keys.by_ref().take(wanted.count).map(|(_, key)| key.clone()).collect();
-        let next = keys.next().map_or(0, |(cursor, _)| cursor);
-        drop(keys);
-        let mut found = Vec::new();
-        for key in looked_at {
-            if !wanted.fits(&key) {
-                continue;
-            }
-            let Some(entry) = self.look_up_untracked(&key) else { continue };
-            let kind = entry.value.type_name().as_bytes();
-            if wanted.kind.is_none_or(|wanted| kind.eq_ignore_ascii_case(wanted)) {
-                found.push(Reply::bulk(key));
-            }
+/// Scans from a cursor on, at most to the end of the slot `last`. Returns the next cursor, 0 at the end, and the keys.
+pub(super) fn scan_keys(
+    cx: &mut KeyContext<'_>,
+    cursor: u64,
+    last: Option<Slot>,
+    wanted: &ScanFilter<'_>,
+) -> (u64, Vec<Reply>) {
+    let is_in_range =
+        |(cursor, _): &(u64, &Bytes)| last.is_none() || Keyspace::slot_of_cursor(*cursor) <= last;
+    let is_shown = |(_, key): &(u64, &Bytes)| !cx.imports.hides(key);
+    let mut keys = cx.keyspace.keys_from(cursor).take_while(is_in_range).filter(is_shown).fuse();
+    let looked_at: Vec<Bytes> = keys.by_ref().take(wanted.count).map(|(_, key)| key.clone()).collect();
+    let next = keys.next().map_or(0, |(cursor, _)| cursor);
+    drop(keys);
+    let mut found = Vec::new();
+    for key in looked_at {
+        if !wanted.fits(&key) {
+            continue;
         }
-        (next, found)
+        let Some(entry) = cx.look_up_untracked(&key) else { continue };
+        let kind = entry.value.type_name().as_bytes();
+        if wanted.kind.is_none_or(|wanted| kind.eq_ignore_ascii_case(wanted)) {
+            found.push(Reply::bulk(key));
+        }
     }
+    (next, found)
 }
 
 #[cfg(test)]

@@ -6,70 +6,68 @@
 
 use rcsim_protocol::{Command, Reply};
 
+use super::KeyContext;
 use super::scan::{ScanFilter, parse_cursor};
-use crate::data::Data;
 use crate::data::keyspace::{Bytes, Collection, HashValue, SetForm, SetValue, SortedSetValue};
 use crate::text::arguments::{ReplyResult, word};
 use crate::text::numbers::{float_text, format_17g};
 
-impl Data {
-    pub(crate) fn hscan_command(&mut self, command: &Command) -> ReplyResult {
-        let now_ms = self.field_expiry_now_ms();
-        self.scan_elements(
-            command,
-            |hash: &HashValue| (hash.len(), hash.is_packed()),
-            |hash, place, _| {
-                let (field, value) = hash.nth(place).filter(|(field, _)| !hash.is_expired(field, now_ms))?;
-                Some((field.clone(), Some(Reply::bulk(value))))
-            },
-        )
-    }
+pub(crate) fn hscan(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let now_ms = cx.expiry_now_ms;
+    scan_elements(
+        cx,
+        command,
+        |hash: &HashValue| (hash.len(), hash.is_packed()),
+        |hash, place, _| {
+            let (field, value) = hash.nth(place).filter(|(field, _)| !hash.is_expired(field, now_ms))?;
+            Some((field.clone(), Some(Reply::bulk(value))))
+        },
+    )
+}
 
-    pub(crate) fn sscan_command(&mut self, command: &Command) -> ReplyResult {
-        let shape = |set: &SetValue| (set.len(), set.form() != SetForm::Table);
-        self.scan_elements(command, shape, |set, place, _| Some((set.nth(place)?.clone(), None)))
-    }
+pub(crate) fn sscan(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let shape = |set: &SetValue| (set.len(), set.form() != SetForm::Table);
+    scan_elements(cx, command, shape, |set, place, _| Some((set.nth(place)?.clone(), None)))
+}
 
-    /// ZSCAN. All versions format the scores of a skiplist with 17 digits.
-    pub(crate) fn zscan_command(&mut self, command: &Command) -> ReplyResult {
-        let version = self.behaviour.version;
-        let shape = |set: &SortedSetValue| (set.len(), set.is_packed());
-        self.scan_elements(command, shape, |set, place, is_packed| {
-            let (member, score) =
-                if is_packed { set.range(place..place + 1).next()? } else { set.nth(place)? };
-            let score = if is_packed { float_text(score, version) } else { format_17g(score) };
-            Some((member.clone(), Some(Reply::bulk(score))))
-        })
-    }
+/// ZSCAN. All versions format the scores of a skiplist with 17 digits.
+pub(crate) fn zscan(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let version = cx.behaviour.version;
+    let shape = |set: &SortedSetValue| (set.len(), set.is_packed());
+    scan_elements(cx, command, shape, |set, place, is_packed| {
+        let (member, score) = if is_packed { set.range(place..place + 1).next()? } else { set.nth(place)? };
+        let score = if is_packed { float_text(score, version) } else { format_17g(score) };
+        Some((member.clone(), Some(Reply::bulk(score))))
+    })
+}
 
-    /// Scans any collection: `shape` returns its length and whether it is packed, `nth` the element at an index.
-    fn scan_elements<C: Collection>(
-        &mut self,
-        command: &Command,
-        shape: impl Fn(&C) -> (usize, bool),
-        nth: impl Fn(&C, usize, bool) -> Option<(Bytes, Option<Reply>)>,
-    ) -> ReplyResult {
-        let cursor = parse_cursor(word(command, 2), self.behaviour.version)
-            .ok_or_else(|| Reply::err("invalid cursor"))?;
-        let reply = |next: usize, found: Vec<Reply>| {
-            Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
-        };
-        let version = self.behaviour.version;
-        let Some(collection) = self.collection::<C>(word(command, 1))? else { return reply(0, Vec::new()) };
-        let wanted = ScanFilter::parse(command, 2, version)?;
-        let (len, is_packed) = shape(collection);
-        let places = if is_packed {
-            0..len
-        } else {
-            let end = if cursor == 0 { len } else { usize::try_from(cursor).unwrap_or(len).min(len) };
-            end.saturating_sub(wanted.count)..end
-        };
-        let next = if is_packed { 0 } else { places.start };
-        let elements = places.filter_map(|place| nth(collection, place, is_packed));
-        let found = elements.filter(|(name, _)| wanted.fits(name));
-        let found = found.map(|(name, value)| (name, value.filter(|_| !wanted.omits_values)));
-        let found = found.flat_map(|(name, value)| [Some(Reply::bulk(name)), value]).flatten().collect();
-        wanted.check_limit()?;
-        reply(next, found)
-    }
+/// Scans any collection: `shape` returns its length and whether it is packed, `nth` the element at an index.
+fn scan_elements<C: Collection>(
+    cx: &mut KeyContext<'_>,
+    command: &Command,
+    shape: impl Fn(&C) -> (usize, bool),
+    nth: impl Fn(&C, usize, bool) -> Option<(Bytes, Option<Reply>)>,
+) -> ReplyResult {
+    let cursor =
+        parse_cursor(word(command, 2), cx.behaviour.version).ok_or_else(|| Reply::err("invalid cursor"))?;
+    let reply = |next: usize, found: Vec<Reply>| {
+        Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
+    };
+    let version = cx.behaviour.version;
+    let Some(collection) = cx.collection::<C>(word(command, 1))? else { return reply(0, Vec::new()) };
+    let wanted = ScanFilter::parse(command, 2, version)?;
+    let (len, is_packed) = shape(collection);
+    let places = if is_packed {
+        0..len
+    } else {
+        let end = if cursor == 0 { len } else { usize::try_from(cursor).unwrap_or(len).min(len) };
+        end.saturating_sub(wanted.count)..end
+    };
+    let next = if is_packed { 0 } else { places.start };
+    let elements = places.filter_map(|place| nth(collection, place, is_packed));
+    let found = elements.filter(|(name, _)| wanted.fits(name));
+    let found = found.map(|(name, value)| (name, value.filter(|_| !wanted.omits_values)));
+    let found = found.flat_map(|(name, value)| [Some(Reply::bulk(name)), value]).flatten().collect();
+    wanted.check_limit()?;
+    reply(next, found)
 }

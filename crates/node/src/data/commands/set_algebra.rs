@@ -2,9 +2,10 @@
 
 use rcsim_protocol::{Command, Reply};
 
+use super::KeyContext;
 use super::counted_keys::{counted_keys, parse_limit};
-use crate::data::Data;
 use crate::data::keyspace::{Bytes, Collection, SetLimits, SetValue};
+use crate::data::limits::set_limits;
 use crate::text::arguments::{ReplyResult, syntax_error, word};
 
 /// The set operation to compute.
@@ -15,75 +16,72 @@ pub(super) enum Combination {
     Difference,
 }
 
-impl Data {
-    pub(crate) fn sinter_command(&mut self, command: &Command) -> ReplyResult {
-        self.combination_reply(command, Combination::Intersection)
-    }
+pub(crate) fn sinter(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    combination_reply(cx, command, Combination::Intersection)
+}
 
-    pub(crate) fn sunion_command(&mut self, command: &Command) -> ReplyResult {
-        self.combination_reply(command, Combination::Union)
-    }
+pub(crate) fn sunion(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    combination_reply(cx, command, Combination::Union)
+}
 
-    pub(crate) fn sdiff_command(&mut self, command: &Command) -> ReplyResult {
-        self.combination_reply(command, Combination::Difference)
-    }
+pub(crate) fn sdiff(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    combination_reply(cx, command, Combination::Difference)
+}
 
-    pub(crate) fn sinterstore_command(&mut self, command: &Command) -> ReplyResult {
-        self.store_combined(command, Combination::Intersection)
-    }
+pub(crate) fn sinterstore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    store_combined(cx, command, Combination::Intersection)
+}
 
-    pub(crate) fn sunionstore_command(&mut self, command: &Command) -> ReplyResult {
-        self.store_combined(command, Combination::Union)
-    }
+pub(crate) fn sunionstore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    store_combined(cx, command, Combination::Union)
+}
 
-    pub(crate) fn sdiffstore_command(&mut self, command: &Command) -> ReplyResult {
-        self.store_combined(command, Combination::Difference)
-    }
+pub(crate) fn sdiffstore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    store_combined(cx, command, Combination::Difference)
+}
 
-    fn combination_reply(&mut self, command: &Command, how: Combination) -> ReplyResult {
-        let result = self.combine(command.words().skip(1), how)?;
-        Ok(Reply::Set(result.iter().map(Reply::bulk).collect()))
-    }
+fn combination_reply(cx: &mut KeyContext<'_>, command: &Command, how: Combination) -> ReplyResult {
+    let result = combine_keys(cx, command.words().skip(1), how)?;
+    Ok(Reply::Set(result.iter().map(Reply::bulk).collect()))
+}
 
-    fn store_combined(&mut self, command: &Command, how: Combination) -> ReplyResult {
-        self.begin_reading_sources();
-        let result = self.combine(command.words().skip(2), how)?;
-        let len = result.len();
-        self.store_result(word(command, 1), result);
-        Ok(Reply::Integer(len as i64))
-    }
+fn store_combined(cx: &mut KeyContext<'_>, command: &Command, how: Combination) -> ReplyResult {
+    cx.begin_reading_sources();
+    let result = combine_keys(cx, command.words().skip(2), how)?;
+    let len = result.len();
+    cx.store_result(word(command, 1), result);
+    Ok(Reply::Integer(len as i64))
+}
 
-    /// `SINTERCARD numkeys key... [LIMIT n]`
-    pub(crate) fn sintercard_command(&mut self, command: &Command) -> ReplyResult {
-        let (keys, options) = counted_keys(command, 1)?;
-        let mut most = 0;
-        for index in (options..command.len()).step_by(2) {
-            if !command.is(index, "limit") || index + 1 == command.len() {
-                return Err(syntax_error());
-            }
-            most = parse_limit(command, index + 1)?;
+/// `SINTERCARD numkeys key... [LIMIT n]`
+pub(crate) fn sintercard(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (keys, options) = counted_keys(command, 1)?;
+    let mut most = 0;
+    for index in (options..command.len()).step_by(2) {
+        if !command.is(index, "limit") || index + 1 == command.len() {
+            return Err(syntax_error());
         }
-        let result = self.combine(keys.into_iter(), Combination::Intersection)?;
-        let len = if most == 0 { result.len() } else { result.len().min(most) };
-        Ok(Reply::Integer(len as i64))
+        most = parse_limit(command, index + 1)?;
     }
+    let result = combine_keys(cx, keys.into_iter(), Combination::Intersection)?;
+    let len = if most == 0 { result.len() } else { result.len().min(most) };
+    Ok(Reply::Integer(len as i64))
+}
 
-    fn combine<'a>(
-        &mut self,
-        keys: impl Iterator<Item = &'a [u8]>,
-        how: Combination,
-    ) -> Result<SetValue, Reply> {
-        let mut sets = Vec::new();
-        for key in keys {
-            // Check the type of every key, and delete expired keys, before computing anything.
-            sets.push(self.collection::<SetValue>(key)?.is_some().then_some(key));
-        }
-        let limits = self.set_limits();
-        let find = |key: &Option<&[u8]>| self.keyspace.get((*key)?).map(|entry| &entry.value);
-        let sets: Vec<Option<&SetValue>> =
-            sets.iter().map(|key| find(key).and_then(Collection::of)).collect();
-        Ok(combine(&sets, how, limits))
+fn combine_keys<'a>(
+    cx: &mut KeyContext<'_>,
+    keys: impl Iterator<Item = &'a [u8]>,
+    how: Combination,
+) -> Result<SetValue, Reply> {
+    let mut sets = Vec::new();
+    for key in keys {
+        // Check the type of every key, and delete expired keys, before computing anything.
+        sets.push(cx.collection::<SetValue>(key)?.is_some().then_some(key));
     }
+    let limits = set_limits(cx.settings, cx.behaviour);
+    let find = |key: &Option<&[u8]>| cx.keyspace.get((*key)?).map(|entry| &entry.value);
+    let sets: Vec<Option<&SetValue>> = sets.iter().map(|key| find(key).and_then(Collection::of)).collect();
+    Ok(combine(&sets, how, limits))
 }
 
 fn combine(sets: &[Option<&SetValue>], how: Combination, limits: SetLimits) -> SetValue {

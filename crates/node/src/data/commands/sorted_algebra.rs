@@ -2,10 +2,12 @@
 
 use rcsim_protocol::{Command, Reply};
 
+use super::KeyContext;
 use super::counted_keys::parse_limit;
 use super::set_algebra::Combination;
-use crate::data::Data;
+use super::sorted_sets::score_reply;
 use crate::data::keyspace::{Bytes, Collection, PackLimits, SetValue, SortedSetValue, Value};
+use crate::data::limits::sorted_set_limits;
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word, wrong_type};
 use crate::text::numbers::float;
 
@@ -132,78 +134,75 @@ impl<'a> CombinationQuery<'a> {
     }
 }
 
-impl Data {
-    pub(crate) fn zinter_command(&mut self, command: &Command) -> ReplyResult {
-        self.combined_scores_reply(command, Combination::Intersection)
-    }
+pub(crate) fn zinter(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    combined_scores_reply(cx, command, Combination::Intersection)
+}
 
-    pub(crate) fn zunion_command(&mut self, command: &Command) -> ReplyResult {
-        self.combined_scores_reply(command, Combination::Union)
-    }
+pub(crate) fn zunion(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    combined_scores_reply(cx, command, Combination::Union)
+}
 
-    pub(crate) fn zdiff_command(&mut self, command: &Command) -> ReplyResult {
-        self.combined_scores_reply(command, Combination::Difference)
-    }
+pub(crate) fn zdiff(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    combined_scores_reply(cx, command, Combination::Difference)
+}
 
-    pub(crate) fn zinterstore_command(&mut self, command: &Command) -> ReplyResult {
-        self.store_combined_scores(command, Combination::Intersection)
-    }
+pub(crate) fn zinterstore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    store_combined_scores(cx, command, Combination::Intersection)
+}
 
-    pub(crate) fn zunionstore_command(&mut self, command: &Command) -> ReplyResult {
-        self.store_combined_scores(command, Combination::Union)
-    }
+pub(crate) fn zunionstore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    store_combined_scores(cx, command, Combination::Union)
+}
 
-    pub(crate) fn zdiffstore_command(&mut self, command: &Command) -> ReplyResult {
-        self.store_combined_scores(command, Combination::Difference)
-    }
+pub(crate) fn zdiffstore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    store_combined_scores(cx, command, Combination::Difference)
+}
 
-    fn combined_scores_reply(&mut self, command: &Command, how: Combination) -> ReplyResult {
-        let query = CombinationQuery::parse(command, 1, how, false)?;
-        let result = self.combine_scores(&query, how)?;
-        let members = result.iter();
-        Ok(match query.with_scores {
-            true => self.pairs(members.map(|(member, score)| (Reply::bulk(member), self.score_reply(score)))),
-            false => Reply::Array(members.map(|(member, _)| Reply::bulk(member)).collect()),
-        })
-    }
+fn combined_scores_reply(cx: &mut KeyContext<'_>, command: &Command, how: Combination) -> ReplyResult {
+    let query = CombinationQuery::parse(command, 1, how, false)?;
+    let result = combine_scores(cx, &query, how)?;
+    let members = result.iter();
+    Ok(match query.with_scores {
+        true => cx.pairs(members.map(|(member, score)| (Reply::bulk(member), score_reply(cx, score)))),
+        false => Reply::Array(members.map(|(member, _)| Reply::bulk(member)).collect()),
+    })
+}
 
-    fn store_combined_scores(&mut self, command: &Command, how: Combination) -> ReplyResult {
-        let query = CombinationQuery::parse(command, 2, how, false)?;
-        self.begin_reading_sources();
-        let mut result = self.combine_scores(&query, how)?;
-        result.pack(self.sorted_set_limits());
-        let len = result.len();
-        self.store_result(word(command, 1), result);
-        Ok(Reply::Integer(len as i64))
-    }
+fn store_combined_scores(cx: &mut KeyContext<'_>, command: &Command, how: Combination) -> ReplyResult {
+    let query = CombinationQuery::parse(command, 2, how, false)?;
+    cx.begin_reading_sources();
+    let mut result = combine_scores(cx, &query, how)?;
+    result.pack(sorted_set_limits(cx.settings));
+    let len = result.len();
+    cx.store_result(word(command, 1), result);
+    Ok(Reply::Integer(len as i64))
+}
 
-    pub(crate) fn zintercard_command(&mut self, command: &Command) -> ReplyResult {
-        let query = CombinationQuery::parse(command, 1, Combination::Intersection, true)?;
-        let len = self.combine_scores(&query, Combination::Intersection)?.len();
-        Ok(Reply::Integer(if query.most == 0 { len } else { len.min(query.most) } as i64))
-    }
+pub(crate) fn zintercard(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let query = CombinationQuery::parse(command, 1, Combination::Intersection, true)?;
+    let len = combine_scores(cx, &query, Combination::Intersection)?.len();
+    Ok(Reply::Integer(if query.most == 0 { len } else { len.min(query.most) } as i64))
+}
 
-    fn combine_scores(
-        &mut self,
-        query: &CombinationQuery<'_>,
-        how: Combination,
-    ) -> Result<SortedSetValue, Reply> {
-        for key in &query.keys {
-            let value = self.look_up(key).map(|entry| &entry.value);
-            if !matches!(value, None | Some(Value::Set(_) | Value::SortedSet(_))) {
-                return Err(wrong_type());
-            }
+fn combine_scores(
+    cx: &mut KeyContext<'_>,
+    query: &CombinationQuery<'_>,
+    how: Combination,
+) -> Result<SortedSetValue, Reply> {
+    for key in &query.keys {
+        let value = cx.look_up(key).map(|entry| &entry.value);
+        if !matches!(value, None | Some(Value::Set(_) | Value::SortedSet(_))) {
+            return Err(wrong_type());
         }
-        let source = |(key, weight): (&&[u8], &f64)| {
-            // A replica, a paused master and a master in import mode keep an expired key after its lookup.
-            let value = &self.keyspace.get(key).filter(|entry| !self.counts_as_expired(entry))?.value;
-            let plain = SetValue::of(value).map(|set| WeightedSet::Plain(set, *weight));
-            plain.or_else(|| Some(WeightedSet::Sorted(SortedSetValue::of(value)?, *weight)))
-        };
-        let sources: Vec<Option<WeightedSet<'_>>> =
-            query.keys.iter().zip(&query.weights).map(source).collect();
-        Ok(combine(&sources, how, query.aggregate))
     }
+    let source = |(key, weight): (&&[u8], &f64)| {
+        // A replica, a paused master and a master in import mode keep an expired key after its lookup.
+        let value = &cx.live_entry(key)?.value;
+        let plain = SetValue::of(value).map(|set| WeightedSet::Plain(set, *weight));
+        plain.or_else(|| Some(WeightedSet::Sorted(SortedSetValue::of(value)?, *weight)))
+    };
+    let sources: Vec<Option<WeightedSet<'_>>> = query.keys.iter().zip(&query.weights).map(source).collect();
+    Ok(combine(&sources, how, query.aggregate))
 }
 
 fn combine(sources: &[Option<WeightedSet<'_>>], how: Combination, aggregate: Aggregate) -> SortedSetValue {

@@ -4,9 +4,11 @@ use std::ops::Range;
 
 use rcsim_protocol::{Command, Reply};
 
+use super::KeyContext;
 use super::lists::resolve_index_range;
-use crate::data::Data;
+use super::sorted_sets::score_reply;
 use crate::data::keyspace::{Bytes, SortedSetValue};
+use crate::data::limits::sorted_set_limits;
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word};
 use crate::text::numbers::lenient_float;
 
@@ -198,92 +200,90 @@ impl<'a> RangeQuery<'a> {
     }
 }
 
-impl Data {
-    pub(crate) fn zrange_command(&mut self, command: &Command) -> ReplyResult {
-        self.range_reply(command, None, None)
-    }
+pub(crate) fn zrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    range_reply(cx, command, None, None)
+}
 
-    pub(crate) fn zrevrange_command(&mut self, command: &Command) -> ReplyResult {
-        self.range_reply(command, Some(Selection::Rank), Some(true))
-    }
+pub(crate) fn zrevrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    range_reply(cx, command, Some(Selection::Rank), Some(true))
+}
 
-    pub(crate) fn zrangebyscore_command(&mut self, command: &Command) -> ReplyResult {
-        self.range_reply(command, Some(Selection::Score), Some(false))
-    }
+pub(crate) fn zrangebyscore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    range_reply(cx, command, Some(Selection::Score), Some(false))
+}
 
-    pub(crate) fn zrevrangebyscore_command(&mut self, command: &Command) -> ReplyResult {
-        self.range_reply(command, Some(Selection::Score), Some(true))
-    }
+pub(crate) fn zrevrangebyscore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    range_reply(cx, command, Some(Selection::Score), Some(true))
+}
 
-    pub(crate) fn zrangebylex_command(&mut self, command: &Command) -> ReplyResult {
-        self.range_reply(command, Some(Selection::Lex), Some(false))
-    }
+pub(crate) fn zrangebylex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    range_reply(cx, command, Some(Selection::Lex), Some(false))
+}
 
-    pub(crate) fn zrevrangebylex_command(&mut self, command: &Command) -> ReplyResult {
-        self.range_reply(command, Some(Selection::Lex), Some(true))
-    }
+pub(crate) fn zrevrangebylex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    range_reply(cx, command, Some(Selection::Lex), Some(true))
+}
 
-    fn range_reply(
-        &mut self,
-        command: &Command,
-        selection: Option<Selection>,
-        direction: Option<bool>,
-    ) -> ReplyResult {
-        let query = RangeQuery::parse(command, 2, selection, direction)?;
-        let set = self.collection::<SortedSetValue>(word(command, 1))?;
-        let members = set.map(|set| query.run(set)).unwrap_or_default().into_iter();
-        Ok(match query.with_scores {
-            true => self.pairs(members.map(|(member, score)| (Reply::bulk(member), self.score_reply(score)))),
-            false => Reply::Array(members.map(|(member, _)| Reply::bulk(member)).collect()),
-        })
-    }
+fn range_reply(
+    cx: &mut KeyContext<'_>,
+    command: &Command,
+    selection: Option<Selection>,
+    direction: Option<bool>,
+) -> ReplyResult {
+    let query = RangeQuery::parse(command, 2, selection, direction)?;
+    let set = cx.collection::<SortedSetValue>(word(command, 1))?;
+    let members = set.map(|set| query.run(set)).unwrap_or_default().into_iter();
+    Ok(match query.with_scores {
+        true => cx.pairs(members.map(|(member, score)| (Reply::bulk(member), score_reply(cx, score)))),
+        false => Reply::Array(members.map(|(member, _)| Reply::bulk(member)).collect()),
+    })
+}
 
-    pub(crate) fn zrangestore_command(&mut self, command: &Command) -> ReplyResult {
-        let query = RangeQuery::parse(command, 3, None, None)?;
-        self.begin_reading_sources();
-        let set = self.collection::<SortedSetValue>(word(command, 2))?;
-        let members = set.map(|set| query.run(set)).unwrap_or_default();
-        let (len, limits) = (members.len(), self.sorted_set_limits());
-        let mut result = SortedSetValue::default();
-        members.iter().for_each(|(member, score)| _ = result.set(member, *score, limits));
-        self.store_result(word(command, 1), result);
-        Ok(Reply::Integer(len as i64))
-    }
+pub(crate) fn zrangestore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let query = RangeQuery::parse(command, 3, None, None)?;
+    cx.begin_reading_sources();
+    let set = cx.collection::<SortedSetValue>(word(command, 2))?;
+    let members = set.map(|set| query.run(set)).unwrap_or_default();
+    let (len, limits) = (members.len(), sorted_set_limits(cx.settings));
+    let mut result = SortedSetValue::default();
+    members.iter().for_each(|(member, score)| _ = result.set(member, *score, limits));
+    cx.store_result(word(command, 1), result);
+    Ok(Reply::Integer(len as i64))
+}
 
-    pub(crate) fn zcount_command(&mut self, command: &Command) -> ReplyResult {
-        self.count_range(command, Selection::Score)
-    }
+pub(crate) fn zcount(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    count_range(cx, command, Selection::Score)
+}
 
-    pub(crate) fn zlexcount_command(&mut self, command: &Command) -> ReplyResult {
-        self.count_range(command, Selection::Lex)
-    }
+pub(crate) fn zlexcount(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    count_range(cx, command, Selection::Lex)
+}
 
-    fn count_range(&mut self, command: &Command, selection: Selection) -> ReplyResult {
-        let members = SelectedMembers::parse(selection, command, 2, 3)?;
-        let set = self.collection::<SortedSetValue>(word(command, 1))?;
-        Ok(Reply::Integer(set.map_or(0, |set| members.ranks(set).len() as i64)))
-    }
+fn count_range(cx: &mut KeyContext<'_>, command: &Command, selection: Selection) -> ReplyResult {
+    let members = SelectedMembers::parse(selection, command, 2, 3)?;
+    let set = cx.collection::<SortedSetValue>(word(command, 1))?;
+    Ok(Reply::Integer(set.map_or(0, |set| members.ranks(set).len() as i64)))
+}
 
-    pub(crate) fn zremrangebyrank_command(&mut self, command: &Command) -> ReplyResult {
-        self.remove_range(command, Selection::Rank)
-    }
+pub(crate) fn zremrangebyrank(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    remove_range(cx, command, Selection::Rank)
+}
 
-    pub(crate) fn zremrangebyscore_command(&mut self, command: &Command) -> ReplyResult {
-        self.remove_range(command, Selection::Score)
-    }
+pub(crate) fn zremrangebyscore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    remove_range(cx, command, Selection::Score)
+}
 
-    pub(crate) fn zremrangebylex_command(&mut self, command: &Command) -> ReplyResult {
-        self.remove_range(command, Selection::Lex)
-    }
+pub(crate) fn zremrangebylex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    remove_range(cx, command, Selection::Lex)
+}
 
-    fn remove_range(&mut self, command: &Command, selection: Selection) -> ReplyResult {
-        let (members, key) = (SelectedMembers::parse(selection, command, 2, 3)?, word(command, 1));
-        let Some(set) = self.collection::<SortedSetValue>(key)? else { return Ok(Reply::Integer(0)) };
-        let removed: Vec<Bytes> = set.range(members.ranks(set)).map(|(member, _)| member.clone()).collect();
-        self.edit(key, |set: &mut SortedSetValue| {
-            removed.iter().for_each(|member| _ = set.remove(member));
-            removed.len()
-        });
-        Ok(Reply::Integer(removed.len() as i64))
-    }
+fn remove_range(cx: &mut KeyContext<'_>, command: &Command, selection: Selection) -> ReplyResult {
+    let (members, key) = (SelectedMembers::parse(selection, command, 2, 3)?, word(command, 1));
+    let Some(set) = cx.collection::<SortedSetValue>(key)? else { return Ok(Reply::Integer(0)) };
+    let removed: Vec<Bytes> = set.range(members.ranks(set)).map(|(member, _)| member.clone()).collect();
+    cx.edit(key, |set: &mut SortedSetValue| {
+        removed.iter().for_each(|member| _ = set.remove(member));
+        removed.len()
+    });
+    Ok(Reply::Integer(removed.len() as i64))
 }

@@ -4,8 +4,8 @@
 
 use rcsim_protocol::{Command, Reply};
 
+use super::KeyContext;
 use super::stream_ids::parse_id_argument;
-use crate::data::Data;
 use crate::data::keyspace::{DeletePolicy, EntryId, StreamValue};
 use crate::text::arguments::{ReplyResult, integer, syntax_error, word};
 
@@ -71,57 +71,55 @@ fn reply(outcomes: Vec<Outcome>) -> Reply {
     Reply::Array(outcomes.into_iter().map(|outcome| Reply::Integer(outcome as i64)).collect())
 }
 
-impl Data {
-    /// XDELEX. As in Redis, DELREF of entries that are already deleted drops their references without being propagated.
-    pub(crate) fn xdelex_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        let exists = self.collection::<StreamValue>(key)?.is_some();
-        let arguments = DeleteArguments::parse(command, 2)?;
-        if !exists {
-            return Ok(arguments.reply_none_found());
-        }
-        let outcomes = self.delete_entries(key, arguments.parse_ids(command)?, |stream, id| match () {
-            () if !stream.release_for_deletion(id, arguments.policy) => Outcome::StillReferenced,
-            () if stream.delete(id) => Outcome::Deleted,
-            () => Outcome::NotFound,
-        });
-        Ok(reply(outcomes))
+/// XDELEX. As in Redis, DELREF of entries that are already deleted drops their references without being propagated.
+pub(crate) fn xdelex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    let exists = cx.collection::<StreamValue>(key)?.is_some();
+    let arguments = DeleteArguments::parse(command, 2)?;
+    if !exists {
+        return Ok(arguments.reply_none_found());
     }
+    let outcomes = delete_entries(cx, key, arguments.parse_ids(command)?, |stream, id| match () {
+        () if !stream.release_for_deletion(id, arguments.policy) => Outcome::StillReferenced,
+        () if stream.delete(id) => Outcome::Deleted,
+        () => Outcome::NotFound,
+    });
+    Ok(reply(outcomes))
+}
 
-    /// XACKDEL. Only entries that are pending in the group are found; an entry that is already deleted counts as deleted.
-    pub(crate) fn xackdel_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, group) = (word(command, 1), word(command, 2));
-        self.begin_reading_sources();
-        let exists = self.collection::<StreamValue>(key)?.and_then(|stream| stream.group(group)).is_some();
-        let arguments = DeleteArguments::parse(command, 3)?;
-        if !exists {
-            return Ok(arguments.reply_none_found());
+/// XACKDEL. Only entries that are pending in the group are found; an entry that is already deleted counts as deleted.
+pub(crate) fn xackdel(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, group) = (word(command, 1), word(command, 2));
+    cx.begin_reading_sources();
+    let exists = cx.collection::<StreamValue>(key)?.and_then(|stream| stream.group(group)).is_some();
+    let arguments = DeleteArguments::parse(command, 3)?;
+    if !exists {
+        return Ok(arguments.reply_none_found());
+    }
+    let outcomes = delete_entries(cx, key, arguments.parse_ids(command)?, |stream, id| match () {
+        () if !stream.acknowledge(group, id) => Outcome::NotFound,
+        () if !stream.release_for_deletion(id, arguments.policy) => Outcome::StillReferenced,
+        () => {
+            stream.delete(id);
+            Outcome::Deleted
         }
-        let outcomes = self.delete_entries(key, arguments.parse_ids(command)?, |stream, id| match () {
-            () if !stream.acknowledge(group, id) => Outcome::NotFound,
-            () if !stream.release_for_deletion(id, arguments.policy) => Outcome::StillReferenced,
-            () => {
-                stream.delete(id);
-                Outcome::Deleted
-            }
-        });
-        self.add_dirty(outcomes.iter().filter(|outcome| !matches!(outcome, Outcome::NotFound)).count());
-        Ok(reply(outcomes))
-    }
+    });
+    cx.add_dirty(outcomes.iter().filter(|outcome| !matches!(outcome, Outcome::NotFound)).count());
+    Ok(reply(outcomes))
+}
 
-    /// Calls `delete` for each ID. Only the entries that leave the stream count as changes of the key.
-    fn delete_entries(
-        &mut self,
-        key: &[u8],
-        ids: Vec<EntryId>,
-        delete: impl Fn(&mut StreamValue, EntryId) -> Outcome,
-    ) -> Vec<Outcome> {
-        let mut outcomes = Vec::new();
-        self.edit(key, |stream: &mut StreamValue| {
-            let before = stream.len();
-            outcomes.extend(ids.into_iter().map(|id| delete(stream, id)));
-            before - stream.len()
-        });
-        outcomes
-    }
+/// Calls `delete` for each ID. Only the entries that leave the stream count as changes of the key.
+fn delete_entries(
+    cx: &mut KeyContext<'_>,
+    key: &[u8],
+    ids: Vec<EntryId>,
+    delete: impl Fn(&mut StreamValue, EntryId) -> Outcome,
+) -> Vec<Outcome> {
+    let mut outcomes = Vec::new();
+    cx.edit(key, |stream: &mut StreamValue| {
+        let before = stream.len();
+        outcomes.extend(ids.into_iter().map(|id| delete(stream, id)));
+        before - stream.len()
+    });
+    outcomes
 }

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use rcsim_protocol::{Change, Command, Reply};
 
+use super::KeyContext;
 use super::stream_ids::{id_reply, parse_id_argument, parse_range_end, parse_range_start};
+use super::stream_producers::default_producer_limits;
 use crate::command_table::key_places::{KeyPlaces, NONE, one_at};
 use crate::command_table::{Declaration, data};
-use crate::data::Data;
 use crate::data::keyspace::{Bytes, EntryId, PendingEntry, StreamValue};
 use crate::text::arguments::{
     ReplyResult, required_integer, shown, subcommand_syntax_error, syntax_error, word,
@@ -16,12 +17,12 @@ use crate::text::wording::help;
 
 /// The subcommands of XGROUP.
 pub(crate) const SUBCOMMANDS: &[Declaration] = &[
-    data("xgroup|create", -5, "write denyoom @stream", key("RW insert"), Data::xgroup_create),
-    data("xgroup|createconsumer", 5, "write denyoom @stream", key("RW insert"), Data::xgroup_createconsumer),
-    data("xgroup|delconsumer", 5, "write @stream", key("RW delete"), Data::xgroup_delconsumer),
-    data("xgroup|destroy", 4, "write @stream", key("RW delete"), Data::xgroup_destroy),
-    data("xgroup|help", 2, "loading stale @stream", NONE, Data::xgroup_help),
-    data("xgroup|setid", -5, "write @stream", key("RW update"), Data::xgroup_setid),
+    data("xgroup|create", -5, "write denyoom @stream", key("RW insert"), xgroup_create),
+    data("xgroup|createconsumer", 5, "write denyoom @stream", key("RW insert"), xgroup_createconsumer),
+    data("xgroup|delconsumer", 5, "write @stream", key("RW delete"), xgroup_delconsumer),
+    data("xgroup|destroy", 4, "write @stream", key("RW delete"), xgroup_destroy),
+    data("xgroup|help", 2, "loading stale @stream", NONE, xgroup_help),
+    data("xgroup|setid", -5, "write @stream", key("RW update"), xgroup_setid),
 ];
 
 /// The key is the argument after the subcommand.
@@ -74,142 +75,144 @@ fn parse_group_options(command: &Command, creates: bool) -> Result<(bool, Option
     Ok((makes_stream, entries_read))
 }
 
-impl Data {
-    fn xgroup_help(&mut self, _: &Command) -> ReplyResult {
-        Ok(help(HELP))
-    }
+fn xgroup_help(_: &mut KeyContext<'_>, _: &Command) -> ReplyResult {
+    Ok(help(HELP))
+}
 
-    /// Returns the stream that XGROUP names. Fails if the key is missing or, with `needs_group`, the group.
-    fn look_up_xgroup_stream(&mut self, command: &Command, needs_group: bool) -> Result<&StreamValue, Reply> {
-        let (key, group) = (word(command, 2), word(command, 3));
-        let stream = self.collection::<StreamValue>(key)?.ok_or_else(|| {
-            Reply::err(
-                "The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM \
-                 option to create an empty stream automatically.",
-            )
-        })?;
-        if needs_group && stream.group(group).is_none() {
-            return Err(no_such_group_error(group, key));
-        }
-        Ok(stream)
+/// Returns the stream that XGROUP names. Fails if the key is missing or, with `needs_group`, the group.
+fn look_up_xgroup_stream<'a>(
+    cx: &'a mut KeyContext<'_>,
+    command: &Command,
+    needs_group: bool,
+) -> Result<&'a StreamValue, Reply> {
+    let (key, group) = (word(command, 2), word(command, 3));
+    let stream = cx.collection::<StreamValue>(key)?.ok_or_else(|| {
+        Reply::err(
+            "The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM \
+             option to create an empty stream automatically.",
+        )
+    })?;
+    if needs_group && stream.group(group).is_none() {
+        return Err(no_such_group_error(group, key));
     }
+    Ok(stream)
+}
 
-    fn xgroup_create(&mut self, command: &Command) -> ReplyResult {
-        let (makes_stream, entries_read) = parse_group_options(command, true)?;
-        let (key, name) = (word(command, 2), word(command, 3));
-        if makes_stream {
-            self.collection::<StreamValue>(key)?;
-        } else {
-            self.look_up_xgroup_stream(command, false)?;
-        }
-        let stream = self.collection::<StreamValue>(key)?;
-        let id = match word(command, 4) {
-            b"$" => stream.map_or(EntryId::MIN, StreamValue::last_id),
-            _ => parse_id_argument(command, 4)?,
-        };
-        let added = stream.map_or(0, StreamValue::entries_added);
-        let (limits, entries_read) =
-            (self.default_producer_limits(), self.limit_entries_read(entries_read, added));
-        let created = self.edit(key, |stream: &mut StreamValue| {
-            stream.producers.initialize_limits(limits);
-            usize::from(stream.create_group(name, id, entries_read))
-        });
-        if created == 0 {
-            return Err(Reply::error("BUSYGROUP Consumer Group name already exists"));
-        }
-        Ok(Reply::ok())
+fn xgroup_create(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (makes_stream, entries_read) = parse_group_options(command, true)?;
+    let (key, name) = (word(command, 2), word(command, 3));
+    if makes_stream {
+        cx.collection::<StreamValue>(key)?;
+    } else {
+        look_up_xgroup_stream(cx, command, false)?;
     }
+    let stream = cx.collection::<StreamValue>(key)?;
+    let id = match word(command, 4) {
+        b"$" => stream.map_or(EntryId::MIN, StreamValue::last_id),
+        _ => parse_id_argument(command, 4)?,
+    };
+    let added = stream.map_or(0, StreamValue::entries_added);
+    let (limits, entries_read) = (default_producer_limits(cx), limit_entries_read(cx, entries_read, added));
+    let created = cx.edit(key, |stream: &mut StreamValue| {
+        stream.producers.initialize_limits(limits);
+        usize::from(stream.create_group(name, id, entries_read))
+    });
+    if created == 0 {
+        return Err(Reply::error("BUSYGROUP Consumer Group name already exists"));
+    }
+    Ok(Reply::ok())
+}
 
-    /// In some versions a group cannot have read more entries than were added (DV-93).
-    fn limit_entries_read(&self, entries_read: Option<u64>, added: u64) -> Option<u64> {
-        entries_read.map(|read| {
-            if self.behaviour.has(Change::EntriesReadAreLimited) { read.min(added) } else { read }
-        })
-    }
+/// In some versions a group cannot have read more entries than were added (DV-93).
+fn limit_entries_read(cx: &KeyContext<'_>, entries_read: Option<u64>, added: u64) -> Option<u64> {
+    entries_read.map(
+        |read| {
+            if cx.behaviour.has(Change::EntriesReadAreLimited) { read.min(added) } else { read }
+        },
+    )
+}
 
-    fn xgroup_setid(&mut self, command: &Command) -> ReplyResult {
-        let (_, entries_read) = parse_group_options(command, false)?;
-        let stream = self.look_up_xgroup_stream(command, true)?;
-        let (last, added) = (stream.last_id(), stream.entries_added());
-        let entries_read = self.limit_entries_read(entries_read, added);
-        let id = match word(command, 4) {
-            b"$" => last,
-            word => parse_range_start(word)?,
-        };
-        self.edit(word(command, 2), |stream: &mut StreamValue| {
-            stream.set_group_id(word(command, 3), id, entries_read);
-            1
-        });
-        Ok(Reply::ok())
-    }
+fn xgroup_setid(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (_, entries_read) = parse_group_options(command, false)?;
+    let stream = look_up_xgroup_stream(cx, command, true)?;
+    let (last, added) = (stream.last_id(), stream.entries_added());
+    let entries_read = limit_entries_read(cx, entries_read, added);
+    let id = match word(command, 4) {
+        b"$" => last,
+        word => parse_range_start(word)?,
+    };
+    cx.edit(word(command, 2), |stream: &mut StreamValue| {
+        stream.set_group_id(word(command, 3), id, entries_read);
+        1
+    });
+    Ok(Reply::ok())
+}
 
-    fn xgroup_destroy(&mut self, command: &Command) -> ReplyResult {
-        self.look_up_xgroup_stream(command, false)?;
-        let destroyed = self.edit(word(command, 2), |stream: &mut StreamValue| {
-            usize::from(stream.destroy_group(word(command, 3)))
-        });
-        Ok(Reply::Integer(destroyed as i64))
-    }
+fn xgroup_destroy(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    look_up_xgroup_stream(cx, command, false)?;
+    let destroyed = cx.edit(word(command, 2), |stream: &mut StreamValue| {
+        usize::from(stream.destroy_group(word(command, 3)))
+    });
+    Ok(Reply::Integer(destroyed as i64))
+}
 
-    fn xgroup_createconsumer(&mut self, command: &Command) -> ReplyResult {
-        self.look_up_xgroup_stream(command, true)?;
-        let now_ms = self.clock.key_ms();
-        let created = self.edit(word(command, 2), |stream: &mut StreamValue| {
-            usize::from(stream.create_consumer(word(command, 3), word(command, 4), now_ms))
-        });
-        Ok(Reply::Integer(created as i64))
-    }
+fn xgroup_createconsumer(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    look_up_xgroup_stream(cx, command, true)?;
+    let now_ms = cx.clock.key_ms();
+    let created = cx.edit(word(command, 2), |stream: &mut StreamValue| {
+        usize::from(stream.create_consumer(word(command, 3), word(command, 4), now_ms))
+    });
+    Ok(Reply::Integer(created as i64))
+}
 
-    /// XGROUP DELCONSUMER: replies with the number of entries that were pending for the consumer.
-    fn xgroup_delconsumer(&mut self, command: &Command) -> ReplyResult {
-        self.look_up_xgroup_stream(command, true)?;
-        let mut pending = None;
-        self.edit(word(command, 2), |stream: &mut StreamValue| {
-            pending = stream.delete_consumer(word(command, 3), word(command, 4));
-            usize::from(pending.is_some())
-        });
-        Ok(Reply::Integer(pending.unwrap_or(0) as i64))
-    }
+/// XGROUP DELCONSUMER: replies with the number of entries that were pending for the consumer.
+fn xgroup_delconsumer(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    look_up_xgroup_stream(cx, command, true)?;
+    let mut pending = None;
+    cx.edit(word(command, 2), |stream: &mut StreamValue| {
+        pending = stream.delete_consumer(word(command, 3), word(command, 4));
+        usize::from(pending.is_some())
+    });
+    Ok(Reply::Integer(pending.unwrap_or(0) as i64))
+}
 
-    pub(crate) fn xack_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, group) = (word(command, 1), word(command, 2));
-        self.begin_reading_sources();
-        if self.collection::<StreamValue>(key)?.and_then(|stream| stream.group(group)).is_none() {
-            return Ok(Reply::Integer(0));
-        }
-        let ids = (3..command.len())
-            .map(|index| parse_id_argument(command, index))
-            .collect::<Result<Vec<_>, _>>()?;
-        let acknowledged = self.edit(key, |stream: &mut StreamValue| {
-            ids.iter().filter(|id| stream.acknowledge(group, **id)).count()
-        });
-        Ok(Reply::Integer(acknowledged as i64))
+pub(crate) fn xack(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, group) = (word(command, 1), word(command, 2));
+    cx.begin_reading_sources();
+    if cx.collection::<StreamValue>(key)?.and_then(|stream| stream.group(group)).is_none() {
+        return Ok(Reply::Integer(0));
     }
+    let ids =
+        (3..command.len()).map(|index| parse_id_argument(command, index)).collect::<Result<Vec<_>, _>>()?;
+    let acknowledged = cx.edit(key, |stream: &mut StreamValue| {
+        ids.iter().filter(|id| stream.acknowledge(group, **id)).count()
+    });
+    Ok(Reply::Integer(acknowledged as i64))
+}
 
-    /// `XPENDING key group [[IDLE ms] first last count [consumer]]`
-    pub(crate) fn xpending_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, name, now_ms) = (word(command, 1), word(command, 2), self.clock.key_ms());
-        let query = PendingQuery::parse(command)?;
-        let stream = self.collection::<StreamValue>(key)?;
-        let group =
-            stream.and_then(|stream| stream.group(name)).ok_or_else(|| no_key_or_group_error(key, name))?;
-        let Some(query) = query else { return Ok(pending_summary_reply(group.pending())) };
-        let fits = |(id, delivery): &(&EntryId, &PendingEntry)| {
-            (query.first..=query.last).contains(*id)
-                && now_ms - delivery.delivered_ms >= query.least_idle
-                && query.consumer.is_none_or(|consumer| *consumer == *delivery.consumer)
-        };
-        let shown = group.pending().iter().filter(fits).take(query.count);
-        let told = shown.map(|(id, delivery)| {
-            Reply::Array(vec![
-                id_reply(*id),
-                Reply::bulk(&delivery.consumer),
-                Reply::Integer((now_ms - delivery.delivered_ms).max(0)),
-                Reply::Integer(delivery.count as i64),
-            ])
-        });
-        Ok(Reply::Array(told.collect()))
-    }
+/// `XPENDING key group [[IDLE ms] first last count [consumer]]`
+pub(crate) fn xpending(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, name, now_ms) = (word(command, 1), word(command, 2), cx.clock.key_ms());
+    let query = PendingQuery::parse(command)?;
+    let stream = cx.collection::<StreamValue>(key)?;
+    let group =
+        stream.and_then(|stream| stream.group(name)).ok_or_else(|| no_key_or_group_error(key, name))?;
+    let Some(query) = query else { return Ok(pending_summary_reply(group.pending())) };
+    let fits = |(id, delivery): &(&EntryId, &PendingEntry)| {
+        (query.first..=query.last).contains(*id)
+            && now_ms - delivery.delivered_ms >= query.least_idle
+            && query.consumer.is_none_or(|consumer| *consumer == *delivery.consumer)
+    };
+    let shown = group.pending().iter().filter(fits).take(query.count);
+    let told = shown.map(|(id, delivery)| {
+        Reply::Array(vec![
+            id_reply(*id),
+            Reply::bulk(&delivery.consumer),
+            Reply::Integer((now_ms - delivery.delivered_ms).max(0)),
+            Reply::Integer(delivery.count as i64),
+        ])
+    });
+    Ok(Reply::Array(told.collect()))
 }
 
 /// The NOGROUP error for a missing group in an existing stream.

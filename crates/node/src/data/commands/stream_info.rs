@@ -2,22 +2,21 @@
 
 use rcsim_protocol::{Change, Command, Reply, Version};
 
+use super::KeyContext;
 use super::stream_groups::no_such_group_error;
 use super::stream_ids::{entry_reply, id_reply};
 use crate::command_table::key_places::{KeyPlaces, NONE, one_at};
 use crate::command_table::{Declaration, data};
-use crate::data::Data;
 use crate::data::keyspace::{ConsumerGroup, EntryId, Producers, StreamValue};
 use crate::text::arguments::{ReplyResult, required_integer, subcommand_syntax_error, word};
 use crate::text::wording::help;
 
 /// The subcommands of XINFO.
 pub(crate) const SUBCOMMANDS: &[Declaration] = &[
-    data("xinfo|consumers", 4, "readonly @stream", KEY, Data::xinfo_consumers)
-        .tips("nondeterministic_output"),
-    data("xinfo|groups", 3, "readonly @stream", KEY, Data::xinfo_groups),
-    data("xinfo|help", 2, "loading stale @stream", NONE, Data::xinfo_help),
-    data("xinfo|stream", -3, "readonly @stream", KEY, Data::xinfo_stream),
+    data("xinfo|consumers", 4, "readonly @stream", KEY, xinfo_consumers).tips("nondeterministic_output"),
+    data("xinfo|groups", 3, "readonly @stream", KEY, xinfo_groups),
+    data("xinfo|help", 2, "loading stale @stream", NONE, xinfo_help),
+    data("xinfo|stream", -3, "readonly @stream", KEY, xinfo_stream),
 ];
 
 /// The key is the argument after the subcommand.
@@ -58,98 +57,94 @@ fn count_radix_tree_nodes(keys: &[[u8; 16]], depth: usize) -> usize {
     part + 1 + branches.map(|keys| count_radix_tree_nodes(keys, at + 1)).sum::<usize>()
 }
 
-impl Data {
-    fn xinfo_help(&mut self, _: &Command) -> ReplyResult {
-        Ok(help(HELP))
-    }
+fn xinfo_help(_: &mut KeyContext<'_>, _: &Command) -> ReplyResult {
+    Ok(help(HELP))
+}
 
-    fn look_up_xinfo_stream(&mut self, command: &Command) -> Result<&StreamValue, Reply> {
-        self.collection::<StreamValue>(word(command, 2))?.ok_or_else(|| Reply::err("no such key"))
-    }
+fn look_up_xinfo_stream<'a>(cx: &'a mut KeyContext<'_>, command: &Command) -> Result<&'a StreamValue, Reply> {
+    cx.collection::<StreamValue>(word(command, 2))?.ok_or_else(|| Reply::err("no such key"))
+}
 
-    /// `XINFO STREAM key [FULL [COUNT n]]`
-    fn xinfo_stream(&mut self, command: &Command) -> ReplyResult {
-        let version = self.behaviour.version;
-        let mut stream = self.look_up_xinfo_stream(command)?.clone();
-        stream.producers.forget_expired(self.clock.key_ms() as u64);
-        let most = match command.len() {
-            3 => None,
-            4 if command.is(3, "full") => Some(10),
-            6 if command.is(3, "full") && command.is(4, "count") => {
-                Some(usize::try_from(required_integer(command, 5)?).unwrap_or(10))
-            }
-            _ => return Err(subcommand_syntax_error(command, "XINFO")),
-        };
-        let keys: Vec<[u8; 16]> = stream
-            .nodes()
-            .map(|(id, _)| (u128::from(id.ms) << 64 | u128::from(id.seq)).to_be_bytes())
-            .collect();
-        let mut told = vec![
-            ("length", integer_reply(stream.len())),
-            ("radix-tree-keys", integer_reply(keys.len())),
-            ("radix-tree-nodes", integer_reply(count_radix_tree_nodes(&keys, 0))),
-            ("last-generated-id", id_reply(stream.last_id())),
-            ("max-deleted-entry-id", id_reply(stream.max_deleted_id())),
-            ("entries-added", Reply::Integer(stream.entries_added() as i64)),
-            ("recorded-first-entry-id", id_reply(stream.first_id())),
-        ];
-        if version.has(Change::StreamsHaveProducers) {
-            told.extend(describe_producers(&stream.producers));
+/// `XINFO STREAM key [FULL [COUNT n]]`
+fn xinfo_stream(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let version = cx.behaviour.version;
+    let mut stream = look_up_xinfo_stream(cx, command)?.clone();
+    stream.producers.forget_expired(cx.clock.key_ms() as u64);
+    let most = match command.len() {
+        3 => None,
+        4 if command.is(3, "full") => Some(10),
+        6 if command.is(3, "full") && command.is(4, "count") => {
+            Some(usize::try_from(required_integer(command, 5)?).unwrap_or(10))
         }
-        let mut entries = stream.range(EntryId::MIN, EntryId::MAX);
-        let Some(most) = most else {
-            let entry = |entry| entry_reply_or_null(entry);
-            told.push(("groups", integer_reply(stream.groups().len())));
-            told.push(("first-entry", entry(stream.range(EntryId::MIN, EntryId::MAX).next())));
-            told.push(("last-entry", entry(entries.next_back())));
-            return Ok(map_reply(told));
-        };
-        let most = if most == 0 { usize::MAX } else { most };
-        told.push(("entries", Reply::Array(entries.take(most).map(entry_reply).collect())));
-        let groups = stream.groups().iter().map(|(name, group)| {
-            let described = describe_group_in_full(group, &stream, most, version);
-            map_reply([("name", Reply::bulk(name))].into_iter().chain(described).collect())
-        });
-        told.push(("groups", Reply::Array(groups.collect())));
-        Ok(map_reply(told))
+        _ => return Err(subcommand_syntax_error(command, "XINFO")),
+    };
+    let keys: Vec<[u8; 16]> =
+        stream.nodes().map(|(id, _)| (u128::from(id.ms) << 64 | u128::from(id.seq)).to_be_bytes()).collect();
+    let mut told = vec![
+        ("length", integer_reply(stream.len())),
+        ("radix-tree-keys", integer_reply(keys.len())),
+        ("radix-tree-nodes", integer_reply(count_radix_tree_nodes(&keys, 0))),
+        ("last-generated-id", id_reply(stream.last_id())),
+        ("max-deleted-entry-id", id_reply(stream.max_deleted_id())),
+        ("entries-added", Reply::Integer(stream.entries_added() as i64)),
+        ("recorded-first-entry-id", id_reply(stream.first_id())),
+    ];
+    if version.has(Change::StreamsHaveProducers) {
+        told.extend(describe_producers(&stream.producers));
     }
+    let mut entries = stream.range(EntryId::MIN, EntryId::MAX);
+    let Some(most) = most else {
+        let entry = |entry| entry_reply_or_null(entry);
+        told.push(("groups", integer_reply(stream.groups().len())));
+        told.push(("first-entry", entry(stream.range(EntryId::MIN, EntryId::MAX).next())));
+        told.push(("last-entry", entry(entries.next_back())));
+        return Ok(map_reply(told));
+    };
+    let most = if most == 0 { usize::MAX } else { most };
+    told.push(("entries", Reply::Array(entries.take(most).map(entry_reply).collect())));
+    let groups = stream.groups().iter().map(|(name, group)| {
+        let described = describe_group_in_full(group, &stream, most, version);
+        map_reply([("name", Reply::bulk(name))].into_iter().chain(described).collect())
+    });
+    told.push(("groups", Reply::Array(groups.collect())));
+    Ok(map_reply(told))
+}
 
-    fn xinfo_groups(&mut self, command: &Command) -> ReplyResult {
-        let version = self.behaviour.version;
-        let stream = self.look_up_xinfo_stream(command)?;
-        let groups = stream.groups().iter().map(|(name, group)| {
-            map_reply(vec![
-                ("name", Reply::bulk(name)),
-                ("consumers", integer_reply(group.consumers().len())),
-                ("pending", integer_reply(group.pending().len())),
-                ("last-delivered-id", id_reply(group.last_id)),
-                ("entries-read", integer_or_null(group.entries_read)),
-                ("lag", integer_or_null(stream.lag(group, version))),
-            ])
-        });
-        Ok(Reply::Array(groups.collect()))
-    }
+fn xinfo_groups(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let version = cx.behaviour.version;
+    let stream = look_up_xinfo_stream(cx, command)?;
+    let groups = stream.groups().iter().map(|(name, group)| {
+        map_reply(vec![
+            ("name", Reply::bulk(name)),
+            ("consumers", integer_reply(group.consumers().len())),
+            ("pending", integer_reply(group.pending().len())),
+            ("last-delivered-id", id_reply(group.last_id)),
+            ("entries-read", integer_or_null(group.entries_read)),
+            ("lag", integer_or_null(stream.lag(group, version))),
+        ])
+    });
+    Ok(Reply::Array(groups.collect()))
+}
 
-    fn xinfo_consumers(&mut self, command: &Command) -> ReplyResult {
-        let (now_ms, knows_activity) = (self.clock.key_ms(), self.behaviour.has(Change::ConsumersAreActive));
-        let (key, name) = (word(command, 2), word(command, 3));
-        let group =
-            self.look_up_xinfo_stream(command)?.group(name).ok_or_else(|| no_such_group_error(name, key))?;
-        let consumers = group.consumers().iter().map(|(name, consumer)| {
-            let mut told = vec![
-                ("name", Reply::bulk(name)),
-                ("pending", integer_reply(group.pending_of(name).count())),
-                ("idle", Reply::Integer((now_ms - consumer.seen_ms).max(0))),
-            ];
-            if knows_activity {
-                let never = consumer.active_ms == -1;
-                let inactive = if never { -1 } else { (now_ms - consumer.active_ms).max(0) };
-                told.push(("inactive", Reply::Integer(inactive)));
-            }
-            map_reply(told)
-        });
-        Ok(Reply::Array(consumers.collect()))
-    }
+fn xinfo_consumers(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (now_ms, knows_activity) = (cx.clock.key_ms(), cx.behaviour.has(Change::ConsumersAreActive));
+    let (key, name) = (word(command, 2), word(command, 3));
+    let group =
+        look_up_xinfo_stream(cx, command)?.group(name).ok_or_else(|| no_such_group_error(name, key))?;
+    let consumers = group.consumers().iter().map(|(name, consumer)| {
+        let mut told = vec![
+            ("name", Reply::bulk(name)),
+            ("pending", integer_reply(group.pending_of(name).count())),
+            ("idle", Reply::Integer((now_ms - consumer.seen_ms).max(0))),
+        ];
+        if knows_activity {
+            let never = consumer.active_ms == -1;
+            let inactive = if never { -1 } else { (now_ms - consumer.active_ms).max(0) };
+            told.push(("inactive", Reply::Integer(inactive)));
+        }
+        map_reply(told)
+    });
+    Ok(Reply::Array(consumers.collect()))
 }
 
 fn entry_reply_or_null(entry: Option<&crate::data::keyspace::StreamRecord>) -> Reply {

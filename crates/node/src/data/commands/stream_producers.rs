@@ -5,8 +5,8 @@
 use rcsim_protocol::{Command, Reply};
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::KeyContext;
 use super::stream_ids::parse_id_argument;
-use crate::data::Data;
 use crate::data::keyspace::{Bytes, EntryId, ProducerLimits, Producers, StreamValue};
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word};
 
@@ -64,105 +64,104 @@ fn hash_fields(fields: &[Bytes]) -> Vec<u8> {
     [mix(0, 64), mix(64, 0)].into_iter().flat_map(u64::to_le_bytes).collect()
 }
 
-impl Data {
-    /// The limits of a new stream.
-    pub(super) fn default_producer_limits(&self) -> ProducerLimits {
-        let settings = &self.settings;
-        ProducerLimits {
-            duration_s: settings.stream_idmp_duration.unsigned_abs(),
-            capacity: settings.stream_idmp_maxsize.unsigned_abs(),
+/// The limits of a new stream.
+pub(super) fn default_producer_limits(cx: &KeyContext<'_>) -> ProducerLimits {
+    let settings = cx.settings;
+    ProducerLimits {
+        duration_s: settings.stream_idmp_duration.unsigned_abs(),
+        capacity: settings.stream_idmp_maxsize.unsigned_abs(),
+    }
+}
+
+/// Looks up the entry of an earlier XADD with the same idempotency ID, and counts the repetition. `given` is the entry
+/// ID in a replayed command: its time, not the node's, tells which IDs the master had forgotten.
+pub(super) fn find_repeated_entry(
+    cx: &mut KeyContext<'_>,
+    key: &[u8],
+    (producer, id): (&[u8], &[u8]),
+    given: Option<EntryId>,
+) -> Option<EntryId> {
+    let now_ms = if cx.is_replayed() { given.map_or(0, |id| id.ms) } else { cx.clock.key_ms() as u64 };
+    edit_producers(cx, key, |producers| {
+        producers.forget_expired(now_ms);
+        let entry = producers.find(producer, id);
+        producers.duplicates += u64::from(entry.is_some());
+        entry
+    })
+}
+
+/// `XCFGSET key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]`
+pub(crate) fn xcfgset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    let old = look_up_existing_stream(cx, key)?.producers.limits();
+    let mut given = [None; 2];
+    for index in (2..command.len()).step_by(2) {
+        let place = LIMIT_OPTIONS.iter().position(|(option, ..)| command.is(index, option));
+        let place = place.filter(|_| index + 1 < command.len()).ok_or_else(syntax_error)?;
+        let (option, most, unit) = LIMIT_OPTIONS[place];
+        if given[place].is_some() {
+            return Err(Reply::err(format_args!("{option} specified multiple times")));
+        }
+        let value = required_integer(command, index + 1)?;
+        if !(1..=most).contains(&value) {
+            return Err(Reply::err(format_args!("{option} must be between 1 and {most} {unit}")));
+        }
+        given[place] = Some(value.unsigned_abs());
+    }
+    if given == [None; 2] {
+        return Err(Reply::err("At least one parameter must be specified"));
+    }
+    let limits = ProducerLimits {
+        duration_s: given[0].unwrap_or(old.duration_s),
+        capacity: given[1].unwrap_or(old.capacity),
+    };
+    cx.edit(key, |stream: &mut StreamValue| usize::from(stream.producers.set_limits(limits)));
+    Ok(Reply::ok())
+}
+
+/// `XIDMPRECORD key producer idempotency-id entry-id`, with which a rewritten AOF restores an idempotency ID.
+pub(crate) fn xidmprecord(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, producer, id) = (word(command, 1), word(command, 2), word(command, 3));
+    let entry = parse_id_argument(command, 4)?;
+    if producer.is_empty() || id.is_empty() {
+        let empty = if producer.is_empty() { "producer" } else { "idempotent" };
+        return Err(Reply::err(format_args!("{empty} ID must be non-empty")));
+    }
+    look_up_existing_stream(cx, key)?.get(entry).ok_or_else(|| Reply::err("No such message in stream"))?;
+    let now_ms = if cx.is_replayed() { entry.ms } else { cx.clock.key_ms() as u64 };
+    let known = edit_producers(cx, key, |producers| {
+        producers.forget_expired(now_ms);
+        producers.find(producer, id)
+    });
+    match known {
+        Some(known) if known == entry => {}
+        Some(_) => {
+            return Err(Reply::err("IID already exists for this producer with a different stream ID"));
+        }
+        None => {
+            cx.edit(key, |stream: &mut StreamValue| {
+                stream.producers.remember(producer, id, entry);
+                1
+            });
         }
     }
+    Ok(Reply::ok())
+}
 
-    /// Looks up the entry of an earlier XADD with the same idempotency ID, and counts the repetition. `given` is the entry
-    /// ID in a replayed command: its time, not the node's, tells which IDs the master had forgotten.
-    pub(super) fn find_repeated_entry(
-        &mut self,
-        key: &[u8],
-        (producer, id): (&[u8], &[u8]),
-        given: Option<EntryId>,
-    ) -> Option<EntryId> {
-        let now_ms =
-            if self.is_replayed() { given.map_or(0, |id| id.ms) } else { self.clock.key_ms() as u64 };
-        self.edit_producers(key, |producers| {
-            producers.forget_expired(now_ms);
-            let entry = producers.find(producer, id);
-            producers.duplicates += u64::from(entry.is_some());
-            entry
-        })
-    }
+fn look_up_existing_stream<'a>(cx: &'a mut KeyContext<'_>, key: &[u8]) -> Result<&'a StreamValue, Reply> {
+    cx.collection::<StreamValue>(key)?.ok_or_else(|| Reply::err("no such key"))
+}
 
-    /// `XCFGSET key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]`
-    pub(crate) fn xcfgset_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        let old = self.look_up_existing_stream(key)?.producers.limits();
-        let mut given = [None; 2];
-        for index in (2..command.len()).step_by(2) {
-            let place = LIMIT_OPTIONS.iter().position(|(option, ..)| command.is(index, option));
-            let place = place.filter(|_| index + 1 < command.len()).ok_or_else(syntax_error)?;
-            let (option, most, unit) = LIMIT_OPTIONS[place];
-            if given[place].is_some() {
-                return Err(Reply::err(format_args!("{option} specified multiple times")));
-            }
-            let value = required_integer(command, index + 1)?;
-            if !(1..=most).contains(&value) {
-                return Err(Reply::err(format_args!("{option} must be between 1 and {most} {unit}")));
-            }
-            given[place] = Some(value.unsigned_abs());
-        }
-        if given == [None; 2] {
-            return Err(Reply::err("At least one parameter must be specified"));
-        }
-        let limits = ProducerLimits {
-            duration_s: given[0].unwrap_or(old.duration_s),
-            capacity: given[1].unwrap_or(old.capacity),
-        };
-        self.edit(key, |stream: &mut StreamValue| usize::from(stream.producers.set_limits(limits)));
-        Ok(Reply::ok())
-    }
-
-    /// `XIDMPRECORD key producer idempotency-id entry-id`, with which a rewritten AOF restores an idempotency ID.
-    pub(crate) fn xidmprecord_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, producer, id) = (word(command, 1), word(command, 2), word(command, 3));
-        let entry = parse_id_argument(command, 4)?;
-        if producer.is_empty() || id.is_empty() {
-            let empty = if producer.is_empty() { "producer" } else { "idempotent" };
-            return Err(Reply::err(format_args!("{empty} ID must be non-empty")));
-        }
-        self.look_up_existing_stream(key)?
-            .get(entry)
-            .ok_or_else(|| Reply::err("No such message in stream"))?;
-        let now_ms = if self.is_replayed() { entry.ms } else { self.clock.key_ms() as u64 };
-        let known = self.edit_producers(key, |producers| {
-            producers.forget_expired(now_ms);
-            producers.find(producer, id)
-        });
-        match known {
-            Some(known) if known == entry => {}
-            Some(_) => {
-                return Err(Reply::err("IID already exists for this producer with a different stream ID"));
-            }
-            None => {
-                self.edit(key, |stream: &mut StreamValue| {
-                    stream.producers.remember(producer, id, entry);
-                    1
-                });
-            }
-        }
-        Ok(Reply::ok())
-    }
-
-    fn look_up_existing_stream(&mut self, key: &[u8]) -> Result<&StreamValue, Reply> {
-        self.collection::<StreamValue>(key)?.ok_or_else(|| Reply::err("no such key"))
-    }
-
-    /// Edits the idempotency state of an existing stream, which does not count as a change of the key.
-    fn edit_producers<T: Default>(&mut self, key: &[u8], change: impl FnOnce(&mut Producers) -> T) -> T {
-        let mut result = T::default();
-        self.edit(key, |stream: &mut StreamValue| {
-            result = change(&mut stream.producers);
-            0
-        });
-        result
-    }
+/// Edits the idempotency state of an existing stream, which does not count as a change of the key.
+fn edit_producers<T: Default>(
+    cx: &mut KeyContext<'_>,
+    key: &[u8],
+    change: impl FnOnce(&mut Producers) -> T,
+) -> T {
+    let mut result = T::default();
+    cx.edit(key, |stream: &mut StreamValue| {
+        result = change(&mut stream.producers);
+        0
+    });
+    result
 }

@@ -6,10 +6,11 @@
 
 use rcsim_protocol::{Change, Command, Reply, Version};
 
+use super::KeyContext;
 use super::access::as_collection;
+use super::stream_claims::note_consumer;
 use super::stream_ids::{entry_reply, id_reply, parse_id_argument};
-use crate::data::Data;
-use crate::data::keyspace::{Bytes, Collection, EntryId, PendingEntry, StreamValue};
+use crate::data::keyspace::{Bytes, Collection, EntryId, Keyspace, PendingEntry, StreamValue};
 use crate::text::arguments::{
     ReplyResult, integer, parse_deadline, required_integer, shown, syntax_error, word,
 };
@@ -90,275 +91,269 @@ fn meaningless_id_error(id: char) -> Reply {
     ))
 }
 
-impl Data {
-    pub(crate) fn xread_command(&mut self, command: &Command) -> ReplyResult {
-        self.read_streams(command, false)
-    }
+pub(crate) fn xread(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    read_streams(cx, command, false)
+}
 
-    pub(crate) fn xreadgroup_command(&mut self, command: &Command) -> ReplyResult {
-        self.read_streams(command, true)
-    }
+pub(crate) fn xreadgroup(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    read_streams(cx, command, true)
+}
 
-    fn parse_read_query<'a>(&mut self, command: &'a Command, by_group: bool) -> Result<ReadQuery<'a>, Reply> {
-        let mut query =
-            ReadQuery { group: None, needs_no_ack: false, count: 0, min_idle_ms: None, streams: Vec::new() };
-        let (mut index, mut streams) = (1, None);
-        while index < command.len() {
-            let behind = command.len() - index - 1;
-            match () {
-                () if command.is(index, "block") && behind >= 1 => index += 1,
-                () if command.is(index, "count") && behind >= 1 => {
-                    index += 1;
-                    query.count = usize::try_from(required_integer(command, index)?).unwrap_or(0);
-                }
-                () if command.is(index, "streams") && behind >= 1 => {
-                    if !behind.is_multiple_of(2) {
-                        return Err(unbalanced_error(by_group, self.behaviour.version));
-                    }
-                    streams = Some((index + 1, behind / 2));
-                    break;
-                }
-                () if command.is(index, "group") && behind >= 2 => {
-                    if !by_group {
-                        return Err(Reply::err(
-                            "The GROUP option is only supported by XREADGROUP. You called XREAD instead.",
-                        ));
-                    }
-                    query.group = Some((word(command, index + 1), word(command, index + 2)));
-                    index += 2;
-                }
-                () if command.is(index, "claim")
-                    && behind >= 1
-                    && self.behaviour.has(Change::GroupReadsClaim) =>
-                {
-                    index += 1;
-                    query.min_idle_ms = Some(parse_min_idle(command, index, by_group)?);
-                }
-                () if command.is(index, "noack") => {
-                    if !by_group {
-                        return Err(Reply::err(
-                            "The NOACK option is only supported by XREADGROUP. You called XREAD instead.",
-                        ));
-                    }
-                    query.needs_no_ack = true;
-                }
-                () => return Err(syntax_error()),
+fn parse_read_query<'a>(
+    cx: &mut KeyContext<'_>,
+    command: &'a Command,
+    by_group: bool,
+) -> Result<ReadQuery<'a>, Reply> {
+    let mut query =
+        ReadQuery { group: None, needs_no_ack: false, count: 0, min_idle_ms: None, streams: Vec::new() };
+    let (mut index, mut streams) = (1, None);
+    while index < command.len() {
+        let behind = command.len() - index - 1;
+        match () {
+            () if command.is(index, "block") && behind >= 1 => index += 1,
+            () if command.is(index, "count") && behind >= 1 => {
+                index += 1;
+                query.count = usize::try_from(required_integer(command, index)?).unwrap_or(0);
             }
-            index += 1;
-        }
-        let (first, count) = streams.ok_or_else(syntax_error)?;
-        if by_group && query.group.is_none() {
-            return Err(Reply::err("Missing GROUP option for XREADGROUP"));
-        }
-        for index in first..first + count {
-            let key = word(command, index);
-            let from =
-                self.parse_start_id(command, index + count, key, query.group.map(|(group, _)| group))?;
-            query.streams.push((key, from));
-        }
-        Ok(query)
-    }
-
-    /// Parses the ID argument at `index`, after which a stream is read; `None` for `>`.
-    fn parse_start_id(
-        &mut self,
-        command: &Command,
-        index: usize,
-        key: &[u8],
-        group: Option<&[u8]>,
-    ) -> Result<Option<EntryId>, Reply> {
-        if let Some(group) = group {
-            let stream = self.collection::<StreamValue>(key)?;
-            if stream.and_then(|stream| stream.group(group)).is_none() {
-                let (key, group) = (shown(key, usize::MAX), shown(group, usize::MAX));
-                return Err(Reply::error(format!(
-                    "NOGROUP No such key '{key}' or consumer group '{group}' in XREADGROUP with GROUP option"
-                )));
+            () if command.is(index, "streams") && behind >= 1 => {
+                if !behind.is_multiple_of(2) {
+                    return Err(unbalanced_error(by_group, cx.behaviour.version));
+                }
+                streams = Some((index + 1, behind / 2));
+                break;
             }
+            () if command.is(index, "group") && behind >= 2 => {
+                if !by_group {
+                    return Err(Reply::err(
+                        "The GROUP option is only supported by XREADGROUP. You called XREAD instead.",
+                    ));
+                }
+                query.group = Some((word(command, index + 1), word(command, index + 2)));
+                index += 2;
+            }
+            () if command.is(index, "claim") && behind >= 1 && cx.behaviour.has(Change::GroupReadsClaim) => {
+                index += 1;
+                query.min_idle_ms = Some(parse_min_idle(command, index, by_group)?);
+            }
+            () if command.is(index, "noack") => {
+                if !by_group {
+                    return Err(Reply::err(
+                        "The NOACK option is only supported by XREADGROUP. You called XREAD instead.",
+                    ));
+                }
+                query.needs_no_ack = true;
+            }
+            () => return Err(syntax_error()),
         }
-        if group.is_none() && word(command, index) != b"$" {
-            // Redis looks up the key at this point already, which counts as a keyspace hit or miss.
-            as_collection::<StreamValue>(self.peek(key))?;
-        }
-        let takes_last = self.behaviour.has(Change::XreadTakesLastEntry);
-        match word(command, index) {
-            b"$" if group.is_some() => Err(meaningless_id_error('$')),
-            b"+" if takes_last && group.is_some() => Err(meaningless_id_error('+')),
-            b"+" if takes_last => self.find_id_before_last_entry(key).map(Some),
-            b"$" => Ok(Some(self.collection::<StreamValue>(key)?.map_or(EntryId::MIN, StreamValue::last_id))),
-            b">" if group.is_none() => Err(Reply::err(
-                "The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
-            )),
-            b">" => Ok(None),
-            _ => parse_id_argument(command, index).map(Some),
+        index += 1;
+    }
+    let (first, count) = streams.ok_or_else(syntax_error)?;
+    if by_group && query.group.is_none() {
+        return Err(Reply::err("Missing GROUP option for XREADGROUP"));
+    }
+    for index in first..first + count {
+        let key = word(command, index);
+        let from = parse_start_id(cx, command, index + count, key, query.group.map(|(group, _)| group))?;
+        query.streams.push((key, from));
+    }
+    Ok(query)
+}
+
+/// Parses the ID argument at `index`, after which a stream is read; `None` for `>`.
+fn parse_start_id(
+    cx: &mut KeyContext<'_>,
+    command: &Command,
+    index: usize,
+    key: &[u8],
+    group: Option<&[u8]>,
+) -> Result<Option<EntryId>, Reply> {
+    if let Some(group) = group {
+        let stream = cx.collection::<StreamValue>(key)?;
+        if stream.and_then(|stream| stream.group(group)).is_none() {
+            let (key, group) = (shown(key, usize::MAX), shown(group, usize::MAX));
+            return Err(Reply::error(format!(
+                "NOGROUP No such key '{key}' or consumer group '{group}' in XREADGROUP with GROUP option"
+            )));
         }
     }
+    if group.is_none() && word(command, index) != b"$" {
+        // Redis looks up the key at this point already, which counts as a keyspace hit or miss.
+        as_collection::<StreamValue>(cx.peek(key))?;
+    }
+    let takes_last = cx.behaviour.has(Change::XreadTakesLastEntry);
+    match word(command, index) {
+        b"$" if group.is_some() => Err(meaningless_id_error('$')),
+        b"+" if takes_last && group.is_some() => Err(meaningless_id_error('+')),
+        b"+" if takes_last => find_id_before_last_entry(cx, key).map(Some),
+        b"$" => Ok(Some(cx.collection::<StreamValue>(key)?.map_or(EntryId::MIN, StreamValue::last_id))),
+        b">" if group.is_none() => Err(Reply::err(
+            "The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
+        )),
+        b">" => Ok(None),
+        _ => parse_id_argument(command, index).map(Some),
+    }
+}
 
-    /// The ID after which XREAD with `+` reads. Valkey goes by the last generated ID, and so finds nothing if that entry
-    /// was deleted (DV-93).
-    fn find_id_before_last_entry(&self, key: &[u8]) -> Result<EntryId, Reply> {
-        let stream = self.keyspace.get(key).and_then(|entry| StreamValue::of(&entry.value));
-        let last = stream.and_then(|stream| match self.behaviour.has(Change::LastEntrySkipsDeleted) {
-            true => stream.range(EntryId::MIN, EntryId::MAX).next_back().map(|entry| entry.id),
-            false if stream.is_empty() && self.behaviour.has(Change::EmptyStreamsHaveNoLastEntry) => None,
-            false => Some(stream.last_id()),
+/// The ID after which XREAD with `+` reads. Valkey goes by the last generated ID, and so finds nothing if that entry
+/// was deleted (DV-93).
+fn find_id_before_last_entry(cx: &KeyContext<'_>, key: &[u8]) -> Result<EntryId, Reply> {
+    let stream = cx.keyspace.get(key).and_then(|entry| StreamValue::of(&entry.value));
+    let last = stream.and_then(|stream| match cx.behaviour.has(Change::LastEntrySkipsDeleted) {
+        true => stream.range(EntryId::MIN, EntryId::MAX).next_back().map(|entry| entry.id),
+        false if stream.is_empty() && cx.behaviour.has(Change::EmptyStreamsHaveNoLastEntry) => None,
+        false => Some(stream.last_id()),
+    });
+    last.map_or(Some(EntryId::MIN), EntryId::previous)
+        .ok_or_else(|| Reply::err("the stream last element ID is 0-0"))
+}
+
+/// Whether a blocked XREADGROUP with CLAIM could claim an entry now, although none of its keys has changed.
+pub(crate) fn has_claimable_entry(keyspace: &Keyspace, now_ms: i64, command: &Command) -> bool {
+    let Some((first, count)) = stream_key_range(command) else { return false };
+    let value_index = |option| (1..first).find(|index| command.is(*index, option)).map(|index| index + 1);
+    let Some(min_idle_ms) = value_index("claim").and_then(|index| integer(command, index)) else {
+        return false;
+    };
+    (first..first + count).any(|index| {
+        let stream = keyspace.get(word(command, index)).and_then(|entry| StreamValue::of(&entry.value));
+        let group =
+            stream.zip(value_index("group")).and_then(|(stream, index)| stream.group(word(command, index)));
+        let idle = group.map(|group| group.pending_since(now_ms.saturating_sub(min_idle_ms)));
+        idle.into_iter().flatten().any(|(id, _)| stream.is_some_and(|stream| stream.get(id).is_some()))
+    })
+}
+
+fn read_streams(cx: &mut KeyContext<'_>, command: &Command, by_group: bool) -> ReplyResult {
+    cx.begin_reading_sources();
+    let query = parse_read_query(cx, command, by_group)?;
+    let (mut found, mut told) = (Vec::new(), Vec::new());
+    for (key, from) in &query.streams {
+        let most = if query.count == 0 { usize::MAX } else { query.count };
+        let needs_no_ack = query.needs_no_ack;
+        let reader = query.group.map(|(group, consumer)| StreamReader {
+            key,
+            group,
+            consumer,
+            needs_no_ack,
+            most,
+            min_idle_ms: query.min_idle_ms,
+            now_ms: cx.clock.key_ms(),
+            version: cx.behaviour.version,
         });
-        last.map_or(Some(EntryId::MIN), EntryId::previous)
-            .ok_or_else(|| Reply::err("the stream last element ID is 0-0"))
-    }
-
-    /// Whether a blocked XREADGROUP with CLAIM could claim an entry now, although none of its keys has changed.
-    pub(crate) fn has_claimable_entry(&self, command: &Command) -> bool {
-        let Some((first, count)) = stream_key_range(command) else { return false };
-        let value_index = |option| (1..first).find(|index| command.is(*index, option)).map(|index| index + 1);
-        let Some(min_idle_ms) = value_index("claim").and_then(|index| integer(command, index)) else {
-            return false;
+        let entries = match (reader, from) {
+            (Some(reader), Some(from)) => Some(read_pending(cx, reader, *from, &mut told)),
+            (Some(reader), None) => deliver_new_entries(cx, reader, &mut told),
+            (None, from) => {
+                let from = from.and_then(EntryId::next);
+                let stream = cx.collection::<StreamValue>(key)?;
+                let entries = stream.zip(from).map(|(stream, from)| {
+                    stream.range(from, EntryId::MAX).take(most).map(entry_reply).collect::<Vec<_>>()
+                });
+                entries.filter(|entries| !entries.is_empty())
+            }
         };
-        (first..first + count).any(|index| {
-            let stream =
-                self.keyspace.get(word(command, index)).and_then(|entry| StreamValue::of(&entry.value));
-            let group = stream
-                .zip(value_index("group"))
-                .and_then(|(stream, index)| stream.group(word(command, index)));
-            let idle =
-                group.map(|group| group.pending_since(self.clock.key_ms().saturating_sub(min_idle_ms)));
-            idle.into_iter().flatten().any(|(id, _)| stream.is_some_and(|stream| stream.get(id).is_some()))
+        if let Some(entries) = entries {
+            found.push((Reply::bulk(key), Reply::Array(entries)));
+        }
+    }
+    if by_group {
+        cx.propagate_as_many(told);
+    }
+    Ok(if found.is_empty() { Reply::NullArray } else { reply_per_stream(cx, found) })
+}
+
+fn reply_per_stream(cx: &KeyContext<'_>, found: Vec<(Reply, Reply)>) -> Reply {
+    match cx.speaks_resp3() {
+        true => Reply::Map(found),
+        false => Reply::Array(found.into_iter().map(|(key, all)| Reply::Array(vec![key, all])).collect()),
+    }
+}
+
+/// In Redis 7.0, a blocked reader whose new entry is already deleted gets the stream's key with no entries; this
+/// builds that reply. Later versions keep the client blocked.
+pub(crate) fn reply_for_deleted_entry(cx: &mut KeyContext<'_>, command: &Command) -> Option<Reply> {
+    if cx.behaviour.has(Change::WaitsRunAgain) {
+        return None;
+    }
+    let query = parse_read_query(cx, command, command.is(0, "xreadgroup")).ok()?;
+    let went_on = |(key, from): &&(&[u8], Option<EntryId>)| {
+        let stream = cx.keyspace.get(key).and_then(|entry| StreamValue::of(&entry.value));
+        let group = |stream: &StreamValue| stream.group(query.group?.0).map(|group| group.last_id);
+        stream.is_some_and(|stream| {
+            from.or_else(|| group(stream)).is_some_and(|from| stream.last_appended_id() > Some(from))
         })
-    }
+    };
+    let (key, _) = query.streams.iter().find(went_on)?;
+    Some(reply_per_stream(cx, vec![(Reply::bulk(key), Reply::Array(Vec::new()))]))
+}
 
-    fn read_streams(&mut self, command: &Command, by_group: bool) -> ReplyResult {
-        self.begin_reading_sources();
-        let query = self.parse_read_query(command, by_group)?;
-        let (mut found, mut told) = (Vec::new(), Vec::new());
-        for (key, from) in &query.streams {
-            let most = if query.count == 0 { usize::MAX } else { query.count };
-            let needs_no_ack = query.needs_no_ack;
-            let reader = query.group.map(|(group, consumer)| StreamReader {
-                key,
-                group,
-                consumer,
-                needs_no_ack,
-                most,
-                min_idle_ms: query.min_idle_ms,
-                now_ms: self.clock.key_ms(),
-                version: self.behaviour.version,
-            });
-            let entries = match (reader, from) {
-                (Some(reader), Some(from)) => Some(self.read_pending(reader, *from, &mut told)),
-                (Some(reader), None) => self.deliver_new_entries(reader, &mut told),
-                (None, from) => {
-                    let from = from.and_then(EntryId::next);
-                    let stream = self.collection::<StreamValue>(key)?;
-                    let entries = stream.zip(from).map(|(stream, from)| {
-                        stream.range(from, EntryId::MAX).take(most).map(entry_reply).collect::<Vec<_>>()
-                    });
-                    entries.filter(|entries| !entries.is_empty())
-                }
+/// Reads a consumer's pending entries again. An entry that was deleted from the stream is returned without fields.
+fn read_pending(
+    cx: &mut KeyContext<'_>,
+    reader: StreamReader<'_>,
+    from: EntryId,
+    told: &mut Vec<Command>,
+) -> Vec<Reply> {
+    let StreamReader { key, group, consumer, most, now_ms, .. } = reader;
+    let (mut replies, mut is_new) = (Vec::new(), false);
+    cx.edit(key, |stream: &mut StreamValue| {
+        is_new = reader.register_consumer(stream, told);
+        let Some(known) = stream.group(group) else { return 0 };
+        let pending = known.pending_of(consumer).filter(|(id, _)| *id > from).take(most);
+        let pending: Vec<(EntryId, u64)> = pending.map(|(id, delivery)| (id, delivery.count)).collect();
+        for (id, count) in pending {
+            let Some(entry) = stream.get(id).map(entry_reply) else {
+                replies.push(Reply::Array(vec![id_reply(id), Reply::NullArray]));
+                continue;
             };
-            if let Some(entries) = entries {
-                found.push((Reply::bulk(key), Reply::Array(entries)));
-            }
+            replies.push(entry);
+            let delivery = PendingEntry::new(consumer.into(), now_ms, count + 1);
+            stream.deliver(group, id, delivery);
         }
-        if by_group {
-            self.propagate_as_many(told);
-        }
-        Ok(if found.is_empty() { Reply::NullArray } else { self.reply_per_stream(found) })
-    }
+        1
+    });
+    note_consumer(cx, key, is_new);
+    replies
+}
 
-    fn reply_per_stream(&self, found: Vec<(Reply, Reply)>) -> Reply {
-        match self.speaks_resp3() {
-            true => Reply::Map(found),
-            false => Reply::Array(found.into_iter().map(|(key, all)| Reply::Array(vec![key, all])).collect()),
-        }
-    }
-
-    /// In Redis 7.0, a blocked reader whose new entry is already deleted gets the stream's key with no entries; this
-    /// builds that reply. Later versions keep the client blocked.
-    pub(crate) fn reply_for_deleted_entry(&mut self, command: &Command) -> Option<Reply> {
-        if self.behaviour.has(Change::WaitsRunAgain) {
-            return None;
-        }
-        let query = self.parse_read_query(command, command.is(0, "xreadgroup")).ok()?;
-        let went_on = |(key, from): &&(&[u8], Option<EntryId>)| {
-            let stream = self.keyspace.get(key).and_then(|entry| StreamValue::of(&entry.value));
-            let group = |stream: &StreamValue| stream.group(query.group?.0).map(|group| group.last_id);
-            stream.is_some_and(|stream| {
-                from.or_else(|| group(stream)).is_some_and(|from| stream.last_appended_id() > Some(from))
-            })
-        };
-        let (key, _) = query.streams.iter().find(went_on)?;
-        Some(self.reply_per_stream(vec![(Reply::bulk(key), Reply::Array(Vec::new()))]))
-    }
-
-    /// Reads a consumer's pending entries again. An entry that was deleted from the stream is returned without fields.
-    fn read_pending(
-        &mut self,
-        reader: StreamReader<'_>,
-        from: EntryId,
-        told: &mut Vec<Command>,
-    ) -> Vec<Reply> {
-        let StreamReader { key, group, consumer, most, now_ms, .. } = reader;
-        let (mut replies, mut is_new) = (Vec::new(), false);
-        self.edit(key, |stream: &mut StreamValue| {
+/// Delivers the entries that the group has not read yet, after those that CLAIM takes over; `None` if there are none.
+fn deliver_new_entries(
+    cx: &mut KeyContext<'_>,
+    reader: StreamReader<'_>,
+    told: &mut Vec<Command>,
+) -> Option<Vec<Reply>> {
+    let comes_always = cx.behaviour.has(Change::ConsumersAreActive);
+    let (mut replies, mut is_new) = (Vec::new(), false);
+    cx.edit(reader.key, |stream: &mut StreamValue| {
+        let entries = reader.select_entries(stream);
+        if comes_always || !entries.is_empty() {
             is_new = reader.register_consumer(stream, told);
-            let Some(known) = stream.group(group) else { return 0 };
-            let pending = known.pending_of(consumer).filter(|(id, _)| *id > from).take(most);
-            let pending: Vec<(EntryId, u64)> = pending.map(|(id, delivery)| (id, delivery.count)).collect();
-            for (id, count) in pending {
-                let Some(entry) = stream.get(id).map(entry_reply) else {
-                    replies.push(Reply::Array(vec![id_reply(id), Reply::NullArray]));
-                    continue;
-                };
-                replies.push(entry);
-                let delivery = PendingEntry::new(consumer.into(), now_ms, count + 1);
-                stream.deliver(group, id, delivery);
-            }
-            1
-        });
-        self.note_consumer(key, is_new);
-        replies
-    }
-
-    /// Delivers the entries that the group has not read yet, after those that CLAIM takes over; `None` if there are none.
-    fn deliver_new_entries(
-        &mut self,
-        reader: StreamReader<'_>,
-        told: &mut Vec<Command>,
-    ) -> Option<Vec<Reply>> {
-        let comes_always = self.behaviour.has(Change::ConsumersAreActive);
-        let (mut replies, mut is_new) = (Vec::new(), false);
-        self.edit(reader.key, |stream: &mut StreamValue| {
-            let entries = reader.select_entries(stream);
-            if comes_always || !entries.is_empty() {
-                is_new = reader.register_consumer(stream, told);
-            }
-            replies.extend(
-                entries.iter().map(|(id, earlier)| reader.describe_entry(stream, *id, earlier.as_ref())),
-            );
-            reader.deliver(stream, &entries, told);
-            usize::from(!replies.is_empty())
-        });
-        self.note_consumer(reader.key, is_new);
-        // A new consumer is a change even without entries, so that its creation is propagated after NOACK.
-        self.add_dirty(usize::from(is_new && replies.is_empty()));
-        (!replies.is_empty()).then_some(replies)
-    }
-
-    /// Replaces each `$` in XREAD by the stream's current last ID, before the client blocks.
-    pub(crate) fn resolve_dollar_ids(&self, command: &Command) -> Command {
-        let Some((first, count)) = stream_key_range(command).filter(|_| command.is(0, "xread")) else {
-            return command.clone();
-        };
-        let mut words: Vec<Bytes> = command.words().map(Bytes::from).collect();
-        for index in first..first + count {
-            if &*words[index + count] == b"$" {
-                let stream = self.keyspace.get(&words[index]).and_then(|entry| StreamValue::of(&entry.value));
-                let last = stream.map_or(EntryId::MIN, StreamValue::last_id);
-                words[index + count] = Bytes::from(last.to_string().into_bytes());
-            }
         }
-        Command::new(words)
+        replies
+            .extend(entries.iter().map(|(id, earlier)| reader.describe_entry(stream, *id, earlier.as_ref())));
+        reader.deliver(stream, &entries, told);
+        usize::from(!replies.is_empty())
+    });
+    note_consumer(cx, reader.key, is_new);
+    // A new consumer is a change even without entries, so that its creation is propagated after NOACK.
+    cx.add_dirty(usize::from(is_new && replies.is_empty()));
+    (!replies.is_empty()).then_some(replies)
+}
+
+/// Replaces each `$` in XREAD by the stream's current last ID, before the client blocks.
+pub(crate) fn resolve_dollar_ids(keyspace: &Keyspace, command: &Command) -> Command {
+    let Some((first, count)) = stream_key_range(command).filter(|_| command.is(0, "xread")) else {
+        return command.clone();
+    };
+    let mut words: Vec<Bytes> = command.words().map(Bytes::from).collect();
+    for index in first..first + count {
+        if &*words[index + count] == b"$" {
+            let stream = keyspace.get(&words[index]).and_then(|entry| StreamValue::of(&entry.value));
+            let last = stream.map_or(EntryId::MIN, StreamValue::last_id);
+            words[index + count] = Bytes::from(last.to_string().into_bytes());
+        }
     }
+    Command::new(words)
 }
 
 impl StreamReader<'_> {

@@ -3,13 +3,14 @@
 
 use rcsim_protocol::{Change, Command, Reply, Version};
 
+use super::KeyContext;
 use super::stream_deletions::parse_policy;
 use super::stream_ids::{
     entry_reply, id_reply, invalid_id, parse_id, parse_id_argument, parse_range_end, parse_range_start,
 };
-use super::stream_producers::Idempotency;
-use crate::data::Data;
+use super::stream_producers::{Idempotency, default_producer_limits, find_repeated_entry};
 use crate::data::keyspace::{Bytes, DeletePolicy, EntryId, KeyChange, StreamTrim, StreamValue, TrimTo};
+use crate::data::limits::stream_limits;
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word, wrong_arity};
 
 /// The ID argument of XADD.
@@ -135,208 +136,206 @@ impl NewId {
     }
 }
 
-impl Data {
-    /// Sets how many entries a trim may remove: a replayed trim has no limit, and an approximate trim has a default
-    /// limit.
-    fn with_trim_limit(&self, trim: StreamTrim, command: &Command) -> Result<StreamTrim, Reply> {
-        const SMALLEST: usize = 10_000;
-        const GREATEST: usize = 1_000_000;
-        let says_limit = (2..command.len()).any(|index| command.is(index, "limit"));
-        if self.is_replayed() {
-            return Ok(StreamTrim { most: 0, ..trim });
-        }
-        if trim.is_rough && !says_limit {
-            let most = 100 * self.stream_limits().entries;
-            return Ok(StreamTrim { most: if most == 0 { SMALLEST } else { most.min(GREATEST) }, ..trim });
-        }
-        if !trim.is_rough && says_limit && trim.most > 0 {
-            return Err(Reply::err("syntax error, LIMIT cannot be used without the special ~ option"));
-        }
-        Ok(trim)
+/// Sets how many entries a trim may remove: a replayed trim has no limit, and an approximate trim has a default
+/// limit.
+fn with_trim_limit(cx: &KeyContext<'_>, trim: StreamTrim, command: &Command) -> Result<StreamTrim, Reply> {
+    const SMALLEST: usize = 10_000;
+    const GREATEST: usize = 1_000_000;
+    let says_limit = (2..command.len()).any(|index| command.is(index, "limit"));
+    if cx.is_replayed() {
+        return Ok(StreamTrim { most: 0, ..trim });
     }
+    if trim.is_rough && !says_limit {
+        let most = 100 * stream_limits(cx.settings).entries;
+        return Ok(StreamTrim { most: if most == 0 { SMALLEST } else { most.min(GREATEST) }, ..trim });
+    }
+    if !trim.is_rough && says_limit && trim.most > 0 {
+        return Err(Reply::err("syntax error, LIMIT cannot be used without the special ~ option"));
+    }
+    Ok(trim)
+}
 
-    pub(crate) fn xadd_command(&mut self, command: &Command) -> ReplyResult {
-        let mut options = EditOptions::parse(command, true, self.behaviour.version)?;
-        if options.idempotency.is_some() && !matches!(options.id, NewId::Any) && !self.is_replayed() {
-            return Err(Reply::err("syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"));
+pub(crate) fn xadd(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let mut options = EditOptions::parse(command, true, cx.behaviour.version)?;
+    if options.idempotency.is_some() && !matches!(options.id, NewId::Any) && !cx.is_replayed() {
+        return Err(Reply::err("syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"));
+    }
+    options.trim = options.trim.map(|trim| with_trim_limit(cx, trim, command)).transpose()?;
+    let fields: Vec<Bytes> = command.words().skip(options.end + 1).map(Bytes::from).collect();
+    if fields.is_empty() || fields.len() % 2 == 1 {
+        return Err(wrong_arity("xadd"));
+    }
+    if matches!(options.id, NewId::Given(EntryId::MIN)) {
+        return Err(Reply::err("The ID specified in XADD must be greater than 0-0"));
+    }
+    let (key, limits) = (word(command, 1), stream_limits(cx.settings));
+    let known = cx.collection::<StreamValue>(key)?;
+    if known.is_none() && !options.creates {
+        return Ok(Reply::Null);
+    }
+    let last = known.map_or(EntryId::MIN, StreamValue::last_id);
+    let idempotency = options.idempotency.map(|option| (option.producer, option.id_for(&fields)));
+    let given = if let NewId::Given(id) = options.id { Some(id) } else { None };
+    if let Some((producer, id)) = idempotency.as_ref().filter(|_| known.is_some())
+        && let Some(entry) = find_repeated_entry(cx, key, (producer, id), given)
+    {
+        // The repetition is propagated as it was sent, so that replicas count it too.
+        cx.add_dirty(1);
+        return Ok(id_reply(entry));
+    }
+    if last == EntryId::MAX {
+        return Err(Reply::err("The stream has exhausted the last possible ID, unable to add more items"));
+    }
+    let id = options.id.resolve(last, cx.clock.key_ms()).ok_or_else(|| {
+        Reply::err("The ID specified in XADD is equal or smaller than the target stream top item")
+    })?;
+    let (mut trimmed, producer_limits) = (0, default_producer_limits(cx));
+    cx.edit(key, |stream: &mut StreamValue| {
+        stream.append(id, fields, limits);
+        stream.producers.initialize_limits(producer_limits);
+        if let Some((producer, idempotency_id)) = &idempotency {
+            stream.producers.remember(producer, idempotency_id, id);
         }
-        options.trim = options.trim.map(|trim| self.with_trim_limit(trim, command)).transpose()?;
-        let fields: Vec<Bytes> = command.words().skip(options.end + 1).map(Bytes::from).collect();
-        if fields.is_empty() || fields.len() % 2 == 1 {
-            return Err(wrong_arity("xadd"));
-        }
-        if matches!(options.id, NewId::Given(EntryId::MIN)) {
-            return Err(Reply::err("The ID specified in XADD must be greater than 0-0"));
-        }
-        let (key, limits) = (word(command, 1), self.stream_limits());
-        let known = self.collection::<StreamValue>(key)?;
-        if known.is_none() && !options.creates {
-            return Ok(Reply::Null);
-        }
-        let last = known.map_or(EntryId::MIN, StreamValue::last_id);
-        let idempotency = options.idempotency.map(|option| (option.producer, option.id_for(&fields)));
-        let given = if let NewId::Given(id) = options.id { Some(id) } else { None };
-        if let Some((producer, id)) = idempotency.as_ref().filter(|_| known.is_some())
-            && let Some(entry) = self.find_repeated_entry(key, (producer, id), given)
-        {
-            // The repetition is propagated as it was sent, so that replicas count it too.
-            self.add_dirty(1);
-            return Ok(id_reply(entry));
-        }
-        if last == EntryId::MAX {
-            return Err(Reply::err(
-                "The stream has exhausted the last possible ID, unable to add more items",
-            ));
-        }
-        let id = options.id.resolve(last, self.clock.key_ms()).ok_or_else(|| {
-            Reply::err("The ID specified in XADD is equal or smaller than the target stream top item")
-        })?;
-        let (mut trimmed, producer_limits) = (0, self.default_producer_limits());
-        self.edit(key, |stream: &mut StreamValue| {
-            stream.append(id, fields, limits);
-            stream.producers.initialize_limits(producer_limits);
-            if let Some((producer, idempotency_id)) = &idempotency {
-                stream.producers.remember(producer, idempotency_id, id);
+        trimmed = options.trim.map_or(0, |trim| stream.trim(trim));
+        1
+    });
+    if trimmed > 0 {
+        cx.keyspace.note(KeyChange::Trimmed, key);
+    }
+    propagate_xadd_or_xtrim(cx, command, &options, given.is_none().then_some(id));
+    Ok(id_reply(id))
+}
+
+pub(crate) fn xtrim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let options = EditOptions::parse(command, false, cx.behaviour.version)?;
+    let trim = options.trim.map(|trim| with_trim_limit(cx, trim, command)).transpose()?;
+    let key = word(command, 1);
+    let (Some(_), Some(trim)) = (cx.collection::<StreamValue>(key)?, trim) else {
+        return Ok(Reply::Integer(0));
+    };
+    let removed = cx.edit(key, |stream: &mut StreamValue| stream.trim(trim));
+    if removed > 0 {
+        propagate_xadd_or_xtrim(cx, command, &options, None);
+    }
+    Ok(Reply::Integer(removed as i64))
+}
+
+/// Propagates XADD or XTRIM with the generated ID, and with an approximate trim rewritten as an exact one.
+fn propagate_xadd_or_xtrim(
+    cx: &mut KeyContext<'_>,
+    command: &Command,
+    options: &EditOptions<'_>,
+    id: Option<EntryId>,
+) {
+    let mut words: Vec<Vec<u8>> = command.words().map(<[u8]>::to_vec).collect();
+    if let Some(id) = id {
+        words[options.end] = id.to_string().into_bytes();
+    }
+    if let Some(trim) = options.trim.filter(|trim| trim.is_rough) {
+        let stream = cx.keyspace.get(word(command, 1)).map(|entry| &entry.value);
+        if let Some(stream) = stream.and_then(crate::data::keyspace::Collection::of) {
+            let stream: &StreamValue = stream;
+            words[options.trim_index - 1] = b"=".to_vec();
+            words[options.trim_index] = match trim.to {
+                TrimTo::Length(_) => stream.len().to_string(),
+                // Redis takes the first ID that is still stored, even if its entry is deleted.
+                TrimTo::Id(_) => stream.nodes().next().map_or(EntryId::MAX, |(id, _)| id).to_string(),
             }
-            trimmed = options.trim.map_or(0, |trim| stream.trim(trim));
-            1
-        });
-        if trimmed > 0 {
-            self.keyspace.note(KeyChange::Trimmed, key);
+            .into_bytes();
         }
-        self.propagate_xadd_or_xtrim(command, &options, given.is_none().then_some(id));
-        Ok(id_reply(id))
     }
+    cx.propagate_as(&words.iter().map(Vec::as_slice).collect::<Vec<_>>());
+}
 
-    pub(crate) fn xtrim_command(&mut self, command: &Command) -> ReplyResult {
-        let options = EditOptions::parse(command, false, self.behaviour.version)?;
-        let trim = options.trim.map(|trim| self.with_trim_limit(trim, command)).transpose()?;
-        let key = word(command, 1);
-        let (Some(_), Some(trim)) = (self.collection::<StreamValue>(key)?, trim) else {
-            return Ok(Reply::Integer(0));
-        };
-        let removed = self.edit(key, |stream: &mut StreamValue| stream.trim(trim));
-        if removed > 0 {
-            self.propagate_xadd_or_xtrim(command, &options, None);
-        }
-        Ok(Reply::Integer(removed as i64))
+pub(crate) fn xlen(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let stream = cx.collection::<StreamValue>(word(command, 1))?;
+    Ok(Reply::Integer(stream.map_or(0, |stream| stream.len() as i64)))
+}
+
+pub(crate) fn xdel(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    if cx.collection::<StreamValue>(key)?.is_none() {
+        return Ok(Reply::Integer(0));
     }
+    let ids =
+        (2..command.len()).map(|index| parse_id_argument(command, index)).collect::<Result<Vec<_>, _>>()?;
+    let deleted =
+        cx.edit(key, |stream: &mut StreamValue| ids.iter().filter(|id| stream.delete(**id)).count());
+    Ok(Reply::Integer(deleted as i64))
+}
 
-    /// Propagates XADD or XTRIM with the generated ID, and with an approximate trim rewritten as an exact one.
-    fn propagate_xadd_or_xtrim(&mut self, command: &Command, options: &EditOptions<'_>, id: Option<EntryId>) {
-        let mut words: Vec<Vec<u8>> = command.words().map(<[u8]>::to_vec).collect();
-        if let Some(id) = id {
-            words[options.end] = id.to_string().into_bytes();
+pub(crate) fn xrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    stream_range(cx, command, 2, 3, false)
+}
+
+pub(crate) fn xrevrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    stream_range(cx, command, 3, 2, true)
+}
+
+fn stream_range(
+    cx: &mut KeyContext<'_>,
+    command: &Command,
+    first: usize,
+    last: usize,
+    is_reversed: bool,
+) -> ReplyResult {
+    let (first, last) = (parse_range_start(word(command, first))?, parse_range_end(word(command, last))?);
+    let mut count = usize::MAX;
+    for index in (4..command.len()).step_by(2) {
+        if !command.is(index, "count") || index + 1 == command.len() {
+            return Err(syntax_error());
         }
-        if let Some(trim) = options.trim.filter(|trim| trim.is_rough) {
-            let stream = self.keyspace.get(word(command, 1)).map(|entry| &entry.value);
-            if let Some(stream) = stream.and_then(crate::data::keyspace::Collection::of) {
-                let stream: &StreamValue = stream;
-                words[options.trim_index - 1] = b"=".to_vec();
-                words[options.trim_index] = match trim.to {
-                    TrimTo::Length(_) => stream.len().to_string(),
-                    // Redis takes the first ID that is still stored, even if its entry is deleted.
-                    TrimTo::Id(_) => stream.nodes().next().map_or(EntryId::MAX, |(id, _)| id).to_string(),
-                }
-                .into_bytes();
+        count = usize::try_from(required_integer(command, index + 1)?).unwrap_or(0);
+    }
+    let Some(stream) = cx.collection::<StreamValue>(word(command, 1))? else {
+        return Ok(Reply::Array(Vec::new()));
+    };
+    if count == 0 {
+        return Ok(Reply::NullArray);
+    }
+    let entries = stream.range(first, last);
+    Ok(Reply::Array(match is_reversed {
+        true => entries.rev().take(count).map(entry_reply).collect(),
+        false => entries.take(count).map(entry_reply).collect(),
+    }))
+}
+
+/// `XSETID key id [ENTRIESADDED n MAXDELETEDID id]`
+pub(crate) fn xsetid(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let id = parse_id_argument(command, 2)?;
+    let (mut added, mut deleted, mut index) = (None, None, 3);
+    while index < command.len() {
+        if command.is(index, "entriesadded") && index + 1 < command.len() {
+            let number = u64::try_from(required_integer(command, index + 1)?);
+            added = Some(number.map_err(|_| Reply::err("entries_added must be positive"))?);
+        } else if command.is(index, "maxdeletedid") && index + 1 < command.len() {
+            let greatest = parse_id_argument(command, index + 1)?;
+            if id < greatest {
+                let text = "The ID specified in XSETID is smaller than the provided max_deleted_entry_id";
+                return Err(Reply::err(text));
             }
+            deleted = Some(greatest);
+        } else {
+            return Err(syntax_error());
         }
-        self.propagate_as(&words.iter().map(Vec::as_slice).collect::<Vec<_>>());
+        index += 2;
     }
-
-    pub(crate) fn xlen_command(&mut self, command: &Command) -> ReplyResult {
-        let stream = self.collection::<StreamValue>(word(command, 1))?;
-        Ok(Reply::Integer(stream.map_or(0, |stream| stream.len() as i64)))
+    let (key, checks_deleted) = (word(command, 1), cx.behaviour.has(Change::XsetidChecksDeletedId));
+    let stream = cx.collection::<StreamValue>(key)?.ok_or_else(|| Reply::err("no such key"))?;
+    if checks_deleted && id < stream.max_deleted_id() {
+        return Err(Reply::err("The ID specified in XSETID is smaller than current max_deleted_entry_id"));
     }
-
-    pub(crate) fn xdel_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        if self.collection::<StreamValue>(key)?.is_none() {
-            return Ok(Reply::Integer(0));
-        }
-        let ids = (2..command.len())
-            .map(|index| parse_id_argument(command, index))
-            .collect::<Result<Vec<_>, _>>()?;
-        let deleted =
-            self.edit(key, |stream: &mut StreamValue| ids.iter().filter(|id| stream.delete(**id)).count());
-        Ok(Reply::Integer(deleted as i64))
+    let top = stream.range(EntryId::MIN, EntryId::MAX).next_back().map(|entry| entry.id);
+    if top.is_some_and(|top| id < top) {
+        return Err(Reply::err("The ID specified in XSETID is smaller than the target stream top item"));
     }
-
-    pub(crate) fn xrange_command(&mut self, command: &Command) -> ReplyResult {
-        self.stream_range(command, 2, 3, false)
+    if added.is_some_and(|added| added < stream.len() as u64) {
+        let text = "The entries_added specified in XSETID is smaller than the target stream length";
+        return Err(Reply::err(text));
     }
-
-    pub(crate) fn xrevrange_command(&mut self, command: &Command) -> ReplyResult {
-        self.stream_range(command, 3, 2, true)
-    }
-
-    fn stream_range(
-        &mut self,
-        command: &Command,
-        first: usize,
-        last: usize,
-        is_reversed: bool,
-    ) -> ReplyResult {
-        let (first, last) = (parse_range_start(word(command, first))?, parse_range_end(word(command, last))?);
-        let mut count = usize::MAX;
-        for index in (4..command.len()).step_by(2) {
-            if !command.is(index, "count") || index + 1 == command.len() {
-                return Err(syntax_error());
-            }
-            count = usize::try_from(required_integer(command, index + 1)?).unwrap_or(0);
-        }
-        let Some(stream) = self.collection::<StreamValue>(word(command, 1))? else {
-            return Ok(Reply::Array(Vec::new()));
-        };
-        if count == 0 {
-            return Ok(Reply::NullArray);
-        }
-        let entries = stream.range(first, last);
-        Ok(Reply::Array(match is_reversed {
-            true => entries.rev().take(count).map(entry_reply).collect(),
-            false => entries.take(count).map(entry_reply).collect(),
-        }))
-    }
-
-    /// `XSETID key id [ENTRIESADDED n MAXDELETEDID id]`
-    pub(crate) fn xsetid_command(&mut self, command: &Command) -> ReplyResult {
-        let id = parse_id_argument(command, 2)?;
-        let (mut added, mut deleted, mut index) = (None, None, 3);
-        while index < command.len() {
-            if command.is(index, "entriesadded") && index + 1 < command.len() {
-                let number = u64::try_from(required_integer(command, index + 1)?);
-                added = Some(number.map_err(|_| Reply::err("entries_added must be positive"))?);
-            } else if command.is(index, "maxdeletedid") && index + 1 < command.len() {
-                let greatest = parse_id_argument(command, index + 1)?;
-                if id < greatest {
-                    let text = "The ID specified in XSETID is smaller than the provided max_deleted_entry_id";
-                    return Err(Reply::err(text));
-                }
-                deleted = Some(greatest);
-            } else {
-                return Err(syntax_error());
-            }
-            index += 2;
-        }
-        let (key, checks_deleted) = (word(command, 1), self.behaviour.has(Change::XsetidChecksDeletedId));
-        let stream = self.collection::<StreamValue>(key)?.ok_or_else(|| Reply::err("no such key"))?;
-        if checks_deleted && id < stream.max_deleted_id() {
-            return Err(Reply::err(
-                "The ID specified in XSETID is smaller than current max_deleted_entry_id",
-            ));
-        }
-        let top = stream.range(EntryId::MIN, EntryId::MAX).next_back().map(|entry| entry.id);
-        if top.is_some_and(|top| id < top) {
-            return Err(Reply::err("The ID specified in XSETID is smaller than the target stream top item"));
-        }
-        if added.is_some_and(|added| added < stream.len() as u64) {
-            let text = "The entries_added specified in XSETID is smaller than the target stream length";
-            return Err(Reply::err(text));
-        }
-        self.edit(key, |stream: &mut StreamValue| {
-            stream.set_ids(id, added, deleted.filter(|id| *id != EntryId::MIN));
-            1
-        });
-        Ok(Reply::ok())
-    }
+    cx.edit(key, |stream: &mut StreamValue| {
+        stream.set_ids(id, added, deleted.filter(|id| *id != EntryId::MIN));
+        1
+    });
+    Ok(Reply::ok())
 }

@@ -5,10 +5,12 @@
 
 use rcsim_protocol::{Change, Command, Reply, Version};
 
+use super::KeyContext;
 use super::comparisons::Comparison;
-use super::expiry::Expiry;
-use crate::data::Data;
+use super::expiry::{Expiry, set_expiry_or_delete};
+use crate::data::eviction::frequency_rules;
 use crate::data::keyspace::{Bytes, KeyChange, KeyEntry, StringForm, Value};
+use crate::data::limits::max_string_length;
 use crate::text::arguments::{ReplyResult, integer, required_integer, syntax_error, word, wrong_arity};
 use crate::text::long_double::LongDouble;
 
@@ -33,314 +35,307 @@ fn bulk(bytes: Option<Bytes>) -> Reply {
     bytes.map_or(Reply::Null, Reply::bulk)
 }
 
-impl Data {
-    pub(crate) fn get_command(&mut self, command: &Command) -> ReplyResult {
-        Ok(bulk(self.string_at(word(command, 1))?))
-    }
+pub(crate) fn get(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    Ok(bulk(cx.string_at(word(command, 1))?))
+}
 
-    pub(crate) fn set_command(&mut self, command: &Command) -> ReplyResult {
-        let options = if command.len() > 3 {
-            parse_set_options(command, 3, self.behaviour.version)?
-        } else {
-            SetOptions::default()
-        };
-        let (key, value) = (word(command, 1), word(command, 2));
-        let until = options.expiry.map(|expiry| expiry.time(command, self.clock.key_ms())).transpose()?;
-        let old = if options.get { Some(bulk(self.read_old_string(key)?)) } else { None };
-        if self.frequency_rules().is_some() {
-            // Under LFU, overwriting a key counts as an access to it.
-            self.look_up(key);
-        } else {
-            self.drop_if_expired(key);
+pub(crate) fn set(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let options = if command.len() > 3 {
+        parse_set_options(command, 3, cx.behaviour.version)?
+    } else {
+        SetOptions::default()
+    };
+    let (key, value) = (word(command, 1), word(command, 2));
+    let until = options.expiry.map(|expiry| expiry.time(command, cx.clock.key_ms())).transpose()?;
+    let old = if options.get { Some(bulk(cx.read_old_string(key)?)) } else { None };
+    if frequency_rules(cx.settings).is_some() {
+        // Under LFU, overwriting a key counts as an access to it.
+        cx.look_up(key);
+    } else {
+        cx.drop_if_expired(key);
+    }
+    let there = if options.needs_existing_key() { cx.keyspace.get(key) } else { None };
+    if (options.only_new && there.is_some()) || (options.only_old && there.is_none()) {
+        return Ok(old.unwrap_or(Reply::Null));
+    }
+    let kept = there.filter(|_| options.keep_ttl).and_then(|entry| entry.expires_at_ms);
+    if let Some(comparison) = options.comparison
+        && !comparison.is_met_by(cx.string_at(key)?.as_deref())?
+    {
+        return Ok(old.unwrap_or(Reply::Null));
+    }
+    if let Some(until) = until
+        && cx.behaviour.has(Change::PastExpiryDeletes)
+        && cx.expires_immediately(until)
+    {
+        if cx.keyspace.get(key).is_some() {
+            set_expiry_or_delete(cx, key, until, &[]);
         }
-        let there = if options.needs_existing_key() { self.keyspace.get(key) } else { None };
-        if (options.only_new && there.is_some()) || (options.only_old && there.is_none()) {
-            return Ok(old.unwrap_or(Reply::Null));
+        return Ok(old.unwrap_or_else(Reply::ok));
+    }
+    cx.announce_overwrite(key, "string");
+    match until.or(kept) {
+        None => cx.keyspace.insert_string(key, value),
+        expires_at_ms => {
+            cx.keyspace.insert(key, KeyEntry { value: Value::String(value.into()), expires_at_ms })
         }
-        let kept = there.filter(|_| options.keep_ttl).and_then(|entry| entry.expires_at_ms);
-        if let Some(comparison) = options.comparison
-            && !comparison.is_met_by(self.string_at(key)?.as_deref())?
-        {
-            return Ok(old.unwrap_or(Reply::Null));
+    }
+    cx.add_dirty(1);
+    if let Some((expiry, until)) = options.expiry.zip(until) {
+        cx.keyspace.note(KeyChange::Expires, key);
+        if expiry.relative || expiry.seconds || !cx.behaviour.has(Change::SetPxatKeepsName) {
+            cx.propagate_as(&[b"SET", key, value, b"PXAT", until.to_string().as_bytes()]);
         }
-        if let Some(until) = until
-            && self.behaviour.has(Change::PastExpiryDeletes)
-            && self.expires_immediately(until)
-        {
-            if self.keyspace.get(key).is_some() {
-                self.set_expiry_or_delete(key, until, &[]);
-            }
-            return Ok(old.unwrap_or_else(Reply::ok));
+    } else if options.get {
+        let is_get = |(index, word): &(usize, &[u8])| *index > 2 && word.eq_ignore_ascii_case(b"get");
+        let kept = command.words().enumerate().filter(|word| !is_get(word)).map(|(_, word)| word);
+        cx.propagate_as(&kept.collect::<Vec<_>>());
+    }
+    Ok(old.unwrap_or_else(Reply::ok))
+}
+
+pub(crate) fn setnx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    if cx.look_up(key).is_some() {
+        return Ok(Reply::Integer(0));
+    }
+    overwrite_string(cx, key, word(command, 2));
+    Ok(Reply::Integer(1))
+}
+
+pub(crate) fn setex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    set_with_ttl(cx, command, Expiry { index: 2, seconds: true, relative: true })
+}
+
+pub(crate) fn psetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    set_with_ttl(cx, command, Expiry { index: 2, seconds: false, relative: true })
+}
+
+fn set_with_ttl(cx: &mut KeyContext<'_>, command: &Command, expiry: Expiry) -> ReplyResult {
+    let until = expiry.time(command, cx.clock.key_ms())?;
+    let (key, value) = (word(command, 1), word(command, 3));
+    let entry = KeyEntry { value: Value::String(value.into()), expires_at_ms: Some(until) };
+    cx.look_up(key);
+    cx.announce_overwrite(key, "string");
+    cx.keyspace.insert(key, entry);
+    cx.keyspace.note(KeyChange::Expires, key);
+    cx.add_dirty(1);
+    cx.propagate_as(&[b"SET", key, value, b"PXAT", until.to_string().as_bytes()]);
+    Ok(Reply::ok())
+}
+
+pub(crate) fn getset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, value) = (word(command, 1), word(command, 2));
+    let old = bulk(cx.read_old_string(key)?);
+    overwrite_string(cx, key, value);
+    cx.propagate_as(&[b"SET", key, value]);
+    Ok(old)
+}
+
+pub(crate) fn getdel(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    let old = cx.read_old_string(key)?;
+    // In import mode, the lookup hides an expired key, which is deleted all the same (DV-131).
+    if old.is_some() || cx.is_in_import_mode && cx.keyspace.get(key).is_some() {
+        cx.keyspace.remove(key);
+        cx.add_dirty(1);
+        cx.propagate_as(&[b"DEL", key]);
+    }
+    Ok(bulk(old))
+}
+
+pub(crate) fn getex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let key = word(command, 1);
+    let persist = command.len() == 3 && command.is(2, "persist");
+    let expiry = Expiry::parse_option(command, 2).filter(|_| command.len() == 4);
+    if command.len() > 2 && !persist && expiry.is_none() {
+        return Err(syntax_error());
+    }
+    if let Some(expiry) = expiry.filter(|_| cx.behaviour.has(Change::GetexChecksExpiryFirst)) {
+        expiry.time(command, cx.clock.key_ms())?;
+    }
+    let Some(value) = cx.read_old_string(key)? else { return Ok(Reply::Null) };
+    if let Some(expiry) = expiry {
+        let until = expiry.time(command, cx.clock.key_ms())?;
+        set_expiry_or_delete(cx, key, until, &[]);
+    } else if persist && cx.keyspace.get(key).is_some_and(|entry| entry.expires_at_ms.is_some()) {
+        cx.keyspace.set_expiry(key, None);
+        cx.add_dirty(1);
+        cx.propagate_as(&[b"PERSIST", key]);
+    }
+    Ok(Reply::bulk(value))
+}
+
+pub(crate) fn mget(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let value = |key| match cx.look_up(key).map(|entry| &entry.value) {
+        Some(Value::String(bytes)) => Reply::bulk(bytes),
+        _ => Reply::Null,
+    };
+    Ok(Reply::Array(command.words().skip(1).map(value).collect()))
+}
+
+pub(crate) fn mset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    if command.len().is_multiple_of(2) {
+        return Err(wrong_arity("mset"));
+    }
+    set_all_pairs(cx, command);
+    Ok(Reply::ok())
+}
+
+pub(crate) fn msetnx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    if command.len().is_multiple_of(2) {
+        return Err(wrong_arity("msetnx"));
+    }
+    let exists = command.words().skip(1).step_by(2).any(|key| cx.look_up(key).is_some());
+    if !exists {
+        set_all_pairs(cx, command);
+    }
+    Ok(Reply::Integer(i64::from(!exists)))
+}
+
+/// `MSETEX count key value … [NX|XX] [expiry|KEEPTTL]` (DV-82).
+pub(crate) fn msetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (own_syntax, own_propagation) =
+        (cx.behaviour.has(Change::OwnFieldTtlSyntax), cx.behaviour.has(Change::OwnFieldTtlPropagation));
+    let invalid = if own_syntax { "invalid numkeys value or out of range" } else { "invalid numkeys value" };
+    let count = integer(command, 1).filter(|count| (1..=i32::MAX.into()).contains(count));
+    let end = (count.ok_or_else(|| Reply::err(invalid))? as usize).saturating_mul(2).saturating_add(2);
+    if end > command.len() {
+        return Err(if own_syntax { syntax_error() } else { Reply::err("wrong number of key-value pairs") });
+    }
+    let options = Some(parse_set_options(command, end, cx.behaviour.version)?)
+        .filter(|options| !options.get && options.comparison.is_none())
+        .ok_or_else(syntax_error)?;
+    let until = options.expiry.map(|expiry| expiry.time(command, cx.clock.key_ms())).transpose()?;
+    let places = (2..end).step_by(2);
+    let is_conditional = options.only_new || options.only_old;
+    if is_conditional
+        && places.clone().any(|index| cx.look_up(word(command, index)).is_some() != options.only_old)
+    {
+        return Ok(Reply::Integer(0));
+    }
+    for index in places {
+        let (key, value) = (word(command, index), Value::String(word(command, index + 1).into()));
+        let kept = cx.look_up(key).and_then(|entry| entry.expires_at_ms).filter(|_| options.keep_ttl);
+        cx.announce_overwrite(key, "string");
+        cx.keyspace.insert(key, KeyEntry { value, expires_at_ms: until.or(kept) });
+        if until.is_some() && own_propagation {
+            cx.keyspace.note(KeyChange::Expires, key);
+        } else if until.is_some() {
+            // Redis sends the keyspace event `expire` after `new`, but before `set`.
+            cx.keyspace.explain(KeyChange::Expires);
+            cx.keyspace.note(KeyChange::Written, key);
         }
-        self.announce_overwrite(key, "string");
-        match until.or(kept) {
-            None => self.keyspace.insert_string(key, value),
-            expires_at_ms => {
-                self.keyspace.insert(key, KeyEntry { value: Value::String(value.into()), expires_at_ms })
-            }
-        }
-        self.add_dirty(1);
-        if let Some((expiry, until)) = options.expiry.zip(until) {
-            self.keyspace.note(KeyChange::Expires, key);
-            if expiry.relative || expiry.seconds || !self.behaviour.has(Change::SetPxatKeepsName) {
-                self.propagate_as(&[b"SET", key, value, b"PXAT", until.to_string().as_bytes()]);
-            }
-        } else if options.get {
-            let is_get = |(index, word): &(usize, &[u8])| *index > 2 && word.eq_ignore_ascii_case(b"get");
-            let kept = command.words().enumerate().filter(|word| !is_get(word)).map(|(_, word)| word);
-            self.propagate_as(&kept.collect::<Vec<_>>());
-        }
-        Ok(old.unwrap_or_else(Reply::ok))
+        cx.add_dirty(1);
     }
+    if let Some((expiry, until)) =
+        options.expiry.zip(until).filter(|(expiry, _)| expiry.relative || own_propagation)
+    {
+        cx.propagate_as_many(vec![Command::new(expiry.rewrite_as_pxat(command, until))]);
+    }
+    Ok(Reply::Integer(1))
+}
 
-    pub(crate) fn setnx_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        if self.look_up(key).is_some() {
-            return Ok(Reply::Integer(0));
-        }
-        self.overwrite_string(key, word(command, 2));
-        Ok(Reply::Integer(1))
-    }
+fn set_all_pairs(cx: &mut KeyContext<'_>, command: &Command) {
+    (1..command.len())
+        .step_by(2)
+        .for_each(|index| overwrite_string(cx, word(command, index), word(command, index + 1)));
+}
 
-    pub(crate) fn setex_command(&mut self, command: &Command) -> ReplyResult {
-        self.set_with_ttl(command, Expiry { index: 2, seconds: true, relative: true })
-    }
+/// Overwrites a key with a string, and clears its TTL.
+fn overwrite_string(cx: &mut KeyContext<'_>, key: &[u8], value: &[u8]) {
+    cx.look_up(key);
+    cx.announce_overwrite(key, "string");
+    cx.keyspace.insert(key, KeyEntry::without_ttl(Value::String(value.into())));
+    cx.add_dirty(1);
+}
 
-    pub(crate) fn psetex_command(&mut self, command: &Command) -> ReplyResult {
-        self.set_with_ttl(command, Expiry { index: 2, seconds: false, relative: true })
-    }
+pub(crate) fn incr(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    increment_by(cx, command, 1)
+}
 
-    fn set_with_ttl(&mut self, command: &Command, expiry: Expiry) -> ReplyResult {
-        let until = expiry.time(command, self.clock.key_ms())?;
-        let (key, value) = (word(command, 1), word(command, 3));
-        let entry = KeyEntry { value: Value::String(value.into()), expires_at_ms: Some(until) };
-        self.look_up(key);
-        self.announce_overwrite(key, "string");
-        self.keyspace.insert(key, entry);
-        self.keyspace.note(KeyChange::Expires, key);
-        self.add_dirty(1);
-        self.propagate_as(&[b"SET", key, value, b"PXAT", until.to_string().as_bytes()]);
-        Ok(Reply::ok())
-    }
+pub(crate) fn decr(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    increment_by(cx, command, -1)
+}
 
-    pub(crate) fn getset_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, value) = (word(command, 1), word(command, 2));
-        let old = bulk(self.read_old_string(key)?);
-        self.overwrite_string(key, value);
-        self.propagate_as(&[b"SET", key, value]);
-        Ok(old)
-    }
+pub(crate) fn incrby(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    increment_by(cx, command, required_integer(command, 2)?)
+}
 
-    pub(crate) fn getdel_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        let old = self.read_old_string(key)?;
-        // In import mode, the lookup hides an expired key, which is deleted all the same (DV-131).
-        if old.is_some() || self.is_in_import_mode() && self.keyspace.get(key).is_some() {
-            self.keyspace.remove(key);
-            self.add_dirty(1);
-            self.propagate_as(&[b"DEL", key]);
-        }
-        Ok(bulk(old))
-    }
+pub(crate) fn decrby(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let amount = required_integer(command, 2)?.checked_neg();
+    increment_by(cx, command, amount.ok_or_else(|| Reply::err("decrement would overflow"))?)
+}
 
-    pub(crate) fn getex_command(&mut self, command: &Command) -> ReplyResult {
-        let key = word(command, 1);
-        let persist = command.len() == 3 && command.is(2, "persist");
-        let expiry = Expiry::parse_option(command, 2).filter(|_| command.len() == 4);
-        if command.len() > 2 && !persist && expiry.is_none() {
-            return Err(syntax_error());
-        }
-        if let Some(expiry) = expiry.filter(|_| self.behaviour.has(Change::GetexChecksExpiryFirst)) {
-            expiry.time(command, self.clock.key_ms())?;
-        }
-        let Some(value) = self.read_old_string(key)? else { return Ok(Reply::Null) };
-        if let Some(expiry) = expiry {
-            let until = expiry.time(command, self.clock.key_ms())?;
-            self.set_expiry_or_delete(key, until, &[]);
-        } else if persist && self.keyspace.get(key).is_some_and(|entry| entry.expires_at_ms.is_some()) {
-            self.keyspace.set_expiry(key, None);
-            self.add_dirty(1);
-            self.propagate_as(&[b"PERSIST", key]);
-        }
-        Ok(Reply::bulk(value))
-    }
+fn increment_by(cx: &mut KeyContext<'_>, command: &Command, amount: i64) -> ReplyResult {
+    let key = word(command, 1);
+    let old = match cx.string_at(key)? {
+        Some(digits) => required_integer(&Command::new([digits]), 0)?,
+        None => 0,
+    };
+    let overflow = || Reply::err("increment or decrement would overflow");
+    let new = old.checked_add(amount).ok_or_else(overflow)?;
+    cx.store_string(key, new.to_string().into_bytes());
+    Ok(Reply::Integer(new))
+}
 
-    pub(crate) fn mget_command(&mut self, command: &Command) -> ReplyResult {
-        let value = |key| match self.look_up(key).map(|entry| &entry.value) {
-            Some(Value::String(bytes)) => Reply::bulk(bytes),
-            _ => Reply::Null,
-        };
-        Ok(Reply::Array(command.words().skip(1).map(value).collect()))
-    }
+/// INCRBYFLOAT. It is propagated as SET, because floating-point results may differ on a replica.
+pub(crate) fn incrbyfloat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, invalid) = (word(command, 1), || Reply::err("value is not a valid float"));
+    let old = match cx.string_at(key)? {
+        Some(digits) => digits,
+        None => b"0"[..].into(),
+    };
+    let old = LongDouble::parse(&old).ok_or_else(invalid)?;
+    let amount = LongDouble::parse(word(command, 2)).ok_or_else(invalid)?;
+    let sum = old.plus(amount).ok_or_else(|| Reply::err("increment would produce NaN or Infinity"))?.text();
+    cx.store_string(key, sum.clone().into_bytes());
+    cx.keyspace.set_string_form(key, StringForm::Text);
+    cx.propagate_as(&[b"SET", key, sum.as_bytes(), b"KEEPTTL"]);
+    Ok(Reply::bulk(sum))
+}
 
-    pub(crate) fn mset_command(&mut self, command: &Command) -> ReplyResult {
-        if command.len().is_multiple_of(2) {
-            return Err(wrong_arity("mset"));
-        }
-        self.set_all_pairs(command);
-        Ok(Reply::ok())
+pub(crate) fn append(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, more) = (word(command, 1), word(command, 2));
+    let old = cx.string_at(key)?;
+    let bytes = [old.as_deref().unwrap_or_default(), more].concat();
+    check_string_length(bytes.len(), max_string_length(cx.settings, cx.execution.replayed))?;
+    let len = bytes.len();
+    cx.store_string(key, bytes);
+    if old.is_some() {
+        cx.keyspace.set_string_form(key, StringForm::Edited);
     }
+    Ok(Reply::Integer(len as i64))
+}
 
-    pub(crate) fn msetnx_command(&mut self, command: &Command) -> ReplyResult {
-        if command.len().is_multiple_of(2) {
-            return Err(wrong_arity("msetnx"));
-        }
-        let exists = command.words().skip(1).step_by(2).any(|key| self.look_up(key).is_some());
-        if !exists {
-            self.set_all_pairs(command);
-        }
-        Ok(Reply::Integer(i64::from(!exists)))
-    }
+pub(crate) fn strlen(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    Ok(Reply::Integer(cx.string_at(word(command, 1))?.map_or(0, |bytes| bytes.len() as i64)))
+}
 
-    /// `MSETEX count key value … [NX|XX] [expiry|KEEPTTL]` (DV-82).
-    pub(crate) fn msetex_command(&mut self, command: &Command) -> ReplyResult {
-        let (own_syntax, own_propagation) = (
-            self.behaviour.has(Change::OwnFieldTtlSyntax),
-            self.behaviour.has(Change::OwnFieldTtlPropagation),
-        );
-        let invalid =
-            if own_syntax { "invalid numkeys value or out of range" } else { "invalid numkeys value" };
-        let count = integer(command, 1).filter(|count| (1..=i32::MAX.into()).contains(count));
-        let end = (count.ok_or_else(|| Reply::err(invalid))? as usize).saturating_mul(2).saturating_add(2);
-        if end > command.len() {
-            return Err(if own_syntax {
-                syntax_error()
-            } else {
-                Reply::err("wrong number of key-value pairs")
-            });
-        }
-        let options = Some(parse_set_options(command, end, self.behaviour.version)?)
-            .filter(|options| !options.get && options.comparison.is_none())
-            .ok_or_else(syntax_error)?;
-        let until = options.expiry.map(|expiry| expiry.time(command, self.clock.key_ms())).transpose()?;
-        let places = (2..end).step_by(2);
-        let is_conditional = options.only_new || options.only_old;
-        if is_conditional
-            && places.clone().any(|index| self.look_up(word(command, index)).is_some() != options.only_old)
-        {
-            return Ok(Reply::Integer(0));
-        }
-        for index in places {
-            let (key, value) = (word(command, index), Value::String(word(command, index + 1).into()));
-            let kept = self.look_up(key).and_then(|entry| entry.expires_at_ms).filter(|_| options.keep_ttl);
-            self.announce_overwrite(key, "string");
-            self.keyspace.insert(key, KeyEntry { value, expires_at_ms: until.or(kept) });
-            if until.is_some() && own_propagation {
-                self.keyspace.note(KeyChange::Expires, key);
-            } else if until.is_some() {
-                // Redis sends the keyspace event `expire` after `new`, but before `set`.
-                self.keyspace.explain(KeyChange::Expires);
-                self.keyspace.note(KeyChange::Written, key);
-            }
-            self.add_dirty(1);
-        }
-        if let Some((expiry, until)) =
-            options.expiry.zip(until).filter(|(expiry, _)| expiry.relative || own_propagation)
-        {
-            self.propagate_as_many(vec![Command::new(expiry.rewrite_as_pxat(command, until))]);
-        }
-        Ok(Reply::Integer(1))
-    }
+pub(crate) fn getrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (start, end) = (required_integer(command, 2)?, required_integer(command, 3)?);
+    let bytes = cx.string_at(word(command, 1))?.unwrap_or_default();
+    Ok(Reply::bulk(&bytes[resolve_byte_range(start, end, bytes.len())]))
+}
 
-    fn set_all_pairs(&mut self, command: &Command) {
-        (1..command.len())
-            .step_by(2)
-            .for_each(|index| self.overwrite_string(word(command, index), word(command, index + 1)));
+pub(crate) fn setrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    let (key, offset, part) = (word(command, 1), required_integer(command, 2)?, word(command, 3));
+    let offset = usize::try_from(offset).map_err(|_| Reply::err("offset is out of range"))?;
+    let old = cx.string_at(key)?.unwrap_or_default();
+    if part.is_empty() {
+        return Ok(Reply::Integer(old.len() as i64));
     }
-
-    /// Overwrites a key with a string, and clears its TTL.
-    fn overwrite_string(&mut self, key: &[u8], value: &[u8]) {
-        self.look_up(key);
-        self.announce_overwrite(key, "string");
-        self.keyspace.insert(key, KeyEntry::without_ttl(Value::String(value.into())));
-        self.add_dirty(1);
-    }
-
-    pub(crate) fn incr_command(&mut self, command: &Command) -> ReplyResult {
-        self.increment_by(command, 1)
-    }
-
-    pub(crate) fn decr_command(&mut self, command: &Command) -> ReplyResult {
-        self.increment_by(command, -1)
-    }
-
-    pub(crate) fn incrby_command(&mut self, command: &Command) -> ReplyResult {
-        self.increment_by(command, required_integer(command, 2)?)
-    }
-
-    pub(crate) fn decrby_command(&mut self, command: &Command) -> ReplyResult {
-        let amount = required_integer(command, 2)?.checked_neg();
-        self.increment_by(command, amount.ok_or_else(|| Reply::err("decrement would overflow"))?)
-    }
-
-    fn increment_by(&mut self, command: &Command, amount: i64) -> ReplyResult {
-        let key = word(command, 1);
-        let old = match self.string_at(key)? {
-            Some(digits) => required_integer(&Command::new([digits]), 0)?,
-            None => 0,
-        };
-        let overflow = || Reply::err("increment or decrement would overflow");
-        let new = old.checked_add(amount).ok_or_else(overflow)?;
-        self.store_string(key, new.to_string().into_bytes());
-        Ok(Reply::Integer(new))
-    }
-
-    /// INCRBYFLOAT. It is propagated as SET, because floating-point results may differ on a replica.
-    pub(crate) fn incrbyfloat_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, invalid) = (word(command, 1), || Reply::err("value is not a valid float"));
-        let old = match self.string_at(key)? {
-            Some(digits) => digits,
-            None => b"0"[..].into(),
-        };
-        let old = LongDouble::parse(&old).ok_or_else(invalid)?;
-        let amount = LongDouble::parse(word(command, 2)).ok_or_else(invalid)?;
-        let sum =
-            old.plus(amount).ok_or_else(|| Reply::err("increment would produce NaN or Infinity"))?.text();
-        self.store_string(key, sum.clone().into_bytes());
-        self.keyspace.set_string_form(key, StringForm::Text);
-        self.propagate_as(&[b"SET", key, sum.as_bytes(), b"KEEPTTL"]);
-        Ok(Reply::bulk(sum))
-    }
-
-    pub(crate) fn append_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, more) = (word(command, 1), word(command, 2));
-        let old = self.string_at(key)?;
-        let bytes = [old.as_deref().unwrap_or_default(), more].concat();
-        check_string_length(bytes.len(), self.max_string_length())?;
-        let len = bytes.len();
-        self.store_string(key, bytes);
-        if old.is_some() {
-            self.keyspace.set_string_form(key, StringForm::Edited);
-        }
-        Ok(Reply::Integer(len as i64))
-    }
-
-    pub(crate) fn strlen_command(&mut self, command: &Command) -> ReplyResult {
-        Ok(Reply::Integer(self.string_at(word(command, 1))?.map_or(0, |bytes| bytes.len() as i64)))
-    }
-
-    pub(crate) fn getrange_command(&mut self, command: &Command) -> ReplyResult {
-        let (start, end) = (required_integer(command, 2)?, required_integer(command, 3)?);
-        let bytes = self.string_at(word(command, 1))?.unwrap_or_default();
-        Ok(Reply::bulk(&bytes[resolve_byte_range(start, end, bytes.len())]))
-    }
-
-    pub(crate) fn setrange_command(&mut self, command: &Command) -> ReplyResult {
-        let (key, offset, part) = (word(command, 1), required_integer(command, 2)?, word(command, 3));
-        let offset = usize::try_from(offset).map_err(|_| Reply::err("offset is out of range"))?;
-        let old = self.string_at(key)?.unwrap_or_default();
-        if part.is_empty() {
-            return Ok(Reply::Integer(old.len() as i64));
-        }
-        check_string_length(offset.saturating_add(part.len()), self.max_string_length())?;
-        let mut bytes = old.to_vec();
-        bytes.resize(bytes.len().max(offset + part.len()), 0);
-        bytes[offset..offset + part.len()].copy_from_slice(part);
-        let len = bytes.len();
-        self.store_string(key, bytes);
-        self.keyspace.set_string_form(key, StringForm::Edited);
-        Ok(Reply::Integer(len as i64))
-    }
+    check_string_length(
+        offset.saturating_add(part.len()),
+        max_string_length(cx.settings, cx.execution.replayed),
+    )?;
+    let mut bytes = old.to_vec();
+    bytes.resize(bytes.len().max(offset + part.len()), 0);
+    bytes[offset..offset + part.len()].copy_from_slice(part);
+    let len = bytes.len();
+    cx.store_string(key, bytes);
+    cx.keyspace.set_string_form(key, StringForm::Edited);
+    Ok(Reply::Integer(len as i64))
 }
 
 fn check_string_length(len: usize, longest: usize) -> Result<(), Reply> {

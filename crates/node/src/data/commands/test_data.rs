@@ -4,29 +4,22 @@
 
 use rcsim_protocol::{Command, Reply};
 
-use crate::data::Data;
+use super::KeyContext;
 use crate::data::keyspace::{Bytes, KeyEntry, Value};
 use crate::text::arguments::count;
 
-impl Data {
-    /// DEBUG POPULATE: adds string keys in any slot without propagating them. Existing keys are kept.
-    pub(crate) fn populate(&mut self, command: &Command) -> Result<(), Reply> {
-        let keys = count(command, 2)?.unwrap_or(0);
-        let size = count(command, 4)?.filter(|size| *size > 0);
-        let prefix = command.word(3).unwrap_or(b"key");
-        for number in 0..keys {
-            let key = [prefix, format!(":{number}").as_bytes()].concat();
-            if self.keyspace.get(&key).is_none() {
-                let mut value = format!("value:{number}").into_bytes();
-                value.resize(size.unwrap_or(value.len()), 0);
-                self.keyspace.insert(&key, KeyEntry::without_ttl(Value::String(Bytes::from(value))));
-            }
+/// DEBUG POPULATE: adds string keys in any slot without propagating them. Existing keys are kept.
+pub(crate) fn populate(cx: &mut KeyContext<'_>, command: &Command) -> Result<(), Reply> {
+    let keys = count(command, 2)?.unwrap_or(0);
+    let size = count(command, 4)?.filter(|size| *size > 0);
+    let prefix = command.word(3).unwrap_or(b"key");
+    for number in 0..keys {
+        let key = [prefix, format!(":{number}").as_bytes()].concat();
+        if cx.keyspace.get(&key).is_none() {
+            let mut value = format!("value:{number}").into_bytes();
+            value.resize(size.unwrap_or(value.len()), 0);
+            cx.keyspace.insert(&key, KeyEntry::without_ttl(Value::String(Bytes::from(value))));
         }
-        Ok(())
     }
-
-    /// DEBUG SET-ACTIVE-EXPIRE: switches active expiry in the cron on or off. Lazy expiry continues either way.
-    pub(crate) fn set_active_expire(&mut self, is_on: bool) {
-        self.only_expires_on_access = !is_on;
-    }
+    Ok(())
 }

@@ -4,39 +4,37 @@
 
 use rcsim_protocol::{Command, Reply, Slot, SlotSet};
 
-use crate::data::Data;
+use super::KeyContext;
 use crate::text::arguments::{ReplyResult, parse_slot_argument, required_integer};
 
 /// The number of slots. Redis has one error for more ranges than this, and another for exactly as many.
 const SLOTS: i64 = 16384;
 
-impl Data {
-    /// `TRIMSLOTS RANGES count first last …` from a client. `is_served` tells the slots that must keep their keys.
-    pub(crate) fn trimslots_command(
-        &mut self,
-        command: &Command,
-        is_served: impl Fn(Slot) -> bool,
-    ) -> ReplyResult {
-        let slots = parse_slots(command)?;
-        if let Some(slot) = slots.iter().find(|slot| is_served(*slot)) {
-            return Err(Reply::err(format_args!("the slot {slot} is served by this node")));
-        }
-        self.trim_slots(&slots);
-        // A replica may have keys that its master lacks, so the command is propagated even if it deleted nothing.
-        self.queue_propagation_as_sent(command.clone());
-        Ok(Reply::ok())
+/// `TRIMSLOTS RANGES count first last …` from a client. `is_served` tells the slots that must keep their keys.
+pub(crate) fn trimslots(
+    cx: &mut KeyContext<'_>,
+    command: &Command,
+    is_served: impl Fn(Slot) -> bool,
+) -> ReplyResult {
+    let slots = parse_slots(command)?;
+    if let Some(slot) = slots.iter().find(|slot| is_served(*slot)) {
+        return Err(Reply::err(format_args!("the slot {slot} is served by this node")));
     }
+    trim_slots(cx, &slots);
+    // A replica may have keys that its master lacks, so the command is propagated even if it deleted nothing.
+    cx.queue_propagation_as_sent(command.clone());
+    Ok(Reply::ok())
+}
 
-    /// TRIMSLOTS from the master or the AOF. It applies to any slot, because this node may learn of the new owner later.
-    pub(super) fn replay_trimslots(&mut self, command: &Command) -> ReplyResult {
-        self.trim_slots(&parse_slots(command)?);
-        Ok(Reply::ok())
-    }
+/// TRIMSLOTS from the master or the AOF. It applies to any slot, because this node may learn of the new owner later.
+pub(in crate::data) fn replay_trimslots(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
+    trim_slots(cx, &parse_slots(command)?);
+    Ok(Reply::ok())
+}
 
-    /// Deletes the keys without keyspace events, and without counting them for save points.
-    fn trim_slots(&mut self, slots: &SlotSet) {
-        self.keyspace.delete_lost_slots(&slots.iter().collect::<Vec<_>>(), true);
-    }
+/// Deletes the keys without keyspace events, and without counting them for save points.
+fn trim_slots(cx: &mut KeyContext<'_>, slots: &SlotSet) {
+    cx.keyspace.delete_lost_slots(&slots.iter().collect::<Vec<_>>(), true);
 }
 
 fn parse_slots(command: &Command) -> Result<SlotSet, Reply> {

@@ -223,9 +223,9 @@ impl Data {
         for key in keys {
             self.keyspace.remove(key);
         }
-        self.add_dirty(keys.len());
+        self.keys().add_dirty(keys.len());
         let words = std::iter::once(&b"DEL"[..]).chain(keys.iter().map(|key| &***key));
-        self.queue_propagation(Command::new(words));
+        self.keys().queue_propagation(Command::new(words));
     }
 }
 

@@ -17,7 +17,9 @@ use crate::context::Context;
 use crate::data::Data;
 use crate::data::disk::{DiskJob, DiskStep};
 use crate::data::keyspace::KeyEntry;
+use crate::data::limits::packed;
 use crate::data::rdb::{Loaded, LoadedKey};
+use crate::data::slot_import::Imports;
 use crate::effect::Effect;
 
 /// A load from disk that is in progress at startup.
@@ -95,7 +97,7 @@ impl Data {
         self.persistence.snapshots.loaded = (loaded.records.len() as u64, loaded.expired.len() as u64);
         self.keyspace.set_functions(loaded.functions);
         self.take_records(loaded.records);
-        self.set_imports(loaded.aux.imports);
+        self.imports = Imports::new(loaded.aux.imports);
         if let Some(position) = loaded.aux.stream {
             self.restore_replication_position(position, loaded.expired, is_master);
         }
@@ -104,7 +106,10 @@ impl Data {
 
     pub(super) fn take_records(&mut self, records: Vec<LoadedKey>) {
         for record in records {
-            let entry = KeyEntry { value: self.packed(record.value), expires_at_ms: record.expires_at_ms };
+            let entry = KeyEntry {
+                value: packed(&self.settings, self.behaviour, record.value),
+                expires_at_ms: record.expires_at_ms,
+            };
             self.select(record.database);
             self.keyspace.insert(&record.key, entry);
         }

@@ -9,11 +9,12 @@
 //! | `load` | installing the data that were read (AO-15 … AO-17, BT-2, BT-3, BT-7) |
 //! | `stored` | the data that a process would load if it started now |
 //! | `snapshot` | saving RDB snapshots (RB-1 … RB-3) |
-//! | `info` | the persistence section of INFO |
+//! | `commands`, `info` | SAVE, BGSAVE and BGREWRITEAOF; the persistence section of INFO |
 //!
 //! The writes of a turn go to the disk before its replies are sent (LP-6). If the process must wait for the disk, the
 //! turn is suspended and continues with the disk's answer.
 
+mod commands;
 mod damage;
 mod files;
 mod info;

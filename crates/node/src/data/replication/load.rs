@@ -15,6 +15,7 @@ use rcsim_protocol::{Change, Offset, ReplicationId, Rule};
 use super::{BulkPiece, Snapshot, StreamChunk};
 use crate::context::Context;
 use crate::data::keyspace::Functions;
+use crate::data::slot_import::Imports;
 use crate::data::{Data, DataHost, ReplicaHost};
 use crate::effect::{Effect, Work};
 
@@ -217,7 +218,7 @@ impl Data {
             self.keyspace.set_functions(snapshot.keyspace.functions().clone());
         }
         host.restore_open_slots(&snapshot.open_slots, cx);
-        self.set_imports(snapshot.imports.clone());
+        self.imports = Imports::new(snapshot.imports.clone());
         host.track_loaded_imports(self, cx);
         let place = incoming.announced.unwrap_or((snapshot.id, snapshot.offset));
         (self.replication.id, self.replication.offset) = place;

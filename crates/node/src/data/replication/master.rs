@@ -15,7 +15,7 @@ use super::output::SOCKET_ROOM;
 use super::sync_options::SyncOptions;
 use super::{Backlog, Feed, Snapshot};
 use crate::context::Context;
-use crate::data::commands::access::Reach;
+use crate::data::execution::Reach;
 use crate::data::keyspace::DatabaseId;
 use crate::data::{Data, DataHost};
 use crate::effect::{ClientOutput, Effect};

@@ -6,19 +6,25 @@ use std::sync::Arc;
 
 use super::{BulkPiece, Snapshot};
 use crate::data::Data;
+use crate::data::databases::database_count;
 use crate::data::keyspace::{KeyEntry, Keyspace};
+use crate::data::limits::packed;
 use crate::data::rdb::{self, RdbError, StreamPosition};
 
 impl Data {
     /// Parses a real master's RDB file into the last piece of a transfer. `streamed`: the sync was diskless.
     pub(crate) fn read_snapshot(&self, file: &[u8], streamed: bool) -> Result<BulkPiece, RdbError> {
         // A replica keeps expired keys until its master deletes them (RB-6).
-        let loaded = rdb::load(file, None, self.behaviour.version)?.within(self.database_count())?;
+        let loaded = rdb::load(file, None, self.behaviour.version)?
+            .within(database_count(&self.settings, self.behaviour))?;
         let mut keyspace = Keyspace::default();
         keyspace.set_functions(loaded.functions);
         let keys = loaded.records.len() as u64;
         for record in loaded.records {
-            let entry = KeyEntry { value: self.packed(record.value), expires_at_ms: record.expires_at_ms };
+            let entry = KeyEntry {
+                value: packed(&self.settings, self.behaviour, record.value),
+                expires_at_ms: record.expires_at_ms,
+            };
             keyspace.select(record.database);
             keyspace.insert(&record.key, entry);
         }

@@ -9,6 +9,7 @@ use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::commands::digest::{digest, digest_of_all};
+use crate::data::commands::test_data;
 use crate::effect::Effect;
 use crate::server::Server;
 use crate::text::arguments::{ReplyResult, parse_switch, subcommand_syntax_error, word};
@@ -53,7 +54,7 @@ impl Server {
                 let digest = |key| Reply::simple(digest(data.keyspace().get(key), self.version()));
                 return Ok(Reply::Array(command.words().skip(2).map(digest).collect()));
             }
-            3..=5 if command.is(1, "populate") => data.populate(command)?,
+            3..=5 if command.is(1, "populate") => test_data::populate(&mut data.keys(), command)?,
             3 if command.is(1, "set-active-expire") => data.set_active_expire(parse_switch(command, 2)),
             // A node has no log.
             3 if command.is(1, "log") => {}

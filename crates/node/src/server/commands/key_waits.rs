@@ -11,6 +11,7 @@ use crate::command_table::{DataHandler, Declaration, WaitLimit};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::commands::pops::check_blocking_mpop_arguments;
+use crate::data::commands::stream_reads;
 use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
 use crate::server::clients::{Blocked, KeyWait};
@@ -102,7 +103,7 @@ impl Server {
         let wait = KeyWait {
             connection,
             declaration,
-            command: data.resolve_dollar_ids(command),
+            command: stream_reads::resolve_dollar_ids(data.keyspace(), command),
             run,
             database: data.keyspace().id(),
             keys,
@@ -190,7 +191,7 @@ impl Server {
             // The key now has the wrong type, so the client stays blocked.
             Reply::Error(_) => return false,
             reply if is_null(&reply) && declaration.name.starts_with("xread") => {
-                match parts.data.reply_for_deleted_entry(&command) {
+                match stream_reads::reply_for_deleted_entry(&mut parts.data.keys(), &command) {
                     Some(reply) => reply,
                     None => return false,
                 }
@@ -263,8 +264,12 @@ impl Server {
     fn serve_claiming_readers(&mut self, parts: &mut LowerParts<'_>, cx: &mut Context<'_>) {
         let mut index = 0;
         while let Some(wait) = self.clients.key_waits.all().get(index) {
-            let can_claim =
-                wait.declaration.name == "xreadgroup" && parts.data.has_claimable_entry(&wait.command);
+            let can_claim = wait.declaration.name == "xreadgroup"
+                && stream_reads::has_claimable_entry(
+                    parts.data.keyspace(),
+                    self.clock.key_ms(),
+                    &wait.command,
+                );
             if !(can_claim && self.retry_blocked_command(index, None, parts, cx)) {
                 index += 1;
             }

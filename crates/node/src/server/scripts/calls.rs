@@ -7,7 +7,7 @@ use crate::command_table::flags::Flags;
 use crate::command_table::{CommandTable, Declaration};
 use crate::context::Context;
 use crate::data::Data;
-use crate::data::commands::access::Reach;
+use crate::data::execution::Reach;
 use crate::server::Server;
 use crate::server::acl::denial::Denial;
 use crate::server::scripts::requests::{Answer, Request};

@@ -14,6 +14,7 @@ use super::shebang::Shebang;
 use super::{ScriptArguments, library};
 use crate::context::Context;
 use crate::data::Data;
+use crate::data::commands::functions::{compute_function_change, store_functions};
 use crate::data::keyspace::{Bytes, Functions};
 use crate::input::ConnectionId;
 use crate::server::Server;
@@ -116,11 +117,11 @@ impl Server {
 
     /// FUNCTION LOAD, DELETE, FLUSH and RESTORE.
     pub(crate) fn change_functions(&mut self, command: &Command, data: &mut Data) -> ReplyResult {
-        let (functions, reply) = data.compute_function_change(command)?;
+        let (functions, reply) = compute_function_change(data.keyspace(), self.behaviour.version, command)?;
         let (known, result) = self.scripts.functions.recompile(&functions, self.version());
         result?;
         self.scripts.functions = known;
-        data.store_functions(functions, command);
+        store_functions(&mut data.keys(), functions, command);
         Ok(reply)
     }
 

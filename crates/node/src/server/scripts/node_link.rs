@@ -6,7 +6,7 @@ use rcsim_protocol::{Command, Reply, Version};
 use super::interpreter::stop;
 use super::libraries::Random;
 use super::requests::{Answer, Request};
-use crate::data::commands::access::Reach;
+use crate::data::execution::Reach;
 
 /// The connection between one execution of a script and its node.
 pub(super) struct NodeLink<'a> {

@@ -5,7 +5,7 @@
 
 use rcsim_protocol::{Command, Reply};
 
-use crate::data::commands::access::Reach;
+use crate::data::execution::Reach;
 
 /// A script whose stack is kept drops its recorded replies above this many bytes.
 const MAX_RECORD: u64 = 64 << 20;

@@ -8,7 +8,7 @@ use sha1_smol::Sha1;
 
 use super::add;
 use super::arguments::{as_number, error_reply, kind};
-use crate::data::commands::access::Reach;
+use crate::data::execution::Reach;
 use crate::server::scripts::node_link::NodeLink;
 use crate::server::scripts::requests::Request;
 use crate::server::scripts::wording::{NEEDS_ONE, NO_ARGUMENT, TABLE, WRONG_LEVEL};
