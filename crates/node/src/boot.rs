@@ -91,6 +91,7 @@ impl Node {
         let saved = nodes_conf::load(boot.config.as_deref(), boot.behaviour)?;
         let mut node = Node::from_config(settings, boot.behaviour, saved.as_ref(), cx);
         boot.key_clock_ms.into_iter().for_each(|unix_ms| node.set_key_clock(unix_ms));
+        cx.clock = node.clock();
         node.cluster.start(saved.is_none(), cx);
         node.server.load_acl_file_at_startup(boot.files.get(&node.settings.aclfile));
         if let Some(found) = node.data.start_loading(&boot.files, node.cluster.am_master(), cx).transpose() {
@@ -152,7 +153,7 @@ impl Node {
     ) -> Node {
         let (me, flags) = Cluster::find_or_pick_identity(saved, cx);
         let replication_id = ReplicationId::from_random(cx.chance.id_bits());
-        let mut node = Node::new(settings, behaviour, me, flags, replication_id, cx.now_ms);
+        let mut node = Node::new(settings, behaviour, me, flags, replication_id, cx.clock);
         node.cluster.fill_table(saved, cx);
         node
     }

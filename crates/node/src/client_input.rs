@@ -16,7 +16,7 @@ impl Node {
     /// Records the bytes that a real client's socket has not accepted yet. Returns true if they exceed the client's
     /// output buffer limit, so that the caller must close the connection.
     pub fn note_unsent_to_client(&mut self, connection: ConnectionId, bytes: u64) -> bool {
-        self.server.note_unsent_to_client(connection, bytes, &self.data)
+        self.server.note_unsent_to_client(connection, bytes, &self.data, self.clock())
     }
 
     /// Whether a client waits for the reply to a command, so that its further commands are only queued.

@@ -1,5 +1,7 @@
 //! The context that a node borrows for one input: the time, interned names, random numbers, and a list for its effects.
 
+use std::num::NonZeroI64;
+
 use rcsim_observe::Event;
 use rcsim_protocol::{NodeAddress, NodeId, NodeIx, Registry};
 
@@ -64,6 +66,48 @@ pub trait Chance {
     fn order_nodes(&mut self, _: &mut [NodeIx]) {}
 }
 
+/// A node's two clocks, as in Redis: the current time, and a cached time that lags behind it (CK-1 … CK-5).
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Clock {
+    /// The current Unix time in ms, read with each input.
+    pub(crate) now_ms: i64,
+    /// The Unix time in ms at the last cron tick or command (CK-2).
+    pub(crate) cached_ms: i64,
+    /// The Unix time in ms for all that applications compare with their own clock, if it is set from outside: TTLs, stream
+    /// IDs, TIME and the timeouts of blocking reads. A real server has no such clock.
+    pub(crate) key_clock_ms: Option<NonZeroI64>,
+}
+
+impl Clock {
+    /// A clock whose cached time is up to date.
+    #[inline]
+    pub(crate) fn at(now_ms: i64) -> Clock {
+        Clock { now_ms, cached_ms: now_ms, key_clock_ms: None }
+    }
+
+    /// The cached time for keys, in Unix ms.
+    #[inline]
+    pub(crate) fn key_ms(&self) -> i64 {
+        self.key_ms_or(self.cached_ms)
+    }
+
+    /// The time for keys where the server reads this time of its own.
+    #[inline]
+    pub(crate) fn key_ms_or(&self, own_ms: i64) -> i64 {
+        self.key_clock_ms.map_or(own_ms, NonZeroI64::get)
+    }
+
+    /// The cached time in whole seconds (CK-3).
+    pub(crate) fn cached_s(&self) -> i64 {
+        self.cached_ms / 1000
+    }
+
+    /// The current time in whole seconds (CK-4).
+    pub(crate) fn now_s(&self) -> i64 {
+        self.now_ms / 1000
+    }
+}
+
 /// The environment that a node borrows while it handles one input.
 pub struct Context<'a> {
     /// The host's wall clock, in Unix ms. It must be realistic, because a stored time of 0 means "long ago" (CK-6).
@@ -74,9 +118,22 @@ pub struct Context<'a> {
     pub chance: &'a mut dyn Chance,
     /// The list to which the node appends its effects.
     pub effects: &'a mut Effects,
+    /// The node's own clocks, which it puts here with each input. Unlike `now_ms`, they ignore a script's TIME.
+    pub(crate) clock: Clock,
 }
 
-impl Context<'_> {
+impl<'a> Context<'a> {
+    /// The context for one input, or for the start of a process.
+    #[inline]
+    pub fn new(
+        now_ms: i64,
+        registry: &'a mut Registry,
+        chance: &'a mut dyn Chance,
+        effects: &'a mut Effects,
+    ) -> Self {
+        Context { now_ms, registry, chance, effects, clock: Clock::at(now_ms) }
+    }
+
     /// Emits an event that records a decision or a refusal, for checkers and reports.
     pub(crate) fn emit(&mut self, event: Event) {
         self.effects.push(Effect::Event(event));

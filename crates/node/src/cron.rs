@@ -76,7 +76,7 @@ impl Node {
     /// Runs one tick of the server cron (LP-7). A resting node runs only the cluster's tasks.
     #[inline(always)]
     pub(crate) fn server_cron(&mut self, cx: &mut Context<'_>) {
-        self.set_cached_ms(cx.now_ms);
+        self.set_cached_ms(cx.now_ms, cx);
         let clients = self.server.client_count() as u32;
         self.timer.tick(&self.settings, clients);
         if !self.can_skip_cron_work() {
@@ -98,7 +98,7 @@ impl Node {
         if self.data.is_loading() {
             return self.data.check_load_timeout(cx);
         }
-        if self.server.end_shutdown_wait(&self.data) {
+        if self.server.end_shutdown_wait(&self.data, cx.clock) {
             return self.save_for_shutdown(cx);
         }
         self.server.sample(cx.now_ms, self.data.keyspace().memory());
@@ -107,13 +107,13 @@ impl Node {
         if self.server.has_waiting_clients() {
             self.with_server(|server, parts| server.redirect_key_waits(parts, cx));
         }
-        self.server.expire_pause(&mut self.data);
+        self.server.expire_pause(&mut self.data, cx.clock);
         // Check the cluster role, not the replication link: a restarted replica has no link yet (RP-32).
         if self.cluster.am_master() || !self.keeps(Rule::ReplicasDoNotExpire) {
             self.data.delete_expired_keys(cx);
             self.data.delete_expired_fields(cx);
         }
-        self.data.reap_full_sync_child();
+        self.data.reap_full_sync_child(cx.clock);
         if let Some(export) = self.data.reap_export_child() {
             self.migrations.handle_export_snapshot_done(export, cx);
         }

@@ -3,18 +3,14 @@
 use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
 
-use crate::clock::Clock;
-use crate::context::Context;
-use crate::data::Data;
+use crate::context::{Clock, Context};
 use crate::effect::Effect;
-use crate::migration::SlotMigrations;
 use crate::rest::Rest;
-use crate::server::Server;
 
 /// The event loop's own state. Every input reads all of it.
 #[derive(Clone, Debug)]
 pub(crate) struct EventLoop {
-    /// The node's clock. Each part has a copy.
+    /// The node's clock. The parts get it in the [`Context`].
     pub(crate) clock: Clock,
     pub(crate) rest: Rest,
     /// Socket output that waits for the end of the turn.
@@ -27,10 +23,11 @@ impl EventLoop {
         EventLoop { clock, rest: Rest::Awake, output: Vec::new(), has_exited: false }
     }
 
-    /// Reads the current time, and puts the output that [`EventLoop::hold_output`] kept back into `cx`.
+    /// Reads the current time, lends the clock, and puts the output that [`EventLoop::hold_output`] kept back into `cx`.
     #[inline(always)]
     pub(crate) fn resume(&mut self, cx: &mut Context<'_>) {
         self.clock.now_ms = cx.now_ms;
+        cx.clock = self.clock;
         if !self.output.is_empty() {
             cx.effects.restore_outbox(&mut self.output);
         }
@@ -40,14 +37,6 @@ impl EventLoop {
     #[inline(always)]
     pub(crate) fn hold_output(&mut self, cx: &mut Context<'_>) {
         cx.effects.move_outbox(&mut self.output);
-    }
-
-    /// Copies the clock to the parts that can rest. The cluster gets its copy with every input.
-    #[inline]
-    pub(crate) fn share_clock(&self, data: &mut Data, server: &mut Server, migrations: &mut SlotMigrations) {
-        data.set_clock(self.clock);
-        server.set_clock(self.clock);
-        migrations.set_clock(self.clock);
     }
 
     /// Ends the process: the node ignores all further inputs.

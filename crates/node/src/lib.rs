@@ -25,13 +25,12 @@
 //! | `hosts` | the implementations of the host traits |
 //! | `observed` | the read-only view for checkers and reports |
 //!
-//! All parts may use [`input`], [`effect`], [`context`], `clock`, `command_table`, `drafts` (buffers for heartbeats),
+//! All parts may use [`input`], [`effect`], [`context`], `command_table`, `drafts` (buffers for heartbeats),
 //! `prefetch` and `text` (parsing arguments as Redis does).
 
 mod before_sleep;
 pub mod boot;
 mod client_input;
-mod clock;
 mod cluster;
 mod command_table;
 mod commands;

@@ -7,10 +7,9 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Behaviour, Change, NodeFlags, NodeIx, ReplicationId, Rule, Settings, Version};
 
-use crate::clock::Clock;
 use crate::cluster::Cluster;
 use crate::cluster::link::LinkId;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::cron::Timer;
 use crate::data::Data;
 use crate::event_loop::EventLoop;
@@ -59,18 +58,18 @@ impl Node {
         me: NodeIx,
         flags: NodeFlags,
         replication_id: ReplicationId,
-        now_ms: i64,
+        clock: Clock,
     ) -> Node {
-        let (settings, clock) = (Arc::new(settings), Clock::at(now_ms));
+        let settings = Arc::new(settings);
         Node {
-            cluster: Cluster::new(Arc::clone(&settings), behaviour, clock, me, flags),
-            data: Data::new(Arc::clone(&settings), behaviour, clock, replication_id),
-            server: Server::new(Arc::clone(&settings), behaviour, clock),
-            migrations: SlotMigrations::new(Arc::clone(&settings), behaviour, clock),
+            cluster: Cluster::new(Arc::clone(&settings), behaviour, clock.now_ms, me, flags),
+            data: Data::new(Arc::clone(&settings), behaviour, clock.now_s(), replication_id),
+            server: Server::new(Arc::clone(&settings), behaviour),
+            migrations: SlotMigrations::new(Arc::clone(&settings), behaviour),
             settings,
             behaviour,
             event_loop: EventLoop::new(clock),
-            started_ms: now_ms,
+            started_ms: clock.now_ms,
             timer: Timer::default(),
         }
     }
@@ -100,18 +99,16 @@ impl Node {
         self.data.prefetch_offset();
     }
 
-    /// Sets the cached time in all parts, in Unix ms (CK-2).
+    /// Sets the cached time, in Unix ms (CK-2).
     #[inline]
-    pub(crate) fn set_cached_ms(&mut self, cached_ms: i64) {
+    pub(crate) fn set_cached_ms(&mut self, cached_ms: i64, cx: &mut Context<'_>) {
         self.event_loop.clock.cached_ms = cached_ms;
-        self.cluster.set_clock(self.event_loop.clock);
-        self.event_loop.share_clock(&mut self.data, &mut self.server, &mut self.migrations);
+        cx.clock.cached_ms = cached_ms;
     }
 
     /// Sets the Unix time in ms by which keys expire from now on, whatever the host's clock shows.
     pub fn set_key_clock(&mut self, unix_ms: i64) {
         self.event_loop.clock.key_clock_ms = std::num::NonZeroI64::new(unix_ms);
-        self.event_loop.share_clock(&mut self.data, &mut self.server, &mut self.migrations);
     }
 
     /// Sets the settings of all parts; returns the old ones.

@@ -23,7 +23,6 @@ impl Node {
     #[inline]
     pub(crate) fn wake(&mut self) {
         self.event_loop.rest = Rest::Awake;
-        self.event_loop.share_clock(&mut self.data, &mut self.server, &mut self.migrations);
     }
 
     /// Whether this cron tick can skip the work for the data and the clients.

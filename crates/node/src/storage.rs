@@ -14,7 +14,7 @@ use crate::node::Node;
 impl Node {
     /// The AOF files that a long-running node has on its disk, as paths and contents; empty if the AOF is off.
     pub fn files_of_long_running_node(&self) -> Vec<(String, Vec<u8>)> {
-        self.data.files_of_long_running_node()
+        self.data.files_of_long_running_node(self.clock())
     }
 
     /// The reason why the data on the disk could not be loaded, as the process logged it before it exited.

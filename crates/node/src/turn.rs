@@ -39,7 +39,7 @@ impl Node {
     pub fn handle_command(&mut self, connection: ConnectionId, command: Command, cx: &mut Context<'_>) {
         self.run_turn(cx, |node, cx| {
             node.event_loop.rest = Rest::Awake;
-            node.set_cached_ms(cx.now_ms);
+            node.set_cached_ms(cx.now_ms, cx);
             dispatch::receive_command(node, connection, command, cx);
         });
     }
@@ -48,7 +48,7 @@ impl Node {
     pub fn handle_replication_feed(&mut self, feed: Feed, cx: &mut Context<'_>) {
         self.run_turn(cx, |node, cx| {
             node.event_loop.rest = Rest::Awake;
-            node.set_cached_ms(cx.now_ms);
+            node.set_cached_ms(cx.now_ms, cx);
             let (data, host) = &mut node.split_replica();
             data.handle_master_input(MasterInput::Feed(feed), host, cx);
         });
@@ -58,7 +58,7 @@ impl Node {
     /// [`Node::flush_writable_links`] or [`Node::end_turn`].
     pub fn take_in(&mut self, input: Input, cx: &mut Context<'_>) {
         if !self.has_exited() {
-            self.resume_turn(cx);
+            self.event_loop.resume(cx);
             self.dispatch(input, cx);
             self.event_loop.hold_output(cx);
         }
@@ -68,7 +68,7 @@ impl Node {
     /// sockets (LP-2).
     pub fn end_turn(&mut self, cx: &mut Context<'_>) {
         if !self.has_exited() {
-            self.resume_turn(cx);
+            self.event_loop.resume(cx);
             self.close_turn(cx);
         }
     }
@@ -77,7 +77,7 @@ impl Node {
     /// output was already waiting on a link (LP-10).
     pub fn flush_writable_links(&mut self, is_writable: &dyn Fn(LinkId) -> bool, cx: &mut Context<'_>) {
         if !self.has_exited() {
-            self.resume_turn(cx);
+            self.event_loop.resume(cx);
             cx.effects.flush_links(is_writable);
             self.event_loop.hold_output(cx);
         }
@@ -87,17 +87,10 @@ impl Node {
     #[inline(always)]
     fn run_turn(&mut self, cx: &mut Context<'_>, step: impl FnOnce(&mut Self, &mut Context<'_>)) {
         if !self.has_exited() {
-            self.resume_turn(cx);
+            self.event_loop.resume(cx);
             step(self, cx);
             self.close_turn(cx);
         }
-    }
-
-    /// Updates the clock, and restores the socket writes that wait for the end of the turn.
-    #[inline(always)]
-    fn resume_turn(&mut self, cx: &mut Context<'_>) {
-        self.event_loop.resume(cx);
-        self.cluster.set_clock(self.event_loop.clock);
     }
 
     /// Hands an input to the part that it concerns.
@@ -116,19 +109,19 @@ impl Node {
             Input::Bus(link, BusInput::Closed) => self.cluster.link_lost(link, cx),
             Input::Client(connection, input) => {
                 if matches!(input, ClientInput::Command(_) | ClientInput::Stream(_)) {
-                    self.set_cached_ms(cx.now_ms);
+                    self.set_cached_ms(cx.now_ms, cx);
                 }
                 self.handle_client_input(connection, input, cx);
             }
             Input::Master(input) => {
                 if matches!(input, MasterInput::Feed(_)) {
-                    self.set_cached_ms(cx.now_ms);
+                    self.set_cached_ms(cx.now_ms, cx);
                 }
                 let (data, host) = &mut self.split_replica();
                 data.handle_master_input(input, host, cx);
             }
             Input::SlotConnection(connection, input) => {
-                self.set_cached_ms(cx.now_ms);
+                self.set_cached_ms(cx.now_ms, cx);
                 let Node { migrations, cluster, data, server, .. } = self;
                 migrations.handle_connection_input(connection, input, cluster, data, server, cx);
             }
@@ -137,7 +130,7 @@ impl Node {
             Input::Disk(answer) => self.handle_disk_answer(answer, cx),
             Input::Child { child, work } => self.data.handle_child_progress(child, work, cx),
             Input::Loaded { load } => {
-                self.set_cached_ms(cx.now_ms);
+                self.set_cached_ms(cx.now_ms, cx);
                 if !self.finish_startup_load(load, cx) {
                     let (data, host) = &mut self.split_replica();
                     data.finish_full_sync(load, host, cx);
@@ -150,7 +143,7 @@ impl Node {
     #[inline(always)]
     fn receive_message(&mut self, link: LinkId, message: Arc<Message>, cx: &mut Context<'_>) {
         if self.has(Change::TimeIsCachedEachTurn) {
-            self.event_loop.clock.cached_ms = cx.now_ms;
+            self.set_cached_ms(cx.now_ms, cx);
         }
         if !self.cluster.try_fast_path(link, &message, &self.data, cx) {
             self.with_cluster(|cluster, host| cluster.process_packet(link, &message, host, cx));

@@ -40,19 +40,19 @@ impl Node {
         let Formed { process, me, table, current_epoch } = formed;
         let LongRunning { settings, behaviour, port, cport, offset, replication_id } = process;
         let settings = effective_settings(settings, port, cport);
-        let mut node = Node::new(settings, behaviour, me, NodeFlags::MYSELF, replication_id, cx.now_ms);
+        let mut node = Node::new(settings, behaviour, me, NodeFlags::MYSELF, replication_id, cx.clock);
         node.cluster.add_members_of_running_cluster(&table, current_epoch, offset, cx);
         node.cluster.apply_configured_no_failover();
         node.cluster.shuffle(cx.chance);
         if node.cluster.takes_part_in_replication(me) {
             // A random phase keeps the replication pings of different nodes apart.
             let loops = u64::from(cx.chance.below(CRON_PHASES));
-            node.data.start_at_replication_offset(replication_id, offset, loops);
+            node.data.start_at_replication_offset(replication_id, offset, loops, cx.clock);
         }
         let tenths = cx.chance.below(CRON_PHASES);
         node.timer = Timer::after(tenths);
         node.started_ms = cx.now_ms - FORMED_FOR_MS;
-        node.data.init_long_running_aof();
+        node.data.init_long_running_aof(cx.clock);
         node.cluster.mark_long_running(node.started_ms, tenths.into(), cx);
         node.server.load_acl_file_at_startup(None);
         node.exit_if_users_invalid(cx);
@@ -76,13 +76,13 @@ impl Node {
 
     /// Sets up an established replication link to my master, whose client address is `address`.
     pub fn boot_with_master_link_up(&mut self, address: SocketAddr) {
-        self.data.start_with_master_link_up(address);
+        self.data.start_with_master_link_up(address, self.clock());
     }
 
     /// Adds a connected replica that is fully in sync. `remote` is its socket address, and `port` is its client port.
     pub fn boot_with_synced_replica(&mut self, connection: ConnectionId, remote: SocketAddr, port: u16) {
-        self.server.open(connection, remote, true);
-        self.data.attach_synced_replica(connection, remote, port);
+        self.server.open(connection, remote, true, self.clock());
+        self.data.attach_synced_replica(connection, remote, port, self.clock());
     }
 
     /// Sets the node ID and the version of a replica that [`Node::boot_with_synced_replica`] has added.

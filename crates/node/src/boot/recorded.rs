@@ -31,16 +31,16 @@ impl Node {
         node.cluster.shuffle(cx.chance);
         node.cluster.set_peer_offsets(offset, cx.now_ms);
         if node.cluster.takes_part_in_replication(node.me()) {
-            node.data.start_at_replication_offset(replication_id, offset, 0);
+            node.data.start_at_replication_offset(replication_id, offset, 0, cx.clock);
         }
         node.started_ms = cx.now_ms - FORMED_FOR_MS;
-        node.data.init_long_running_aof();
+        node.data.init_long_running_aof(cx.clock);
         node.cluster.mark_long_running(node.started_ms, 0, cx);
         node
     }
 
     /// Marks my replication link as down for the last `down_for_s` seconds. `address` is my master's client address.
     pub fn boot_with_master_link_down(&mut self, address: SocketAddr, down_for_s: i64) {
-        self.data.start_with_master_link_down(address, down_for_s);
+        self.data.start_with_master_link_down(address, down_for_s, self.clock());
     }
 }

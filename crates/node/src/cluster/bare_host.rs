@@ -7,7 +7,7 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{NodeIx, Offset, Slot, SlotSet};
 
 use super::{Cluster, ClusterHost, DataView, Resync};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::keyspace::Bytes;
 
 /// A call of the protocol to its host.
@@ -64,7 +64,7 @@ impl DataView for BareHost {
         self.is_replicating
     }
 
-    fn master_silence_s(&self) -> i64 {
+    fn master_silence_s(&self, _: Clock) -> i64 {
         self.master_silence_s
     }
 }

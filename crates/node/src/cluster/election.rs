@@ -10,7 +10,7 @@ use rcsim_protocol::bus::{Body, Header};
 use rcsim_protocol::{Change, Epoch, NodeIx, Rule};
 
 use crate::cluster::{Cluster, ClusterHost, DataView};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 
 /// A candidate waits at least this long for votes, in ms (EL-1).
 const MIN_AUTH_TIMEOUT_MS: i64 = 2000;
@@ -58,7 +58,7 @@ impl Cluster {
         if self.slot_count(master) == 0 && !self.has(Change::SlotlessMasterReplaced) {
             return self.emit_cannot_failover(CannotFailover::MasterWithoutSlots, cx);
         }
-        if let Some(why) = self.check_data_age(host.data()).filter(|_| !manual) {
+        if let Some(why) = self.check_data_age(host.data(), cx.clock).filter(|_| !manual) {
             return self.emit_cannot_failover(why, cx);
         }
         let mut auth_age = cx.now_ms - self.candidacy.time;
@@ -121,17 +121,17 @@ impl Cluster {
     }
 
     /// The time since my master was last heard, in ms. One node timeout is deducted if the time exceeds it (EL-3).
-    pub(super) fn data_age(&self, data: &impl DataView) -> i64 {
-        let age = data.master_silence_s() * 1000;
+    pub(super) fn data_age(&self, data: &impl DataView, clock: Clock) -> i64 {
+        let age = data.master_silence_s(clock) * 1000;
         if age > self.node_timeout() { age - self.node_timeout() } else { age }
     }
 
     /// Returns the reason for not starting an election if my data is older than `cluster-replica-validity-factor`
     /// allows (EL-5).
-    fn check_data_age(&self, data: &impl DataView) -> Option<CannotFailover> {
+    fn check_data_age(&self, data: &impl DataView, clock: Clock) -> Option<CannotFailover> {
         let factor = i64::from(self.settings.cluster_replica_validity_factor);
         let limit_ms = self.settings.repl_ping_replica_period * 1000 + self.node_timeout() * factor;
-        let age_ms = self.data_age(data);
+        let age_ms = self.data_age(data, clock);
         let too_old = self.keeps(Rule::DataAge) && factor != 0 && age_ms > limit_ms;
         too_old.then_some(CannotFailover::DataAge { age_ms, limit_ms })
     }

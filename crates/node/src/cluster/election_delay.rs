@@ -6,7 +6,7 @@ use rcsim_observe::Event;
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Offset, Registry, Rule};
 
 use crate::cluster::{Cluster, DataView};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 
 /// The fixed part of the election delay, and the upper bound of its random part, in ms (EL-6).
 const DELAY_MS: i64 = 500;
@@ -35,7 +35,7 @@ impl Cluster {
         let fixed = if self.keeps(Rule::FixedDelay) { unit } else { 0 };
         let offset = data.replica_offset();
         let no_data = self.has(Change::NoDataWaits) && offset == Offset::ZERO;
-        let mut ranks = self.compute_ranks(master, data, cx.registry);
+        let mut ranks = self.compute_ranks(master, data, cx.registry, cx.clock);
         let mut delay_ms = fixed + self.rank_delay_ms(ranks) + if no_data { NO_DATA_MS } else { 0 };
         if self.keeps(Rule::RandomDelay) {
             delay_ms += i64::from(cx.chance.pick_election_jitter_ms(delay_ms, unit.max(1) as u32));
@@ -74,7 +74,7 @@ impl Cluster {
         cx: &mut Context<'_>,
     ) {
         let known = Ranks { own: self.candidacy.rank, failed_masters: self.candidacy.failed_rank };
-        let ranks = self.compute_ranks(master, data, cx.registry);
+        let ranks = self.compute_ranks(master, data, cx.registry, cx.clock);
         let added_ms = self.rank_delay_ms(ranks) - self.rank_delay_ms(known);
         if added_ms > 0 || (added_ms < 0 && self.has(Change::BetterRankShortens)) {
             self.candidacy.time += added_ms;
@@ -105,8 +105,17 @@ impl Cluster {
         self.base_election_delay_ms() * (2 * i64::from(ranks.own) + i64::from(ranks.failed_masters))
     }
 
-    fn compute_ranks(&self, master: NodeIx, data: &impl DataView, registry: &Registry) -> Ranks {
-        Ranks { own: self.failover_rank(master, data, registry), failed_masters: self.failed_masters_rank() }
+    fn compute_ranks(
+        &self,
+        master: NodeIx,
+        data: &impl DataView,
+        registry: &Registry,
+        clock: Clock,
+    ) -> Ranks {
+        Ranks {
+            own: self.failover_rank(master, data, registry),
+            failed_masters: self.failed_masters_rank(clock),
+        }
     }
 
     /// Counts my master's other replicas that have a greater offset, even failed ones (EL-10). Some versions break ties
@@ -129,12 +138,12 @@ impl Cluster {
 
     /// Counts the other failed masters whose replicas may start their election first, because their shard ID is smaller
     /// (DV-17).
-    fn failed_masters_rank(&self) -> u32 {
+    fn failed_masters_rank(&self, clock: Clock) -> u32 {
         let Some(mine) = self.shards.of(self.me()).filter(|_| self.has(Change::FailedMastersRank)) else {
             return 0;
         };
         let factor = i64::from(self.settings.cluster_replica_validity_factor);
-        let oldest = self.clock.now_ms - self.node_timeout() * factor;
+        let oldest = clock.now_ms - self.node_timeout() * factor;
         let goes_first = |node: &&NodeIx| {
             let rest = self.view.peer(**node).details();
             self.is_master(**node)

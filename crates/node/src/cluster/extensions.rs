@@ -11,15 +11,15 @@ use rcsim_protocol::{Change, NodeFlags, NodeId, NodeIx, Registry, Version};
 
 use super::link::LinkId;
 use crate::cluster::Cluster;
-use crate::context::{Context, IdPurpose};
+use crate::context::{Clock, Context, IdPurpose};
 
 impl Cluster {
     /// Builds the extensions for an outgoing heartbeat; `None` in Redis 7.0.
-    pub(super) fn build_extensions(&self) -> Option<Box<Extensions>> {
+    pub(super) fn build_extensions(&self, clock: Clock) -> Option<Box<Extensions>> {
         if !self.has(Change::ShardIds) {
             return None;
         }
-        let now = self.cached_clock().cached_s();
+        let now = self.cached_clock(clock).cached_s();
         let banned = self.banned.iter().filter(|(_, until)| **until >= now);
         let forgotten = banned.map(|(id, until)| (*id, (until - now) as u64)).collect();
         let (shard, names) = (self.shards.of(self.me()), self.names.clone());
@@ -142,7 +142,7 @@ impl Cluster {
         for (id, seconds) in extensions.iter().flat_map(|extensions| &extensions.forgotten) {
             let Some(node) = cx.registry.find(id).filter(|node| self.view.knows(*node)) else { continue };
             if node != self.me() && self.my_master() != Some(node) && self.has(Change::ForgetSpreads) {
-                self.ban_for(*id, *seconds as i64);
+                self.ban_for(*id, *seconds as i64, cx.clock);
                 self.delete_node(node, Departure::Forget, cx);
                 self.deferred.save();
                 self.deferred.update_state = true;

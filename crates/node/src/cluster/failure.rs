@@ -10,7 +10,7 @@ use rcsim_protocol::{Change, NodeFlags, NodeIx, Rule};
 
 use super::view::Report;
 use crate::cluster::{Cluster, DataView};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 
 /// A failure report expires after this many node timeouts (FD-4); the FAIL flag of a master with slots stays at least
 /// as long (FD-14).
@@ -62,17 +62,17 @@ impl Cluster {
         let reported = self.view.peer(subject).reports().iter().any(|report| report.reporter == reporter);
         if reported && self.keeps(Rule::ReportsAreWithdrawn) {
             self.view.edit_reports(subject, |reports| reports.retain(|report| report.reporter != reporter));
-            self.count_failure_reports(subject);
+            self.count_failure_reports(subject, cx.clock);
             cx.emit(Event::FailureReportWithdrawn { subject, reporter });
         }
     }
 
     /// Counts the failure reports about a node. First drops expired reports (FD-4), and in Valkey 8.1 also reports from
     /// nodes that no longer vote (DV-5).
-    pub(super) fn count_failure_reports(&mut self, subject: NodeIx) -> u32 {
+    pub(super) fn count_failure_reports(&mut self, subject: NodeIx, clock: Clock) -> u32 {
         // Versions that round the time of a report drop it already when it has exactly the maximum age (DV-33).
         let max_age = VALIDITY * self.node_timeout() - i64::from(self.has(Change::ReportsEndOnSeconds));
-        let oldest = self.clock.now_ms - max_age;
+        let oldest = clock.now_ms - max_age;
         let (expire, only_voters) = (
             self.keeps(Rule::ReportsExpire),
             self.has(Change::DemotedReportersAreDropped) && self.keeps(Rule::MastersReport),
@@ -117,7 +117,7 @@ impl Cluster {
         if !flags.any(NodeFlags::PFAIL) || flags.any(NodeFlags::FAIL) {
             return;
         }
-        let reports = self.count_failure_reports(subject);
+        let reports = self.count_failure_reports(subject, cx.clock);
         let own_vote = self.counts_as_reporter(self.me());
         let (have, needed) = (reports + u32::from(own_vote), self.quorum(Rule::MajorityFails));
         if have < needed {

@@ -17,7 +17,6 @@ use super::Cluster;
 pub(crate) use super::bare_host::{Action, BareHost};
 use super::formed::{FORMED_FOR_MS, FormedMember, FormedTable};
 use super::link::LinkId;
-use crate::clock::Clock;
 use crate::context::{Chance, Context};
 use crate::effect::{Effect, Effects};
 use crate::text::arguments::ReplyResult;
@@ -91,16 +90,11 @@ impl Network {
         configure(&mut settings);
         let (settings, mut registry, mut chance) = (Arc::new(settings), Registry::new(), Counter::default());
         let table = formed_table(version, &mut registry);
-        let cx = &mut Context {
-            now_ms: START_MS,
-            registry: &mut registry,
-            chance: &mut chance,
-            effects: &mut Effects::new(),
-        };
-        let clock = Clock::at(START_MS);
+        let effects = &mut Effects::new();
+        let cx = &mut Context::new(START_MS, &mut registry, &mut chance, effects);
         let member = |me: NodeIx| {
             let behaviour = Behaviour { version, ..Behaviour::default() };
-            let mut cluster = Cluster::new(Arc::clone(&settings), behaviour, clock, me, NodeFlags::MYSELF);
+            let mut cluster = Cluster::new(Arc::clone(&settings), behaviour, START_MS, me, NodeFlags::MYSELF);
             cluster.add_members_of_running_cluster(&table, Epoch(3), OFFSET, cx);
             cluster.mark_long_running(START_MS - FORMED_FOR_MS, 0, cx);
             let host =
@@ -139,8 +133,8 @@ impl Network {
     ) -> Vec<Event> {
         let Network { members, registry, chance, now_ms, in_flight, .. } = self;
         let Member { cluster, host, effects, .. } = &mut members[node.index()];
-        let cx = &mut Context { now_ms: *now_ms, registry, chance, effects: &mut Effects::new() };
-        cluster.set_clock(Clock::at(*now_ms));
+        let output = &mut Effects::new();
+        let cx = &mut Context::new(*now_ms, registry, chance, output);
         step(cluster, host, cx);
         // LP-3: writing to a socket starts another turn.
         loop {

@@ -148,12 +148,7 @@ impl Cluster {
         self.cron_iteration = cron_iteration;
         self.first_state_update = Some(since_ms);
         let mut unheard = Effects::new();
-        self.update_state(&mut Context {
-            now_ms: cx.now_ms,
-            registry: &mut *cx.registry,
-            chance: &mut *cx.chance,
-            effects: &mut unheard,
-        });
+        self.update_state(&mut Context::new(cx.now_ms, cx.registry, cx.chance, &mut unheard));
         self.deferred = Deferred::default();
     }
 

@@ -10,7 +10,7 @@ use rcsim_protocol::{Card, Change, NodeFlags, NodeIx, Registry, Rule};
 
 use super::link::LinkId;
 use crate::cluster::{Cluster, DataView};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::drafts::{Drafts, Mentions};
 
 /// How far in the future a gossiped PONG time may lie, in ms (GS-9).
@@ -118,7 +118,7 @@ impl Cluster {
         let mut entries = gossip.iter();
         self.view.adopt_gossiped_pong_times(
             &mut entries,
-            self.max_credible_pong_ms(),
+            self.max_credible_pong_ms(cx.clock),
             self.ignored_gossip_subject(),
         );
         if entries.clone().next().is_some() {
@@ -147,7 +147,7 @@ impl Cluster {
             }
             self.view.adopt_gossiped_pong_times(
                 &mut entries,
-                self.max_credible_pong_ms(),
+                self.max_credible_pong_ms(cx.clock),
                 self.ignored_gossip_subject(),
             );
         }
@@ -159,17 +159,17 @@ impl Cluster {
     }
 
     /// The latest gossiped PONG time that is believed, in Unix ms; later times lie too far in the future (GS-9).
-    fn max_credible_pong_ms(&self) -> i64 {
+    fn max_credible_pong_ms(&self, clock: Clock) -> i64 {
         if self.keeps(Rule::NoPongOfTheFuture) {
-            self.cached_clock().cached_ms + FUTURE_TOLERANCE_MS
+            self.cached_clock(clock).cached_ms + FUTURE_TOLERANCE_MS
         } else {
             i64::MAX
         }
     }
 
     /// Takes a gossiped PONG time as my own if it is newer and not in the future (GS-9).
-    fn adopt_gossiped_pong_time(&mut self, node: NodeIx, pong_received: i64) {
-        let latest = self.max_credible_pong_ms();
+    fn adopt_gossiped_pong_time(&mut self, node: NodeIx, pong_received: i64, clock: Clock) {
+        let latest = self.max_credible_pong_ms(clock);
         if pong_received > self.view.pong_received(node) && pong_received <= latest {
             self.view.set_pong_received(node, pong_received);
         }
@@ -208,9 +208,9 @@ impl Cluster {
         if !silent
             && !needs_own_pong
             && self.view.peer(node).ping_sent() == 0
-            && (self.count_failure_reports(node) == 0 || !self.keeps(Rule::NoPongOfTheReported))
+            && (self.count_failure_reports(node, cx.clock) == 0 || !self.keeps(Rule::NoPongOfTheReported))
         {
-            self.adopt_gossiped_pong_time(node, pong_received);
+            self.adopt_gossiped_pong_time(node, pong_received, cx.clock);
         }
         if self.view.flags(node).any(SILENT) && !silent && !flags.any(NodeFlags::NOADDR) {
             self.adopt_address(card, cx);
@@ -240,7 +240,7 @@ impl Cluster {
         if card.flags.any(NodeFlags::NOADDR) {
             return;
         }
-        if self.is_banned(cx.registry.id(card.node)) && self.keeps(Rule::ForgottenStayAway) {
+        if self.is_banned(cx.registry.id(card.node), cx.clock) && self.keeps(Rule::ForgottenStayAway) {
             cx.emit(Event::GossipBanned { node: card.node });
             return;
         }

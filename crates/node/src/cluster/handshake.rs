@@ -12,7 +12,7 @@ use rcsim_protocol::{Change, NodeAddress, NodeFlags, NodeHost, NodeId, NodeIx, R
 use super::link::LinkId;
 use super::view::PeerDetails;
 use crate::cluster::{Cluster, ClusterHost, DataView, Resync};
-use crate::context::{Context, IdPurpose};
+use crate::context::{Clock, Context, IdPurpose};
 
 /// The lower bound of the handshake timeout, in ms (HS-8).
 const MIN_HANDSHAKE_MS: i64 = 1000;
@@ -252,19 +252,19 @@ impl Cluster {
     }
 
     /// Bans a node ID for `cluster-blacklist-ttl`, so that gossip cannot add it again (GS-14).
-    pub(super) fn ban(&mut self, id: NodeId) {
-        self.ban_for(id, self.settings.cluster_blacklist_ttl);
+    pub(super) fn ban(&mut self, id: NodeId, clock: Clock) {
+        self.ban_for(id, self.settings.cluster_blacklist_ttl, clock);
     }
 
     /// Bans a node ID for the given number of seconds (DV-3).
-    pub(super) fn ban_for(&mut self, id: NodeId, seconds: i64) {
-        self.remove_expired_bans();
-        self.banned.insert(id, self.clock.now_s().saturating_add(seconds));
+    pub(super) fn ban_for(&mut self, id: NodeId, seconds: i64, clock: Clock) {
+        self.remove_expired_bans(clock);
+        self.banned.insert(id, clock.now_s().saturating_add(seconds));
     }
 
     /// Whether a node ID is banned (GS-14). Also removes expired bans.
-    pub(super) fn is_banned(&mut self, id: NodeId) -> bool {
-        self.remove_expired_bans();
+    pub(super) fn is_banned(&mut self, id: NodeId, clock: Clock) -> bool {
+        self.remove_expired_bans(clock);
         self.banned.contains_key(&id)
     }
 
@@ -273,8 +273,8 @@ impl Cluster {
         self.banned.clear();
     }
 
-    fn remove_expired_bans(&mut self) {
-        let now = self.cached_clock().cached_s();
+    fn remove_expired_bans(&mut self, clock: Clock) {
+        let now = self.cached_clock(clock).cached_s();
         self.banned.retain(|_, until| *until >= now);
     }
 }

@@ -9,7 +9,7 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{NodeIx, Offset, Slot, SlotSet};
 
 use crate::cluster::Cluster;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::keyspace::Bytes;
 
 /// Read access to the node's keys and replication state.
@@ -33,7 +33,7 @@ pub(crate) trait DataView {
     /// Whether replication from a master is configured, even if the link is down (CR-8).
     fn is_replicating(&self) -> bool;
     /// Seconds since the master was last heard on the replication link (EL-3).
-    fn master_silence_s(&self) -> i64;
+    fn master_silence_s(&self, clock: Clock) -> i64;
 }
 
 /// The actions that the cluster protocol triggers outside of its own state.

@@ -13,7 +13,7 @@ use rcsim_protocol::{
 use super::link::LinkId;
 use super::myself::configured_ports;
 use crate::cluster::{Cluster, DataView};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::effect::Effect;
 use crate::prefetch::{prefetch_all, prefetch_fields};
 
@@ -202,7 +202,7 @@ impl Cluster {
         let heartbeat = body.reuse_as(kind);
         let says_more = self.has(Change::ShardIds) || self.heartbeats.has_hostname;
         let has_more = heartbeat.hostname.is_some() || heartbeat.extensions.is_some();
-        let extensions = (says_more || has_more) && self.write_extensions(link, heartbeat);
+        let extensions = (says_more || has_more) && self.write_extensions(link, heartbeat, cx.clock);
         self.write_gossip(&mut heartbeat.gossip, link, cx);
         *header = Header { extensions, ..self.build_header(data, cx) };
         message
@@ -211,10 +211,10 @@ impl Cluster {
     /// Writes the hostname and the other extensions into a heartbeat. Returns the value of the header's extensions
     /// flag.
     #[inline(never)]
-    fn write_extensions(&self, link: LinkId, heartbeat: &mut Heartbeat) -> bool {
+    fn write_extensions(&self, link: LinkId, heartbeat: &mut Heartbeat, clock: Clock) -> bool {
         let is_understood = !self.has(Change::ExtensionsAreAskedFor) || self.link_supports_extensions(link);
         heartbeat.hostname = self.settings.cluster_announce_hostname.clone().filter(|_| is_understood);
-        heartbeat.extensions = if is_understood { self.build_extensions() } else { None };
+        heartbeat.extensions = if is_understood { self.build_extensions(clock) } else { None };
         self.has(Change::ShardIds) || heartbeat.hostname.as_ref().is_some_and(|name| !name.is_empty())
     }
 

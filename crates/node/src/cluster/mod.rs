@@ -74,8 +74,7 @@ use rcsim_protocol::{
     AddressIx, Behaviour, Change, Epoch, NodeFlags, NodeId, NodeIx, Rule, RuleSet, Settings, Slot, SlotSet,
 };
 
-use crate::clock::Clock;
-use crate::context::Chance;
+use crate::context::{Chance, Clock};
 use before_sleep::Deferred;
 pub(crate) use commands::SlotUsage;
 use election::Candidacy;
@@ -96,7 +95,6 @@ use view::View;
 pub(crate) struct Cluster {
     /// The server version, and the safeguards that are switched off.
     behaviour: Behaviour,
-    clock: Clock,
     /// `currentEpoch` (CS-1).
     current_epoch: Epoch,
     /// The cached address for my headers; cleared when the settings change.
@@ -152,7 +150,7 @@ impl Cluster {
     pub(crate) fn new(
         settings: Arc<Settings>,
         behaviour: Behaviour,
-        clock: Clock,
+        now_ms: i64,
         me: NodeIx,
         flags: NodeFlags,
     ) -> Cluster {
@@ -161,8 +159,7 @@ impl Cluster {
             names: AnnouncedNames::from_settings(&settings, behaviour.version),
             settings,
             behaviour,
-            clock,
-            view: View::new(me, flags | behaviour.version.announced_flags(), AddressIx::BLANK, clock.now_ms),
+            view: View::new(me, flags | behaviour.version.announced_flags(), AddressIx::BLANK, now_ms),
             links: Links::default(),
             slots: SlotTable::new(),
             current_epoch: Epoch::ZERO,
@@ -196,11 +193,6 @@ impl Cluster {
         self.settings = Arc::clone(settings);
         self.heartbeats = HeartbeatSettings::of(settings);
         self.names = AnnouncedNames::from_settings(settings, self.behaviour.version);
-    }
-
-    /// Replaces this part's copy of the clock.
-    pub(crate) fn set_clock(&mut self, clock: Clock) {
-        self.clock = clock;
     }
 
     /// Whether a safeguard of the protocol is active. A run can switch safeguards off to show what they prevent.
@@ -373,9 +365,9 @@ impl Cluster {
 
     /// The clock with the time that this version has cached (CK-2, DV-124).
     #[inline]
-    fn cached_clock(&self) -> Clock {
+    fn cached_clock(&self, clock: Clock) -> Clock {
         let is_fresh = self.has(Change::TimeIsCachedEachTurn);
-        Clock { cached_ms: if is_fresh { self.clock.now_ms } else { self.clock.cached_ms }, ..self.clock }
+        Clock { cached_ms: if is_fresh { clock.now_ms } else { clock.cached_ms }, ..clock }
     }
 
     /// Whether I am a master.

@@ -15,8 +15,7 @@ use super::Cluster;
 use super::bare_host::{Action, BareHost};
 use super::link::LinkId;
 use super::nodes_conf::{self, CorruptConfig};
-use crate::clock::Clock;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::keyspace::Bytes;
 use crate::input::BusInput;
 use crate::text::arguments::{ReplyResult, word};
@@ -29,6 +28,8 @@ pub struct Standalone {
     /// The address from which the protocol has last ordered replication.
     master: Option<SocketAddr>,
     exit: Option<ExitCause>,
+    /// The cached time, in Unix ms (CK-2).
+    cached_ms: i64,
 }
 
 /// A step of the event loop that concerns the cluster protocol.
@@ -63,11 +64,10 @@ impl Standalone {
     ) -> Result<Standalone, CorruptConfig> {
         let saved = nodes_conf::load(nodes_conf, behaviour)?;
         let (me, flags) = Cluster::find_or_pick_identity(saved.as_ref(), cx);
-        let clock = Clock::at(cx.now_ms);
-        let mut cluster = Cluster::new(Arc::new(settings), behaviour, clock, me, flags);
+        let mut cluster = Cluster::new(Arc::new(settings), behaviour, cx.now_ms, me, flags);
         cluster.fill_table(saved.as_ref(), cx);
         cluster.start(saved.is_none(), cx);
-        Ok(Standalone { cluster, host: BareHost::default(), master: None, exit: None })
+        Ok(Standalone { cluster, host: BareHost::default(), master: None, exit: None, cached_ms: cx.now_ms })
     }
 
     /// See [`Node::accept_link`](crate::node::Node::accept_link).
@@ -77,8 +77,11 @@ impl Standalone {
 
     /// Runs a step, with its effects in `cx`.
     pub fn take(&mut self, step: Step<'_>, cx: &mut Context<'_>) {
+        if matches!(step, Step::Cron) {
+            self.cached_ms = cx.now_ms;
+        }
+        cx.clock = Clock { cached_ms: self.cached_ms, ..Clock::at(cx.now_ms) };
         let Standalone { cluster, host, .. } = self;
-        cluster.clock.now_ms = cx.now_ms;
         match step {
             Step::Bus(link, BusInput::Connected { local }) => cluster.link_connected(link, local, host, cx),
             Step::Bus(link, BusInput::Closed) => cluster.link_lost(link, cx),
@@ -87,10 +90,7 @@ impl Standalone {
                     cluster.process_packet(link, &message, host, cx);
                 }
             }
-            Step::Cron => {
-                cluster.clock.cached_ms = cx.now_ms;
-                cluster.cron(host, cx);
-            }
+            Step::Cron => cluster.cron(host, cx),
             Step::BeforeSleep => cluster.run_deferred_before_sleep_work(host, cx),
             Step::Loaded => _ = cluster.verify_slots_with_keys(host, cx),
             Step::MasterCommand(command) => cluster.apply_master_command(command, host, cx),
@@ -107,7 +107,7 @@ impl Standalone {
     /// Runs the protocol's part of a command whose arity is right. Returns the reply if the protocol alone decides it.
     /// SETSLOT takes effect at once, without waiting for replicas.
     pub fn run_command(&mut self, command: &Command, cx: &mut Context<'_>) -> Option<Reply> {
-        self.cluster.clock = Clock::at(cx.now_ms);
+        (self.cached_ms, cx.clock) = (cx.now_ms, Clock::at(cx.now_ms));
         let reply = if command.is(0, "cluster") {
             Some(self.run_cluster_command(command, cx).unwrap_or_else(|error| error))
         } else {
@@ -120,7 +120,7 @@ impl Standalone {
 
     /// Sets the time that the server has cached, in Unix ms. Any command does that (CK-2).
     pub fn set_cached_ms(&mut self, cached_ms: i64) {
-        self.cluster.clock.cached_ms = cached_ms;
+        self.cached_ms = cached_ms;
     }
 
     /// Sets the replication offset, and the seconds since my master was last heard.

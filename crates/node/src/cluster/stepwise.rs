@@ -20,7 +20,6 @@ use super::formed::{FORMED_FOR_MS, FormedTable};
 use super::link::LinkId;
 use super::nodes_conf::{self, CorruptConfig};
 use super::view::View;
-use crate::clock::Clock;
 use crate::context::{Chance, Context};
 use crate::data::disk::DiskStep;
 use crate::effect::{Effect, Effects};
@@ -104,8 +103,9 @@ impl Stepwise {
         (settings, behaviour): (Arc<Settings>, Behaviour),
         registry: &mut Registry,
     ) -> Stepwise {
-        let cx = &mut Context { now_ms: NOW_MS, registry, chance: &mut Fixed, effects: &mut Effects::new() };
-        let mut cluster = Cluster::new(settings, behaviour, Clock::at(NOW_MS), me, NodeFlags::MYSELF);
+        let (chance, effects) = (&mut Fixed, &mut Effects::new());
+        let cx = &mut Context::new(NOW_MS, registry, chance, effects);
+        let mut cluster = Cluster::new(settings, behaviour, NOW_MS, me, NodeFlags::MYSELF);
         cluster.add_members_of_running_cluster(table, current_epoch, OFFSET, cx);
         cluster.mark_long_running(LONG_AGO_MS, 0, cx);
         let offset = if cluster.takes_part_in_replication(me) { OFFSET } else { Offset::ZERO };
@@ -117,11 +117,12 @@ impl Stepwise {
     /// # Errors
     /// nodes.conf is corrupt.
     pub fn restarted(&self, nodes_conf: &[u8], registry: &mut Registry) -> Result<Stepwise, CorruptConfig> {
-        let cx = &mut Context { now_ms: NOW_MS, registry, chance: &mut Fixed, effects: &mut Effects::new() };
+        let (chance, effects) = (&mut Fixed, &mut Effects::new());
+        let cx = &mut Context::new(NOW_MS, registry, chance, effects);
         let (settings, behaviour) = (Arc::clone(&self.cluster.settings), self.cluster.behaviour);
         let saved = nodes_conf::load(Some(nodes_conf), behaviour)?;
         let (me, flags) = Cluster::find_or_pick_identity(saved.as_ref(), cx);
-        let mut cluster = Cluster::new(settings, behaviour, Clock::at(NOW_MS), me, flags);
+        let mut cluster = Cluster::new(settings, behaviour, NOW_MS, me, flags);
         cluster.fill_table(saved.as_ref(), cx);
         cluster.start(saved.is_none(), cx);
         cluster.secret = self.cluster.secret;
@@ -136,7 +137,8 @@ impl Stepwise {
     ///
     /// Panics if the node opens or closes a link, which it has no reason for while its clock stands still.
     pub fn run_turn(&mut self, input: TurnInput<'_>, registry: &mut Registry) -> Vec<TurnOutput> {
-        let cx = &mut Context { now_ms: NOW_MS, registry, chance: &mut Fixed, effects: &mut Effects::new() };
+        let (chance, effects) = (&mut Fixed, &mut Effects::new());
+        let cx = &mut Context::new(NOW_MS, registry, chance, effects);
         self.handle(input, cx);
         loop {
             self.cluster.run_deferred_before_sleep_work(&mut self.host, cx);

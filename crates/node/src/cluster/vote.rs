@@ -9,7 +9,7 @@ use rcsim_protocol::bus::{Body, Header};
 use rcsim_protocol::{Change, NodeIx, Rule};
 
 use crate::cluster::{Cluster, DataView};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 
 impl Cluster {
     /// Handles a replica's vote request: grants the vote, or emits the reason for the refusal.
@@ -20,7 +20,7 @@ impl Cluster {
         data: &impl DataView,
         cx: &mut Context<'_>,
     ) {
-        match self.check_vote_request(candidate, request) {
+        match self.check_vote_request(candidate, request, cx.clock) {
             Ok(master) => self.grant_vote(candidate, master, request, data, cx),
             Err(why) => {
                 cx.emit(Event::VoteDenied { candidate, why });
@@ -35,22 +35,27 @@ impl Cluster {
     }
 
     /// Runs the voter's checks in Redis' order, and returns the master that the candidate may replace (EL-14).
-    fn check_vote_request(&self, candidate: NodeIx, request: &Header) -> Result<NodeIx, VoteDenied> {
-        self.check_i_am_a_voter()?;
+    fn check_vote_request(
+        &self,
+        candidate: NodeIx,
+        request: &Header,
+        clock: Clock,
+    ) -> Result<NodeIx, VoteDenied> {
+        self.check_i_am_a_voter(clock)?;
         self.check_request_epoch(request)?;
         let master = self.check_master_failed(candidate, request)?;
-        self.check_no_recent_vote(master)?;
+        self.check_no_recent_vote(master, clock)?;
         self.check_slot_claims(request)?;
         Ok(master)
     }
 
     /// Check 1: only masters with slots vote, and in some versions not right after their start (DV-42).
-    fn check_i_am_a_voter(&self) -> Result<(), VoteDenied> {
+    fn check_i_am_a_voter(&self, clock: Clock) -> Result<(), VoteDenied> {
         let voter = self.am_master() && self.slot_count(self.me()) > 0;
         if !voter && self.keeps(Rule::VotersHaveSlots) {
             return Err(VoteDenied::NoVoter);
         }
-        if self.has(Change::StartingMasterIsSilent) && self.is_starting(self.clock.now_ms) {
+        if self.has(Change::StartingMasterIsSilent) && self.is_starting(clock.now_ms) {
             return Err(VoteDenied::Starting);
         }
         Ok(())
@@ -81,9 +86,9 @@ impl Cluster {
 
     /// Check 5: I have not voted for a replica of this master within two node timeouts. This applies to manual
     /// failovers too, but not in every version (DV-41).
-    fn check_no_recent_vote(&self, master: NodeIx) -> Result<(), VoteDenied> {
+    fn check_no_recent_vote(&self, master: NodeIx, clock: Clock) -> Result<(), VoteDenied> {
         let throttle = 2 * self.node_timeout();
-        let age = self.clock.now_ms - self.view.peer(master).details().voted_time;
+        let age = clock.now_ms - self.view.peer(master).details().voted_time;
         let is_paced = self.keeps(Rule::OneVotePerShard) && !self.has(Change::ShardsVoteAnyTime);
         let too_soon = is_paced && age < throttle;
         if too_soon { Err(VoteDenied::TooSoon { wait_ms: throttle - age }) } else { Ok(()) }

@@ -49,9 +49,9 @@ pub(super) const LATER_COMMANDS: &[(Change, Declaration)] = &[
     ),
     (
         TargetsFetchSlots,
-        server("trimslots", -5, "write @keyspace @dangerous", |node, command, _| {
+        server("trimslots", -5, "write @keyspace @dangerous", |node, command, cx| {
             let cluster = &node.cluster;
-            trim_slots::trimslots(&mut node.data.keys(), command, |slot| cluster.am_master() && !cluster.looks_empty(slot))
+            trim_slots::trimslots(&mut node.data.keys(cx.clock), command, |slot| cluster.am_master() && !cluster.looks_empty(slot))
         }),
     ),
     (

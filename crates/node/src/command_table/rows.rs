@@ -257,6 +257,7 @@ pub(super) const COMMANDS: &[Declaration] = &[
             cluster: &node.cluster,
             started_ms: node.started_ms,
             hz: node.timer.hz(),
+            clock: node.clock(),
         };
         Ok(node.server.info_command(command, &sources))
     })
@@ -346,7 +347,7 @@ pub(super) const COMMANDS: &[Declaration] = &[
         |node, client, _, cx| node.with_server(|server, parts| server.quit_command(client, parts, cx)),
     ),
     server("randomkey", 1, "readonly @keyspace", |node, _, cx| {
-        scan::randomkey(&mut node.data.keys(), cx.chance)
+        scan::randomkey(&mut node.data.keys(cx.clock), cx.chance)
     })
     .tips("request_policy:all_shards nondeterministic_output"),
     session("readonly", 1, "loading stale fast @connection", |node, client, _, _| {
@@ -484,7 +485,7 @@ pub(super) const COMMANDS: &[Declaration] = &[
         "watch",
         -2,
         "noscript loading stale fast allow_busy @transaction",
-        |node, client, command, _| node.server.watch_command(client, command, &mut node.data),
+        |node, client, command, cx| node.server.watch_command(client, command, &mut node.data, cx.clock),
     )
     .keys(all("RO")),
     data("xack", -4, "write fast @stream", one("RW update"), stream_groups::xack),

@@ -32,7 +32,9 @@ pub(super) const ACL: &[Declaration] = &[
     session("acl|load", 2, "admin noscript loading stale", |node, client, _, cx| {
         node.with_server(|server, parts| server.acl_load(client, parts, cx))
     }),
-    server("acl|log", -2, "admin noscript loading stale", |node, command, _| node.server.acl_log(command)),
+    server("acl|log", -2, "admin noscript loading stale", |node, command, cx| {
+        node.server.acl_log(command, cx.clock)
+    }),
     session("acl|save", 2, "admin noscript loading stale", |node, client, _, cx| {
         node.server.acl_save(client, &mut node.data, cx)
     }),
@@ -75,8 +77,8 @@ pub(super) const CLIENT: &[Declaration] = &[
     session("client|no-evict", 3, "admin noscript loading stale @connection", |node, client, command, _| {
         node.server.client_no_evict(client, command)
     }),
-    server("client|pause", -3, "admin noscript loading stale @connection", |node, command, _| {
-        node.server.client_pause(command, &mut node.data)
+    server("client|pause", -3, "admin noscript loading stale @connection", |node, command, cx| {
+        node.server.client_pause(command, &mut node.data, cx.clock)
     }),
     session("client|reply", 3, "noscript loading stale @connection", |node, client, command, _| {
         node.server.client_reply(client, command)
@@ -93,8 +95,8 @@ pub(super) const CLIENT: &[Declaration] = &[
     server("client|unblock", -3, "admin noscript loading stale @connection", |node, command, cx| {
         node.with_server(|server, parts| server.client_unblock(command, parts, cx))
     }),
-    server("client|unpause", 2, "admin noscript loading stale @connection", |node, _, _| {
-        node.server.client_unpause(&mut node.data)
+    server("client|unpause", 2, "admin noscript loading stale @connection", |node, _, cx| {
+        node.server.client_unpause(&mut node.data, cx.clock)
     }),
 ];
 
@@ -171,15 +173,15 @@ pub(super) const CONFIG: &[Declaration] = &[
 ];
 
 pub(super) const FUNCTION: &[Declaration] = &[
-    server("function|delete", 3, "write noscript @scripting", |node, command, _| {
-        node.server.change_functions(command, &mut node.data)
+    server("function|delete", 3, "write noscript @scripting", |node, command, cx| {
+        node.server.change_functions(command, &mut node.data, cx.clock)
     })
     .tips("request_policy:all_shards response_policy:all_succeeded"),
-    server("function|dump", 2, "noscript @scripting", |node, _, _| {
-        Ok(Reply::Bulk(functions::functions_payload(&node.data.keys())))
+    server("function|dump", 2, "noscript @scripting", |node, _, cx| {
+        Ok(Reply::Bulk(functions::functions_payload(&node.data.keys(cx.clock))))
     }),
-    server("function|flush", -2, "write noscript @scripting", |node, command, _| {
-        node.server.change_functions(command, &mut node.data)
+    server("function|flush", -2, "write noscript @scripting", |node, command, cx| {
+        node.server.change_functions(command, &mut node.data, cx.clock)
     })
     .tips("request_policy:all_shards response_policy:all_succeeded"),
     server("function|help", 2, "loading stale @scripting", |_, _, _| Ok(help(scripts::help::FUNCTION))),
@@ -191,12 +193,12 @@ pub(super) const FUNCTION: &[Declaration] = &[
         node.server.function_list(command, &node.data)
     })
     .tips("nondeterministic_output_order"),
-    server("function|load", -3, "write denyoom noscript @scripting", |node, command, _| {
-        node.server.change_functions(command, &mut node.data)
+    server("function|load", -3, "write denyoom noscript @scripting", |node, command, cx| {
+        node.server.change_functions(command, &mut node.data, cx.clock)
     })
     .tips("request_policy:all_shards response_policy:all_succeeded"),
-    server("function|restore", -3, "write denyoom noscript @scripting", |node, command, _| {
-        node.server.change_functions(command, &mut node.data)
+    server("function|restore", -3, "write denyoom noscript @scripting", |node, command, cx| {
+        node.server.change_functions(command, &mut node.data, cx.clock)
     })
     .tips("request_policy:all_shards response_policy:all_succeeded"),
     server("function|stats", 2, "noscript allow_busy @scripting", |node, _, _| node.server.function_stats())
@@ -208,8 +210,8 @@ const LATENCY_TIPS: &str = "nondeterministic_output request_policy:all_nodes res
 pub(super) const LATENCY: &[Declaration] = &[
     server("latency|doctor", 2, "admin noscript loading stale", |node, _, _| node.server.latency_doctor())
         .tips(LATENCY_TIPS),
-    server("latency|graph", 3, "admin noscript loading stale", |node, command, _| {
-        node.server.latency_graph(command)
+    server("latency|graph", 3, "admin noscript loading stale", |node, command, cx| {
+        node.server.latency_graph(command, cx.clock)
     })
     .tips(LATENCY_TIPS),
     server("latency|help", 2, "loading stale", |_, _, _| Ok(help(monitoring::LATENCY_HELP))),
@@ -245,8 +247,10 @@ pub(super) const MEMORY: &[Declaration] = &[
     server("memory|purge", 2, "", |_, _, _| Ok(Reply::ok()))
         .tips("request_policy:all_shards response_policy:all_succeeded"),
     server("memory|stats", 2, "", |node, _, _| node.server.memory_stats(&node.data)).tips(MEMORY_TIPS),
-    server("memory|usage", -3, "readonly", |node, command, _| node.server.memory_usage(command, &node.data))
-        .keys(one_at(2, "RO")),
+    server("memory|usage", -3, "readonly", |node, command, cx| {
+        node.server.memory_usage(command, &node.data, cx.clock)
+    })
+    .keys(one_at(2, "RO")),
 ];
 
 pub(super) const MODULE: &[Declaration] = &[
@@ -321,15 +325,17 @@ pub(super) const COMMANDLOG: &[Declaration] = &[
 ];
 
 pub(super) const HOTKEYS: &[Declaration] = &[
-    server("hotkeys|get", 2, "admin noscript", |node, _, _| Ok(node.server.hotkeys_get(&node.cluster)))
-        .tips("nondeterministic_output request_policy:special response_policy:special"),
+    server("hotkeys|get", 2, "admin noscript", |node, _, cx| {
+        Ok(node.server.hotkeys_get(&node.cluster, cx.clock))
+    })
+    .tips("nondeterministic_output request_policy:special response_policy:special"),
     server("hotkeys|help", 2, "loading stale", |_, _, _| Ok(help(hot_keys::HELP))),
-    server("hotkeys|reset", 2, "admin noscript", |node, _, _| node.server.hotkeys_reset())
+    server("hotkeys|reset", 2, "admin noscript", |node, _, cx| node.server.hotkeys_reset(cx.clock))
         .tips("request_policy:special"),
-    server("hotkeys|start", -2, "admin noscript", |node, command, _| {
-        node.server.hotkeys_start(command, &node.cluster)
+    server("hotkeys|start", -2, "admin noscript", |node, command, cx| {
+        node.server.hotkeys_start(command, &node.cluster, cx.clock)
     })
     .tips("request_policy:special"),
-    server("hotkeys|stop", 2, "admin noscript", |node, _, _| Ok(node.server.hotkeys_stop()))
+    server("hotkeys|stop", 2, "admin noscript", |node, _, cx| Ok(node.server.hotkeys_stop(cx.clock)))
         .tips("request_policy:special"),
 ];

@@ -22,7 +22,7 @@ pub(crate) fn receive_command(
     command: Command,
     cx: &mut Context<'_>,
 ) {
-    if let Some(command) = node.server.receive_command(connection, command) {
+    if let Some(command) = node.server.receive_command(connection, command, cx.clock) {
         process_command(node, connection, command, cx);
     }
 }
@@ -66,7 +66,7 @@ pub(super) fn call_handler(
     let reply = match declaration.run {
         _ if refusal.is_some() => refusal,
         CommandHandler::Data(run) => {
-            Some(node.data.execute(run, declaration.flags.any(Flags::READONLY), command))
+            Some(node.data.execute(run, declaration.flags.any(Flags::READONLY), command, cx.clock))
         }
         CommandHandler::Waiting(run, limit) => node.server.run_blocking_command(
             connection,
@@ -131,7 +131,7 @@ pub(super) fn finish_suspended_command(
 ) {
     node.server.count_resumed_for_hot_keys(connection, &reply, &node.data, cx);
     let reply = if node.server.is_in_exec_or_script() {
-        node.set_cached_ms(began_ms);
+        node.set_cached_ms(began_ms, cx);
         node.with_server(|server, parts| server.answer(connection, reply, parts, cx));
         run_transaction(node, cx);
         None
@@ -141,7 +141,7 @@ pub(super) fn finish_suspended_command(
     if node.is_suspended() {
         return;
     }
-    node.set_cached_ms(cx.now_ms);
+    node.set_cached_ms(cx.now_ms, cx);
     node.with_server(|server, parts| server.propagate_and_reply(connection, reply, parts, cx));
     resume_client(node, connection, cx);
     resume_clients(node.server.take_stalled_clients(), node, cx);

@@ -12,7 +12,7 @@ pub(crate) fn continue_migrate(node: &mut Node, exchanged: Exchanged, cx: &mut C
         return;
     }
     let began_ms = node.clock().cached_ms;
-    node.set_cached_ms(cx.now_ms);
+    node.set_cached_ms(cx.now_ms, cx);
     match node.data.end_migrate(&exchanged, cx) {
         Some((_, reply)) if node.server.has_waiting_script() => continue_script(node, Some(reply), cx),
         Some((connection, reply)) => finish_suspended_command(node, connection, reply, began_ms, cx),

@@ -12,7 +12,7 @@ pub(crate) fn clusterscan_command(node: &mut Node, command: &Command, cx: &mut C
     // Valkey derives six characters from the random seed of its hash tables, which each process chooses anew.
     let process = format!("{} {started_ms}", cx.registry.id(cluster.me()));
     let fingerprint = format!("{:06x}", xxhash_rust::xxh3::xxh3_64(process.as_bytes()) >> 40);
-    cluster_scan::clusterscan(&mut data.keys(), command, &fingerprint, |first| {
+    cluster_scan::clusterscan(&mut data.keys(cx.clock), command, &fingerprint, |first| {
         let later = (first.number()..).map_while(Slot::new);
         later.take_while(|slot| cluster.owner_of(*slot) == cluster.owner_of(first)).last().unwrap_or(first)
     })

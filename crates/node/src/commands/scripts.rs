@@ -36,7 +36,7 @@ pub(crate) fn fcall_command(
 fn start_script(node: &mut Node, mut script: RunningScript, cx: &mut Context<'_>) -> Option<Reply> {
     let reply = run_slice(node, &mut script, cx);
     match reply {
-        Some(_) => node.server.record_script_duration(&script),
+        Some(_) => node.server.record_script_duration(&script, cx.clock),
         None => node.server.suspend_script(script),
     }
     reply
@@ -45,14 +45,14 @@ fn start_script(node: &mut Node, mut script: RunningScript, cx: &mut Context<'_>
 /// Runs the next slice of the suspended script. `migrate_reply` is the reply of the MIGRATE that it has waited for.
 pub(crate) fn continue_script(node: &mut Node, migrate_reply: Option<Reply>, cx: &mut Context<'_>) {
     let Some(mut script) = node.server.take_suspended_script(migrate_reply) else { return };
-    node.set_cached_ms(script.began_ms);
+    node.set_cached_ms(script.began_ms, cx);
     let reply = run_slice(node, &mut script, cx);
     node.server.feed_monitors(cx);
     let Some(reply) = reply else {
         node.server.suspend_script(script);
-        return node.set_cached_ms(cx.now_ms);
+        return node.set_cached_ms(cx.now_ms, cx);
     };
-    node.server.record_script_duration(&script);
+    node.server.record_script_duration(&script, cx.clock);
     finish_suspended_command(node, script.connection, reply, script.began_ms, cx);
 }
 

@@ -6,7 +6,7 @@
 use rcsim_protocol::{Change, Command, Reply, Version};
 
 use crate::command_table::{CommandHandler, CommandTable, DataHandler};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::chance::Chooser;
 use crate::data::commands::{KeyContext, functions, trim_slots};
@@ -69,9 +69,9 @@ fn keeps_client_command_name(propagated: &Command, sent: &Command, version: Vers
 impl Data {
     /// Lends the keys to a command handler.
     #[inline]
-    pub(crate) fn keys(&mut self) -> KeyContext<'_> {
+    pub(crate) fn keys(&mut self, clock: Clock) -> KeyContext<'_> {
         KeyContext {
-            expiry_now_ms: self.expiry_now_ms(),
+            expiry_now_ms: self.expiry_now_ms(clock),
             may_delete_expired: self.may_delete_expired(),
             is_replicating: self.is_replicating(),
             is_in_import_mode: self.is_in_import_mode(),
@@ -83,21 +83,21 @@ impl Data {
             imports: &self.imports,
             settings: &self.settings,
             behaviour: self.behaviour,
-            clock: self.clock,
+            clock: clock,
         }
     }
 
     /// Runs a handler, and then what its changes mean for slot migrations, the RDB file and key events.
     #[inline]
-    fn run_handler(&mut self, run: DataHandler, command: &Command) -> ReplyResult {
-        self.keyspace.set_access_clock(self.clock.cached_s(), frequency_rules(&self.settings));
-        let reply = run(&mut self.keys(), command);
+    fn run_handler(&mut self, run: DataHandler, command: &Command, clock: Clock) -> ReplyResult {
+        self.keyspace.set_access_clock(clock.cached_s(), frequency_rules(&self.settings));
+        let reply = run(&mut self.keys(clock), command);
         self.execution.reads = false;
         if let Some(flush) = self.execution.flush.take() {
             // A flush fails the running slot migrations (DV-59).
             self.was_flushed = !self.exports.is_empty() || self.imports.has_slots();
             if flush == Flush::All {
-                self.note_flush();
+                self.note_flush(clock);
             }
         }
         self.collect_key_events(command);
@@ -120,15 +120,21 @@ impl Data {
     }
 
     /// Runs a client's data command. Its writes are queued until [`Data::end_execution`] propagates them.
-    pub(crate) fn execute(&mut self, run: DataHandler, reads: bool, command: &Command) -> Reply {
+    pub(crate) fn execute(
+        &mut self,
+        run: DataHandler,
+        reads: bool,
+        command: &Command,
+        clock: Clock,
+    ) -> Reply {
         let (dirty, pending) = (self.execution.dirty, self.execution.pending.len());
         self.execution.reads = reads;
-        let reply = self.run_handler(run, command).unwrap_or_else(|error| error);
+        let reply = self.run_handler(run, command, clock).unwrap_or_else(|error| error);
         let instead = self.execution.instead.take();
         // Deletions of expired keys count as changes too, but are already queued for propagation.
         let expired = self.execution.pending.len() - pending;
         if self.execution.dirty - dirty != expired as u64 {
-            let mut keys = self.keys();
+            let mut keys = self.keys(clock);
             match instead {
                 Some(written) => written.into_iter().for_each(|written| {
                     match keeps_client_command_name(&written, command, keys.behaviour.version) {
@@ -164,7 +170,7 @@ impl Data {
 
     /// Replays a command from the replication stream or the AOF: without checks, reply or propagation. Commands that do
     /// not touch data are ignored.
-    pub(super) fn apply_write(&mut self, command: &Command) {
+    pub(super) fn apply_write(&mut self, command: &Command, clock: Clock) {
         let run: DataHandler =
             match CommandTable::of(self.behaviour.version).look_up(command).map(|found| found.run) {
                 Ok(CommandHandler::Data(run)) => run,
@@ -174,19 +180,19 @@ impl Data {
             };
         self.execution.replayed = true;
         // Its reply, an error included, is dropped: the master has answered the client.
-        let _ = self.run_handler(run, command);
+        let _ = self.run_handler(run, command, clock);
         self.execution.replayed = false;
         self.execution.instead = None;
         self.execution.pending.clear();
     }
 
     /// Replays the commands of one AOF file, which begins in database 0.
-    pub(super) fn apply_writes<'a>(&mut self, commands: impl IntoIterator<Item = &'a Command>) {
+    pub(super) fn apply_writes<'a>(&mut self, commands: impl IntoIterator<Item = &'a Command>, clock: Clock) {
         self.select(DatabaseId::FIRST);
         for command in commands {
             match self.selected_by(command) {
                 Some(database) => self.select(database),
-                None => self.apply_write(command),
+                None => self.apply_write(command, clock),
             }
         }
     }

@@ -4,7 +4,7 @@
 
 use rcsim_protocol::{Change, Command, Rule};
 
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::commands::expiry::expiry_delete_command;
 use crate::data::commands::field_expiry::remove_fields;
@@ -14,18 +14,18 @@ impl Data {
     /// The time that the TTLs of keys and fields are compared with, in Unix ms; `i64::MIN` for replayed commands and
     /// import sources, so that nothing counts as expired.
     #[inline]
-    pub(super) fn expiry_now_ms(&self) -> i64 {
-        if self.execution.replayed || self.serves_import_source() { i64::MIN } else { self.clock.key_ms() }
+    pub(super) fn expiry_now_ms(&self, clock: Clock) -> i64 {
+        if self.execution.replayed || self.serves_import_source() { i64::MIN } else { clock.key_ms() }
     }
 
     /// Whether an entry counts as expired.
-    pub(crate) fn counts_as_expired(&self, entry: &KeyEntry) -> bool {
-        entry.is_expired(self.expiry_now_ms())
+    pub(crate) fn counts_as_expired(&self, entry: &KeyEntry, clock: Clock) -> bool {
+        entry.is_expired(self.expiry_now_ms(clock))
     }
 
     /// Whether a key exists and has not expired; deletes nothing (RD-4).
-    pub(crate) fn is_live_key(&self, database: DatabaseId, key: &[u8]) -> bool {
-        self.keyspace.get_in(database, key).is_some_and(|entry| !self.counts_as_expired(entry))
+    pub(crate) fn is_live_key(&self, database: DatabaseId, key: &[u8], clock: Clock) -> bool {
+        self.keyspace.get_in(database, key).is_some_and(|entry| !self.counts_as_expired(entry, clock))
     }
 
     /// Whether this node may delete expired keys: only a master does, and not while its clients are paused (RP-32, MF-9).
@@ -48,7 +48,7 @@ impl Data {
         if !self.may_delete_expired() || self.only_expires_on_access || self.is_in_import_mode() {
             return;
         }
-        while let Some(key) = self.next_expired_key() {
+        while let Some(key) = self.next_expired_key(cx.clock) {
             self.keyspace.remove_with_reason(KeyChange::Expired, &key);
             self.execution.dirty += 1;
             self.counts.expired_keys += 1;
@@ -62,8 +62,8 @@ impl Data {
 
     /// The earliest expired key. Keys in a slot that is being imported are skipped: their source master expires them
     /// (DV-58).
-    fn next_expired_key(&self) -> Option<Bytes> {
-        let now_ms = self.clock.key_ms();
+    fn next_expired_key(&self, clock: Clock) -> Option<Bytes> {
+        let now_ms = clock.key_ms();
         let mut expired = self.keyspace.expiring().take_while(|(at, _)| *at < now_ms);
         expired.find(|(_, key)| !self.imports.hides(key)).map(|(_, key)| Bytes::clone(key))
     }
@@ -78,7 +78,7 @@ impl Data {
 
     #[inline(never)]
     fn delete_due_fields(&mut self, cx: &mut Context<'_>) {
-        let now_ms = self.clock.key_ms();
+        let now_ms = cx.clock.key_ms();
         if !self.may_delete_expired() || self.only_expires_on_access || self.is_in_import_mode() {
             return;
         }
@@ -86,7 +86,7 @@ impl Data {
         for key in due.cloned().collect::<Vec<_>>() {
             let hash = self.keyspace.hash(&key).expect("the index has hashes only");
             let fields: Vec<Bytes> = hash.expired(now_ms).cloned().collect();
-            let mut deletions = remove_fields(&mut self.keys(), &key, &fields, "hexpired");
+            let mut deletions = remove_fields(&mut self.keys(cx.clock), &key, &fields, "hexpired");
             self.execution.dirty += fields.len() as u64;
             if self.is_replicating() {
                 // Only with the safeguard `ReplicasDoNotExpire` switched off: a replica deletes without propagating.
@@ -94,7 +94,7 @@ impl Data {
             }
             if self.behaviour.has(Change::OwnFieldTtlPropagation) && self.keyspace.get(&key).is_none() {
                 deletions.push(Command::new([expiry_delete_command(&self.settings), &key]));
-                deletions.into_iter().for_each(|deletion| self.keys().queue_propagation(deletion));
+                deletions.into_iter().for_each(|deletion| self.keys(cx.clock).queue_propagation(deletion));
                 self.end_execution(cx);
             } else {
                 deletions.into_iter().for_each(|deletion| self.propagate(deletion, cx));

@@ -48,7 +48,6 @@ use std::sync::Arc;
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{Behaviour, Command, NodeId, NodeIx, Registry, ReplicationId, Rule, Settings};
 
-use crate::clock::Clock;
 use crate::context::Context;
 use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
@@ -103,7 +102,6 @@ pub(crate) struct Data {
     settings: Arc<Settings>,
     /// The server version, and the safeguards that are switched off.
     behaviour: Behaviour,
-    clock: Clock,
     keyspace: Keyspace,
     execution: Execution,
     eviction: Eviction,
@@ -132,7 +130,7 @@ impl Data {
     pub(crate) fn new(
         settings: Arc<Settings>,
         behaviour: Behaviour,
-        clock: Clock,
+        now_s: i64,
         stream: ReplicationId,
     ) -> Data {
         let mut keyspace = Keyspace::default();
@@ -141,12 +139,11 @@ impl Data {
             import_mode: ImportMode::new(&settings, behaviour.version),
             settings,
             behaviour,
-            clock,
             keyspace,
             execution: Execution::default(),
             eviction: Eviction::default(),
             replication: Replication::new(stream),
-            persistence: Persistence::starting_at(clock.now_s()),
+            persistence: Persistence::starting_at(now_s),
             migration: Migration::default(),
             counts: DataCounts::default(),
             exports: Exports::new(),
@@ -237,11 +234,6 @@ impl Data {
         self.settings = Arc::clone(settings);
         self.import_mode.read_setting(settings, self.behaviour.version);
         self.refresh_key_event_recording();
-    }
-
-    /// Copies the node's clock into this part.
-    pub(crate) fn set_clock(&mut self, clock: Clock) {
-        self.clock = clock;
     }
 
     /// Whether a safeguard is on; a run can switch it off to show its effect.

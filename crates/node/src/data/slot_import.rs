@@ -94,7 +94,7 @@ impl Data {
         if fits {
             self.select(database);
             if let Some(usual) = self.settings.rename_command.with_usual_name(command) {
-                self.apply_write(&usual);
+                self.apply_write(&usual, cx.clock);
             }
             self.propagate(command.clone(), cx);
         }

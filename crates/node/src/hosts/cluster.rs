@@ -7,7 +7,7 @@ use rcsim_protocol::{NodeIx, Offset, Slot, SlotSet};
 
 use super::data::DataHostParts;
 use crate::cluster::{Cluster, ClusterHost, DataView, Resync};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::keyspace::Bytes;
 use crate::event_loop::EventLoop;
@@ -51,8 +51,8 @@ impl DataView for Data {
         Data::is_replicating(self)
     }
 
-    fn master_silence_s(&self) -> i64 {
-        Data::master_silence_s(self)
+    fn master_silence_s(&self, clock: Clock) -> i64 {
+        Data::master_silence_s(self, clock)
     }
 }
 
@@ -69,7 +69,6 @@ impl ClusterHostParts<'_> {
     /// reach them through this method.
     fn wake(&mut self) -> (&mut Data, &mut Server, &mut SlotMigrations) {
         self.event_loop.rest = Rest::Awake;
-        self.event_loop.share_clock(self.data, self.server, self.migrations);
         (self.data, self.server, self.migrations)
     }
 }
@@ -121,13 +120,15 @@ impl ClusterHost for ClusterHostParts<'_> {
     }
 
     fn pause_writes(&mut self, until_ms: i64) {
+        let clock = self.event_loop.clock;
         let (data, server, _) = self.wake();
-        server.pause_for_failover(until_ms, data);
+        server.pause_for_failover(until_ms, data, clock);
     }
 
     fn resume_writes(&mut self) {
+        let clock = self.event_loop.clock;
         let (data, server, _) = self.wake();
-        server.end_pause_for_failover(data);
+        server.end_pause_for_failover(data, clock);
     }
 
     fn publish(&mut self, channel: &Bytes, message: &Bytes, cluster: &Cluster, cx: &mut Context<'_>) {

@@ -111,7 +111,7 @@ impl SlotMigrations {
     ) {
         // A pause or a demotion earlier in this turn has ended the job.
         self.review(&mut MigrationParts { cluster, data, host }, cx);
-        let now_s = self.clock.cached_s();
+        let now_s = cx.clock.cached_s();
         for command in commands {
             let Some(job) = self.find_running_job(|job| job.channel() == Some(channel)) else { return };
             job.heard_s = now_s;
@@ -236,7 +236,7 @@ impl SlotMigrations {
                 cx.effects.push(Effect::SlotConnection(connection, SlotConnectionOutput::Close));
             }
             SlotChannel::Accepted(client) => {
-                parts.host.forget_client(client, parts.data);
+                parts.host.forget_client(client, parts.data, cx.clock);
                 // Another job may share the connection, and must fail too.
                 self.handle_client_disconnect(client, parts, cx);
                 cx.effects.post(Effect::Client(client, ClientOutput::Close));

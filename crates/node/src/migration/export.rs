@@ -9,7 +9,7 @@ use rcsim_protocol::{Change, Command, NodeId, NodeIx, SlotSet};
 
 use super::connection::build_syncslots_message;
 use super::{AskedSlots, Job, JobEnd, JobStage, MigrationParts, SlotMigrations};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::slot_channel::SlotChannel;
 
 /// Redis starts the write pause once at most this many bytes are unsent
@@ -29,7 +29,7 @@ impl SlotMigrations {
     ) {
         let name = NodeId::from_random(cx.chance.id_bits());
         let end = JobEnd::Export { channel: self.allocate_channel(), paused_until_ms: None };
-        let job = Job::new(name, asked, end, target, self.clock);
+        let job = Job::new(name, asked, end, target, cx.clock);
         self.add_job(job.clone(), cx);
         self.connect_to_peer(&job, parts, cx);
     }
@@ -84,7 +84,7 @@ impl SlotMigrations {
             && parts.data.unsent_export_bytes(channel) <= self.max_unsent_bytes_for_pause()
         {
             let pause = 2 * self.settings.cluster_manual_failover_timeout;
-            self.pause_writes_until(channel, self.clock.now_ms + pause, parts);
+            self.pause_writes_until(channel, cx.clock.now_ms + pause, parts, cx.clock);
             parts.data.queue_for_export_target(channel, build_syncslots_message("PAUSED"));
             self.set_job_stage(job.name, JobStage::Paused, cx);
         }
@@ -103,26 +103,32 @@ impl SlotMigrations {
         parts: &mut MigrationParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        let now_ms = self.clock.now_ms;
+        let now_ms = cx.clock.now_ms;
         if job.is_pause_over(now_ms) {
             return self.fail_job(job, SlotMigrationFailure::PauseOver, parts, cx);
         }
         if !self.behaviour.has(Change::TargetsFetchSlots) {
-            self.pause_writes_until(channel, now_ms + TAKEOVER_MS, parts);
+            self.pause_writes_until(channel, now_ms + TAKEOVER_MS, parts, cx.clock);
         }
         parts.data.queue_for_export_target(channel, build_syncslots_message("FAILOVER-GRANTED"));
         self.set_job_stage(job.name, JobStage::Granted, cx);
     }
 
     /// Starts or extends a job's write pause; never shortens it.
-    fn pause_writes_until(&mut self, channel: SlotChannel, until_ms: i64, parts: &mut MigrationParts<'_>) {
-        let cached_ms = self.clock.cached_ms;
+    fn pause_writes_until(
+        &mut self,
+        channel: SlotChannel,
+        until_ms: i64,
+        parts: &mut MigrationParts<'_>,
+        clock: Clock,
+    ) {
+        let cached_ms = clock.cached_ms;
         let Some(job) = self.find_running_job(|job| job.channel() == Some(channel)) else { return };
         job.paused_ms.get_or_insert(cached_ms);
         let JobEnd::Export { paused_until_ms, .. } = &mut job.end else { return };
         let until_ms = paused_until_ms.map_or(until_ms, |before| before.max(until_ms));
         *paused_until_ms = Some(until_ms);
-        parts.host.pause_writes(until_ms, parts.data);
+        parts.host.pause_writes(until_ms, parts.data, clock);
     }
 
     /// Runs an export's timers every 100 ms: starts the snapshot when no other child runs, starts the write pause when
@@ -193,7 +199,7 @@ impl SlotMigrations {
         self.close_channel(channel, parts, cx);
         let pauses = |job: &Job| matches!(job.end, JobEnd::Export { paused_until_ms: Some(_), .. });
         if !self.running().any(pauses) {
-            parts.host.unpause_writes(parts.data);
+            parts.host.unpause_writes(parts.data, cx.clock);
         }
     }
 

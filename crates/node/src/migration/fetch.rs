@@ -26,7 +26,7 @@ impl SlotMigrations {
         self.cancel_task("new import requested", parts, cx);
         let name = NodeId::from_random(cx.chance.id_bits());
         let end = JobEnd::Import { channel: self.allocate_channel() };
-        let mut job = Job::new(name, asked, end, source, self.clock);
+        let mut job = Job::new(name, asked, end, source, cx.clock);
         self.seen_pauses = parts.host.count_other_pauses();
         if parts.data.is_paused() {
             job.stage = JobStage::Retries;
@@ -78,7 +78,7 @@ impl SlotMigrations {
         self.seen_pauses = parts.host.count_other_pauses();
         self.replicate_export(&asked.slots, parts.data);
         parts.data.add_export(channel, asked.slots.clone());
-        self.add_job(Job::new(name, asked, end, target, self.clock), cx);
+        self.add_job(Job::new(name, asked, end, target, cx.clock), cx);
     }
 
     /// Reconnects a failed import to its source, if the retry delay has passed.
@@ -91,7 +91,7 @@ impl SlotMigrations {
         if parts.data.is_paused() {
             return;
         }
-        let (clock, channel) = (self.clock, self.allocate_channel());
+        let (clock, channel) = (cx.clock, self.allocate_channel());
         let is_due = |other: &Job| other.name == job.name && clock.cached_s() - other.updated_s >= RETRY_S;
         let Some(entry) = self.find_running_job(is_due) else { return };
         (entry.end, entry.stage) = (JobEnd::Import { channel }, JobStage::Connecting);

@@ -32,7 +32,7 @@ impl SlotMigrations {
     ) {
         data.begin_import(name, &asked.ranges);
         let end = JobEnd::Import { channel: SlotChannel::Accepted(client) };
-        self.add_job(Job::new(name, asked, end, source, self.clock), cx);
+        self.add_job(Job::new(name, asked, end, source, cx.clock), cx);
     }
 
     /// Handles a write or a SYNCSLOTS message from the source. Returns `Break` when the source grants the slots.
@@ -198,7 +198,7 @@ impl SlotMigrations {
         if command.is(2, "establish") {
             if let Ok(order) = self.parse_establish_command(command, true, cluster, cx) {
                 data.begin_import(order.name, &order.asked.ranges);
-                let job = Job::new(order.name, order.asked, JobEnd::Watched, master, self.clock);
+                let job = Job::new(order.name, order.asked, JobEnd::Watched, master, cx.clock);
                 self.add_job(job, cx);
             }
         } else if command.is(2, "finish") {
@@ -219,7 +219,7 @@ impl SlotMigrations {
             if !self.running().any(|job| job.name == import.name) {
                 let asked = AskedSlots { slots: import.slots(), ranges: import.ranges.clone() };
                 let master = cluster.my_master().unwrap_or(cluster.me());
-                self.add_job(Job::new(import.name, asked, JobEnd::Watched, master, self.clock), cx);
+                self.add_job(Job::new(import.name, asked, JobEnd::Watched, master, cx.clock), cx);
                 self.seen_topology = None;
             }
         }

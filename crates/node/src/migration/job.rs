@@ -6,7 +6,7 @@ use rcsim_observe::reason::{SlotMark, SlotMigrationFailure};
 use rcsim_protocol::{Command, NodeId, NodeIx, Slot, SlotSet};
 
 use super::AskedSlots;
-use crate::clock::Clock;
+use crate::context::Clock;
 use crate::data::keyspace::DatabaseId;
 use crate::data::slot_channel::SlotChannel;
 

@@ -31,9 +31,8 @@ use rcsim_observe::MovedSlots;
 use rcsim_observe::reason::{SlotMark, SlotMigrationFailure, SlotMigrationStage};
 use rcsim_protocol::{Behaviour, Change, Command, NodeId, NodeIx, Reply, Settings, Slot, SlotSet};
 
-use crate::clock::Clock;
 use crate::cluster::Cluster;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::input::ConnectionId;
 use crate::text::arguments::parse_slot_argument;
@@ -45,13 +44,13 @@ const REMEMBERED_BY_REDIS: usize = 32;
 /// The calls that slot migration makes to the server part, which has the clients.
 pub(crate) trait MigrationHost {
     /// Frees all state of a client. The caller closes the socket.
-    fn forget_client(&mut self, client: ConnectionId, data: &mut Data);
+    fn forget_client(&mut self, client: ConnectionId, data: &mut Data, clock: Clock);
     /// Pauses client writes until this Unix time in ms, while the target takes the slots over (DV-58).
-    fn pause_writes(&mut self, until_ms: i64, data: &mut Data);
+    fn pause_writes(&mut self, until_ms: i64, data: &mut Data, clock: Clock);
     /// The number of client pauses so far that slot migration has not asked for.
     fn count_other_pauses(&self) -> u32;
     /// Ends the write pause that slot migration asked for.
-    fn unpause_writes(&mut self, data: &mut Data);
+    fn unpause_writes(&mut self, data: &mut Data, clock: Clock);
 }
 
 /// The other parts of the node, lent to slot migration for one step.
@@ -66,7 +65,6 @@ pub(crate) struct MigrationParts<'a> {
 pub(crate) struct SlotMigrations {
     settings: Arc<Settings>,
     behaviour: Behaviour,
-    clock: Clock,
     /// All jobs, newest first.
     jobs: Vec<Job>,
     /// The number of outgoing connections opened so far.
@@ -86,11 +84,10 @@ pub(crate) struct SlotMigrations {
 
 impl SlotMigrations {
     /// The state of a process that has just started: no jobs.
-    pub(crate) fn new(settings: Arc<Settings>, behaviour: Behaviour, clock: Clock) -> SlotMigrations {
+    pub(crate) fn new(settings: Arc<Settings>, behaviour: Behaviour) -> SlotMigrations {
         SlotMigrations {
             settings,
             behaviour,
-            clock,
             jobs: Vec::new(),
             opened: 0,
             seen_topology: None,
@@ -106,11 +103,6 @@ impl SlotMigrations {
     pub(crate) fn set_settings(&mut self, settings: &Arc<Settings>) {
         self.settings = Arc::clone(settings);
         self.forget_old_jobs();
-    }
-
-    /// Copies the node's clock into this part.
-    pub(crate) fn set_clock(&mut self, clock: Clock) {
-        self.clock = clock;
     }
 
     /// The slots that this node has handed over to `target`.
@@ -190,7 +182,7 @@ impl SlotMigrations {
 
     /// Moves a job to a new stage, and emits an event for the major stages.
     fn set_job_stage(&mut self, name: NodeId, stage: JobStage, cx: &mut Context<'_>) {
-        let clock = self.clock;
+        let clock = cx.clock;
         let Some(job) = self.find_running_job(|job| job.name == name) else { return };
         (job.stage, job.updated_s) = (stage, clock.cached_s());
         job.ended_ms = stage.is_over().then_some(clock.cached_ms);
@@ -259,7 +251,7 @@ impl SlotMigrations {
     #[inline(never)]
     fn tick_running_jobs(&mut self, is_second: bool, parts: &mut MigrationParts<'_>, cx: &mut Context<'_>) {
         for job in self.running_jobs(|_| true) {
-            if job.has_peer_timed_out(self.clock.cached_s(), self.settings.repl_timeout) {
+            if job.has_peer_timed_out(cx.clock.cached_s(), self.settings.repl_timeout) {
                 self.fail_job(&job, SlotMigrationFailure::Silent, parts, cx);
             } else if matches!(job.end, JobEnd::Export { .. }) {
                 self.export_cron(&job, is_second, parts, cx);
@@ -311,7 +303,7 @@ impl SlotMigrations {
         parts: &mut MigrationParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        let clock = self.clock;
+        let clock = cx.clock;
         let selects = |other: &Job| other.name == job.name;
         let Some(entry) = self.find_running_job(selects) else { return };
         entry.stage = match why {

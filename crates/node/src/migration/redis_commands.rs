@@ -121,7 +121,7 @@ impl SlotMigrations {
             JobEnd::Import { .. } => ("import", other, me),
             JobEnd::Watched => ("import", String::new(), other),
         };
-        let now_ms = self.clock.cached_ms;
+        let now_ms = cx.clock.cached_ms;
         let paused_ms = job.paused_ms.map_or(0, |since| job.ended_ms.unwrap_or(now_ms) - since);
         let pairs = [
             ("id", Reply::bulk(job.name.to_string())),

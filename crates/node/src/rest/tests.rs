@@ -101,7 +101,7 @@ fn play(story: &[Step], version: Version, me: NodeIx, may_rest: bool) -> (Vec<St
     let formed =
         Formed { process, me, table: formed_table(version, &mut peers.registry), current_epoch: Epoch(3) };
     let (registry, effects) = (&mut peers.registry, &mut Effects::new());
-    let mut node = Node::formed(formed, &mut Context { now_ms: START_MS, registry, chance, effects });
+    let mut node = Node::formed(formed, &mut Context::new(START_MS, registry, chance, effects));
     let mut connect = |peer: NodeIx| {
         node.add_established_link_at_boot(peer, ip(peer), ip(me), false, START_MS);
         node.add_established_link_at_boot(peer, ip(peer), ip(me), true, START_MS)
@@ -121,7 +121,7 @@ fn play(story: &[Step], version: Version, me: NodeIx, may_rest: bool) -> (Vec<St
         }
         rests += usize::from(matches!(node.event_loop.rest, Rest::Until(_)));
         let (registry, effects) = (&mut peers.registry, &mut Effects::new());
-        node.handle(input, &mut Context { now_ms, registry, chance, effects });
+        node.handle(input, &mut Context::new(now_ms, registry, chance, effects));
         format!("{:?}", effects.as_slice())
     });
     (effects.collect(), rests)

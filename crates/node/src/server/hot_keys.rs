@@ -9,7 +9,7 @@ use rcsim_protocol::{Command, Reply, SlotSet, key_slot};
 
 use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::keyspace::Bytes;
 use crate::input::ConnectionId;
@@ -121,22 +121,22 @@ impl HotKeys {
 impl Server {
     /// The tracking session, unless it has stopped.
     #[inline]
-    pub(super) fn active_hot_keys(&mut self) -> Option<&mut HotKeys> {
-        self.hot_keys.as_deref_mut().filter(|session| self.clock.cached_ms < session.ends_ms)
+    pub(super) fn active_hot_keys(&mut self, clock: Clock) -> Option<&mut HotKeys> {
+        self.hot_keys.as_deref_mut().filter(|session| clock.cached_ms < session.ends_ms)
     }
 
     /// Notes the simulated time of the running command.
-    pub(super) fn count_duration_for_hot_keys(&mut self, micros: u64) {
-        if let Some(session) = self.active_hot_keys() {
+    pub(super) fn count_duration_for_hot_keys(&mut self, micros: u64, clock: Clock) {
+        if let Some(session) = self.active_hot_keys(clock) {
             session.running.micros += micros;
         }
     }
 
     /// Notes that EXEC has begun its reply, an array of `length` elements.
-    pub(super) fn begin_exec_for_hot_keys(&mut self, connection: ConnectionId, length: usize) {
+    pub(super) fn begin_exec_for_hot_keys(&mut self, connection: ConnectionId, length: usize, clock: Clock) {
         if self.hot_keys.is_some() {
             let header = if self.gets_replies(connection) { format!("*{length}\r\n").len() } else { 0 };
-            if let Some(session) = self.active_hot_keys() {
+            if let Some(session) = self.active_hot_keys(clock) {
                 session.running.exec_bytes = EXEC_BYTES + header as u64;
             }
         }
@@ -155,7 +155,7 @@ impl Server {
         let (is_in_exec, is_in_script) = (self.transaction.is_some(), self.scripts.protocol().is_some());
         let (is_suspended, gets_replies) = (self.is_suspended(data), self.gets_replies(connection));
         let protocol = self.resp_version(connection);
-        let Some(session) = self.active_hot_keys() else { return };
+        let Some(session) = self.active_hot_keys(cx.clock) else { return };
         let reply_bytes = reply.map_or(0, |reply| reply.resp_len(protocol));
         if is_in_script {
             // Redis counts the calls of a script by themselves only inside a transaction, and without a request.
@@ -188,7 +188,7 @@ impl Server {
         cx: &mut Context<'_>,
     ) {
         if let Some((declaration, command)) =
-            self.active_hot_keys().and_then(|it| it.running.suspended.take())
+            self.active_hot_keys(cx.clock).and_then(|it| it.running.suspended.take())
         {
             self.count_call_for_hot_keys(connection, (declaration, &command), Some(reply), data, cx);
         }
@@ -202,7 +202,7 @@ impl Server {
         command: &Command,
         cx: &mut Context<'_>,
     ) {
-        let Some(session) = self.active_hot_keys() else { return };
+        let Some(session) = self.active_hot_keys(cx.clock) else { return };
         let is_in_transaction = &mut session.running.is_in_replicated_transaction;
         *is_in_transaction = declaration.name == "multi" || *is_in_transaction && declaration.name != "exec";
         let bytes = if *is_in_transaction { EXEC_BYTES } else { command.resp_len() };

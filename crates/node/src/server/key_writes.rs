@@ -44,7 +44,7 @@ impl Server {
             return;
         }
         let earlier_replies = self.clients.session(connection).map_or(0, |session| session.sent_replies);
-        let (keyspace, clock_ms) = (data.keyspace(), self.clock.key_ms());
+        let (keyspace, clock_ms) = (data.keyspace(), cx.clock.key_ms());
         let keys = declaration
             .keys
             .of(command)

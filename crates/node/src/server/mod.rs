@@ -40,8 +40,8 @@ use std::sync::Arc;
 use rcsim_protocol::settings::UserLines;
 use rcsim_protocol::{Behaviour, Change, Rule, Settings, Version};
 
-use crate::clock::Clock;
 use crate::cluster::Cluster;
+use crate::context::Clock;
 use crate::data::Data;
 use crate::input::ConnectionId;
 use crate::migration::SlotMigrations;
@@ -82,7 +82,6 @@ pub(crate) struct Server {
     settings: Arc<Settings>,
     /// The server version, and the safeguards that are switched off.
     behaviour: Behaviour,
-    clock: Clock,
     acl: Acl,
     /// The error in the ACL users found at startup, if any; the process exits because of it.
     users_error: Option<String>,
@@ -120,7 +119,7 @@ pub(crate) struct Server {
 
 impl Server {
     /// Creates the server state of a process that has just started.
-    pub(crate) fn new(settings: Arc<Settings>, behaviour: Behaviour, clock: Clock) -> Server {
+    pub(crate) fn new(settings: Arc<Settings>, behaviour: Behaviour) -> Server {
         let version = behaviour.version;
         let acl = Acl::new(&settings, version);
         let users_error = acl.as_ref().err().cloned();
@@ -134,7 +133,6 @@ impl Server {
             file_savers: Vec::new(),
             settings,
             behaviour,
-            clock,
             clients: Clients::default(),
             transaction: None,
             scripts: Scripts::default(),
@@ -177,8 +175,14 @@ impl Server {
     }
 
     /// Registers a new client connection.
-    pub(crate) fn open(&mut self, connection: ConnectionId, remote: SocketAddr, authenticated: bool) {
-        self.clients.open(connection, remote, authenticated, self.clock.cached_ms);
+    pub(crate) fn open(
+        &mut self,
+        connection: ConnectionId,
+        remote: SocketAddr,
+        authenticated: bool,
+        clock: Clock,
+    ) {
+        self.clients.open(connection, remote, authenticated, clock.cached_ms);
     }
 
     /// The number of connected clients.
@@ -209,11 +213,6 @@ impl Server {
     /// Replaces the settings; the node does this for all its parts at once.
     pub(crate) fn set_settings(&mut self, settings: &Arc<Settings>) {
         self.settings = Arc::clone(settings);
-    }
-
-    /// Updates the clock; the node does this for all its parts at once.
-    pub(crate) fn set_clock(&mut self, clock: Clock) {
-        self.clock = clock;
     }
 
     /// Whether a MIGRATE (MG-1) or a script (CM-32) is suspended midway. No other command may touch the data then.

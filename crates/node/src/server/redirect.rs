@@ -7,7 +7,7 @@ use rcsim_protocol::settings::EndpointType;
 use rcsim_protocol::{Change, NodeIx, Reply, Rule, Slot, key_slot};
 
 use crate::cluster::Cluster;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::keyspace::DatabaseId;
 use crate::server::Server;
@@ -125,7 +125,7 @@ impl Server {
             return Some(try_again_error());
         }
         if let Some(target) = cluster.migrating().get(&slot).filter(|_| mine || reads_for_master) {
-            let (there, missing) = self.count_present_keys(keys, command, data);
+            let (there, missing) = self.count_present_keys(keys, command, data, cx.clock);
             return match (there, missing) {
                 (_, 0) if reads_for_master && command.writes => {
                     Some(self.format_redirect("MOVED", slot, owner, cluster, cx))
@@ -138,7 +138,7 @@ impl Server {
         }
         if comes && (command.asking || !self.keeps(Rule::AskingComesFirst)) {
             let several = keys.clone().zip(keys.clone().skip(1)).any(|((_, one), (_, next))| one != next);
-            let missing = self.count_present_keys(keys, command, data).1;
+            let missing = self.count_present_keys(keys, command, data, cx.clock).1;
             return (several && missing > 0 && self.keeps(Rule::AllKeysOrNone)).then(try_again_error);
         }
         let reads_here =
@@ -156,12 +156,13 @@ impl Server {
         keys: impl Iterator<Item = (DatabaseId, &'a [u8])>,
         command: CommandTraits,
         data: &Data,
+        clock: Clock,
     ) -> (usize, usize) {
         if command.is_shard_channel || !command.needs_keys {
             return (0, 0);
         }
         keys.fold((0, 0), |(there, missing), (database, key)| {
-            if data.is_live_key(database, key) { (there + 1, missing) } else { (there, missing + 1) }
+            if data.is_live_key(database, key, clock) { (there + 1, missing) } else { (there, missing + 1) }
         })
     }
 

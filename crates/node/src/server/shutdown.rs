@@ -6,7 +6,7 @@ use rcsim_observe::Event;
 use rcsim_protocol::settings::ShutdownOptions;
 use rcsim_protocol::{Change, Command, Reply};
 
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::input::ConnectionId;
 use crate::server::Server;
@@ -93,10 +93,10 @@ impl Server {
             (options.save, options.no_save) = (false, true);
         }
         let waits = !options.now && self.settings.shutdown_timeout != 0 && !data.are_replicas_caught_up();
-        let waits_until_ms = waits.then_some(self.clock.cached_ms + 1000 * self.settings.shutdown_timeout);
+        let waits_until_ms = waits.then_some(cx.clock.cached_ms + 1000 * self.settings.shutdown_timeout);
         self.shutdown = Some(Shutdown { options, waits_until_ms, clients: client.into_iter().collect() });
         if waits {
-            self.pause_clients(PausePurpose::Shutdown, Paused::Writes, i64::MAX, data);
+            self.pause_clients(PausePurpose::Shutdown, Paused::Writes, i64::MAX, data, cx.clock);
             cx.emit(Event::ShutdownWaits);
         }
         !waits
@@ -114,9 +114,9 @@ impl Server {
 
     /// Ends a shutdown's wait if the replicas have caught up or `shutdown-timeout` has passed. Returns whether it did.
     #[inline]
-    pub(crate) fn end_shutdown_wait(&mut self, data: &Data) -> bool {
+    pub(crate) fn end_shutdown_wait(&mut self, data: &Data, clock: Clock) -> bool {
         let Some(shutdown) = &mut self.shutdown else { return false };
-        let is_over = |until_ms: &mut i64| self.clock.cached_ms >= *until_ms || data.are_replicas_caught_up();
+        let is_over = |until_ms: &mut i64| clock.cached_ms >= *until_ms || data.are_replicas_caught_up();
         shutdown.waits_until_ms.take_if(is_over).is_some()
     }
 
@@ -127,7 +127,7 @@ impl Server {
         cx: &mut Context<'_>,
     ) -> Option<Vec<ConnectionId>> {
         let shutdown = self.shutdown.take()?;
-        self.unpause_clients(PausePurpose::Shutdown, data);
+        self.unpause_clients(PausePurpose::Shutdown, data, cx.clock);
         cx.emit(Event::ShutdownCancelled);
         Some(shutdown.clients)
     }

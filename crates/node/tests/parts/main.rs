@@ -12,7 +12,7 @@ const PARTS: [&str; 5] = ["text", "data", "cluster", "migration", "server"];
 
 /// The modules that every part may use: the node's inputs, effects and context, and the command table. The hub (`node`,
 /// `hosts`, `commands`, and the other files with methods of `Node`) is not among them.
-const SHARED: [&str; 7] = ["clock", "command_table", "context", "drafts", "effect", "input", "prefetch"];
+const SHARED: [&str; 6] = ["command_table", "context", "drafts", "effect", "input", "prefetch"];
 
 /// The types that hold the state of a part.
 const TYPES: [(&str, &str); 4] =

@@ -211,8 +211,7 @@ impl Bench {
         make: impl FnOnce(&mut Context<'_>) -> Result<Node, E>,
     ) -> Result<Bench, E> {
         let mut effects = Effects::new();
-        let node =
-            make(&mut Context { now_ms, registry: &mut registry, chance: &mut dice, effects: &mut effects })?;
+        let node = make(&mut Context::new(now_ms, &mut registry, &mut dice, &mut effects))?;
         let effects = effects.drain().collect();
         let mut bench = Bench { node, registry, dice, now_ms, effects, links: Vec::new() };
         let at_start = std::mem::take(&mut bench.effects);
@@ -224,15 +223,8 @@ impl Bench {
     /// Hands in one input and keeps its effects.
     pub(crate) fn input(&mut self, input: Input) {
         let mut effects = Effects::new();
-        self.node.handle(
-            input,
-            &mut Context {
-                now_ms: self.now_ms,
-                registry: &mut self.registry,
-                chance: &mut self.dice,
-                effects: &mut effects,
-            },
-        );
+        self.node
+            .handle(input, &mut Context::new(self.now_ms, &mut self.registry, &mut self.dice, &mut effects));
         self.effects = effects.drain().collect();
     }
 

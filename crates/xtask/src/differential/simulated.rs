@@ -93,7 +93,7 @@ impl Simulated {
         let formed = Formed { process, me, table: vec![member].into(), current_epoch: Epoch(0) };
         let (mut dice, mut effects) = (SeededDice(Streams::new(1).stream("node", &[])), Effects::new());
         let (registry_lent, chance) = (&mut registry, &mut dice);
-        let mut out = Context { now_ms, registry: registry_lent, chance, effects: &mut effects };
+        let mut out = Context::new(now_ms, registry_lent, chance, &mut effects);
         let node = Node::formed(formed, &mut out);
         Simulated {
             node,
@@ -182,7 +182,7 @@ impl Simulated {
     fn let_act(&mut self, act: impl FnOnce(&mut Node, &mut Context<'_>)) -> Vec<Input> {
         let mut effects = Effects::new();
         let (now_ms, registry, chance) = (self.now_ms, &mut self.registry, &mut self.dice);
-        act(&mut self.node, &mut Context { now_ms, registry, chance, effects: &mut effects });
+        act(&mut self.node, &mut Context::new(now_ms, registry, chance, &mut effects));
         let drained: Vec<Effect> = effects.drain().collect();
         drained.into_iter().filter_map(|effect| self.apply(effect)).collect()
     }

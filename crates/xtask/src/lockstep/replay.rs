@@ -248,12 +248,7 @@ impl<'a> Replay<'a> {
 
     fn boot(&mut self, now_ms: i64) -> Result<(), Stop> {
         let (mut effects, server) = (Effects::new(), self.server);
-        let cx = &mut Context {
-            now_ms,
-            registry: &mut self.registry,
-            chance: &mut self.choices,
-            effects: &mut effects,
-        };
+        let cx = &mut Context::new(now_ms, &mut self.registry, &mut self.choices, &mut effects);
         let model = Standalone::boot(
             self.settings.clone(),
             server.behaviour,
@@ -315,12 +310,7 @@ impl<'a> Replay<'a> {
         act: impl FnOnce(&mut Standalone, &mut Context<'_>) -> T,
     ) -> Result<T, Stop> {
         let (model, mut effects) = (self.model.as_mut().expect("the model has booted"), Effects::new());
-        let cx = &mut Context {
-            now_ms,
-            registry: &mut self.registry,
-            chance: &mut self.choices,
-            effects: &mut effects,
-        };
+        let cx = &mut Context::new(now_ms, &mut self.registry, &mut self.choices, &mut effects);
         let result = act(model, cx);
         let exit = model.exit_cause();
         effects.drain().try_for_each(|effect| self.apply(effect))?;

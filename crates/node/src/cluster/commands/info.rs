@@ -66,7 +66,7 @@ impl Cluster {
         cx: &mut Context<'_>,
     ) -> ReplyResult {
         let node = self.require_node_argument(command, 2, cx)?;
-        Ok(Reply::Integer(self.count_failure_reports(node).into()))
+        Ok(Reply::Integer(self.count_failure_reports(node, cx.clock).into()))
     }
 
     pub(super) fn countkeysinslot_command(&self, command: &Command, data: &impl DataView) -> ReplyResult {

@@ -11,7 +11,7 @@ use rcsim_protocol::{Change, Command, Epoch, NodeAddress, NodeFlags, Reply, Slot
 
 use super::check_max_arguments;
 use crate::cluster::{Cluster, ClusterHost, DataView};
-use crate::context::{Context, IdPurpose};
+use crate::context::{Clock, Context, IdPurpose};
 use crate::text::arguments::{ReplyResult, argument_for_error, integer, subcommand_syntax_error};
 use crate::text::wording::{WRONG_BASE_PORT, WRONG_BUS_PORT, Wording};
 
@@ -57,7 +57,7 @@ impl Cluster {
     pub(super) fn forget_command(&mut self, command: &Command, cx: &mut Context<'_>) -> ReplyResult {
         let node = match self.require_node_argument(command, 2, cx) {
             // Forgetting an already forgotten node succeeds in later versions (DV-3).
-            Err(_) if self.has(Change::ForgetSpreads) && self.is_forgotten(command, 2) => {
+            Err(_) if self.has(Change::ForgetSpreads) && self.is_forgotten(command, 2, cx.clock) => {
                 return Ok(Reply::ok());
             }
             found => found?,
@@ -68,7 +68,7 @@ impl Cluster {
         if !self.am_master() && self.my_master() == Some(node) {
             return Err(Reply::err("Can't forget my master!"));
         }
-        self.ban(cx.registry.id(node));
+        self.ban(cx.registry.id(node), cx.clock);
         self.delete_node(node, Departure::Forget, cx);
         self.defer_save_and_state_update();
         Ok(Reply::ok())
@@ -179,9 +179,9 @@ impl Cluster {
     }
 
     /// Whether the argument at `index` is the ID of a forgotten node that is still banned (DV-3).
-    fn is_forgotten(&mut self, command: &Command, index: usize) -> bool {
+    fn is_forgotten(&mut self, command: &Command, index: usize, clock: Clock) -> bool {
         let id = command.word(index).and_then(|word| std::str::from_utf8(word).ok()?.parse().ok());
-        id.is_some_and(|id| self.is_banned(id))
+        id.is_some_and(|id| self.is_banned(id, clock))
     }
 
     fn reset_id_and_epochs(&mut self, cx: &mut Context<'_>) {

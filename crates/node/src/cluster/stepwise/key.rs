@@ -70,7 +70,6 @@ impl Stepwise {
             shards,
             // Constant during a search.
             behaviour: _,
-            clock: _,
             settings: _,
             heartbeats: _,
             names: _,

@@ -6,7 +6,7 @@
 use rcsim_protocol::{Behaviour, Change, Command, Reply, Settings};
 
 use super::expiry::expiry_delete_command;
-use crate::clock::Clock;
+use crate::context::Clock;
 use crate::data::counts::DataCounts;
 use crate::data::execution::{Execution, Reach};
 use crate::data::key_events::{KeyNotice, select_database};

@@ -12,7 +12,7 @@ use rcsim_protocol::{Change, Command, Reply, Rule, key_slot};
 
 use super::keyspace::{Bytes, DatabaseId};
 use super::rdb;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::migration::exchange::{Exchange, ExchangeFailure, ExchangeStage, Exchanged, TargetId};
 use crate::effect::Effect;
@@ -85,8 +85,12 @@ impl Data {
         cx: &mut Context<'_>,
     ) -> Result<(), Reply> {
         let request = MigrateRequest::read(command)?;
-        let keys: Vec<Bytes> =
-            request.keys.iter().filter(|key| self.is_live_key(self.keyspace.id(), key)).cloned().collect();
+        let keys: Vec<Bytes> = request
+            .keys
+            .iter()
+            .filter(|key| self.is_live_key(self.keyspace.id(), key, cx.clock))
+            .cloned()
+            .collect();
         if keys.is_empty() {
             return Err(Reply::simple("NOKEY"));
         }
@@ -104,7 +108,7 @@ impl Data {
     ) {
         let (target, open) = self.connect_to_target(&request, cx);
         // Keys that have expired meanwhile are not sent (MG-2).
-        keys.retain(|key| self.is_live_key(self.keyspace.id(), key));
+        keys.retain(|key| self.is_live_key(self.keyspace.id(), key, cx.clock));
         let mut commands = Vec::with_capacity(keys.len() + 2);
         if !request.credentials.is_empty() {
             let words = std::iter::once(&b"AUTH"[..]).chain(request.credentials.iter().map(|word| &**word));
@@ -114,9 +118,10 @@ impl Data {
             commands.push(Command::new(["SELECT", &request.database.to_string()]));
         }
         let before = commands.len();
-        commands.extend(keys.iter().filter_map(|key| self.build_restore_command(key, request.replace)));
+        commands
+            .extend(keys.iter().filter_map(|key| self.build_restore_command(key, request.replace, cx.clock)));
         if !request.copy && !self.keeps(Rule::KeptUntilAccepted) {
-            self.delete_migrated_keys(&keys.iter().collect::<Vec<_>>());
+            self.delete_migrated_keys(&keys.iter().collect::<Vec<_>>(), cx.clock);
         }
         let timeout_ms = request.timeout_ms.unsigned_abs();
         let ends_at_connect_timeout = self.behaviour.has(Change::MigrateSeesConnectTimeout);
@@ -128,12 +133,10 @@ impl Data {
     }
 
     /// Builds the RESTORE-ASKING command for a key, with its remaining TTL in ms (MG-4).
-    fn build_restore_command(&self, key: &[u8], replace: bool) -> Option<Command> {
+    fn build_restore_command(&self, key: &[u8], replace: bool, clock: Clock) -> Option<Command> {
         let entry = self.keyspace.get(key)?;
-        let left = entry
-            .expires_at_ms
-            .map_or(0, |at| (at - self.clock.key_ms_or(self.clock.now_ms)).max(1))
-            .to_string();
+        let left =
+            entry.expires_at_ms.map_or(0, |at| (at - clock.key_ms_or(clock.now_ms)).max(1)).to_string();
         let payload = rdb::dump(&entry.value, &*self.settings, self.behaviour.version);
         let words = [&b"RESTORE-ASKING"[..], key, left.as_bytes(), &payload];
         Some(Command::new(words.into_iter().chain(replace.then_some(&b"REPLACE"[..]))))
@@ -145,7 +148,7 @@ impl Data {
         request: &MigrateRequest,
         cx: &mut Context<'_>,
     ) -> (MigrateTarget, Option<(String, Option<u16>)>) {
-        let (name, now_ms) = ((request.host.clone(), request.port.clone()), self.clock.now_ms);
+        let (name, now_ms) = ((request.host.clone(), request.port.clone()), cx.clock.now_ms);
         if let Some(target) = self.migration.kept.get_mut(&name) {
             target.last_use_ms = now_ms;
             return (*target, None);
@@ -172,7 +175,7 @@ impl Data {
     /// Closes cached MIGRATE connections that have been idle too long (MG-3).
     #[inline(never)]
     pub(crate) fn close_idle_migrate_connections(&mut self, cx: &mut Context<'_>) {
-        let now_ms = self.clock.cached_ms;
+        let now_ms = cx.clock.cached_ms;
         let idle = self.migration.kept.iter().filter(|(_, target)| now_ms - target.last_use_ms > IDLE_MS);
         for name in idle.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             self.close_migrate_connection(&name, cx);
@@ -197,7 +200,7 @@ impl Data {
         let arrived: Vec<&Bytes> = keys.iter().zip(replies).filter(is_accepted).map(|(key, _)| key).collect();
         let left = if request.copy { 0 } else { arrived.len() };
         if left > 0 && self.keeps(Rule::KeptUntilAccepted) {
-            self.delete_migrated_keys(&arrived);
+            self.delete_migrated_keys(&arrived, cx.clock);
         }
         let slot = key_slot(&request.keys[0]);
         if !replies.is_empty() {
@@ -219,13 +222,13 @@ impl Data {
         Some(refused.map_or_else(|| io_error_reply(stage), error))
     }
 
-    fn delete_migrated_keys(&mut self, keys: &[&Bytes]) {
+    fn delete_migrated_keys(&mut self, keys: &[&Bytes], clock: Clock) {
         for key in keys {
             self.keyspace.remove(key);
         }
-        self.keys().add_dirty(keys.len());
+        self.keys(clock).add_dirty(keys.len());
         let words = std::iter::once(&b"DEL"[..]).chain(keys.iter().map(|key| &***key));
-        self.keys().queue_propagation(Command::new(words));
+        self.keys(clock).queue_propagation(Command::new(words));
     }
 }
 

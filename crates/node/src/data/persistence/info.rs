@@ -4,6 +4,7 @@
 
 use std::fmt::Write;
 
+use crate::context::Clock;
 use crate::data::Data;
 
 /// Builds the `field:value` lines of an INFO section.
@@ -20,7 +21,7 @@ impl InfoLines {
 }
 
 impl Data {
-    pub(crate) fn format_persistence_section(&self) -> String {
+    pub(crate) fn format_persistence_section(&self, clock: Clock) -> String {
         let mut lines = InfoLines(String::new());
         let serves = self.serves_while_loading();
         lines.add_field("loading", u8::from(self.is_loading() && !serves));
@@ -31,8 +32,8 @@ impl Data {
         lines.add_field("current_fork_perc", "0.00");
         lines.add_field("current_save_keys_processed", 0);
         lines.add_field("current_save_keys_total", 0);
-        self.add_rdb_lines(&mut lines);
-        self.add_aof_lines(&mut lines);
+        self.add_rdb_lines(&mut lines, clock);
+        self.add_aof_lines(&mut lines, clock);
         if self.persistence.log.is_open() {
             self.add_aof_size_lines(&mut lines);
         }
@@ -47,8 +48,8 @@ impl Data {
         lines.0
     }
 
-    fn add_rdb_lines(&self, lines: &mut InfoLines) {
-        let (snapshots, now_s) = (&self.persistence.snapshots, self.clock.now_s());
+    fn add_rdb_lines(&self, lines: &mut InfoLines, clock: Clock) {
+        let (snapshots, now_s) = (&self.persistence.snapshots, clock.now_s());
         let child = snapshots.child.as_ref();
         lines.add_field("rdb_changes_since_last_save", self.unsaved_changes());
         let saves = child.is_some() || self.replication.has_full_sync_child();
@@ -63,12 +64,12 @@ impl Data {
         lines.add_field("rdb_last_load_keys_loaded", snapshots.loaded.0);
     }
 
-    fn add_aof_lines(&self, lines: &mut InfoLines) {
+    fn add_aof_lines(&self, lines: &mut InfoLines, clock: Clock) {
         let log = &self.persistence.log;
         lines.add_field("aof_enabled", u8::from(log.is_open()));
         lines.add_field("aof_rewrite_in_progress", u8::from(self.persistence.child.is_some()));
         lines.add_field("aof_rewrite_scheduled", u8::from(self.persistence.rewrite_scheduled));
-        let now_s = self.clock.now_s();
+        let now_s = clock.now_s();
         let running = log.rewrites.since_s.filter(|_| self.persistence.child.is_some());
         lines.add_field("aof_last_rewrite_time_sec", log.rewrites.took_s.unwrap_or(-1));
         lines.add_field("aof_current_rewrite_time_sec", running.map_or(-1, |since| now_s - since));

@@ -13,7 +13,7 @@ use super::files::FileNames;
 use super::log::LogState;
 use super::rewrite::TEMPORARY_FIRST_BASE;
 use super::source::{Files, LogSource, Source, read_data_files};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::disk::{DiskJob, DiskStep};
 use crate::data::keyspace::KeyEntry;
@@ -43,7 +43,7 @@ impl Data {
         cx: &mut Context<'_>,
     ) -> Result<Option<Source>, DataDamage> {
         let names = FileNames::new(&self.settings);
-        let skip_before_ms = is_master.then_some(self.clock.key_ms_or(self.clock.now_ms));
+        let skip_before_ms = is_master.then_some(cx.clock.key_ms_or(cx.clock.now_ms));
         let (files, source) =
             read_data_files(disk, &names, &self.settings, skip_before_ms, self.behaviour.version)?;
         let log = &mut self.persistence.log;
@@ -52,7 +52,7 @@ impl Data {
         if work.bytes == 0 {
             return Ok(Some(source));
         }
-        let (number, since_s) = (self.allocate_load_number(), self.clock.now_s());
+        let (number, since_s) = (self.allocate_load_number(), cx.clock.now_s());
         self.persistence.loading = Some(Loading { number, source, bytes: work.bytes, since_s });
         cx.emit(Event::LoadingStarted { bytes: work.bytes });
         cx.effects.push(Effect::Load { load: number, work, old_keys: 0 });
@@ -99,7 +99,7 @@ impl Data {
         self.take_records(loaded.records);
         self.imports = Imports::new(loaded.aux.imports);
         if let Some(position) = loaded.aux.stream {
-            self.restore_replication_position(position, loaded.expired, is_master);
+            self.restore_replication_position(position, loaded.expired, is_master, cx.clock);
         }
         cx.emit(Event::DataLoaded { from: DataSource::Snapshot, keys: self.keyspace.total_keys(), cut: 0 });
     }
@@ -127,7 +127,7 @@ impl Data {
             }
             self.take_records(records);
             let open = if self.keeps(Rule::OpenTransactionsAreCut) { &[][..] } else { &replay.without_end };
-            self.apply_writes(replay.commands.iter().chain(open));
+            self.apply_writes(replay.commands.iter().chain(open), cx.clock);
             if !replay.is_short {
                 continue;
             }
@@ -164,7 +164,7 @@ impl Data {
             let temporary = TEMPORARY_FIRST_BASE.to_owned();
             steps.extend([
                 DiskStep::Create { file: temporary.clone() },
-                DiskStep::Append { file: temporary.clone(), bytes: self.serialise_aof_base() },
+                DiskStep::Append { file: temporary.clone(), bytes: self.serialise_aof_base(cx.clock) },
                 DiskStep::Fsync { file: temporary.clone() },
                 DiskStep::Rename { from: temporary, to: names.path(&base) },
             ]);
@@ -184,13 +184,13 @@ impl Data {
         log.current_size = loaded.iter().map(|(_, length)| length).sum();
         log.base_size = base_size;
         (log.written, log.synced) = (written, written);
-        log.last_fsync_s = self.clock.cached_s();
+        log.last_fsync_s = cx.clock.cached_s();
         log.files = files;
         self.delete_aof_history_files(cx);
     }
 
     /// Sets up the AOF state of a node that a run starts as long-running: a base file and an empty incremental file.
-    pub(crate) fn init_long_running_aof(&mut self) {
+    pub(crate) fn init_long_running_aof(&mut self, clock: Clock) {
         let preamble = self.settings.aof_use_rdb_preamble;
         let log = &mut self.persistence.log;
         log.names = FileNames::new(&self.settings);
@@ -200,7 +200,7 @@ impl Data {
             log.files.add_incr_file(&names);
             log.state = LogState::On;
             log.needs_select = true;
-            log.last_fsync_s = self.clock.cached_s();
+            log.last_fsync_s = clock.cached_s();
         }
     }
 }

@@ -109,7 +109,7 @@ impl Data {
     /// Writes the AOF buffer, and fsyncs as `appendfsync` demands (AO-5 … AO-9). With `force`, the write is never
     /// postponed.
     pub(crate) fn flush_aof(&mut self, force: bool, cx: &mut Context<'_>) {
-        let (now_s, policy) = (self.clock.cached_s(), self.settings.appendfsync);
+        let (now_s, policy) = (cx.clock.cached_s(), self.settings.appendfsync);
         // Nothing is written while the AOF changes files; the turn flushes again afterwards. Writes after the start of a
         // rewrite are not in its base, and would be deleted with the old file.
         let is_changing_files = self.is_renaming_open_aof() || !force && self.is_opening_next_aof();
@@ -220,7 +220,7 @@ impl Data {
             if synced {
                 log.synced = log.written;
                 log.synced_until = log.written_until;
-                log.last_fsync_s = self.clock.cached_s();
+                log.last_fsync_s = cx.clock.cached_s();
             } else {
                 self.start_background_fsync_if_due(cx);
             }
@@ -243,7 +243,7 @@ impl Data {
 
     /// Starts a background fsync of the AOF if one is due (AO-6).
     fn start_background_fsync_if_due(&mut self, cx: &mut Context<'_>) {
-        let now_s = self.clock.cached_s();
+        let now_s = cx.clock.cached_s();
         let due = self.settings.appendfsync == AppendFsync::EverySec
             && now_s > self.persistence.log.last_fsync_s
             && !self.is_fsync_suspended()

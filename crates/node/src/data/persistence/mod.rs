@@ -30,7 +30,7 @@ use rcsim_protocol::{Command, Reply};
 
 use super::disk::{DiskJob, DiskRequest, DiskStep, DiskWaiter};
 use super::keyspace::{Bytes, DatabaseId};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::{Data, DataHost};
 use crate::effect::Effect;
 use snapshot::Snapshots;
@@ -86,7 +86,7 @@ impl Data {
         host: &mut impl DataHost,
         cx: &mut Context<'_>,
     ) {
-        if self.persistence.rewrite_scheduled && !self.has_child() && !self.is_rewrite_backing_off() {
+        if self.persistence.rewrite_scheduled && !self.has_child() && !self.is_rewrite_backing_off(cx.clock) {
             self.start_aof_rewrite(cx);
         }
         if self.is_saving_for_departed_replicas() {
@@ -96,7 +96,7 @@ impl Data {
             self.reap_aof_rewrite_child(cx);
             self.reap_bgsave_child(host, cx);
         } else {
-            let is_save_due = self.is_save_due();
+            let is_save_due = self.is_save_due(cx.clock);
             if is_save_due {
                 self.start_bgsave(cx);
             }
@@ -112,7 +112,7 @@ impl Data {
     }
 
     /// The AOF files that a long-running node has on its disk, as paths and contents; empty if the AOF is off.
-    pub(crate) fn files_of_long_running_node(&self) -> Vec<(String, Vec<u8>)> {
+    pub(crate) fn files_of_long_running_node(&self, clock: Clock) -> Vec<(String, Vec<u8>)> {
         let log = &self.persistence.log;
         if !log.is_open() {
             return Vec::new();
@@ -120,7 +120,10 @@ impl Data {
         let names = &log.names;
         let mut files = vec![(names.path(&names.manifest_name()), log.files.text().into_bytes())];
         files.extend(
-            log.files.base.iter().map(|file| (names.path(&file.name), self.serialise_aof_base().to_vec())),
+            log.files
+                .base
+                .iter()
+                .map(|file| (names.path(&file.name), self.serialise_aof_base(clock).to_vec())),
         );
         files.extend(log.files.incr.iter().map(|file| (names.path(&file.name), Vec::new())));
         files

@@ -9,7 +9,7 @@ use rcsim_protocol::{Command, Rule};
 use super::files::FileSet;
 use super::into_shared_bytes;
 use super::log::LogState;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::commands::rebuild::commands_to_recreate_key;
 use crate::data::disk::{DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
@@ -52,8 +52,8 @@ pub(crate) struct Rewrites {
 
 impl Data {
     /// Whether automatic rewrites are backing off after repeated failures, for 1, 2, 4 … 60 minutes (AO-12).
-    pub(super) fn is_rewrite_backing_off(&self) -> bool {
-        self.clock.cached_s() < self.persistence.log.rewrites.wait_until_s
+    pub(super) fn is_rewrite_backing_off(&self, clock: Clock) -> bool {
+        clock.cached_s() < self.persistence.log.rewrites.wait_until_s
     }
 
     /// Schedules an AOF rewrite for when no child is running, and clears the backoff.
@@ -73,7 +73,7 @@ impl Data {
         let large = log.current_size > settings.auto_aof_rewrite_min_size;
         let growth = (log.current_size * 100 / log.base_size.max(1)).saturating_sub(100);
         let due = percentage != 0 && large && growth >= percentage;
-        if due && !self.is_rewrite_backing_off() {
+        if due && !self.is_rewrite_backing_off(cx.clock) {
             self.start_aof_rewrite(cx);
         }
     }
@@ -82,7 +82,7 @@ impl Data {
     pub(in crate::data) fn start_aof_rewrite(&mut self, cx: &mut Context<'_>) {
         self.persistence.rewrite_scheduled = false;
         self.flush_aof(true, cx);
-        let (data, since_s) = (self.serialise_aof_base(), self.clock.now_s());
+        let (data, since_s) = (self.serialise_aof_base(cx.clock), cx.clock.now_s());
         let log = &mut self.persistence.log;
         log.rewrites.begun += 1;
         log.rewrites.since_s = Some(since_s);
@@ -141,7 +141,7 @@ impl Data {
             self.persistence.child = None;
             return self.note_aof_rewrite_failure(cx);
         }
-        let (preamble, now_s) = (self.settings.aof_use_rdb_preamble, self.clock.now_s());
+        let (preamble, now_s) = (self.settings.aof_use_rdb_preamble, cx.clock.now_s());
         let keeps_history = self.keeps(Rule::HistoryGoesLast);
         let log = &mut self.persistence.log;
         log.rewrites.took_s = log.rewrites.since_s.map(|since| now_s - since);
@@ -225,7 +225,7 @@ impl Data {
 
     fn note_aof_rewrite_failure(&mut self, cx: &mut Context<'_>) {
         cx.emit(Event::AofRewriteFailed);
-        let now_s = self.clock.cached_s();
+        let now_s = cx.clock.cached_s();
         let rewrites = &mut self.persistence.log.rewrites;
         rewrites.failures += 1;
         if rewrites.failures >= FAILURES_AT_ONCE {
@@ -244,7 +244,7 @@ impl Data {
         let waits = self.keeps(Rule::BaseComesFirst);
         let log = &mut self.persistence.log;
         log.state = if waits { LogState::WaitsForRewrite } else { LogState::On };
-        log.last_fsync_s = self.clock.cached_s();
+        log.last_fsync_s = cx.clock.cached_s();
         (log.write_error, log.fsync_error) = (None, None);
         (log.written, log.synced) = (0, 0);
         if self.has_child() {
@@ -284,9 +284,9 @@ impl Data {
     }
 
     /// The content of a new AOF base file: an RDB snapshot, or commands that rebuild the data (AO-1).
-    pub(super) fn serialise_aof_base(&self) -> Bytes {
+    pub(super) fn serialise_aof_base(&self, clock: Clock) -> Bytes {
         if self.settings.aof_use_rdb_preamble {
-            return self.serialise_rdb(None, true);
+            return self.serialise_rdb(None, true, clock);
         }
         into_shared_bytes(self.serialise_keyspace_as_commands())
     }

@@ -6,7 +6,7 @@
 use rcsim_observe::Event;
 
 use super::into_shared_bytes;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::SlotImport;
 use crate::data::disk::{DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
 use crate::data::keyspace::{Bytes, Keyspace};
@@ -107,7 +107,7 @@ impl Data {
 
     /// Reaps the background save child if it has exited, and records its result.
     pub(super) fn reap_bgsave_child(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
-        let now_s = self.clock.now_s();
+        let now_s = cx.clock.now_s();
         let snapshots = &mut self.persistence.snapshots;
         let Some(child) = snapshots.child.take_if(|child| child.succeeded.is_some()) else { return };
         snapshots.took_s = Some(now_s - child.since_s);
@@ -165,8 +165,13 @@ impl Data {
     }
 
     /// Serialises this node's data in RDB format.
-    pub(super) fn serialise_rdb(&self, stream: Option<StreamPosition>, aof_base: bool) -> Bytes {
-        self.serialise_keyspace_as_rdb(&self.keyspace, self.imports(), stream, aof_base)
+    pub(super) fn serialise_rdb(
+        &self,
+        stream: Option<StreamPosition>,
+        aof_base: bool,
+        clock: Clock,
+    ) -> Bytes {
+        self.serialise_keyspace_as_rdb(&self.keyspace, self.imports(), stream, aof_base, clock)
     }
 
     /// Serialises the given keyspace in RDB format.
@@ -176,12 +181,13 @@ impl Data {
         imports: &[SlotImport],
         stream: Option<StreamPosition>,
         aof_base: bool,
+        clock: Clock,
     ) -> Bytes {
         let used_memory = estimate_process_memory(keyspace);
         let made_by = self.behaviour.version;
         let aux = Aux {
             made_by,
-            created_s: self.clock.now_s(),
+            created_s: clock.now_s(),
             used_memory,
             stream,
             aof_base,
@@ -202,12 +208,12 @@ impl Data {
     }
 
     /// Whether a save point of the `save` setting is reached (RB-1).
-    pub(super) fn is_save_due(&self) -> bool {
-        let (snapshots, now_s) = (&self.persistence.snapshots, self.clock.cached_s());
+    pub(super) fn is_save_due(&self, clock: Clock) -> bool {
+        let (snapshots, now_s) = (&self.persistence.snapshots, clock.cached_s());
         let changes = self.unsaved_changes();
         let reached =
             |(seconds, least): &(u64, u64)| changes >= *least && now_s - snapshots.saved_s > *seconds as i64;
-        self.settings.save.iter().any(reached) && self.is_save_retry_allowed()
+        self.settings.save.iter().any(reached) && self.is_save_retry_allowed(clock)
     }
 
     /// The earliest Unix time in ms at which a save point can be reached without further writes.
@@ -218,14 +224,17 @@ impl Data {
         due_s.unwrap_or(i64::MAX).saturating_mul(1000)
     }
 
-    fn is_save_retry_allowed(&self) -> bool {
+    fn is_save_retry_allowed(&self, clock: Clock) -> bool {
         let snapshots = &self.persistence.snapshots;
-        !snapshots.has_failed || self.clock.cached_s() - snapshots.tried_s > RETRY_S
+        !snapshots.has_failed || clock.cached_s() - snapshots.tried_s > RETRY_S
     }
 
     /// Starts the save that BGSAVE SCHEDULE asked for, once no child is running (RB-1).
     pub(crate) fn start_scheduled_save(&mut self, cx: &mut Context<'_>) {
-        if self.persistence.snapshots.is_scheduled && !self.has_child() && self.is_save_retry_allowed() {
+        if self.persistence.snapshots.is_scheduled
+            && !self.has_child()
+            && self.is_save_retry_allowed(cx.clock)
+        {
             self.persistence.snapshots.is_scheduled = false;
             self.start_bgsave(cx);
         }
@@ -233,8 +242,8 @@ impl Data {
 
     /// Forks a child that saves an RDB snapshot (RB-2).
     pub(in crate::data) fn start_bgsave(&mut self, cx: &mut Context<'_>) {
-        let data = self.serialise_rdb(self.replication_position(), false);
-        let (since_s, size) = (self.clock.now_s(), data.len() as u64);
+        let data = self.serialise_rdb(self.replication_position(), false, cx.clock);
+        let (since_s, size) = (cx.clock.now_s(), data.len() as u64);
         let snapshots = &mut self.persistence.snapshots;
         snapshots.begun += 1;
         snapshots.tried_s = since_s;
@@ -281,7 +290,7 @@ impl Data {
     fn note_successful_save(&mut self, changes: u64, size: u64, cx: &mut Context<'_>) {
         let snapshots = &mut self.persistence.snapshots;
         snapshots.changes_saved = changes;
-        snapshots.saved_s = self.clock.now_s();
+        snapshots.saved_s = cx.clock.now_s();
         snapshots.has_failed = false;
         cx.emit(Event::RdbSaved { size });
     }
@@ -296,21 +305,21 @@ impl Data {
 
     /// Saves the final snapshot of a shutdown, which continues when the disk has answered.
     pub(crate) fn save_for_shutdown(&mut self, cx: &mut Context<'_>) {
-        let bytes = self.serialise_rdb(self.replication_position(), false);
+        let bytes = self.serialise_rdb(self.replication_position(), false, cx.clock);
         self.save_in_foreground(SavePurpose::Shutdown, bytes, cx);
     }
 
     /// Runs SAVE; the client gets its reply when the disk has answered.
     pub(in crate::data) fn start_save_for_client(&mut self, cx: &mut Context<'_>) {
         self.persistence.snapshots.begun += 1;
-        let bytes = self.serialise_rdb(self.replication_position(), false);
+        let bytes = self.serialise_rdb(self.replication_position(), false, cx.clock);
         self.save_in_foreground(SavePurpose::Save, bytes, cx);
     }
 
     /// Records that all keys were flushed. With save points configured, the RDB file is replaced in the same turn.
-    pub(in crate::data) fn note_flush(&mut self) {
-        let bytes =
-            (!self.settings.save.is_empty()).then(|| self.serialise_rdb(self.replication_position(), false));
+    pub(in crate::data) fn note_flush(&mut self, clock: Clock) {
+        let bytes = (!self.settings.save.is_empty())
+            .then(|| self.serialise_rdb(self.replication_position(), false, clock));
         let snapshots = &mut self.persistence.snapshots;
         (snapshots.was_flushed, snapshots.after_flush) = (true, bytes);
     }

@@ -10,7 +10,7 @@ use rcsim_protocol::{Behaviour, ReplicationId, Settings, Version};
 use super::damage::DataDamage;
 use super::files::FileNames;
 use super::source::{Files, Source, read_data_files};
-use crate::clock::Clock;
+use crate::context::Clock;
 use crate::data::Data;
 use crate::data::keyspace::{DatabaseId, Keyspace};
 use crate::data::rdb::RdbFault;
@@ -59,7 +59,7 @@ fn values(data: &Keyspace) -> StoredData {
 fn read(settings: &Settings, behaviour: Behaviour, disk: &Files) -> Result<Keyspace, DataDamage> {
     let (_, source) = read_data_files(disk, &FileNames::new(settings), settings, None, behaviour.version)?;
     let stream = ReplicationId::from_random([0; 3]);
-    let mut reader = Data::new(Arc::new(settings.clone()), behaviour, Clock::default(), stream);
+    let mut reader = Data::new(Arc::new(settings.clone()), behaviour, 0, stream);
     match source {
         Source::Snapshot(None) => {}
         Source::Snapshot(Some(snapshot)) => reader.take_records(snapshot.loaded?.records),
@@ -68,7 +68,7 @@ fn read(settings: &Settings, behaviour: Behaviour, disk: &Files) -> Result<Keysp
             for (index, file) in files.into_iter().enumerate() {
                 let replay = file.replay?;
                 reader.take_records(file.base.1);
-                reader.apply_writes(&replay.commands);
+                reader.apply_writes(&replay.commands, Clock::default());
                 if replay.is_short && (index < last || !settings.aof_load_truncated) {
                     return Err(DataDamage::EndsEarly(file.name));
                 }

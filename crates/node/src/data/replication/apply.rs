@@ -18,7 +18,7 @@ impl Data {
         host: &mut impl ReplicaHost,
         cx: &mut Context<'_>,
     ) {
-        self.replication.last_io_s = self.clock.cached_s();
+        self.replication.last_io_s = cx.clock.cached_s();
         for command in &chunk.commands {
             let in_transaction = !self.replication.transaction.is_empty()
                 || command.is(0, "multi") && self.is_known_command(command);
@@ -87,7 +87,7 @@ impl Data {
             if may_write {
                 self.seed_lfu_increments(cx);
                 self.select(self.replication.database);
-                self.apply_write(command);
+                self.apply_write(command, cx.clock);
                 self.append_to_aof(&sent, self.replication.database);
             }
         }

@@ -13,7 +13,7 @@ use rcsim_protocol::Reply;
 
 use super::master::ReplicaState;
 use super::{BulkPiece, Feed, Snapshot};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::{Data, DataHost};
 use crate::effect::{ClientOutput, Effect, Work};
 use crate::input::ConnectionId;
@@ -53,7 +53,7 @@ impl Data {
         };
         sync.is_done = true;
         if is_live_key {
-            return self.reap_full_sync_child();
+            return self.reap_full_sync_child(cx.clock);
         }
         self.replication.full_sync = None;
         let waits = |replica: &super::AttachedReplica| replica.state == ReplicaState::WaitsForEnd;
@@ -95,7 +95,7 @@ impl Data {
         if self.has_child() {
             return;
         }
-        let now_s = self.clock.cached_s();
+        let now_s = cx.clock.cached_s();
         let waiting = |replica: &super::AttachedReplica| match replica.state {
             ReplicaState::WaitsForStart(since) => Some(now_s - since),
             _ => None,
@@ -135,7 +135,7 @@ impl Data {
             length,
             keys,
             streamed: self.can_sync_diskless(),
-            created_s: self.clock.now_s(),
+            created_s: cx.clock.now_s(),
             imports: self.imports().to_vec(),
             open_slots: host.encode_open_slots(cx.registry),
         });
@@ -175,7 +175,7 @@ impl Data {
     ) {
         let Some(replica) = self.replication.replicas.get_mut(&connection) else { return };
         (replica.state, replica.sent) = (ReplicaState::WaitsForEnd, snapshot.offset);
-        replica.wrote_s = self.clock.cached_s();
+        replica.wrote_s = cx.clock.cached_s();
         self.replication.needs_select = true;
         let (id, offset) = (snapshot.id, snapshot.offset);
         cx.emit(Event::FullResync { offset });
@@ -201,7 +201,7 @@ impl Data {
 
     /// Sends one piece of a diskless snapshot to all replicas that wait for it.
     fn send_snapshot_piece(&mut self, piece: &Arc<BulkPiece>, cx: &mut Context<'_>) {
-        let now_s = self.clock.cached_s();
+        let now_s = cx.clock.cached_s();
         for (connection, replica) in &mut self.replication.replicas {
             if replica.state == ReplicaState::WaitsForEnd {
                 let feed = Feed::Bulk(Arc::clone(piece));
@@ -229,15 +229,15 @@ impl Data {
     /// Reaps the full sync child if it is done: its replicas go online (diskless), or start to receive the file
     /// (RP-20).
     #[inline]
-    pub(crate) fn reap_full_sync_child(&mut self) {
+    pub(crate) fn reap_full_sync_child(&mut self, clock: Clock) {
         if let Some(sync) = self.replication.full_sync.take_if(|sync| sync.is_done) {
-            self.advance_replicas_after_snapshot(&sync);
+            self.advance_replicas_after_snapshot(&sync, clock);
         }
     }
 
     #[cold]
-    fn advance_replicas_after_snapshot(&mut self, sync: &FullSync) {
-        let now_s = self.clock.cached_s();
+    fn advance_replicas_after_snapshot(&mut self, sync: &FullSync, clock: Clock) {
+        let now_s = clock.cached_s();
         for (_, replica) in &mut self.replication.replicas {
             if replica.state != ReplicaState::WaitsForEnd {
                 continue;
@@ -250,7 +250,7 @@ impl Data {
             }
         }
         self.replication.has_output = true;
-        self.refresh_good_replicas();
+        self.refresh_good_replicas(clock);
     }
 
     /// Whether the RDB child is saving only for replicas that have since disconnected.
@@ -263,7 +263,7 @@ impl Data {
     /// Sends a replica as much of the RDB file as its socket accepts. After the last byte the replica is online
     /// (RP-20).
     pub(super) fn send_rdb_file(&mut self, connection: ConnectionId, cx: &mut Context<'_>) {
-        let now_s = self.clock.cached_s();
+        let now_s = cx.clock.cached_s();
         let Some(replica) = self.replication.replicas.get_mut(&connection) else { return };
         let Some(snapshot) = replica.file.clone() else { return };
         while let ReplicaState::GetsFile(done) = replica.state
@@ -279,7 +279,7 @@ impl Data {
                 self.replication.has_output = true;
             }
         }
-        self.refresh_good_replicas();
+        self.refresh_good_replicas(cx.clock);
     }
 
     /// Cancels the full sync snapshot if no replica waits for it any more. A disk-based save continues if save points

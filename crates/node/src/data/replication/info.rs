@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use rcsim_protocol::{Change, Offset, ReplicationId, Reply};
 
 use super::{AttachedReplica, MasterLink};
+use crate::context::Clock;
 use crate::data::Data;
 
 impl Data {
@@ -34,16 +35,16 @@ impl Data {
     }
 
     /// Formats the replication section of INFO (CM-27).
-    pub(crate) fn format_replication_section(&self) -> String {
+    pub(crate) fn format_replication_section(&self, clock: Clock) -> String {
         let role = match self.replication.link.address() {
-            Some(master) => self.format_master_link_lines(master),
+            Some(master) => self.format_master_link_lines(master, clock),
             None => "role:master\r\n".to_owned(),
         };
-        role + &self.format_connected_replica_lines() + &self.format_offset_and_backlog_lines()
+        role + &self.format_connected_replica_lines(clock) + &self.format_offset_and_backlog_lines()
     }
 
-    fn format_master_link_lines(&self, master: SocketAddr) -> String {
-        let (replication, now_s) = (&self.replication, self.clock.cached_s());
+    fn format_master_link_lines(&self, master: SocketAddr, clock: Clock) -> String {
+        let (replication, now_s) = (&self.replication, clock.cached_s());
         let up = replication.link.is_up();
         let (status, last_io) = if up { ("up", now_s - replication.last_io_s) } else { ("down", -1) };
         let offset = self.replica_offset();
@@ -59,8 +60,8 @@ impl Data {
             master.port(),
             u8::from(replication.link.is_in_transfer()),
             self.format_sync_buffer_lines(),
-            self.format_sync_progress_lines(),
-            self.format_link_time_lines(),
+            self.format_sync_progress_lines(clock),
+            self.format_link_time_lines(clock),
             self.settings.replica_priority,
             u8::from(self.settings.replica_read_only),
             u8::from(self.settings.replica_announced),
@@ -85,11 +86,11 @@ impl Data {
     }
 
     /// Formats the lines of later versions about the times with and without a replication link.
-    fn format_link_time_lines(&self) -> String {
+    fn format_link_time_lines(&self, clock: Clock) -> String {
         if !self.behaviour.has(Change::InfoCountsSyncAttempts) {
             return String::new();
         }
-        let (statistics, now_s) = (&self.replication.link_statistics, self.clock.cached_s());
+        let (statistics, now_s) = (&self.replication.link_statistics, clock.cached_s());
         let down = format!("total_disconnect_time_sec:{}\r\n", statistics.total_down_s(now_s));
         if !self.replication.link.is_up() {
             return down;
@@ -100,7 +101,7 @@ impl Data {
 
     /// Formats the `master_sync_*` lines of INFO. The total size is -1 until the first byte arrives, and 0 in a
     /// diskless sync, where it is unknown.
-    fn format_sync_progress_lines(&self) -> String {
+    fn format_sync_progress_lines(&self, clock: Clock) -> String {
         let MasterLink::Handshake(_, _, since) = self.replication.link else { return String::new() };
         let Some(incoming) = &self.replication.incoming else { return String::new() };
         let read = incoming.received as i64;
@@ -122,12 +123,12 @@ impl Data {
              master_sync_left_bytes:{}\r\nmaster_sync_perc:{percent}\r\n\
              master_sync_last_io_seconds_ago:{}\r\n",
             total - read,
-            self.clock.cached_s() - since,
+            clock.cached_s() - since,
         )
     }
 
     /// Formats the INFO lines of the connected replicas. A client that has sent only REPLCONF does not count yet.
-    fn format_connected_replica_lines(&self) -> String {
+    fn format_connected_replica_lines(&self, clock: Clock) -> String {
         let replicas = self.replication.replicas.values();
         let attached: Vec<(&AttachedReplica, &str)> =
             replicas.filter_map(|replica| Some((replica, replica.state_name()?))).collect();
@@ -142,7 +143,7 @@ impl Data {
             (false, false) => "",
         };
         for (index, (replica, state)) in attached.into_iter().enumerate() {
-            let lag = if replica.is_online() { self.clock.cached_s() - replica.ack_s } else { 0 };
+            let lag = if replica.is_online() { clock.cached_s() - replica.ack_s } else { 0 };
             let (ip, port, offset) = (&replica.ip, replica.port, replica.ack);
             lines += &format!(
                 "slave{index}:ip={ip},port={port},state={state},offset={offset},lag={lag}{last_field}\r\n"

@@ -71,7 +71,7 @@ impl Data {
     pub(crate) fn delete_all(&mut self, cx: &mut Context<'_>) {
         self.delete_without_propagating(Keyspace::clear, cx);
         if self.behaviour.has(Change::ResetRewritesRdb) {
-            self.note_flush();
+            self.note_flush(cx.clock);
         }
     }
 

@@ -14,7 +14,7 @@ use super::identity::ReplicaIdentity;
 use super::output::SOCKET_ROOM;
 use super::sync_options::SyncOptions;
 use super::{Backlog, Feed, Snapshot};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::execution::Reach;
 use crate::data::keyspace::DatabaseId;
 use crate::data::{Data, DataHost};
@@ -152,12 +152,12 @@ impl Data {
         self.expire_backlog(cx);
         self.start_full_sync_if_due(host, cx);
         self.check_output_limits(host, cx);
-        self.refresh_good_replicas();
+        self.refresh_good_replicas(cx.clock);
         self.remove_sync_rdb_when_unused(cx);
     }
 
     fn drop_silent_replicas(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
-        let (now_s, timeout) = (self.clock.cached_s(), self.settings.repl_timeout);
+        let (now_s, timeout) = (cx.clock.cached_s(), self.settings.repl_timeout);
         let streamed = self.replication.full_sync.as_ref().is_some_and(|sync| sync.snapshot.streamed);
         let silent = |replica: &AttachedReplica| match replica.state {
             ReplicaState::Online => !replica.sync_options.is_old && now_s - replica.ack_s > timeout,
@@ -262,10 +262,10 @@ impl Data {
         host: &impl DataHost,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
-        let now_s = self.clock.cached_s();
+        let now_s = cx.clock.cached_s();
         let greeting = || AttachedReplica::greeting(ip.map(|ip| ip.to_string()).unwrap_or_default(), now_s);
         if command.is(0, "replconf") {
-            self.run_replconf(connection, greeting, command)
+            self.run_replconf(connection, greeting, command, cx.clock)
         } else {
             self.run_psync(connection, greeting(), command, host, cx)
         }
@@ -276,6 +276,7 @@ impl Data {
         connection: ConnectionId,
         greeting: impl Fn() -> AttachedReplica,
         command: &Command,
+        clock: Clock,
     ) -> Option<Reply> {
         if command.len().is_multiple_of(2) {
             return Some(Reply::err("syntax error"));
@@ -292,6 +293,7 @@ impl Data {
                     connection,
                     Offset(number(index + 1).unwrap_or(0)),
                     Offset(durable.unwrap_or(0)),
+                    clock,
                 );
                 return None;
             }
@@ -325,8 +327,14 @@ impl Data {
     }
 
     /// Records a replica's REPLCONF ACK (RP-14). After a diskless sync, the first ACK starts the stream (RP-20).
-    fn record_replica_ack(&mut self, connection: ConnectionId, offset: Offset, durable: Offset) {
-        let now_s = self.clock.cached_s();
+    fn record_replica_ack(
+        &mut self,
+        connection: ConnectionId,
+        offset: Offset,
+        durable: Offset,
+        clock: Clock,
+    ) {
+        let now_s = clock.cached_s();
         let Some(replica) = self.replication.replicas.get_mut(&connection) else { return };
         if replica.state == ReplicaState::Greeting {
             return;
@@ -363,14 +371,14 @@ impl Data {
         let asked_id = text(1).and_then(ReplicationId::parse);
         let asked_from = text(2).and_then(|text| text.parse::<i64>().ok()).unwrap_or(-1);
         let covered = asked_id.is_some_and(|id| self.can_resync_partially(id, asked_from));
-        let now_s = self.clock.cached_s();
+        let now_s = cx.clock.cached_s();
         let replica = self.replication.replicas.entry(connection).or_insert(greeting);
         (replica.wrote_s, replica.sync_options.is_old) = (now_s, command.is(0, "sync"));
         if covered {
             let offset = Offset(asked_from - 1);
             (replica.state, replica.sent, replica.ack_s) = (ReplicaState::Online, offset, now_s);
             self.replication.has_output = true;
-            self.refresh_good_replicas();
+            self.refresh_good_replicas(cx.clock);
             self.counts.partial_syncs += 1;
             cx.emit(Event::PartialResync { offset });
             let reply = Reply::simple(format!("CONTINUE {}", self.replication.id));
@@ -502,22 +510,22 @@ impl Data {
     }
 
     /// Removes a closed client connection from the replicas, if it was one.
-    pub(crate) fn forget_replica(&mut self, connection: ConnectionId) {
+    pub(crate) fn forget_replica(&mut self, connection: ConnectionId, clock: Clock) {
         let gone = self.replication.replicas.remove(&connection);
         if gone.is_none_or(|replica| replica.state == ReplicaState::Greeting) {
             return;
         }
         if !self.has_replicas() {
-            self.replication.no_replicas_since_s = self.clock.cached_s();
+            self.replication.no_replicas_since_s = clock.cached_s();
         }
         self.cancel_full_sync_without_replicas();
-        self.refresh_good_replicas();
+        self.refresh_good_replicas(clock);
     }
 
     /// Frees the backlog and changes the replication ID after `repl-backlog-ttl` without replicas (RP-7).
     fn expire_backlog(&mut self, cx: &mut Context<'_>) {
         let ttl = self.settings.repl_backlog_ttl;
-        let idle = self.clock.cached_s() - self.replication.no_replicas_since_s;
+        let idle = cx.clock.cached_s() - self.replication.no_replicas_since_s;
         let is_over = ttl != 0 && idle > ttl && !self.has_replicas() && !self.is_replicating();
         if is_over && self.replication.backlog.is_some() {
             self.replication.backlog = None;
@@ -528,8 +536,8 @@ impl Data {
 
     /// Recounts the replicas within `min-replicas-max-lag` (RP-23): once per second, and when a replica joins or
     /// leaves.
-    pub(super) fn refresh_good_replicas(&mut self) {
-        let oldest = self.clock.cached_s() - self.settings.min_replicas_max_lag;
+    pub(super) fn refresh_good_replicas(&mut self, clock: Clock) {
+        let oldest = clock.cached_s() - self.settings.min_replicas_max_lag;
         let good = |replica: &&AttachedReplica| replica.is_online() && replica.ack_s >= oldest;
         self.replication.good_replicas = self.replication.replicas.values().filter(good).count();
     }

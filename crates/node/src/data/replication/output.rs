@@ -94,7 +94,7 @@ impl Data {
         let limits = self.settings.client_output_buffer_limit.replica;
         let hard = if limits.hard == 0 { u64::MAX } else { limits.hard.max(self.settings.repl_backlog_size) };
         let soft = if limits.soft == 0 { u64::MAX } else { limits.soft };
-        let (end, now_s) = (self.replication.offset, self.clock.cached_s());
+        let (end, now_s) = (self.replication.offset, cx.clock.cached_s());
         let mut dropped = Vec::new();
         for (connection, replica) in &mut self.replication.replicas {
             let buffered = if replica.has_output_buffer() { bytes_between(replica.sent, end) } else { 0 };
@@ -114,7 +114,7 @@ impl Data {
     }
 
     fn send_stream(&mut self, cx: &mut Context<'_>) {
-        let (end, now_s) = (self.replication.offset, self.clock.cached_s());
+        let (end, now_s) = (self.replication.offset, cx.clock.cached_s());
         let Some(backlog) = &self.replication.backlog else { return };
         let mut shared: Option<(Offset, Arc<StreamChunk>)> = None;
         for (connection, replica) in &mut self.replication.replicas {

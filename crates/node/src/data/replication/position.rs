@@ -6,6 +6,7 @@
 use rcsim_protocol::Command;
 
 use super::Backlog;
+use crate::context::Clock;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::data::rdb::StreamPosition;
@@ -34,8 +35,9 @@ impl Data {
         position: StreamPosition,
         expired: Vec<(DatabaseId, Bytes)>,
         is_master: bool,
+        clock: Clock,
     ) {
-        let now_s = self.clock.cached_s();
+        let now_s = clock.cached_s();
         let replication = &mut self.replication;
         (replication.offset, replication.database) = (position.offset, position.database);
         if !is_master {

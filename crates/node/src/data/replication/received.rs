@@ -50,6 +50,7 @@ impl Data {
             &snapshot.imports,
             Some(snapshot.position()),
             false,
+            cx.clock,
         );
         let steps = self.rdb_save_steps(TEMPORARY, bytes);
         self.send_blocking_disk_request(DiskJob::ReceivedSnapshot, steps, cx);

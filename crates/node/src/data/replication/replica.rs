@@ -11,7 +11,7 @@ use rcsim_protocol::{Change, Command, NodeId, Offset, ReplicationId, Reply, Rule
 
 use super::load::Incoming;
 use super::{Backlog, Feed};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::{Data, DataHost, ReplicaHost};
 use crate::effect::Effect;
 use crate::input::MasterInput;
@@ -92,11 +92,11 @@ impl Data {
         if let MasterLink::Handshake(address, step, _) = self.replication.link
             && matches!(input, MasterInput::Reply(_) | MasterInput::Feed(_))
         {
-            self.set_handshake_step(address, step);
+            self.set_handshake_step(address, step, cx.clock);
         }
         match (input, self.replication.link) {
             (MasterInput::Connected, MasterLink::Handshake(address, HandshakeStep::Connecting, _)) => {
-                self.set_handshake_step(address, HandshakeStep::Ping);
+                self.set_handshake_step(address, HandshakeStep::Ping, cx.clock);
                 cx.effects.post(Effect::SendMaster(Command::new(["PING"])));
             }
             (MasterInput::Closed, link) => self.handle_master_disconnect(link, cx),
@@ -133,14 +133,14 @@ impl Data {
                 self.send_auth_and_replconf(address, port, id, cx);
             }
             HandshakeStep::Auth(replies) if !reply.is_error() => {
-                self.set_handshake_step(address, HandshakeStep::Replconf(replies))
+                self.set_handshake_step(address, HandshakeStep::Replconf(replies), cx.clock)
             }
             // Error replies to REPLCONF are ignored (RP-9).
             HandshakeStep::Replconf(replies) if replies > 1 => {
-                self.set_handshake_step(address, HandshakeStep::Replconf(replies - 1))
+                self.set_handshake_step(address, HandshakeStep::Replconf(replies - 1), cx.clock)
             }
             HandshakeStep::Replconf(_) => {
-                self.set_handshake_step(address, HandshakeStep::Psync);
+                self.set_handshake_step(address, HandshakeStep::Psync, cx.clock);
                 cx.effects.post(Effect::SendMaster(self.build_psync_command()));
             }
             HandshakeStep::Psync => self.handle_psync_reply(address, reply, host, cx),
@@ -165,7 +165,7 @@ impl Data {
             Reply::Error(text) if !text.starts_with("NOMASTERLINK") && !text.starts_with("LOADING") => {
                 // RP-10: any other error is taken to mean that the master lacks PSYNC, so fall back to SYNC.
                 self.replication.incoming = Some(Incoming::new(None));
-                self.set_handshake_step(address, HandshakeStep::Transfer);
+                self.set_handshake_step(address, HandshakeStep::Transfer, cx.clock);
                 return cx.effects.post(Effect::SendMaster(Command::new(["SYNC"])));
             }
             _ => return self.close_master_link(ReplicationDown::Refused, cx),
@@ -175,7 +175,7 @@ impl Data {
         let offset = words.next().and_then(|text| text.parse().ok()).map(Offset);
         if word == Some("FULLRESYNC") {
             self.replication.incoming = Some(Incoming::new(id.zip(offset)));
-            return self.set_handshake_step(address, HandshakeStep::Transfer);
+            return self.set_handshake_step(address, HandshakeStep::Transfer, cx.clock);
         }
         let cached_id = self.replication.cached.map_or(self.replication.id, |(id, _)| id);
         if let Some(id) = id.filter(|id| *id != cached_id) {
@@ -199,8 +199,8 @@ impl Data {
         self.replication.link = MasterLink::Up(address);
         self.replication.cached = None;
         self.replication.down_since_s = 0;
-        self.replication.link_statistics.record_link_up(self.clock.cached_s());
-        self.replication.last_io_s = self.clock.cached_s();
+        self.replication.link_statistics.record_link_up(cx.clock.cached_s());
+        self.replication.last_io_s = cx.clock.cached_s();
         if let Some(master) = host.master() {
             cx.emit(Event::ReplicationUp { master, full, offset: self.replication.offset });
         }
@@ -243,8 +243,8 @@ impl Data {
     }
 
     /// The seconds since the master was last heard, or since the replication link went down (EL-3).
-    pub(crate) fn master_silence_s(&self) -> i64 {
-        self.replication.master_silence_s(self.clock.cached_s())
+    pub(crate) fn master_silence_s(&self, clock: Clock) -> i64 {
+        self.replication.master_silence_s(clock.cached_s())
     }
 
     /// Whether a master is configured for replication. A replica that has just restarted has none yet (CR-8).
@@ -259,7 +259,7 @@ impl Data {
             MasterLink::Up(_) => self.replication.last_io_s,
             MasterLink::Off | MasterLink::Connect(_) => return,
         };
-        if self.clock.now_s() - since > self.settings.repl_timeout {
+        if cx.clock.now_s() - since > self.settings.repl_timeout {
             self.close_master_link(ReplicationDown::Timeout, cx);
             if let MasterLink::Connect(address) = self.replication.link {
                 self.connect_master(address, cx);
@@ -269,7 +269,7 @@ impl Data {
 
     /// Opens the connection to the master.
     pub(super) fn connect_master(&mut self, address: SocketAddr, cx: &mut Context<'_>) {
-        self.replication.link = MasterLink::Handshake(address, HandshakeStep::Connecting, self.clock.now_s());
+        self.replication.link = MasterLink::Handshake(address, HandshakeStep::Connecting, cx.clock.now_s());
         self.replication.link_statistics.count_attempt();
         cx.effects.connect_master(address);
     }
@@ -283,8 +283,8 @@ impl Data {
         self.handle_master_link_loss(why, cx);
     }
 
-    fn set_handshake_step(&mut self, address: SocketAddr, step: HandshakeStep) {
-        self.replication.link = MasterLink::Handshake(address, step, self.clock.now_s());
+    fn set_handshake_step(&mut self, address: SocketAddr, step: HandshakeStep, clock: Clock) {
+        self.replication.link = MasterLink::Handshake(address, step, clock.now_s());
     }
 
     /// Sends AUTH (if there is a password) and all REPLCONF commands in one pipeline (RP-9). `port` is this node's
@@ -311,7 +311,7 @@ impl Data {
         let replies = commands.len() as u8;
         let step =
             if has_password { HandshakeStep::Auth(replies - 1) } else { HandshakeStep::Replconf(replies) };
-        self.set_handshake_step(address, step);
+        self.set_handshake_step(address, step, cx.clock);
         for command in commands {
             cx.effects.post(Effect::SendMaster(command));
         }
@@ -364,7 +364,7 @@ impl Data {
         let Some(address) = self.replication.link.address() else { return };
         self.replication.link = MasterLink::Connect(address);
         if was_up {
-            self.cache_master();
+            self.cache_master(cx.clock);
             cx.emit(Event::ReplicationDown { why });
         }
         if in_transfer {
@@ -377,12 +377,12 @@ impl Data {
 
     /// Caches the replication ID and offset for a partial resync (RP-13), and discards an unfinished transaction
     /// (RP-4).
-    pub(super) fn cache_master(&mut self) {
+    pub(super) fn cache_master(&mut self, clock: Clock) {
         self.replication.transaction.clear();
         self.replication.cached = Some((self.replication.id, self.replication.offset));
-        self.replication.link_statistics.record_link_down(self.clock.cached_s());
+        self.replication.link_statistics.record_link_down(clock.cached_s());
         if self.keeps(Rule::DownSinceIsNoted) {
-            self.replication.down_since_s = self.clock.cached_s();
+            self.replication.down_since_s = clock.cached_s();
         }
     }
 

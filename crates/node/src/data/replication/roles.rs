@@ -30,7 +30,7 @@ impl Data {
         self.replication.link = MasterLink::Off;
         self.replication.down_since_s = 0;
         self.replication.needs_select = true;
-        self.replication.no_replicas_since_s = self.clock.cached_s();
+        self.replication.no_replicas_since_s = cx.clock.cached_s();
         self.emit_data_digest(cx);
         self.drop_replicas(host, cx);
         self.restart_aof_after_sync(cx);
@@ -77,7 +77,7 @@ impl Data {
             cx.effects.push(Effect::CloseMaster);
         }
         if self.replication.link.is_up() {
-            self.cache_master();
+            self.cache_master(cx.clock);
             cx.emit(Event::ReplicationDown { why: ReplicationDown::Repointed });
         }
         self.abort_sync(ReplicationDown::Repointed, cx);

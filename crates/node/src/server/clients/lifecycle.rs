@@ -8,7 +8,7 @@ use rcsim_protocol::{Change, Reply};
 
 use super::Session;
 use crate::cluster::Cluster;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::effect::{ClientOutput, Effect};
 use crate::input::ConnectionId;
@@ -32,7 +32,7 @@ impl Server {
             return cx.effects.post(Effect::Client(connection, ClientOutput::Close));
         }
         self.stats.connections += 1;
-        self.open(connection, remote, self.acl.needs_no_authentication());
+        self.open(connection, remote, self.acl.needs_no_authentication(), cx.clock);
     }
 
     /// Closes a client connection and frees its state.
@@ -54,7 +54,7 @@ impl Server {
         cx: &mut Context<'_>,
     ) {
         let LowerParts { data, cluster, migrations } = parts;
-        self.forget_client(connection, data);
+        self.forget_client(connection, data, cx.clock);
         migrations.handle_client_disconnect(
             connection,
             &mut MigrationParts { cluster, data, host: self },
@@ -73,7 +73,7 @@ impl Server {
 
     #[inline(never)]
     fn close_clients_beyond_timeout(&mut self, parts: &mut LowerParts<'_>, cx: &mut Context<'_>) {
-        let (limit, now_s) = (i64::from(self.settings.timeout), self.clock.cached_s());
+        let (limit, now_s) = (i64::from(self.settings.timeout), cx.clock.cached_s());
         let is_idle = |connection: &ConnectionId, session: &Session| {
             let may_be_silent = session.blocked.is_some()
                 || !session.subscribed.is_empty()
@@ -102,7 +102,7 @@ impl Server {
     }
 
     /// Removes a client from every list of the server and of `data`.
-    pub(crate) fn forget_client(&mut self, connection: ConnectionId, data: &mut Data) {
+    pub(crate) fn forget_client(&mut self, connection: ConnectionId, data: &mut Data, clock: Clock) {
         self.unwatch_all(connection, data);
         self.end_key_wait(connection, data);
         self.stop_tracking(connection, data);
@@ -114,7 +114,7 @@ impl Server {
         clients.postponed.retain(|waiting| *waiting != connection);
         clients.waits_for_acks.retain(|waiting| *waiting != connection);
         clients.stalled.retain(|waiting| *waiting != connection);
-        data.forget_replica(connection);
+        data.forget_replica(connection, clock);
     }
 
     /// Unwatches all keys that a client has watched with WATCH.

@@ -31,7 +31,7 @@ use std::net::{IpAddr, SocketAddr};
 use rcsim_observe::reason::ReplicaDropped;
 use rcsim_protocol::{Command, Reply, RespVersion};
 
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::effect::{ClientOutput, Effect};
 use crate::input::ConnectionId;
@@ -280,11 +280,16 @@ impl Server {
 
     /// Counts a received command, and returns it if it can be processed now. A blocked client's command is queued.
     #[inline]
-    pub(crate) fn receive_command(&mut self, connection: ConnectionId, command: Command) -> Option<Command> {
+    pub(crate) fn receive_command(
+        &mut self,
+        connection: ConnectionId,
+        command: Command,
+        clock: Clock,
+    ) -> Option<Command> {
         self.stats.count_received(&command);
         // The server may have closed the connection while the command was in flight.
         let session = self.clients.session_mut(connection)?;
-        session.last_ms = self.clock.cached_ms;
+        session.last_ms = clock.cached_ms;
         if session.blocked.is_some() {
             session.waiting.push_back(command);
             return None;

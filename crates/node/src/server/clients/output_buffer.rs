@@ -7,7 +7,7 @@ use rcsim_protocol::settings::OutputLimit;
 use rcsim_protocol::{Reply, RespVersion, Settings};
 
 use super::Session;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::effect::{ClientOutput, Effect};
 use crate::input::ConnectionId;
@@ -80,8 +80,9 @@ impl Server {
         connection: ConnectionId,
         bytes: u64,
         data: &Data,
+        clock: Clock,
     ) -> bool {
-        let (now_s, is_replica) = (self.clock.cached_s(), data.is_attached(connection));
+        let (now_s, is_replica) = (clock.cached_s(), data.is_attached(connection));
         let Some(session) = self.clients.session_mut(connection) else { return false };
         (session.output.unsent, session.output.fresh) = (Some(bytes), 0);
         let limit = session.output_limit(&self.settings).filter(|_| !is_replica);
@@ -96,7 +97,7 @@ impl Server {
     /// Sends a reply, unless that would exceed the client's output buffer limit: then the client is marked for closing.
     #[inline(never)]
     pub(crate) fn send_reply(&mut self, connection: ConnectionId, reply: Reply, cx: &mut Context<'_>) {
-        let (clock, input_bytes) = (self.clock, self.stats.input_bytes);
+        let (clock, input_bytes) = (cx.clock, self.stats.input_bytes);
         let Some(session) = self.clients.session_mut(connection) else { return };
         if let Some(limit) = session.output_limit(&self.settings) {
             if session.output.has_overflowed {

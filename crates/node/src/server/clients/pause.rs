@@ -3,6 +3,7 @@
 //! Rules: MF-11, MF-12, MF-14, MF-16. Each purpose has its own pause, whose end can only move later. The strictest kind
 //! and the latest end among them apply.
 
+use crate::context::Clock;
 use crate::data::Data;
 use crate::server::Server;
 
@@ -91,14 +92,14 @@ impl Pause {
 
 impl Server {
     /// For INFO: the reason and the kind of the strictest pause, and the ms until its end (DV-118).
-    pub(in crate::server) fn describe_pause(&self) -> (&'static str, &'static str, i64) {
+    pub(in crate::server) fn describe_pause(&self, clock: Clock) -> (&'static str, &'static str, i64) {
         let asked = REASONS.into_iter().zip(self.clients.pause.asked);
         let asked = asked.filter_map(|(reason, pause)| Some((reason, pause?)));
         asked.max_by_key(|(_, pause)| (pause.what, pause.until)).map_or(
             ("none", "none", 0),
             |(reason, pause)| {
                 let kind = if pause.what == Paused::All { "all" } else { "write" };
-                (reason, kind, (pause.until - self.clock.cached_ms).max(0))
+                (reason, kind, (pause.until - clock.cached_ms).max(0))
             },
         )
     }
@@ -109,30 +110,37 @@ impl Server {
     }
 
     /// Pauses clients until this Unix time in ms. Key expiry and eviction stop meanwhile.
-    pub(crate) fn pause_clients(&mut self, purpose: PausePurpose, what: Paused, until: i64, data: &mut Data) {
-        self.clients.pause.begin(purpose, what, until, self.clock.cached_ms);
+    pub(crate) fn pause_clients(
+        &mut self,
+        purpose: PausePurpose,
+        what: Paused,
+        until: i64,
+        data: &mut Data,
+        clock: Clock,
+    ) {
+        self.clients.pause.begin(purpose, what, until, clock.cached_ms);
         data.set_paused(self.clients.paused().is_some());
     }
 
     /// Pauses writes for a manual failover, until this Unix time in ms (MF-11).
-    pub(crate) fn pause_for_failover(&mut self, until: i64, data: &mut Data) {
-        self.pause_clients(PausePurpose::Failover, Paused::Writes, until, data);
+    pub(crate) fn pause_for_failover(&mut self, until: i64, data: &mut Data, clock: Clock) {
+        self.pause_clients(PausePurpose::Failover, Paused::Writes, until, data, clock);
     }
 
     /// Ends the write pause of a manual failover that has succeeded or was aborted (MF-3).
-    pub(crate) fn end_pause_for_failover(&mut self, data: &mut Data) {
-        self.unpause_clients(PausePurpose::Failover, data);
+    pub(crate) fn end_pause_for_failover(&mut self, data: &mut Data, clock: Clock) {
+        self.unpause_clients(PausePurpose::Failover, data, clock);
     }
 
     /// Ends the client pause that has this purpose (MF-12).
-    pub(crate) fn unpause_clients(&mut self, purpose: PausePurpose, data: &mut Data) {
-        self.clients.pause.end(purpose, self.clock.cached_ms);
+    pub(crate) fn unpause_clients(&mut self, purpose: PausePurpose, data: &mut Data, clock: Clock) {
+        self.clients.pause.end(purpose, clock.cached_ms);
         data.set_paused(self.clients.paused().is_some());
     }
 
     /// Ends the client pause if its time has run out by the cached clock (CK-2).
-    pub(crate) fn expire_pause(&mut self, data: &mut Data) {
-        self.clients.pause.expire(self.clock.cached_ms);
+    pub(crate) fn expire_pause(&mut self, data: &mut Data, clock: Clock) {
+        self.clients.pause.expire(clock.cached_ms);
         data.set_paused(self.clients.paused().is_some());
     }
 }

@@ -6,7 +6,7 @@
 use rcsim_protocol::{Change, Command, Reply, Version};
 
 use crate::command_table::{CommandTable, find};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::disk::DiskJob;
 use crate::data::keyspace::Bytes;
@@ -121,7 +121,7 @@ impl Server {
         Ok(Reply::bulk(password))
     }
 
-    pub(crate) fn acl_log(&mut self, command: &Command) -> ReplyResult {
+    pub(crate) fn acl_log(&mut self, command: &Command, clock: Clock) -> ReplyResult {
         const SHOWN: i64 = 10;
         let count = match command.len() {
             2 => SHOWN,
@@ -132,7 +132,7 @@ impl Server {
             3 => required_integer(command, 2)?,
             _ => return Err(subcommand_syntax_error(command, "ACL")),
         };
-        Ok(self.acl.log.show(usize::try_from(count).unwrap_or(0), self.clock.cached_ms, self.version()))
+        Ok(self.acl.log.show(usize::try_from(count).unwrap_or(0), clock.cached_ms, self.version()))
     }
 
     pub(crate) fn acl_getuser(&self, command: &Command) -> Reply {

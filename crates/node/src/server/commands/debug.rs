@@ -54,7 +54,7 @@ impl Server {
                 let digest = |key| Reply::simple(digest(data.keyspace().get(key), self.version()));
                 return Ok(Reply::Array(command.words().skip(2).map(digest).collect()));
             }
-            3..=5 if command.is(1, "populate") => test_data::populate(&mut data.keys(), command)?,
+            3..=5 if command.is(1, "populate") => test_data::populate(&mut data.keys(cx.clock), command)?,
             3 if command.is(1, "set-active-expire") => data.set_active_expire(parse_switch(command, 2)),
             // A node has no log.
             3 if command.is(1, "log") => {}

@@ -190,7 +190,7 @@ impl Server {
             .map(|session| self.format_client_line(connection, session, data, cluster, cx))
             .unwrap_or_default();
         let refusal = Refusal { reason, context, object: object.into(), user: user.into(), client };
-        let (now_ms, most) = (self.clock.cached_ms, self.settings.acllog_max_len);
+        let (now_ms, most) = (cx.clock.cached_ms, self.settings.acllog_max_len);
         self.acl.log.add(refusal, now_ms, most);
     }
 

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use rcsim_protocol::{Command, Reply, Slot, SlotSet};
 
 use crate::cluster::Cluster;
+use crate::context::Clock;
 use crate::server::Server;
 use crate::server::hot_keys::{Cost, HotKeyOptions, HotKeys};
 use crate::text::arguments::{ReplyResult, integer, parse_slot_argument, syntax_error};
@@ -29,34 +30,39 @@ pub(crate) const HELP: &[&str] = &[
 ];
 
 impl Server {
-    pub(crate) fn hotkeys_start(&mut self, command: &Command, cluster: &Cluster) -> ReplyResult {
-        if self.active_hot_keys().is_some() {
+    pub(crate) fn hotkeys_start(
+        &mut self,
+        command: &Command,
+        cluster: &Cluster,
+        clock: Clock,
+    ) -> ReplyResult {
+        if self.active_hot_keys(clock).is_some() {
             return Err(Reply::err("hotkey tracking session already in progress"));
         }
         let options = parse_options(command, cluster)?;
-        self.hot_keys = Some(Box::new(HotKeys::new(options, self.clock.cached_ms)));
+        self.hot_keys = Some(Box::new(HotKeys::new(options, clock.cached_ms)));
         Ok(Reply::ok())
     }
 
-    pub(crate) fn hotkeys_stop(&mut self) -> Reply {
-        let now_ms = self.clock.cached_ms;
-        let Some(session) = self.active_hot_keys() else { return Reply::Null };
+    pub(crate) fn hotkeys_stop(&mut self, clock: Clock) -> Reply {
+        let now_ms = clock.cached_ms;
+        let Some(session) = self.active_hot_keys(clock) else { return Reply::Null };
         session.ends_ms = now_ms;
         Reply::ok()
     }
 
-    pub(crate) fn hotkeys_reset(&mut self) -> ReplyResult {
-        if self.active_hot_keys().is_some() {
+    pub(crate) fn hotkeys_reset(&mut self, clock: Clock) -> ReplyResult {
+        if self.active_hot_keys(clock).is_some() {
             return Err(Reply::err("hotkey tracking session in progress, stop tracking first"));
         }
         self.hot_keys = None;
         Ok(Reply::ok())
     }
 
-    pub(crate) fn hotkeys_get(&self, cluster: &Cluster) -> Reply {
+    pub(crate) fn hotkeys_get(&self, cluster: &Cluster, clock: Clock) -> Reply {
         let Some(session) = self.hot_keys.as_deref() else { return Reply::Null };
         let HotKeyOptions { tracks_cpu, tracks_net, sample_ratio, ref slots, .. } = session.options;
-        let (now_ms, has_slots) = (self.clock.cached_ms, slots.is_some());
+        let (now_ms, has_slots) = (clock.cached_ms, slots.is_some());
         let has_samples = has_slots && sample_ratio > 1;
         let number = |number: u64| Reply::Integer(number.cast_signed());
         let fields = [
@@ -86,9 +92,9 @@ impl Server {
     }
 
     /// The section `Hotkeys` of INFO, which is empty without a tracking session.
-    pub(super) fn format_hot_keys_section(&self) -> String {
+    pub(super) fn format_hot_keys_section(&self, clock: Clock) -> String {
         self.hot_keys.as_ref().map_or_else(String::new, |session| {
-            let is_active = u8::from(self.clock.cached_ms < session.ends_ms);
+            let is_active = u8::from(clock.cached_ms < session.ends_ms);
             format!("hotkeys-tracking-active:{is_active}\r\nhotkeys-cmd-cpu-time:0\r\n")
         })
     }

@@ -21,6 +21,7 @@ use std::fmt::{Display, Write};
 use rcsim_protocol::{Change, Command, Reply};
 
 use crate::cluster::Cluster;
+use crate::context::Clock;
 use crate::data::Data;
 use crate::server::Server;
 
@@ -32,6 +33,7 @@ pub(crate) struct InfoSources<'a> {
     pub(crate) started_ms: i64,
     /// The current frequency of the cron timer, in ticks per second.
     pub(crate) hz: u32,
+    pub(crate) clock: Clock,
 }
 
 /// A section of INFO.
@@ -60,21 +62,23 @@ const HOT_KEYS: &str = "Hotkeys";
 const SECTIONS: &[Section] = &[
     default_section("Server", Server::format_server_section),
     default_section("Clients", |server, sources| {
-        server.format_clients_section(sources.data, sources.cluster)
+        server.format_clients_section(sources.data, sources.cluster, sources.clock)
     }),
     default_section("Memory", |server, sources| server.format_memory_section(sources.data)),
-    default_section("Persistence", |_, sources| sources.data.format_persistence_section()),
+    default_section("Persistence", |_, sources| sources.data.format_persistence_section(sources.clock)),
     default_section("Stats", |server, sources| server.format_stats_section(sources.data)),
-    default_section("Replication", |_, sources| sources.data.format_replication_section()),
+    default_section("Replication", |_, sources| sources.data.format_replication_section(sources.clock)),
     default_section("CPU", |_, _| server::format_cpu_section()),
-    default_section(HOT_KEYS, |server, _| server.format_hot_keys_section()),
+    default_section(HOT_KEYS, |server, sources| server.format_hot_keys_section(sources.clock)),
     default_section("Modules", |_, _| String::new()),
     optional_section("Commandstats", |server, _| server.format_command_stats_section()),
     default_section("Errorstats", |server, _| server.format_error_stats_section()),
     optional_section("Latencystats", |server, _| server.format_latency_stats_section()),
     default_section("Cluster", |_, _| "cluster_enabled:1\r\n".to_owned()),
     optional_section(CLUSTER_INFO, |_, sources| sources.cluster.format_info(0)),
-    default_section("Keyspace", |server, sources| server.format_keyspace_section(sources.data)),
+    default_section("Keyspace", |server, sources| {
+        server.format_keyspace_section(sources.data, sources.clock)
+    }),
 ];
 
 /// Formats fields as `name:value` lines.
@@ -108,12 +112,12 @@ impl Server {
         Reply::verbatim(sections.join("\r\n"))
     }
 
-    fn format_keyspace_section(&self, data: &Data) -> String {
+    fn format_keyspace_section(&self, data: &Data, clock: Clock) -> String {
         let mut text = String::new();
         for database in data.keyspace().databases().filter(|database| !database.is_empty()) {
             let (id, keys, expires) = (database.id(), database.len(), database.expiring_len());
             // A TTL can be as large as an i64, so the sum needs 128 bits.
-            let left = |at: i64| i128::from(at.saturating_sub(self.clock.cached_ms).max(0));
+            let left = |at: i64| i128::from(at.saturating_sub(clock.cached_ms).max(0));
             let left: i128 = database.expiry_times().map(left).sum();
             let average = left.checked_div(expires as i128).unwrap_or(0);
             write!(text, "db{id}:keys={keys},expires={expires},avg_ttl={average}\r\n")

@@ -90,11 +90,11 @@ impl Server {
         data: &mut Data,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
-        let until_ms = match limit(command, self.clock.key_ms_or(cx.now_ms)) {
+        let until_ms = match limit(command, cx.clock.key_ms_or(cx.now_ms)) {
             Ok(until_ms) => until_ms,
             Err(error) => return Some(error),
         };
-        let reply = data.execute(run, declaration.flags.any(Flags::READONLY), command);
+        let reply = data.execute(run, declaration.flags.any(Flags::READONLY), command, cx.clock);
         let Some(until_ms) = until_ms.filter(|_| is_null(&reply) && !self.is_in_exec_or_script()) else {
             return Some(reply);
         };
@@ -171,7 +171,7 @@ impl Server {
         parts.data.select(database);
         parts.data.set_protocol(self.clients.session(connection).map_or(2, |session| session.protocol));
         let before = self.read_keys_before(connection, declaration, &command, parts.data);
-        let reply = parts.data.execute(run, declaration.flags.any(Flags::READONLY), &command);
+        let reply = parts.data.execute(run, declaration.flags.any(Flags::READONLY), &command, cx.clock);
         self.report_key_writes(connection, (declaration, &command), before, parts.data, cx);
         self.notify_key_changes(None, parts, cx);
         let keyspace = parts.data.keyspace();
@@ -191,7 +191,7 @@ impl Server {
             // The key now has the wrong type, so the client stays blocked.
             Reply::Error(_) => return false,
             reply if is_null(&reply) && declaration.name.starts_with("xread") => {
-                match stream_reads::reply_for_deleted_entry(&mut parts.data.keys(), &command) {
+                match stream_reads::reply_for_deleted_entry(&mut parts.data.keys(cx.clock), &command) {
                     Some(reply) => reply,
                     None => return false,
                 }
@@ -252,7 +252,7 @@ impl Server {
         if self.has(Change::GroupReadsClaim) {
             self.serve_claiming_readers(parts, cx);
         }
-        let now_ms = self.clock.key_ms_or(cx.now_ms);
+        let now_ms = cx.clock.key_ms_or(cx.now_ms);
         let is_late = |wait: &&KeyWait| wait.until_ms.is_some_and(|until_ms| until_ms < now_ms);
         let waits = self.clients.key_waits.all();
         for connection in waits.iter().filter(is_late).map(|wait| wait.connection).collect::<Vec<_>>() {
@@ -265,11 +265,7 @@ impl Server {
         let mut index = 0;
         while let Some(wait) = self.clients.key_waits.all().get(index) {
             let can_claim = wait.declaration.name == "xreadgroup"
-                && stream_reads::has_claimable_entry(
-                    parts.data.keyspace(),
-                    self.clock.key_ms(),
-                    &wait.command,
-                );
+                && stream_reads::has_claimable_entry(parts.data.keyspace(), cx.clock.key_ms(), &wait.command);
             if !(can_claim && self.retry_blocked_command(index, None, parts, cx)) {
                 index += 1;
             }

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use rcsim_protocol::{Command, Reply};
 
+use crate::context::Clock;
 use crate::server::Server;
 use crate::server::latency::EventSamples;
 use crate::text::arguments::{ReplyResult, argument_for_error, text};
@@ -32,8 +33,8 @@ impl Server {
     }
 
     /// LATENCY GRAPH: one bar for each sample, oldest first.
-    pub(crate) fn latency_graph(&self, command: &Command) -> ReplyResult {
-        let (event, now_s) = (text(command, 2), self.clock.cached_s());
+    pub(crate) fn latency_graph(&self, command: &Command, clock: Clock) -> ReplyResult {
+        let (event, now_s) = (text(command, 2), clock.cached_s());
         let Some(samples) = self.latencies.get(event.as_str()) else {
             return Err(Reply::err(format_args!(
                 "No samples available for event '{}'",

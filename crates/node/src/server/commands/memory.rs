@@ -5,6 +5,7 @@
 use rcsim_protocol::{Change, Command, Reply};
 
 use super::info::memory::{MemoryFigures, format_percent_number};
+use crate::context::Clock;
 use crate::data::Data;
 use crate::data::keyspace::Keyspace;
 use crate::server::Server;
@@ -27,7 +28,7 @@ pub(crate) const HELP: &[&str] = &[
 
 impl Server {
     /// MEMORY USAGE: the bytes that a key and its value count towards `maxmemory`.
-    pub(crate) fn memory_usage(&self, command: &Command, data: &Data) -> ReplyResult {
+    pub(crate) fn memory_usage(&self, command: &Command, data: &Data, clock: Clock) -> ReplyResult {
         match command.len() {
             3 => {}
             5 if command.is(3, "SAMPLES") => {
@@ -38,7 +39,7 @@ impl Server {
             _ => return Err(Reply::err("syntax error")),
         }
         let key = word(command, 2);
-        let entry = data.keyspace().get(key).filter(|entry| !data.counts_as_expired(entry));
+        let entry = data.keyspace().get(key).filter(|entry| !data.counts_as_expired(entry, clock));
         Ok(entry.map_or(Reply::Null, |entry| {
             let mut alone = Keyspace::default();
             alone.insert(key, entry.clone());

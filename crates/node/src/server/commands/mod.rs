@@ -200,14 +200,14 @@ impl Server {
         self.track_keys_if_read(connection, declaration, command);
         self.stats.count_call(declaration.name, has_failed);
         let slept_us = std::mem::take(&mut self.slept_us);
-        self.record_duration(connection, declaration, command, slept_us);
+        self.record_duration(connection, declaration, command, slept_us, cx.clock);
         if self.has(Change::CommandLogs) {
-            self.record_sizes(connection, declaration, command, reply);
+            self.record_sizes(connection, declaration, command, reply, cx.clock);
         }
         if self.hot_keys.is_some() {
             self.count_call_for_hot_keys(connection, (declaration, command), reply, parts.data, cx);
         }
-        self.queue_for_monitors(connection, declaration, command);
+        self.queue_for_monitors(connection, declaration, command, cx.clock);
         if declaration.flags.any(Flags::ASKING) && !has_failed {
             let slot = key_slot(command.word(1).unwrap_or_default());
             cx.emit(Event::KeyArrived { slot });

@@ -6,7 +6,7 @@ use rcsim_protocol::{Command, Reply};
 
 use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::input::ConnectionId;
 use crate::server::Server;
 use crate::server::slow_log::is_secret;
@@ -25,12 +25,13 @@ impl Server {
         connection: ConnectionId,
         declaration: &Declaration,
         command: &Command,
+        clock: Clock,
     ) {
         if !self.clients.monitors().is_empty() && !declaration.flags.any(Flags::ADMIN) {
             let session = self.clients.session(connection);
             let client =
                 session.map(|session| format!("{} {}", session.database, session.remote)).unwrap_or_default();
-            self.monitored.push(format_monitor_line(command, &client, self.clock.now_ms));
+            self.monitored.push(format_monitor_line(command, &client, clock.now_ms));
         }
     }
 

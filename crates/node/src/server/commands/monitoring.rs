@@ -4,6 +4,7 @@ use rcsim_protocol::{Command, Reply};
 
 use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
+use crate::context::Clock;
 use crate::input::ConnectionId;
 use crate::server::Server;
 use crate::text::arguments::{ReplyResult, integer, subcommand_syntax_error, text};
@@ -53,11 +54,12 @@ impl Server {
         declaration: &Declaration,
         command: &Command,
         micros: u64,
+        clock: Clock,
     ) {
-        let (threshold, now_s) = (self.settings.slowlog_log_slower_than, self.clock.cached_s());
+        let (threshold, now_s) = (self.settings.slowlog_log_slower_than, clock.cached_s());
         if micros > 0 {
             self.count_duration_for_slot(micros);
-            self.count_duration_for_hot_keys(micros);
+            self.count_duration_for_hot_keys(micros, clock);
             let (ms, limit_ms) = (micros.div_ceil(1000) as i64, self.settings.latency_monitor_threshold);
             self.stats.record_duration(declaration.name, micros);
             if limit_ms > 0 && ms >= limit_ms {

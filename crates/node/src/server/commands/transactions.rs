@@ -9,7 +9,7 @@ use rcsim_protocol::{Change, Command, Reply};
 
 use crate::cluster::Cluster;
 use crate::command_table::{CommandTable, Declaration};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::keyspace::Bytes;
 use crate::input::ConnectionId;
@@ -56,6 +56,7 @@ impl Server {
         connection: ConnectionId,
         command: &Command,
         data: &mut Data,
+        clock: Clock,
     ) -> Option<Reply> {
         let session = self.clients.session(connection)?;
         if session.transaction.is_some() {
@@ -68,7 +69,8 @@ impl Server {
                 continue;
             }
             let key = Bytes::from(key);
-            let was_expired = data.keyspace().get(&key).is_some_and(|entry| data.counts_as_expired(entry));
+            let was_expired =
+                data.keyspace().get(&key).is_some_and(|entry| data.counts_as_expired(entry, clock));
             watched.push(Watch { changes: data.watch(&key), database: session.database, key, was_expired });
         }
         self.clients.session_mut(connection)?.watched.extend(watched);
@@ -77,13 +79,13 @@ impl Server {
 
     /// Whether a watched key has changed or expired since WATCH. Deleting a key that had expired before WATCH does not
     /// count.
-    fn has_watched_key_changed_or_expired(&self, watched: &[Watch], data: &Data) -> bool {
+    fn has_watched_key_changed_or_expired(&self, watched: &[Watch], data: &Data, clock: Clock) -> bool {
         let has_expired = |watch: &Watch| {
             !watch.was_expired
                 && data
                     .keyspace()
                     .get_in(watch.database, &watch.key)
-                    .is_some_and(|entry| data.counts_as_expired(entry))
+                    .is_some_and(|entry| data.counts_as_expired(entry, clock))
         };
         self.has_watched_key_changed(watched, data) || watched.iter().any(has_expired)
     }
@@ -138,7 +140,7 @@ impl Server {
             return Some(Reply::err("EXEC without MULTI"));
         };
         let (aborted, overtaken) =
-            (transaction.aborted, self.has_watched_key_changed_or_expired(&session.watched, data));
+            (transaction.aborted, self.has_watched_key_changed_or_expired(&session.watched, data, cx.clock));
         let transaction = self.end_transaction(connection, data)?;
         if aborted {
             let text = "EXECABORT Transaction discarded because of previous errors.";
@@ -147,7 +149,7 @@ impl Server {
         if overtaken {
             return Some(Reply::NullArray);
         }
-        self.begin_exec_for_hot_keys(connection, transaction.queued().len());
+        self.begin_exec_for_hot_keys(connection, transaction.queued().len(), cx.clock);
         self.begin_array(connection, transaction.queued().len(), cx);
         self.transaction = Some(RunningTransaction { connection, rest: transaction.into_queued() });
         None

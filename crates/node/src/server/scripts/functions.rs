@@ -12,7 +12,7 @@ use super::run::Compiled;
 use super::running::{Code, RunningScript};
 use super::shebang::Shebang;
 use super::{ScriptArguments, library};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::commands::functions::{compute_function_change, store_functions};
 use crate::data::keyspace::{Bytes, Functions};
@@ -116,12 +116,17 @@ impl Server {
     }
 
     /// FUNCTION LOAD, DELETE, FLUSH and RESTORE.
-    pub(crate) fn change_functions(&mut self, command: &Command, data: &mut Data) -> ReplyResult {
+    pub(crate) fn change_functions(
+        &mut self,
+        command: &Command,
+        data: &mut Data,
+        clock: Clock,
+    ) -> ReplyResult {
         let (functions, reply) = compute_function_change(data.keyspace(), self.behaviour.version, command)?;
         let (known, result) = self.scripts.functions.recompile(&functions, self.version());
         result?;
         self.scripts.functions = known;
-        store_functions(&mut data.keys(), functions, command);
+        store_functions(&mut data.keys(clock), functions, command);
         Ok(reply)
     }
 

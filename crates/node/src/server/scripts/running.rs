@@ -14,7 +14,7 @@ use super::shebang::Shebang;
 use super::stack_store::{StackStore, StackTicket};
 use super::{LoadedScript, LuaState, ScriptArguments};
 use crate::command_table::CommandTable;
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::keyspace::DatabaseId;
 use crate::effect::Effect;
@@ -118,7 +118,7 @@ impl Server {
             is_busy: false,
             memory_before: data.keyspace().memory(),
             unpropagated: 0,
-            began_ms: self.clock.cached_ms,
+            began_ms: cx.clock.cached_ms,
             began_at_ms: cx.now_ms,
             clock: ScriptClock::default(),
             record: AnswerRecord::default(),
@@ -176,7 +176,7 @@ impl Server {
     }
 
     /// Records a finished script's duration for INFO, the slow log and the latency monitor.
-    pub(crate) fn record_script_duration(&mut self, script: &RunningScript) {
+    pub(crate) fn record_script_duration(&mut self, script: &RunningScript, clock: Clock) {
         if script.clock.is_instant() {
             return;
         }
@@ -185,7 +185,7 @@ impl Server {
             // EVAL itself is still running, and records this as its own duration.
             self.slept_us = micros;
         } else if let Ok(declaration) = CommandTable::of(self.version()).look_up_name(command) {
-            self.record_duration(script.connection, declaration, command, micros);
+            self.record_duration(script.connection, declaration, command, micros, clock);
         }
     }
 }

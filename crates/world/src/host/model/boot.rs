@@ -41,7 +41,7 @@ impl ModelProcess {
         };
         let mut effects = std::mem::take(&mut cx.io.effects);
         let (now_ms, registry) = (machine.clock.wall_ms(now), &mut cx.io.registry);
-        let out = &mut Context { now_ms, registry, chance: &mut machine.random, effects: &mut effects };
+        let out = &mut Context::new(now_ms, registry, &mut machine.random, &mut effects);
         let mut process = match Node::boot(boot, out) {
             Ok(node) => ModelProcess::start(node, cx),
             Err(error) => {
@@ -75,7 +75,7 @@ impl ModelProcess {
         };
         let mut effects = std::mem::take(&mut cx.io.effects);
         let (now_ms, registry) = (machine.clock.wall_ms(now), &mut cx.io.registry);
-        let out = &mut Context { now_ms, registry, chance: &mut machine.random, effects: &mut effects };
+        let out = &mut Context::new(now_ms, registry, &mut machine.random, &mut effects);
         let node = build(state, &mut machine.disk, out);
         let mut process = ModelProcess::start(node, cx);
         for (name, content) in process.node.files_of_long_running_node() {

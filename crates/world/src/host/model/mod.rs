@@ -204,7 +204,7 @@ impl ModelProcess {
             node.set_key_clock(unix_ms);
         }
         let (registry, effects) = (&mut cx.io.registry, &mut cx.io.effects);
-        call(node, &mut Context { now_ms, registry, chance: &mut cx.machine.random, effects });
+        call(node, &mut Context::new(now_ms, registry, &mut cx.machine.random, effects));
     }
 
     fn record(&self, event: Event, cx: &mut HostContext<'_>) {

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::Class;
+use crate::context::Clock;
 use crate::data::Data;
 use crate::data::keyspace::DatabaseId;
 use crate::input::ConnectionId;
@@ -174,9 +175,10 @@ impl Server {
         caller: ConnectionId,
         local: &str,
         data: &Data,
+        clock: Clock,
     ) -> Vec<ConnectionId> {
         // Redis keeps both times of a client in whole seconds.
-        let seconds_since = |ms: i64| self.clock.cached_s() - ms / 1000;
+        let seconds_since = |ms: i64| clock.cached_s() - ms / 1000;
         let is_set_to = |known: &str, wanted: &str| !known.is_empty() && known == wanted;
         let matches = |(connection, session): &(ConnectionId, &Session)| {
             filter.matches(|condition| match condition {

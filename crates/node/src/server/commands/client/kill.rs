@@ -27,8 +27,13 @@ impl Server {
             Ok(wanted) => wanted,
             Err(error) => return Some(error),
         };
-        let doomed =
-            self.find_clients(&wanted, connection, &self.local_address(parts.cluster, cx), parts.data);
+        let doomed = self.find_clients(
+            &wanted,
+            connection,
+            &self.local_address(parts.cluster, cx),
+            parts.data,
+            cx.clock,
+        );
         let kills_master =
             parts.data.connected_master_address().is_some_and(|address| wanted.matches_master_link(address));
         let reply = match (old_form, doomed.len() + usize::from(kills_master)) {

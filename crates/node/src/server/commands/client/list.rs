@@ -41,7 +41,8 @@ impl Server {
             2 => Box::new(|_, _| true),
             4.. if self.has(Change::ClientFiltersAreShared) => {
                 let filter = self.parse_client_filter(command, false)?;
-                let found = self.find_clients(&filter, caller, &self.local_address(cluster, cx), data);
+                let found =
+                    self.find_clients(&filter, caller, &self.local_address(cluster, cx), data, cx.clock);
                 Box::new(move |connection, _| found.contains(&connection))
             }
             4 if command.is(2, "type") => {
@@ -81,7 +82,7 @@ impl Server {
         cluster: &Cluster,
         cx: &Context<'_>,
     ) -> String {
-        let seconds = |since: i64| (self.clock.cached_ms - since) / 1000;
+        let seconds = |since: i64| (cx.clock.cached_ms - since) / 1000;
         let listens = |topic| session.subscribed.to(topic).len();
         let queued = session.transaction.as_ref().map_or(-1, |queue| queue.queued().len() as i64);
         let claims = &session.claims;

@@ -22,6 +22,7 @@ use rcsim_protocol::{Change, Command, Reply, Version};
 
 pub(crate) use self::claims::LibraryInfo;
 
+use crate::context::Clock;
 use crate::data::Data;
 use crate::input::ConnectionId;
 use crate::server::Server;
@@ -180,7 +181,7 @@ impl Server {
         Ok(())
     }
 
-    pub(crate) fn client_pause(&mut self, command: &Command, data: &mut Data) -> ReplyResult {
+    pub(crate) fn client_pause(&mut self, command: &Command, data: &mut Data, clock: Clock) -> ReplyResult {
         if command.len() > 4 {
             return Err(subcommand_syntax_error(command, "CLIENT"));
         }
@@ -191,14 +192,14 @@ impl Server {
             }
             _ => Paused::All,
         };
-        let now_ms = self.clock.cached_ms;
+        let now_ms = clock.cached_ms;
         let until = parse_deadline(command, 2, now_ms)?.unwrap_or(now_ms);
-        self.pause_clients(PausePurpose::Command, what, until, data);
+        self.pause_clients(PausePurpose::Command, what, until, data, clock);
         Ok(Reply::ok())
     }
 
-    pub(crate) fn client_unpause(&mut self, data: &mut Data) -> ReplyResult {
-        self.unpause_clients(PausePurpose::Command, data);
+    pub(crate) fn client_unpause(&mut self, data: &mut Data, clock: Clock) -> ReplyResult {
+        self.unpause_clients(PausePurpose::Command, data, clock);
         Ok(Reply::ok())
     }
 }

@@ -7,6 +7,7 @@ use sha1_smol::Sha1;
 
 use super::{InfoSources, format_fields};
 use crate::cluster::Cluster;
+use crate::context::Clock;
 use crate::data::Data;
 use crate::server::Server;
 
@@ -20,7 +21,7 @@ const PROCESS: u32 = 1;
 
 impl Server {
     pub(super) fn format_server_section(&self, sources: &InfoSources<'_>) -> String {
-        let uptime = (self.clock.cached_ms - sources.started_ms) / 1000;
+        let uptime = (sources.clock.cached_ms - sources.started_ms) / 1000;
         let (own, of_redis) = self.version().numbers();
         let mut names = format_fields(&[("redis_version", &of_redis)]);
         let says_valkey = self.version().has(Change::TextsSayValkey);
@@ -39,12 +40,12 @@ impl Server {
             ("process_id", &PROCESS),
             ("run_id", &derive_run_id(sources)),
             ("tcp_port", &self.settings.port),
-            ("server_time_usec", &(self.clock.now_ms * 1000)),
+            ("server_time_usec", &(sources.clock.now_ms * 1000)),
             ("uptime_in_seconds", &uptime),
             ("uptime_in_days", &(uptime / DAY)),
             ("hz", &sources.hz),
             ("configured_hz", &self.settings.hz),
-            ("lru_clock", &(self.clock.cached_s() & LRU_CLOCK)),
+            ("lru_clock", &(sources.clock.cached_s() & LRU_CLOCK)),
             ("config_file", &""),
             ("io_threads_active", &0),
         ]);
@@ -52,12 +53,12 @@ impl Server {
             names += &format_fields(&[("availability_zone", &self.settings.availability_zone)]);
         }
         if let Some(until_ms) = self.shutdown_deadline_ms() {
-            names += &format_fields(&[("shutdown_in_milliseconds", &(until_ms - self.clock.cached_ms))]);
+            names += &format_fields(&[("shutdown_in_milliseconds", &(until_ms - sources.clock.cached_ms))]);
         }
         names
     }
 
-    pub(super) fn format_clients_section(&self, data: &Data, cluster: &Cluster) -> String {
+    pub(super) fn format_clients_section(&self, data: &Data, cluster: &Cluster, clock: Clock) -> String {
         let replicas = data.replica_count();
         let blocked = self.clients.sessions().filter(|(_, session)| session.blocked.is_some()).count();
         let mut text = format_fields(&[
@@ -71,7 +72,7 @@ impl Server {
             ("clients_in_timeout_table", &blocked),
         ]);
         if self.has(Change::InfoShowsPause) {
-            let (reason, kind, left_ms) = self.describe_pause();
+            let (reason, kind, left_ms) = self.describe_pause(clock);
             text += &format_fields(&[
                 ("paused_reason", &reason),
                 ("paused_actions", &kind),
