@@ -253,12 +253,12 @@ impl NodeBench {
     /// Lets something be done with what a node is lent; returns the effects as well.
     fn lend<R>(&mut self, party: usize, work: impl FnOnce(&mut Context<'_>) -> R) -> (R, Vec<Effect>) {
         let mut effects = Effects::new();
-        let result = work(&mut Context {
-            now_ms: self.now_ms,
-            registry: &mut self.registry,
-            chance: &mut self.parties[party].dice,
-            effects: &mut effects,
-        });
+        let result = work(&mut Context::new(
+            self.now_ms,
+            &mut self.registry,
+            &mut self.parties[party].dice,
+            &mut effects,
+        ));
         (result, effects.drain().collect())
     }
 

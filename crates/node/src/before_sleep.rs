@@ -54,7 +54,7 @@ impl Node {
         if !self.keeps(Rule::LogBeforeReply) {
             cx.effects.flush();
         }
-        if flush && self.data.has_unsynced_aof() {
+        if flush && self.data.persistence().has_unsynced_aof() {
             self.data.flush_aof(false, cx);
         }
         if self.data.suspend_turn_if_awaiting_disk() {
@@ -100,8 +100,8 @@ impl Node {
         if migrations.has_failed_assertion() && !self.has_exited() {
             return self.exit(ExitCause::ImportFailedWhilePaused, cx);
         }
-        let Node { migrations, cluster, data, server, .. } = self;
-        migrations.resume_imports(cluster, data, server, cx);
+        let (migrations, parts) = &mut self.split_takeover();
+        migrations.resume_imports(parts, cx);
         if self.cluster.has_deferred() {
             self.with_cluster(|cluster, host| cluster.run_deferred_before_sleep_work(host, cx));
         }

@@ -43,8 +43,8 @@ impl Node {
                 self.with_server(|server, parts| server.drop_client(connection, parts, cx))
             }
             ClientInput::Stream(chunk) => {
-                let Node { migrations, cluster, data, server, .. } = self;
-                migrations.receive(SlotChannel::Accepted(connection), &chunk, cluster, data, server, cx);
+                let (migrations, parts) = &mut self.split_takeover();
+                migrations.receive(SlotChannel::Accepted(connection), &chunk, parts, cx);
             }
             ClientInput::Writable { room } => self.data.handle_writable_socket(connection, room, cx),
             ClientInput::Command(command) => dispatch::receive_command(self, connection, command, cx),

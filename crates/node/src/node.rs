@@ -96,7 +96,7 @@ impl Node {
     #[inline]
     pub fn prefetch(&self, link: LinkId, message: &Message) {
         self.cluster.prefetch(link, message);
-        self.data.prefetch_offset();
+        self.data.replication().prefetch_offset();
     }
 
     /// Sets the cached time, in Unix ms (CK-2).
@@ -159,7 +159,7 @@ impl Node {
     /// their messages must wait.
     #[inline]
     pub fn defers_bus_connections(&self) -> bool {
-        self.data.is_starting()
+        self.data.persistence().is_starting()
     }
 
     /// This node's interned ID.

@@ -71,7 +71,7 @@ impl NodeView for Observed {
     }
 
     fn offset(&self) -> Offset {
-        self.0.data.offset()
+        self.0.data.replication().offset()
     }
 
     fn announced_offset(&self) -> Offset {
@@ -83,7 +83,7 @@ impl NodeView for Observed {
     }
 
     fn replication_up(&self) -> bool {
-        !self.0.cluster.am_master() && self.0.data.is_master_link_up()
+        !self.0.cluster.am_master() && self.0.data.replication().is_master_link_up()
     }
 
     fn owner(&self, slot: Slot) -> Option<NodeIx> {

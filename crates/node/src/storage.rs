@@ -19,7 +19,7 @@ impl Node {
 
     /// The reason why the data on the disk could not be loaded, as the process logged it before it exited.
     pub fn data_damage(&self) -> Option<&DataDamage> {
-        self.data.data_damage()
+        self.data.persistence().data_damage()
     }
 
     /// Records how long the last fork took, in microseconds, for INFO.

@@ -122,8 +122,8 @@ impl Node {
             }
             Input::SlotConnection(connection, input) => {
                 self.set_cached_ms(cx.now_ms, cx);
-                let Node { migrations, cluster, data, server, .. } = self;
-                migrations.handle_connection_input(connection, input, cluster, data, server, cx);
+                let (migrations, parts) = &mut self.split_takeover();
+                migrations.handle_connection_input(connection, input, parts, cx);
             }
             Input::Exchanged(exchanged) => migrate::continue_migrate(self, exchanged, cx),
             Input::Script => scripts::continue_script(self, None, cx),

@@ -10,7 +10,7 @@ use rcsim_observe::Event;
 use rcsim_observe::reason::{BindCause, CloseCause, OpenCause, SlotMark};
 use rcsim_protocol::{Change, Epoch, NodeId, NodeIx, Registry, Slot, SlotSet};
 
-use super::slots::SlotTable;
+use super::slots::{Claim, SlotTable};
 use crate::cluster::{Cluster, DataView};
 use crate::context::Context;
 
@@ -126,12 +126,11 @@ impl Cluster {
     /// now become mine (DV-12).
     pub(super) fn update_open_slots_for_claim(
         &mut self,
-        claimant: NodeIx,
-        epoch: Epoch,
-        claimed: &SlotSet,
+        claim: Claim<'_>,
         won: &SlotSet,
         cx: &mut Context<'_>,
     ) -> Vec<Slot> {
+        let Claim { claimant, epoch, claimed, .. } = claim;
         let is_any_open = !self.slots.migrating.is_empty() || !self.slots.importing.is_empty();
         if !is_any_open || !self.has(Change::OpenSlotsFollowShards) {
             return Vec::new();

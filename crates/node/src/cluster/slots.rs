@@ -20,6 +20,15 @@ pub(crate) use table::SlotTable;
 /// Slots that change owner, grouped by their previous owner and by whether that owner had stopped claiming them.
 type Moves = LiteMap<(Option<NodeIx>, bool), SlotSet>;
 
+/// A node's claim to slots at a config epoch, and how it arrived.
+#[derive(Clone, Copy)]
+pub(super) struct Claim<'a> {
+    pub(super) claimant: NodeIx,
+    pub(super) epoch: Epoch,
+    pub(super) claimed: &'a SlotSet,
+    cause: BindCause,
+}
+
 impl Cluster {
     /// Applies a master's slot claims from a heartbeat, and answers stale claims with an UPDATE (PK-16). Later versions
     /// also process unchanged claims if the sender `was_replica` until now (DV-22).
@@ -44,7 +53,13 @@ impl Cluster {
             return;
         }
         if claims_as_master {
-            self.update_slots(sender, header.config_epoch, &header.slots, BindCause::Claim, host, cx);
+            let claim = Claim {
+                claimant: sender,
+                epoch: header.config_epoch,
+                claimed: &header.slots,
+                cause: BindCause::Claim,
+            };
+            self.update_slots(claim, host, cx);
         }
         let is_heard = header.master.is_none() || !self.has(Change::OnlyMastersAreCorrected);
         if is_heard && self.keeps(Rule::StaleClaimsAreCorrected) {
@@ -82,21 +97,20 @@ impl Cluster {
         if owner == self.me() {
             return Err(Ignored::UpdateAboutMyself);
         }
-        self.update_slots(owner, update.config_epoch, &update.slots, BindCause::Update, host, cx);
+        let claim = Claim {
+            claimant: owner,
+            epoch: update.config_epoch,
+            claimed: &update.slots,
+            cause: BindCause::Update,
+        };
+        self.update_slots(claim, host, cx);
         Ok(())
     }
 
     /// Applies a node's claim to slots at a config epoch (SO-2 … SO-14). Claims under my own ID are ignored. Like
     /// Redis, a replica without a known master crashes if an unassigned slot is claimed (SO-9).
-    fn update_slots(
-        &mut self,
-        claimant: NodeIx,
-        epoch: Epoch,
-        claimed: &SlotSet,
-        cause: BindCause,
-        host: &mut impl ClusterHost,
-        cx: &mut Context<'_>,
-    ) {
+    fn update_slots(&mut self, claim: Claim<'_>, host: &mut impl ClusterHost, cx: &mut Context<'_>) {
+        let Claim { claimant, epoch, claimed, .. } = claim;
         if claimant == self.me() {
             return;
         }
@@ -108,8 +122,8 @@ impl Cluster {
         let granted = host.slots_granted_to(claimant);
         // In Valkey the target of a migration wins the granted slots at any epoch (DV-58), but not in Redis (DV-60).
         let promised = if self.has(Change::SlotsMoveWhole) { granted.clone() } else { SlotSet::empty() };
-        let won = self.slots_won_by_claim(claimant, epoch, claimed, &promised);
-        let released = self.update_open_slots_for_claim(claimant, epoch, claimed, &won, cx);
+        let won = self.slots_won_by_claim(claim, &promised);
+        let released = self.update_open_slots_for_claim(claim, &won, cx);
         let runs = self.slots.runs(&won);
         let of = |owner: Option<NodeIx>| runs.iter().filter(move |run| run.owner == owner);
         if mine.is_none() && of(None).next().is_some() {
@@ -121,7 +135,7 @@ impl Cluster {
         let dirty: Vec<Slot> = of(Some(self.me())).flat_map(with_keys).collect();
         let from_mine: u16 = of(mine).map(|run| run.len()).sum();
         if !won.is_empty() {
-            self.assign_claimed_slots(&won, claimed, claimant, epoch, cause, cx);
+            self.assign_claimed_slots(&won, claim, cx);
         }
         if !released.is_empty() {
             self.assign_slots(&released, Some(self.me()), BindCause::Released, cx);
@@ -321,17 +335,11 @@ impl Cluster {
     }
 
     /// The claimed slots that the claimant gets (SO-2.3, SO-2.4, SO-4, EP-5).
-    fn slots_won_by_claim(
-        &self,
-        claimant: NodeIx,
-        epoch: Epoch,
-        claimed: &SlotSet,
-        granted: &SlotSet,
-    ) -> SlotSet {
+    fn slots_won_by_claim(&self, claim: Claim<'_>, granted: &SlotSet) -> SlotSet {
         let imported_stay = self.keeps(Rule::ImportedSlotsStay) && !self.has(Change::OpenSlotsFollowShards);
         let mut won = SlotSet::empty();
-        for run in self.slots.runs(&claimed.without(&self.view.peer(claimant).slots)) {
-            if run.owner.is_none_or(|owner| self.loses_to_epoch(owner, epoch)) {
+        for run in self.slots.runs(&claim.claimed.without(&self.view.peer(claim.claimant).slots)) {
+            if run.owner.is_none_or(|owner| self.loses_to_epoch(owner, claim.epoch)) {
                 won.insert_range(run.first, run.last);
             } else if !self.slots.abandoned.is_empty() || !granted.is_empty() {
                 let is_free = |slot: &Slot| self.slots.is_unclaimed(*slot) || granted.contains(*slot);
@@ -350,15 +358,8 @@ impl Cluster {
         held < epoch || (held == epoch && !self.keeps(Rule::NewerEpochWins))
     }
 
-    fn assign_claimed_slots(
-        &mut self,
-        won: &SlotSet,
-        claimed: &SlotSet,
-        claimant: NodeIx,
-        epoch: Epoch,
-        cause: BindCause,
-        cx: &mut Context<'_>,
-    ) {
+    fn assign_claimed_slots(&mut self, won: &SlotSet, claim: Claim<'_>, cx: &mut Context<'_>) {
+        let Claim { claimant, epoch, claimed, cause } = claim;
         let mut moves = self.group_by_owner(won);
         // Share the claim's bitmap instead of keeping an equal copy on every node.
         for (_, slots) in moves.iter_mut().filter(|(_, slots)| *slots == claimed) {

@@ -37,7 +37,9 @@ pub(super) const COMMANDS: &[Declaration] = &[
         "auth",
         -2,
         "noscript loading stale fast no_auth allow_busy @connection",
-        |node, client, command, cx| node.server.auth_command(client, command, &node.data, &node.cluster, cx),
+        |node, client, command, cx| {
+            node.with_server(|server, parts| server.auth_command(client, command, parts, cx))
+        },
     ),
     server("bgrewriteaof", 1, "admin noscript no_async_loading", |node, _, cx| {
         node.data.bgrewriteaof_command(node.server.is_in_exec_or_script(), cx)
@@ -228,7 +230,9 @@ pub(super) const COMMANDS: &[Declaration] = &[
         "hello",
         -1,
         "noscript loading stale fast no_auth allow_busy @connection",
-        |node, client, command, cx| node.server.hello_command(client, command, &node.data, &node.cluster, cx),
+        |node, client, command, cx| {
+            node.with_server(|server, parts| server.hello_command(client, command, parts, cx))
+        },
     ),
     data("hexists", 3, "readonly fast @hash", one("RO"), hashes::hexists),
     data("hget", 3, "readonly fast @hash", one("RO access"), hashes::hget),
@@ -265,7 +269,7 @@ pub(super) const COMMANDS: &[Declaration] = &[
     data("keys", 2, "readonly @keyspace @dangerous", NONE, keys::keys)
         .tips("request_policy:all_shards nondeterministic_output_order"),
     server("lastsave", 1, "loading stale fast @admin @dangerous", |node, _, _| {
-        Ok(Reply::Integer(node.data.last_save_unix_s()))
+        Ok(Reply::Integer(node.data.persistence().last_save_unix_s()))
     })
     .tips("nondeterministic_output"),
     container("latency", subcommands::LATENCY),
@@ -374,7 +378,9 @@ pub(super) const COMMANDS: &[Declaration] = &[
         one("OW update"),
         restore::restore,
     ),
-    server("role", 1, "noscript loading stale fast @admin @dangerous", |node, _, _| Ok(node.data.role())),
+    server("role", 1, "noscript loading stale fast @admin @dangerous", |node, _, _| {
+        Ok(node.data.replication().role())
+    }),
     data("rpop", -2, "write fast @list", one("RW access delete"), lists::rpop),
     data("rpoplpush", 3, "write denyoom @list", source_and_destination(), list_edits::rpoplpush),
     data("rpush", -3, "write denyoom fast @list", one("RW insert"), lists::rpush),

@@ -60,7 +60,7 @@ pub(super) const CLIENT: &[Declaration] = &[
         node.server.client_id(client)
     }),
     session("client|info", 2, "noscript loading stale @connection", |node, client, _, cx| {
-        node.server.client_info(client, &node.data, &node.cluster, cx)
+        node.with_server(|server, parts| server.client_info(client, parts, cx))
     })
     .tips("nondeterministic_output"),
     session("client|kill", -3, "admin noscript loading stale @connection", |node, client, command, cx| {
@@ -68,8 +68,7 @@ pub(super) const CLIENT: &[Declaration] = &[
     }),
     session("client|list", -2, "admin noscript loading stale @connection", |node, client, command, cx| {
         Some(
-            node.server
-                .client_list(client, command, &node.data, &node.cluster, cx)
+            node.with_server(|server, parts| server.client_list(client, command, parts, cx))
                 .unwrap_or_else(|error| error),
         )
     })

@@ -158,7 +158,7 @@ fn setslot(
         Ok(checked) => checked,
         Err(error) => return Some(error),
     };
-    let replicas = node.data.count_replicas_from_version(Data::SETSLOT_ON_REPLICAS);
+    let replicas = node.data.replication().count_replicas_from_version(Data::SETSLOT_ON_REPLICAS);
     if !node.has(Change::SetslotReplicatesFirst)
         || replicas == 0
         || node.server.take_replicated_flag(connection)

@@ -7,9 +7,9 @@ use crate::node::Node;
 use crate::text::arguments::ReplyResult;
 
 pub(crate) fn debug_command(node: &mut Node, command: &Command, cx: &mut Context<'_>) -> ReplyResult {
-    let Node { server, data, cluster, migrations, .. } = node;
-    if migrations.set_debug_switch(command, cluster, data, server, cx) {
+    let (migrations, parts) = &mut node.split_takeover();
+    if migrations.set_debug_switch(command, parts, cx) {
         return Ok(Reply::ok());
     }
-    server.debug_command(command, data, cluster, cx)
+    node.server.debug_command(command, &mut node.data, &mut node.cluster, cx)
 }

@@ -5,12 +5,13 @@
 use rcsim_protocol::served::Served;
 use rcsim_protocol::{Command, Reply};
 
+use crate::command_table::CommandHandler;
 use crate::command_table::flags::Flags;
-use crate::command_table::{CommandHandler, Declaration};
 use crate::context::Context;
 use crate::data::room::take_room;
 use crate::input::ConnectionId;
 use crate::node::Node;
+use crate::server::SentCommand;
 use crate::server::commands::wait::AckWaitCheck;
 use crate::text::arguments::not_simulated;
 
@@ -31,12 +32,13 @@ pub(crate) fn receive_command(
 fn process_command(node: &mut Node, connection: ConnectionId, command: Command, cx: &mut Context<'_>) {
     let accepted = node.with_server(|server, parts| server.accept_command(connection, command, parts, cx));
     let Some((declaration, command)) = accepted else { return };
+    let sent = SentCommand { connection, declaration, command: &command };
     let counts_slot_usage = node.server.counts_slot_usage();
     if counts_slot_usage {
         node.cluster.add_slot_usage(node.server.take_slot_usage());
-        node.server.begin_slot_usage(connection, declaration, &command, &node.data);
+        node.server.begin_slot_usage(sent, &node.data);
     }
-    let reply = call_handler(node, connection, declaration, &command, cx);
+    let reply = call_handler(node, sent, cx);
     let (server, parts) = &mut node.split_server();
     if !server.is_suspended(parts.data) {
         server.propagate_and_reply(connection, reply, parts, cx);
@@ -52,14 +54,9 @@ fn process_command(node: &mut Node, connection: ConnectionId, command: Command, 
 }
 
 /// Calls a command's handler. Returns `None` if the client is blocked now, or if the handler has sent the reply itself.
-pub(super) fn call_handler(
-    node: &mut Node,
-    connection: ConnectionId,
-    declaration: &'static Declaration,
-    command: &Command,
-    cx: &mut Context<'_>,
-) -> Option<Reply> {
-    let call = node.server.begin_call(connection, declaration, command, &mut node.data, cx);
+pub(super) fn call_handler(node: &mut Node, sent: SentCommand<'_>, cx: &mut Context<'_>) -> Option<Reply> {
+    let SentCommand { connection, declaration, command } = sent;
+    let call = node.server.begin_call(sent, &mut node.data, cx);
     let room = cx.registry.served().and_then(|served| served.room);
     let before = room.map(|room| (room, node.data.keyspace().data_size()));
     let refusal = room.and_then(|room| node.data.refuse_beyond(room, declaration, command));
@@ -68,14 +65,9 @@ pub(super) fn call_handler(
         CommandHandler::Data(run) => {
             Some(node.data.execute(run, declaration.flags.any(Flags::READONLY), command, cx.clock))
         }
-        CommandHandler::Waiting(run, limit) => node.server.run_blocking_command(
-            connection,
-            declaration,
-            (run, limit),
-            command,
-            &mut node.data,
-            cx,
-        ),
+        CommandHandler::Waiting(run, limit) => {
+            node.server.run_blocking_command(sent, (run, limit), &mut node.data, cx)
+        }
         CommandHandler::Server(run) => Some(run(node, command, cx).unwrap_or_else(|error| error)),
         CommandHandler::Session(run) => run(node, connection, command, cx),
         CommandHandler::NotSimulated => {
@@ -112,9 +104,9 @@ fn run_transaction(node: &mut Node, cx: &mut Context<'_>) {
     while !node.is_suspended()
         && let Some((connection, declaration, command)) = node.server.next_queued_command()
     {
-        let denial =
-            node.server.recheck_acl(connection, declaration, &command, &node.data, &node.cluster, cx);
-        if let Some(reply) = denial.or_else(|| call_handler(node, connection, declaration, &command, cx)) {
+        let sent = SentCommand { connection, declaration, command: &command };
+        let denial = node.with_server(|server, parts| server.recheck_acl(sent, parts, cx));
+        if let Some(reply) = denial.or_else(|| call_handler(node, sent, cx)) {
             node.with_server(|server, parts| server.answer(connection, reply, parts, cx));
         }
     }

@@ -9,6 +9,7 @@ use super::dispatch::{call_handler, finish_suspended_command};
 use crate::context::Context;
 use crate::input::ConnectionId;
 use crate::node::Node;
+use crate::server::SentCommand;
 use crate::server::scripts::{Answer, Request, RequestStep, RunningScript};
 
 /// EVAL, EVALSHA and their `_RO` forms. Returns `None` while the script waits.
@@ -70,13 +71,15 @@ fn answer_request(
     request: &Request,
     cx: &mut Context<'_>,
 ) -> Answer {
-    let reply = match node.server.handle_script_request(script, request, &node.data, &node.cluster, cx) {
+    let step = node.with_server(|server, parts| server.handle_script_request(script, request, parts, cx));
+    let reply = match step {
         RequestStep::Answered(answer) => return answer,
         RequestStep::Reply(reply) => reply,
         RequestStep::Run { declaration, command, reach, now_ms } => {
             let pending = node.data.queued_propagation_len();
             let real_now_ms = std::mem::replace(&mut cx.now_ms, now_ms);
-            let reply = call_handler(node, script.connection, declaration, &command, cx);
+            let sent = SentCommand { connection: script.connection, declaration, command: &command };
+            let reply = call_handler(node, sent, cx);
             cx.now_ms = real_now_ms;
             node.data.restrict_pending_propagation(pending, reach);
             reply.unwrap_or(Reply::Null)

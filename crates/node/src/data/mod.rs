@@ -161,6 +161,16 @@ impl Data {
         &self.keyspace
     }
 
+    /// Read access to the replication state.
+    pub(crate) fn replication(&self) -> &Replication {
+        &self.replication
+    }
+
+    /// Read access to the state of the AOF and the RDB snapshots.
+    pub(crate) fn persistence(&self) -> &Persistence {
+        &self.persistence
+    }
+
     /// Adds a watcher to a key of the selected database; returns the key's change count so far.
     pub(crate) fn watch(&mut self, key: &Bytes) -> u64 {
         self.keyspace.watch(key)

@@ -38,7 +38,7 @@ impl DataView for Data {
 
     #[inline]
     fn master_offset(&self) -> Offset {
-        self.offset()
+        self.replication().offset()
     }
 
     #[inline]

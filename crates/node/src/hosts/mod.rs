@@ -8,7 +8,7 @@ mod replica;
 
 use crate::cluster::Cluster;
 use crate::data::Data;
-use crate::migration::{MigrationParts, SlotMigrations};
+use crate::migration::{MigrationParts, SlotMigrations, TakeoverParts};
 use crate::node::Node;
 use crate::server::{LowerParts, Server};
 use cluster::ClusterHostParts;
@@ -45,6 +45,13 @@ impl Node {
     pub(crate) fn split_migrations(&mut self) -> (&mut SlotMigrations, MigrationParts<'_>) {
         let Node { data, cluster, migrations, server, .. } = self;
         (migrations, MigrationParts { cluster, data, host: server })
+    }
+
+    /// Borrows `SlotMigrations` for a step in which it may take over slots.
+    #[inline]
+    pub(crate) fn split_takeover(&mut self) -> (&mut SlotMigrations, TakeoverParts<'_>) {
+        let Node { data, cluster, migrations, server, .. } = self;
+        (migrations, TakeoverParts { cluster, data, host: server })
     }
 
     /// Borrows `Server` together with the parts below it.

@@ -7,10 +7,9 @@
 use rcsim_observe::reason::{SlotMark, SlotMigrationFailure};
 use rcsim_protocol::{Command, Reply};
 
-use super::{Job, JobEnd, JobStage, MigrationHost, MigrationParts, SlotMigrations};
+use super::{Job, JobEnd, JobStage, MigrationParts, SlotMigrations, TakeoverParts};
 use crate::cluster::Cluster;
 use crate::context::Context;
-use crate::data::Data;
 use crate::data::replication::StreamChunk;
 use crate::data::slot_channel::{SlotChannel, SlotConnectionId};
 use crate::effect::{ClientOutput, Effect, SlotConnectionOutput};
@@ -45,21 +44,20 @@ impl SlotMigrations {
         &mut self,
         connection: SlotConnectionId,
         input: SlotConnectionInput,
-        cluster: &mut Cluster,
-        data: &mut Data,
-        host: &mut dyn MigrationHost,
+        parts: &mut TakeoverParts<'_>,
         cx: &mut Context<'_>,
     ) {
         let channel = SlotChannel::Opened(connection);
         let Some(job) = self.running_jobs(|job| job.channel() == Some(channel)).pop() else { return };
-        let parts = &mut MigrationParts { cluster, data, host };
         match input {
-            SlotConnectionInput::Connected => self.send_first_handshake_command(&job, connection, parts, cx),
-            SlotConnectionInput::Reply(reply) => {
-                self.handle_peer_handshake_reply(&job, connection, &reply, parts, cx)
+            SlotConnectionInput::Connected => {
+                self.send_first_handshake_command(&job, connection, &mut parts.lend(), cx)
             }
-            SlotConnectionInput::Stream(chunk) => self.receive(channel, &chunk, cluster, data, host, cx),
-            SlotConnectionInput::Closed => self.handle_peer_disconnect(channel, parts, cx),
+            SlotConnectionInput::Reply(reply) => {
+                self.handle_peer_handshake_reply(&job, connection, &reply, &mut parts.lend(), cx)
+            }
+            SlotConnectionInput::Stream(chunk) => self.receive(channel, &chunk, parts, cx),
+            SlotConnectionInput::Closed => self.handle_peer_disconnect(channel, &mut parts.lend(), cx),
         }
     }
 
@@ -68,35 +66,25 @@ impl SlotMigrations {
         &mut self,
         channel: SlotChannel,
         chunk: &StreamChunk,
-        cluster: &mut Cluster,
-        data: &mut Data,
-        host: &mut dyn MigrationHost,
+        parts: &mut TakeoverParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        self.handle_commands(channel, &chunk.commands, cluster, data, host, cx);
+        self.handle_commands(channel, &chunk.commands, parts, cx);
     }
 
     /// Does the work that a client pause has postponed, if the pause has ended.
     #[inline]
-    pub(crate) fn resume_imports(
-        &mut self,
-        cluster: &mut Cluster,
-        data: &mut Data,
-        host: &mut dyn MigrationHost,
-        cx: &mut Context<'_>,
-    ) {
-        while !data.is_paused()
+    pub(crate) fn resume_imports(&mut self, parts: &mut TakeoverParts<'_>, cx: &mut Context<'_>) {
+        while !parts.data.is_paused()
             && let Some(job) = self.uncleaned.pop()
         {
-            self.discard_imported_keys(&job, &mut MigrationParts { cluster, data, host }, cx);
+            self.discard_imported_keys(&job, &mut parts.lend(), cx);
         }
-        while !data.is_paused()
+        while !parts.data.is_paused()
             && let Some(job) = self.find_running_job(|job| !job.postponed.is_empty())
         {
             let (commands, channel) = (std::mem::take(&mut job.postponed), job.channel());
-            channel
-                .into_iter()
-                .for_each(|channel| self.handle_commands(channel, &commands, cluster, data, host, cx));
+            channel.into_iter().for_each(|channel| self.handle_commands(channel, &commands, parts, cx));
         }
     }
 
@@ -104,29 +92,26 @@ impl SlotMigrations {
         &mut self,
         channel: SlotChannel,
         commands: &[Command],
-        cluster: &mut Cluster,
-        data: &mut Data,
-        host: &mut dyn MigrationHost,
+        parts: &mut TakeoverParts<'_>,
         cx: &mut Context<'_>,
     ) {
         // A pause or a demotion earlier in this turn has ended the job.
-        self.review(&mut MigrationParts { cluster, data, host }, cx);
+        self.review(&mut parts.lend(), cx);
         let now_s = cx.clock.cached_s();
         for command in commands {
             let Some(job) = self.find_running_job(|job| job.channel() == Some(channel)) else { return };
             job.heard_s = now_s;
             // To a Valkey target, its source is a client that writes (DV-58).
             let is_client = matches!(job.end, JobEnd::Import { channel: SlotChannel::Accepted(_) });
-            if is_client && (data.is_paused() || !job.postponed.is_empty()) {
+            if is_client && (parts.data.is_paused() || !job.postponed.is_empty()) {
                 job.postponed.push(command.clone());
                 continue;
             }
             let job = job.clone();
-            let parts = &mut MigrationParts { cluster, data, host };
             if matches!(job.end, JobEnd::Export { .. }) {
-                self.handle_target_message(&job, channel, command, parts, cx);
-            } else if self.handle_source_message(&job, command, parts, cx).is_break() {
-                self.take_granted_slots(&job, cluster, data, host, cx);
+                self.handle_target_message(&job, channel, command, &mut parts.lend(), cx);
+            } else if self.handle_source_message(&job, command, &mut parts.lend(), cx).is_break() {
+                self.take_granted_slots(&job, parts, cx);
             }
         }
     }
@@ -135,16 +120,14 @@ impl SlotMigrations {
     pub(super) fn take_granted_slots(
         &mut self,
         job: &Job,
-        cluster: &mut Cluster,
-        data: &mut Data,
-        host: &mut dyn MigrationHost,
+        parts: &mut TakeoverParts<'_>,
         cx: &mut Context<'_>,
     ) {
         if self.debug.prevents_takeover {
             return self.set_job_stage(job.name, JobStage::HasGrant, cx);
         }
-        cluster.take_migrated_slots(&job.slots, cx);
-        self.finish_import(job, &mut MigrationParts { cluster, data, host }, cx);
+        parts.cluster.take_migrated_slots(&job.slots, cx);
+        self.finish_import(job, &mut parts.lend(), cx);
     }
 
     /// Sends the first command of the handshake: AUTH if `masterauth` is set, and otherwise SYNCSLOTS ESTABLISH.

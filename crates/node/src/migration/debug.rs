@@ -4,10 +4,8 @@
 
 use rcsim_protocol::{Change, Command};
 
-use super::{JobStage, MigrationHost, SlotMigrations};
-use crate::cluster::Cluster;
+use super::{JobStage, SlotMigrations, TakeoverParts};
 use crate::context::Context;
-use crate::data::Data;
 use crate::text::arguments::parse_switch;
 
 /// Both switches are off when a process starts.
@@ -24,9 +22,7 @@ impl SlotMigrations {
     pub(crate) fn set_debug_switch(
         &mut self,
         command: &Command,
-        cluster: &mut Cluster,
-        data: &mut Data,
-        host: &mut dyn MigrationHost,
+        parts: &mut TakeoverParts<'_>,
         cx: &mut Context<'_>,
     ) -> bool {
         if command.len() != 4
@@ -43,7 +39,7 @@ impl SlotMigrations {
             () => return false,
         }
         for job in self.running_jobs(|job| job.stage == JobStage::HasGrant) {
-            self.take_granted_slots(&job, cluster, data, host, cx);
+            self.take_granted_slots(&job, parts, cx);
         }
         true
     }

@@ -60,6 +60,19 @@ pub(crate) struct MigrationParts<'a> {
     pub(crate) host: &'a mut dyn MigrationHost,
 }
 
+/// The same for a step in which this node may take over slots.
+pub(crate) struct TakeoverParts<'a> {
+    pub(crate) cluster: &'a mut Cluster,
+    pub(crate) data: &'a mut Data,
+    pub(crate) host: &'a mut dyn MigrationHost,
+}
+
+impl TakeoverParts<'_> {
+    fn lend(&mut self) -> MigrationParts<'_> {
+        MigrationParts { cluster: self.cluster, data: self.data, host: self.host }
+    }
+}
+
 /// The running and the finished slot migration jobs of a node.
 #[derive(Clone, Debug)]
 pub(crate) struct SlotMigrations {

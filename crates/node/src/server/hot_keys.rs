@@ -13,7 +13,7 @@ use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::keyspace::Bytes;
 use crate::input::ConnectionId;
-use crate::server::Server;
+use crate::server::{SentCommand, Server};
 
 /// The size of EXEC in RESP, which Redis charges to each command of a transaction in place of its own request.
 const EXEC_BYTES: u64 = 14;
@@ -146,12 +146,12 @@ impl Server {
     #[inline(never)]
     pub(super) fn count_call_for_hot_keys(
         &mut self,
-        connection: ConnectionId,
-        (declaration, command): (&'static Declaration, &Command),
+        sent: SentCommand<'_>,
         reply: Option<&Reply>,
         data: &Data,
         cx: &mut Context<'_>,
     ) {
+        let SentCommand { connection, declaration, command } = sent;
         let (is_in_exec, is_in_script) = (self.transaction.is_some(), self.scripts.protocol().is_some());
         let (is_suspended, gets_replies) = (self.is_suspended(data), self.gets_replies(connection));
         let protocol = self.resp_version(connection);
@@ -190,7 +190,8 @@ impl Server {
         if let Some((declaration, command)) =
             self.active_hot_keys(cx.clock).and_then(|it| it.running.suspended.take())
         {
-            self.count_call_for_hot_keys(connection, (declaration, &command), Some(reply), data, cx);
+            let sent = SentCommand { connection, declaration, command: &command };
+            self.count_call_for_hot_keys(sent, Some(reply), data, cx);
         }
     }
 

@@ -5,15 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::Reply;
 
-use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
 use crate::context::Context;
 use crate::data::keyspace::Bytes;
 use crate::input::ConnectionId;
 use crate::server::tracking::Invalidation;
-use crate::server::{LowerParts, Server};
+use crate::server::{LowerParts, SentCommand, Server};
 
 /// The pub/sub channel on which a RESP2 client gets invalidations.
 const CHANNEL: &str = "__redis__:invalidate";
@@ -31,22 +30,17 @@ impl Server {
     /// Records the keys of a read command for a client that has tracking on. Inside a script, the script's declared
     /// keys are recorded instead.
     #[inline]
-    pub(super) fn track_keys_if_read(
-        &mut self,
-        connection: ConnectionId,
-        declaration: &Declaration,
-        command: &Command,
-    ) {
+    pub(super) fn track_keys_if_read(&mut self, sent: SentCommand<'_>) {
         if self.tracking.clients > 0
-            && declaration.flags.any(Flags::READONLY)
-            && !declaration.flags.any(Flags::SCRIPTING)
+            && sent.declaration.flags.any(Flags::READONLY)
+            && !sent.declaration.flags.any(Flags::SCRIPTING)
         {
-            self.track_read_keys(connection, declaration, command);
+            self.track_read_keys(sent);
         }
     }
 
-    fn track_read_keys(&mut self, connection: ConnectionId, declaration: &Declaration, command: &Command) {
-        let Some(session) = self.clients.session(connection) else { return };
+    fn track_read_keys(&mut self, sent: SentCommand<'_>) {
+        let Some(session) = self.clients.session(sent.connection) else { return };
         if !session.tracking.as_ref().is_some_and(|tracking| tracking.remembers()) {
             return;
         }
@@ -56,7 +50,7 @@ impl Server {
                 self.tracking.remember(&key, client);
             }
         } else {
-            declaration.keys.of(command).for_each(|key| self.tracking.remember(key, client));
+            sent.declaration.keys.of(sent.command).for_each(|key| self.tracking.remember(key, client));
         }
     }
 

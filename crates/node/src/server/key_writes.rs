@@ -1,14 +1,11 @@
 //! Reports each change of a key by a client that has no history, so that its loss can be noticed.
 
 use rcsim_observe::{KeyState, KeyWrite};
-use rcsim_protocol::Command;
 
-use crate::command_table::Declaration;
 use crate::context::Context;
 use crate::data::Data;
 use crate::effect::Effect;
-use crate::input::ConnectionId;
-use crate::server::Server;
+use crate::server::{SentCommand, Server};
 
 /// The keys of a write command before it runs, in the order of its arguments; empty if the command is not reported.
 #[derive(Default)]
@@ -17,13 +14,8 @@ pub(super) struct KeysBefore(Vec<Option<KeyState>>);
 impl Server {
     /// Reads the keys of a command that is about to run.
     #[inline]
-    pub(super) fn read_keys_before(
-        &self,
-        connection: ConnectionId,
-        declaration: &Declaration,
-        command: &Command,
-        data: &Data,
-    ) -> KeysBefore {
+    pub(super) fn read_keys_before(&self, sent: SentCommand<'_>, data: &Data) -> KeysBefore {
+        let SentCommand { connection, declaration, command } = sent;
         if !self.clients.are_writes_recorded(connection) || !declaration.is_data_write() {
             return KeysBefore::default();
         }
@@ -34,12 +26,12 @@ impl Server {
     #[inline]
     pub(super) fn report_key_writes(
         &self,
-        connection: ConnectionId,
-        (declaration, command): (&Declaration, &Command),
+        sent: SentCommand<'_>,
         KeysBefore(states): KeysBefore,
         data: &Data,
         cx: &mut Context<'_>,
     ) {
+        let SentCommand { connection, declaration, command } = sent;
         if states.is_empty() {
             return;
         }

@@ -38,9 +38,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use rcsim_protocol::settings::UserLines;
-use rcsim_protocol::{Behaviour, Change, Rule, Settings, Version};
+use rcsim_protocol::{Behaviour, Change, Command, Rule, Settings, Version};
 
 use crate::cluster::Cluster;
+use crate::command_table::Declaration;
 use crate::context::Clock;
 use crate::data::Data;
 use crate::input::ConnectionId;
@@ -74,6 +75,14 @@ pub(crate) struct LowerParts<'a> {
     pub(crate) data: &'a mut Data,
     pub(crate) cluster: &'a Cluster,
     pub(crate) migrations: &'a mut SlotMigrations,
+}
+
+/// A client's command, with its row in the command table.
+#[derive(Clone, Copy)]
+pub(crate) struct SentCommand<'a> {
+    pub(crate) connection: ConnectionId,
+    pub(crate) declaration: &'static Declaration,
+    pub(crate) command: &'a Command,
 }
 
 /// The client-facing state of a node: connections, users, scripts and statistics.

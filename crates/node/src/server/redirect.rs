@@ -10,7 +10,7 @@ use crate::cluster::Cluster;
 use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::keyspace::DatabaseId;
-use crate::server::Server;
+use crate::server::{LowerParts, Server};
 
 /// The properties of a command and of its client that decide a redirection.
 #[derive(Clone, Copy, Debug)]
@@ -40,13 +40,12 @@ impl Server {
         &self,
         keys: impl Iterator<Item = (DatabaseId, &'a [u8])> + Clone,
         command: CommandTraits,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {
         let (_, first) = keys.clone().next()?;
         let slot = key_slot(first);
-        let owner = cluster.owner_of(slot);
+        let owner = parts.cluster.owner_of(slot);
         let crosses = keys.clone().skip(1).any(|(_, key)| key_slot(key) != slot);
         if crosses
             && self.keeps(Rule::OneSlotPerCommand)
@@ -57,8 +56,8 @@ impl Server {
         let Some(owner) = owner else {
             return Some(Reply::error("CLUSTERDOWN Hash slot not served"));
         };
-        self.refuse_if_cluster_down(command, cluster)
-            .or_else(|| self.redirect_for_slot(keys, command, (slot, owner), data, cluster, cx))
+        self.refuse_if_cluster_down(command, parts.cluster)
+            .or_else(|| self.redirect_for_slot(keys, command, (slot, owner), parts, cx))
     }
 
     /// Returns MOVED or CLUSTERDOWN for a blocked client if this node no longer serves its key (RD-18).
@@ -105,10 +104,10 @@ impl Server {
         keys: impl Iterator<Item = (DatabaseId, &'a [u8])> + Clone,
         command: CommandTraits,
         (slot, owner): (Slot, NodeIx),
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {
+        let (data, cluster) = (&*parts.data, parts.cluster);
         let mine = owner == cluster.me();
         let (leaves, comes) =
             (cluster.migrating().contains_key(&slot), cluster.importing().contains_key(&slot));

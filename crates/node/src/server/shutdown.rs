@@ -92,7 +92,9 @@ impl Server {
         if data.is_loading() {
             (options.save, options.no_save) = (false, true);
         }
-        let waits = !options.now && self.settings.shutdown_timeout != 0 && !data.are_replicas_caught_up();
+        let waits = !options.now
+            && self.settings.shutdown_timeout != 0
+            && !data.replication().are_replicas_caught_up();
         let waits_until_ms = waits.then_some(cx.clock.cached_ms + 1000 * self.settings.shutdown_timeout);
         self.shutdown = Some(Shutdown { options, waits_until_ms, clients: client.into_iter().collect() });
         if waits {
@@ -116,7 +118,8 @@ impl Server {
     #[inline]
     pub(crate) fn end_shutdown_wait(&mut self, data: &Data, clock: Clock) -> bool {
         let Some(shutdown) = &mut self.shutdown else { return false };
-        let is_over = |until_ms: &mut i64| clock.cached_ms >= *until_ms || data.are_replicas_caught_up();
+        let is_over =
+            |until_ms: &mut i64| clock.cached_ms >= *until_ms || data.replication().are_replicas_caught_up();
         shutdown.waits_until_ms.take_if(is_over).is_some()
     }
 
@@ -138,7 +141,7 @@ impl Server {
             return;
         }
         if let Some((id, replica)) =
-            data.pick_replica_to_take_over().and_then(|id| Some((id, cx.registry.find(&id)?)))
+            data.replication().pick_replica_to_take_over().and_then(|id| Some((id, cx.registry.find(&id)?)))
         {
             data.replicate_command(Command::new([
                 "CLUSTER",

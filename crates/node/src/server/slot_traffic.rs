@@ -9,8 +9,8 @@ use crate::cluster::SlotUsage;
 use crate::command_table::Declaration;
 use crate::data::Data;
 use crate::input::ConnectionId;
-use crate::server::Server;
 use crate::server::clients::{Blocked, KeyWait};
+use crate::server::{SentCommand, Server};
 
 /// The size of MULTI in RESP. It has no slot yet, so it is counted with EXEC.
 const MULTI_BYTES: u64 = 15;
@@ -42,13 +42,8 @@ impl Server {
     }
 
     /// Starts counting for a command that is about to run.
-    pub(crate) fn begin_slot_usage(
-        &mut self,
-        connection: ConnectionId,
-        declaration: &Declaration,
-        command: &Command,
-        data: &Data,
-    ) {
+    pub(crate) fn begin_slot_usage(&mut self, sent: SentCommand<'_>, data: &Data) {
+        let SentCommand { connection, declaration, command } = sent;
         let transaction = self.clients.session(connection).and_then(|session| session.transaction.as_ref());
         let (slot, extra) = match transaction.filter(|_| declaration.name == "exec") {
             Some(transaction) => {
@@ -60,7 +55,7 @@ impl Server {
             connection,
             slot,
             usage: SlotUsage { bytes_in: command.resp_len() + extra, ..SlotUsage::default() },
-            replicated_before: data.replicated_bytes(),
+            replicated_before: data.replication().replicated_bytes(),
             is_publish: declaration.name == "spublish",
         });
     }
@@ -73,7 +68,7 @@ impl Server {
             return;
         };
         if self.clients.session(connection).is_none_or(|session| session.blocked != Some(Blocked::ForKeys)) {
-            usage.bytes_out += data.replicated_bytes() - replicated_before;
+            usage.bytes_out += data.replication().replicated_bytes() - replicated_before;
             self.slot_traffic.finished.push((slot, usage));
         }
     }

@@ -20,7 +20,10 @@ const TYPES: [(&str, &str); 4] =
 
 /// The limits for the methods of the hub and of the parts, including those of traits.
 const MAX_METHODS: [(&str, usize); 5] =
-    [("Node", 100), ("Data", 330), ("Cluster", 380), ("SlotMigrations", 100), ("Server", 340)];
+    [("Node", 100), ("Data", 270), ("Cluster", 380), ("SlotMigrations", 100), ("Server", 340)];
+
+/// The limit for the functions that take six or more arguments, counting `self`.
+const MAX_LONG_SIGNATURES: usize = 50;
 
 fn source() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src")
@@ -131,6 +134,39 @@ fn the_hub_and_the_parts_do_not_grow_without_limit() {
             "{name} has {methods} methods, and {limit} are allowed. Move the new work to the type that owns its state."
         );
     }
+}
+
+#[test]
+fn few_functions_take_six_or_more_arguments() {
+    let mut long = Vec::new();
+    for (path, text) in files(&source()) {
+        let code: String = code(&text).map(|(_, line)| line).collect();
+        for function in code.split("fn ").skip(1) {
+            let Some((name, rest)) = function.split_once('(') else { continue };
+            if count_arguments(&rest.replace("->", "")) >= 6 {
+                long.push(format!("src/{path}: {name}"));
+            }
+        }
+    }
+    assert!(
+        long.len() <= MAX_LONG_SIGNATURES,
+        "{long:#?}\nName the arguments that travel together in a struct."
+    );
+}
+
+/// The number of arguments in a list, from the text after its opening parenthesis.
+fn count_arguments(list: &str) -> usize {
+    let (mut depth, mut commas) = (0, 0);
+    for (at, letter) in list.char_indices() {
+        match letter {
+            ')' if depth == 0 => return commas + usize::from(!list[..at].trim_end().ends_with(',')),
+            '(' | '[' | '<' | '{' => depth += 1,
+            ')' | ']' | '>' | '}' => depth -= 1,
+            ',' if depth == 0 => commas += 1,
+            _ => {}
+        }
+    }
+    0
 }
 
 #[test]

@@ -62,6 +62,36 @@ impl Migration {
     pub(crate) fn is_running(&self) -> bool {
         self.running.is_some()
     }
+
+    /// Returns the connection to the target and, if it is not cached, the address to connect to (MG-3).
+    fn connect_to_target(
+        &mut self,
+        request: &MigrateRequest,
+        cx: &mut Context<'_>,
+    ) -> (MigrateTarget, Option<(String, Option<u16>)>) {
+        let (name, now_ms) = ((request.host.clone(), request.port.clone()), cx.clock.now_ms);
+        if let Some(target) = self.kept.get_mut(&name) {
+            target.last_use_ms = now_ms;
+            return (*target, None);
+        }
+        if self.kept.len() == KEPT {
+            let victim = cx.chance.below(KEPT as u32) as usize;
+            if let Some(name) = self.kept.keys().nth(victim).cloned() {
+                self.close_migrate_connection(&name, cx);
+            }
+        }
+        self.opened += 1;
+        let id = TargetId(self.opened);
+        let target = MigrateTarget { id, last_use_ms: now_ms, database: None };
+        self.kept.insert(name, target);
+        (target, Some((request.host.clone(), request.port_number())))
+    }
+
+    fn close_migrate_connection(&mut self, name: &(String, String), cx: &mut Context<'_>) {
+        if let Some(target) = self.kept.remove(name) {
+            cx.effects.push(Effect::CloseTarget(target.id));
+        }
+    }
 }
 
 impl Data {
@@ -106,7 +136,7 @@ impl Data {
         may_retry: bool,
         cx: &mut Context<'_>,
     ) {
-        let (target, open) = self.connect_to_target(&request, cx);
+        let (target, open) = self.migration.connect_to_target(&request, cx);
         // Keys that have expired meanwhile are not sent (MG-2).
         keys.retain(|key| self.is_live_key(self.keyspace.id(), key, cx.clock));
         let mut commands = Vec::with_capacity(keys.len() + 2);
@@ -142,43 +172,13 @@ impl Data {
         Some(Command::new(words.into_iter().chain(replace.then_some(&b"REPLACE"[..]))))
     }
 
-    /// Returns the connection to the target and, if it is not cached, the address to connect to (MG-3).
-    fn connect_to_target(
-        &mut self,
-        request: &MigrateRequest,
-        cx: &mut Context<'_>,
-    ) -> (MigrateTarget, Option<(String, Option<u16>)>) {
-        let (name, now_ms) = ((request.host.clone(), request.port.clone()), cx.clock.now_ms);
-        if let Some(target) = self.migration.kept.get_mut(&name) {
-            target.last_use_ms = now_ms;
-            return (*target, None);
-        }
-        if self.migration.kept.len() == KEPT {
-            let victim = cx.chance.below(KEPT as u32) as usize;
-            if let Some(name) = self.migration.kept.keys().nth(victim).cloned() {
-                self.close_migrate_connection(&name, cx);
-            }
-        }
-        self.migration.opened += 1;
-        let id = TargetId(self.migration.opened);
-        let target = MigrateTarget { id, last_use_ms: now_ms, database: None };
-        self.migration.kept.insert(name, target);
-        (target, Some((request.host.clone(), request.port_number())))
-    }
-
-    fn close_migrate_connection(&mut self, name: &(String, String), cx: &mut Context<'_>) {
-        if let Some(target) = self.migration.kept.remove(name) {
-            cx.effects.push(Effect::CloseTarget(target.id));
-        }
-    }
-
     /// Closes cached MIGRATE connections that have been idle too long (MG-3).
     #[inline(never)]
     pub(crate) fn close_idle_migrate_connections(&mut self, cx: &mut Context<'_>) {
         let now_ms = cx.clock.cached_ms;
         let idle = self.migration.kept.iter().filter(|(_, target)| now_ms - target.last_use_ms > IDLE_MS);
         for name in idle.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-            self.close_migrate_connection(&name, cx);
+            self.migration.close_migrate_connection(&name, cx);
         }
     }
 
@@ -212,7 +212,7 @@ impl Data {
         let error = |text| Reply::err(format_args!("Target instance replied with error: {text}"));
         let Some(failure) = exchanged.failure else { return Some(refused.map_or(Reply::ok(), error)) };
         let ExchangeFailure { stage, timed_out } = failure;
-        self.close_migrate_connection(&name, cx);
+        self.migration.close_migrate_connection(&name, cx);
         if may_retry && !timed_out && replies.is_empty() && stage != ExchangeStage::Connect {
             self.send_keys(connection, request, keys, false, cx);
             return None;

@@ -5,6 +5,7 @@
 use rcsim_protocol::{Change, Command, Reply};
 
 use crate::context::Context;
+use crate::data::persistence::Persistence;
 use crate::data::{Data, DataHost};
 use crate::text::arguments::{ReplyResult, syntax_error};
 
@@ -16,7 +17,7 @@ impl Data {
         }
         // A transaction's writes are not propagated until EXEC ends, so a rewrite started now would store them twice.
         if self.has_child() || inside_exec {
-            self.schedule_aof_rewrite();
+            self.persistence.schedule_aof_rewrite();
             return Ok(Reply::simple("Background append only file rewriting scheduled"));
         }
         self.start_aof_rewrite(cx);
@@ -29,7 +30,7 @@ impl Data {
         &mut self,
         command: &Command,
         inside_exec: bool,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) -> ReplyResult {
         if command.len() == 2 && command.is(1, "cancel") && self.behaviour.has(Change::SavesAreCancelled) {
@@ -57,7 +58,7 @@ impl Data {
     }
 
     /// BGSAVE CANCEL (DV-95).
-    fn cancel_bgsave(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) -> ReplyResult {
+    fn cancel_bgsave(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) -> ReplyResult {
         if self.persistence.snapshots.child.is_some() {
             self.kill_bgsave_child(host, cx);
             Ok(Reply::simple("Background saving cancelled"))
@@ -68,11 +69,6 @@ impl Data {
         }
     }
 
-    /// LASTSAVE: the Unix time of the last successful save, in seconds; initially the start time of the process.
-    pub(crate) fn last_save_unix_s(&self) -> i64 {
-        self.persistence.snapshots.saved_s
-    }
-
     /// SAVE: returns `None` if the save has started; the client is answered when it finishes.
     pub(crate) fn save(&mut self, cx: &mut Context<'_>) -> Option<Reply> {
         if self.persistence.snapshots.child.is_some() {
@@ -80,5 +76,12 @@ impl Data {
         }
         self.start_save_for_client(cx);
         None
+    }
+}
+
+impl Persistence {
+    /// LASTSAVE: the Unix time of the last successful save, in seconds; initially the start time of the process.
+    pub(crate) fn last_save_unix_s(&self) -> i64 {
+        self.snapshots.saved_s
     }
 }

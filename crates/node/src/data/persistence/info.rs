@@ -6,6 +6,7 @@ use std::fmt::Write;
 
 use crate::context::Clock;
 use crate::data::Data;
+use crate::data::persistence::Persistence;
 
 /// Builds the `field:value` lines of an INFO section.
 struct InfoLines(String);
@@ -23,7 +24,7 @@ impl InfoLines {
 impl Data {
     pub(crate) fn format_persistence_section(&self, clock: Clock) -> String {
         let mut lines = InfoLines(String::new());
-        let serves = self.serves_while_loading();
+        let serves = self.replication.serves_while_loading();
         lines.add_field("loading", u8::from(self.is_loading() && !serves));
         lines.add_field("async_loading", u8::from(serves));
         lines.add_field("current_cow_peak", 0);
@@ -33,9 +34,9 @@ impl Data {
         lines.add_field("current_save_keys_processed", 0);
         lines.add_field("current_save_keys_total", 0);
         self.add_rdb_lines(&mut lines, clock);
-        self.add_aof_lines(&mut lines, clock);
+        self.persistence.add_aof_lines(&mut lines, clock);
         if self.persistence.log.is_open() {
-            self.add_aof_size_lines(&mut lines);
+            self.persistence.add_aof_size_lines(&mut lines);
         }
         if let Some(loading) = &self.persistence.loading {
             lines.add_field("loading_start_time", loading.since_s);
@@ -63,14 +64,16 @@ impl Data {
         lines.add_field("rdb_last_load_keys_expired", snapshots.loaded.1);
         lines.add_field("rdb_last_load_keys_loaded", snapshots.loaded.0);
     }
+}
 
+impl Persistence {
     fn add_aof_lines(&self, lines: &mut InfoLines, clock: Clock) {
-        let log = &self.persistence.log;
+        let log = &self.log;
         lines.add_field("aof_enabled", u8::from(log.is_open()));
-        lines.add_field("aof_rewrite_in_progress", u8::from(self.persistence.child.is_some()));
-        lines.add_field("aof_rewrite_scheduled", u8::from(self.persistence.rewrite_scheduled));
+        lines.add_field("aof_rewrite_in_progress", u8::from(self.child.is_some()));
+        lines.add_field("aof_rewrite_scheduled", u8::from(self.rewrite_scheduled));
         let now_s = clock.now_s();
-        let running = log.rewrites.since_s.filter(|_| self.persistence.child.is_some());
+        let running = log.rewrites.since_s.filter(|_| self.child.is_some());
         lines.add_field("aof_last_rewrite_time_sec", log.rewrites.took_s.unwrap_or(-1));
         lines.add_field("aof_current_rewrite_time_sec", running.map_or(-1, |since| now_s - since));
         lines.add_status_field("aof_last_bgrewrite_status", log.rewrites.failures == 0);
@@ -83,7 +86,7 @@ impl Data {
     }
 
     fn add_aof_size_lines(&self, lines: &mut InfoLines) {
-        let log = &self.persistence.log;
+        let log = &self.log;
         lines.add_field("aof_current_size", log.current_size);
         lines.add_field("aof_base_size", log.base_size);
         lines.add_field("aof_pending_rewrite", 0);

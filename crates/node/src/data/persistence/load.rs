@@ -18,6 +18,7 @@ use crate::data::Data;
 use crate::data::disk::{DiskJob, DiskStep};
 use crate::data::keyspace::KeyEntry;
 use crate::data::limits::packed;
+use crate::data::persistence::Persistence;
 use crate::data::rdb::{Loaded, LoadedKey};
 use crate::data::slot_import::Imports;
 use crate::effect::Effect;
@@ -52,7 +53,7 @@ impl Data {
         if work.bytes == 0 {
             return Ok(Some(source));
         }
-        let (number, since_s) = (self.allocate_load_number(), cx.clock.now_s());
+        let (number, since_s) = (self.replication.allocate_load_number(), cx.clock.now_s());
         self.persistence.loading = Some(Loading { number, source, bytes: work.bytes, since_s });
         cx.emit(Event::LoadingStarted { bytes: work.bytes });
         cx.effects.push(Effect::Load { load: number, work, old_keys: 0 });
@@ -85,11 +86,6 @@ impl Data {
     pub(crate) fn report_data_damage(&mut self, damage: DataDamage, cx: &mut Context<'_>) {
         cx.emit(Event::DataDamaged { why: damage.cause() });
         self.persistence.damage = Some(damage);
-    }
-
-    /// Whether the startup load from disk is in progress.
-    pub(crate) fn is_starting(&self) -> bool {
-        self.persistence.loading.is_some()
     }
 
     /// Installs a loaded snapshot and its replication position. On a master, expired keys were skipped (RB-4, RB-6).
@@ -202,5 +198,12 @@ impl Data {
             log.needs_select = true;
             log.last_fsync_s = clock.cached_s();
         }
+    }
+}
+
+impl Persistence {
+    /// Whether the startup load from disk is in progress.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.loading.is_some()
     }
 }

@@ -9,8 +9,8 @@ use rcsim_protocol::settings::AppendFsync;
 use rcsim_protocol::{Command, Offset, Rule};
 
 use super::files::{FileNames, FileSet};
-use super::into_shared_bytes;
 use super::rewrite::Rewrites;
+use super::{Persistence, into_shared_bytes};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::disk::{DiskError, DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
@@ -112,7 +112,8 @@ impl Data {
         let (now_s, policy) = (cx.clock.cached_s(), self.settings.appendfsync);
         // Nothing is written while the AOF changes files; the turn flushes again afterwards. Writes after the start of a
         // rewrite are not in its base, and would be deleted with the old file.
-        let is_changing_files = self.is_renaming_open_aof() || !force && self.is_opening_next_aof();
+        let is_changing_files =
+            self.persistence.is_renaming_open_aof() || !force && self.persistence.is_opening_next_aof();
         let log = &mut self.persistence.log;
         if log.in_flight.is_some() || is_changing_files {
             return;
@@ -130,7 +131,7 @@ impl Data {
             log.delayed_fsyncs += 1;
             cx.emit(Event::AofWriteDelayed { for_s: now_s - since });
         }
-        let offset = self.offset();
+        let offset = self.replication.offset();
         let log = &mut self.persistence.log;
         (log.postponed_since_s, log.written_until) = (None, offset);
         let bytes = into_shared_bytes(std::mem::take(&mut log.buffer));
@@ -140,12 +141,6 @@ impl Data {
             steps.push(DiskStep::Fsync { file });
         }
         self.send_blocking_disk_request(DiskJob::AofWrite { synced: steps.len() > 1 }, steps, cx);
-    }
-
-    /// Whether the AOF has bytes that are not yet written or not yet fsynced.
-    pub(crate) fn has_unsynced_aof(&self) -> bool {
-        let log = &self.persistence.log;
-        !log.buffer.is_empty() || log.written > log.synced
     }
 
     /// With an empty buffer, fsyncs the bytes that earlier turns wrote without an fsync (AO-8). With `appendfsync
@@ -247,7 +242,7 @@ impl Data {
         let due = self.settings.appendfsync == AppendFsync::EverySec
             && now_s > self.persistence.log.last_fsync_s
             && !self.is_fsync_suspended()
-            && !self.is_renaming_open_aof();
+            && !self.persistence.is_renaming_open_aof();
         let log = &mut self.persistence.log;
         let Some(file) = log.current_file().filter(|_| due) else { return };
         log.last_fsync_s = now_s;
@@ -282,10 +277,18 @@ impl Data {
         let is_idle = log.buffer.is_empty() && log.in_flight.is_none();
         let is_all = is_idle && (is_synced || self.settings.appendfsync == AppendFsync::No);
         let until = match self.settings.appendfsync {
-            _ if is_all => self.offset(),
+            _ if is_all => self.replication.offset(),
             AppendFsync::No => log.written_until,
             _ => log.synced_until,
         };
         (log.state == LogState::On).then_some(until)
+    }
+}
+
+impl Persistence {
+    /// Whether the AOF has bytes that are not yet written or not yet fsynced.
+    pub(crate) fn has_unsynced_aof(&self) -> bool {
+        let log = &self.log;
+        !log.buffer.is_empty() || log.written > log.synced
     }
 }

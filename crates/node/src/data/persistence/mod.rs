@@ -75,6 +75,18 @@ impl Persistence {
     pub(crate) fn starting_at(now_s: i64) -> Persistence {
         Persistence { snapshots: Snapshots::starting_at(now_s), ..Persistence::default() }
     }
+
+    /// The reason why the data on the disk could not be loaded, as the process logged it before it exited.
+    pub(crate) fn data_damage(&self) -> Option<&DataDamage> {
+        self.damage.as_ref()
+    }
+
+    /// Appends a write command to the AOF buffer (AO-4, AO-18).
+    pub(super) fn append_to_aof(&mut self, command: &Command, database: DatabaseId) {
+        // The rewrite's data are fixed as soon as `child` is set, so later writes are not in the new base.
+        let has_child = self.child.is_some();
+        self.log.append(command, database, has_child);
+    }
 }
 
 impl Data {
@@ -83,10 +95,13 @@ impl Data {
     pub(crate) fn persistence_cron(
         &mut self,
         is_second: bool,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
-        if self.persistence.rewrite_scheduled && !self.has_child() && !self.is_rewrite_backing_off(cx.clock) {
+        if self.persistence.rewrite_scheduled
+            && !self.has_child()
+            && !self.persistence.is_rewrite_backing_off(cx.clock)
+        {
             self.start_aof_rewrite(cx);
         }
         if self.is_saving_for_departed_replicas() {
@@ -129,11 +144,6 @@ impl Data {
         files
     }
 
-    /// The reason why the data on the disk could not be loaded, as the process logged it before it exited.
-    pub(crate) fn data_damage(&self) -> Option<&DataDamage> {
-        self.persistence.damage.as_ref()
-    }
-
     /// Sends a blocking disk request: the turn cannot end until it is answered.
     pub(crate) fn send_blocking_disk_request(
         &mut self,
@@ -165,7 +175,11 @@ impl Data {
     /// Whether the AOF is off, and no save, rewrite or disk request is running or scheduled.
     pub(super) fn persistence_is_idle(&self) -> bool {
         let Persistence { log, snapshots, rewrite_scheduled, awaited, is_turn_cut, .. } = &self.persistence;
-        !(log.is_open() || self.has_unsynced_aof() || *rewrite_scheduled || *is_turn_cut || self.has_child())
+        !(log.is_open()
+            || self.persistence.has_unsynced_aof()
+            || *rewrite_scheduled
+            || *is_turn_cut
+            || self.has_child())
             && snapshots.is_idle()
             && *awaited == 0
     }
@@ -188,13 +202,6 @@ impl Data {
         }
         let error = self.persistence.log.error()?;
         Some(Reply::error(format!("MISCONF Errors writing to the AOF file: {error}")))
-    }
-
-    /// Appends a write command to the AOF buffer (AO-4, AO-18).
-    pub(super) fn append_to_aof(&mut self, command: &Command, database: DatabaseId) {
-        // The rewrite's data are fixed as soon as `child` is set, so later writes are not in the new base.
-        let has_child = self.persistence.child.is_some();
-        self.persistence.log.append(command, database, has_child);
     }
 }
 

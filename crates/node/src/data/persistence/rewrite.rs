@@ -7,8 +7,8 @@ use rcsim_observe::Event;
 use rcsim_protocol::{Command, Rule};
 
 use super::files::FileSet;
-use super::into_shared_bytes;
 use super::log::LogState;
+use super::{Persistence, into_shared_bytes};
 use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::commands::rebuild::commands_to_recreate_key;
@@ -51,17 +51,6 @@ pub(crate) struct Rewrites {
 }
 
 impl Data {
-    /// Whether automatic rewrites are backing off after repeated failures, for 1, 2, 4 … 60 minutes (AO-12).
-    pub(super) fn is_rewrite_backing_off(&self, clock: Clock) -> bool {
-        clock.cached_s() < self.persistence.log.rewrites.wait_until_s
-    }
-
-    /// Schedules an AOF rewrite for when no child is running, and clears the backoff.
-    pub(in crate::data) fn schedule_aof_rewrite(&mut self) {
-        self.persistence.rewrite_scheduled = true;
-        (self.persistence.log.rewrites.failures, self.persistence.log.rewrites.wait_until_s) = (0, 0);
-    }
-
     /// Starts an AOF rewrite if the file has grown by `auto-aof-rewrite-percentage` (AO-12).
     #[inline]
     pub(super) fn start_aof_rewrite_if_grown(&mut self, cx: &mut Context<'_>) {
@@ -73,7 +62,7 @@ impl Data {
         let large = log.current_size > settings.auto_aof_rewrite_min_size;
         let growth = (log.current_size * 100 / log.base_size.max(1)).saturating_sub(100);
         let due = percentage != 0 && large && growth >= percentage;
-        if due && !self.is_rewrite_backing_off(cx.clock) {
+        if due && !self.persistence.is_rewrite_backing_off(cx.clock) {
             self.start_aof_rewrite(cx);
         }
     }
@@ -106,7 +95,7 @@ impl Data {
     pub(crate) fn fork_aof_rewrite_child(&mut self, result: Result<(), DiskFailure>, cx: &mut Context<'_>) {
         let Some(Child::Opens { data, files }) = self.persistence.child.take() else { return };
         if result.is_err() {
-            return self.note_aof_rewrite_failure(cx);
+            return self.persistence.note_aof_rewrite_failure(cx);
         }
         let syncs = self.keeps(Rule::OldLogIsSynced);
         let log = &mut self.persistence.log;
@@ -139,7 +128,7 @@ impl Data {
         let Some(Child::Ended { size, ok }) = self.persistence.child else { return };
         if !ok {
             self.persistence.child = None;
-            return self.note_aof_rewrite_failure(cx);
+            return self.persistence.note_aof_rewrite_failure(cx);
         }
         let (preamble, now_s) = (self.settings.aof_use_rdb_preamble, cx.clock.now_s());
         let keeps_history = self.keeps(Rule::HistoryGoesLast);
@@ -169,18 +158,6 @@ impl Data {
         self.send_blocking_disk_request(DiskJob::AofInstall, steps, cx);
     }
 
-    /// Whether a rewrite has taken its base, but the new incremental file is not open yet.
-    pub(super) fn is_opening_next_aof(&self) -> bool {
-        matches!(self.persistence.child, Some(Child::Opens { .. }))
-    }
-
-    /// Whether the first rewrite is giving the open incremental file its final name. Disk requests name their files, so
-    /// none may use that file meanwhile.
-    pub(super) fn is_renaming_open_aof(&self) -> bool {
-        self.persistence.log.state == LogState::WaitsForRewrite
-            && matches!(self.persistence.child, Some(Child::Installs { .. }))
-    }
-
     /// Finishes the rewrite once the manifest lists the new base, and deletes the old files.
     pub(crate) fn finish_aof_rewrite(&mut self, result: Result<(), DiskFailure>, cx: &mut Context<'_>) {
         let Some(Child::Installs { size, files }) = self.persistence.child.take() else { return };
@@ -191,7 +168,7 @@ impl Data {
                 let steps = vec![DiskStep::Create { file: self.persistence.log.names.temporary_incr_path() }];
                 self.send_blocking_disk_request(DiskJob::AofHistory, steps, cx);
             }
-            return self.note_aof_rewrite_failure(cx);
+            return self.persistence.note_aof_rewrite_failure(cx);
         }
         let counts = self.keeps(Rule::SyncedIsCounted);
         let log = &mut self.persistence.log;
@@ -221,22 +198,6 @@ impl Data {
         cx.effects.push(Effect::Disk(DiskRequest { job, wait: DiskWaiter::Thread, steps: steps.collect() }));
         let steps = log.names.manifest_save_steps(&log.files);
         self.send_blocking_disk_request(DiskJob::AofHistory, steps, cx);
-    }
-
-    fn note_aof_rewrite_failure(&mut self, cx: &mut Context<'_>) {
-        cx.emit(Event::AofRewriteFailed);
-        let now_s = cx.clock.cached_s();
-        let rewrites = &mut self.persistence.log.rewrites;
-        rewrites.failures += 1;
-        if rewrites.failures >= FAILURES_AT_ONCE {
-            let minutes = 1_i64.checked_shl(rewrites.failures - FAILURES_AT_ONCE).unwrap_or(LONGEST_WAIT_MIN);
-            rewrites.wait_until_s = now_s + 60 * minutes.clamp(1, LONGEST_WAIT_MIN);
-        }
-        if self.persistence.log.state == LogState::WaitsForRewrite {
-            self.persistence.rewrite_scheduled = true;
-            // The next base will have these writes. A write error stays, although nothing is left to retry (AO-14).
-            self.persistence.log.buffer.clear();
-        }
     }
 
     /// Switches the AOF on, which starts with a rewrite (AO-14).
@@ -304,5 +265,45 @@ impl Data {
             commands.for_each(|command| command.write_resp(&mut bytes));
         }
         bytes
+    }
+}
+
+impl Persistence {
+    /// Whether automatic rewrites are backing off after repeated failures, for 1, 2, 4 … 60 minutes (AO-12).
+    pub(super) fn is_rewrite_backing_off(&self, clock: Clock) -> bool {
+        clock.cached_s() < self.log.rewrites.wait_until_s
+    }
+
+    /// Schedules an AOF rewrite for when no child is running, and clears the backoff.
+    pub(in crate::data) fn schedule_aof_rewrite(&mut self) {
+        self.rewrite_scheduled = true;
+        (self.log.rewrites.failures, self.log.rewrites.wait_until_s) = (0, 0);
+    }
+
+    /// Whether a rewrite has taken its base, but the new incremental file is not open yet.
+    pub(super) fn is_opening_next_aof(&self) -> bool {
+        matches!(self.child, Some(Child::Opens { .. }))
+    }
+
+    /// Whether the first rewrite is giving the open incremental file its final name. Disk requests name their files, so
+    /// none may use that file meanwhile.
+    pub(super) fn is_renaming_open_aof(&self) -> bool {
+        self.log.state == LogState::WaitsForRewrite && matches!(self.child, Some(Child::Installs { .. }))
+    }
+
+    fn note_aof_rewrite_failure(&mut self, cx: &mut Context<'_>) {
+        cx.emit(Event::AofRewriteFailed);
+        let now_s = cx.clock.cached_s();
+        let rewrites = &mut self.log.rewrites;
+        rewrites.failures += 1;
+        if rewrites.failures >= FAILURES_AT_ONCE {
+            let minutes = 1_i64.checked_shl(rewrites.failures - FAILURES_AT_ONCE).unwrap_or(LONGEST_WAIT_MIN);
+            rewrites.wait_until_s = now_s + 60 * minutes.clamp(1, LONGEST_WAIT_MIN);
+        }
+        if self.log.state == LogState::WaitsForRewrite {
+            self.rewrite_scheduled = true;
+            // The next base will have these writes. A write error stays, although nothing is left to retry (AO-14).
+            self.log.buffer.clear();
+        }
     }
 }

@@ -5,7 +5,7 @@
 
 use rcsim_observe::Event;
 
-use super::into_shared_bytes;
+use super::{Persistence, into_shared_bytes};
 use crate::context::{Clock, Context};
 use crate::data::SlotImport;
 use crate::data::disk::{DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
@@ -106,13 +106,13 @@ impl Data {
     }
 
     /// Reaps the background save child if it has exited, and records its result.
-    pub(super) fn reap_bgsave_child(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    pub(super) fn reap_bgsave_child(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         let now_s = cx.clock.now_s();
         let snapshots = &mut self.persistence.snapshots;
         let Some(child) = snapshots.child.take_if(|child| child.succeeded.is_some()) else { return };
         snapshots.took_s = Some(now_s - child.since_s);
         if child.succeeded == Some(true) {
-            self.note_successful_save(child.changes, child.size, cx);
+            self.persistence.note_successful_save(child.changes, child.size, cx);
         } else {
             snapshots.has_failed = true;
             cx.emit(Event::RdbSaveFailed);
@@ -122,7 +122,7 @@ impl Data {
     }
 
     /// Kills the background save child; this does not count as a failed save.
-    pub(crate) fn kill_bgsave_child(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    pub(crate) fn kill_bgsave_child(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         if self.persistence.snapshots.child.take().is_some() {
             cx.effects.push(Effect::KillChild);
             self.unlink_file(TEMPORARY_OF_CHILD, cx);
@@ -139,7 +139,7 @@ impl Data {
     ) -> Option<SavePurpose> {
         let Writing { changes, size, purpose } = self.persistence.snapshots.writing.take()?;
         if result.is_ok() {
-            self.note_successful_save(changes, size, cx);
+            self.persistence.note_successful_save(changes, size, cx);
         } else {
             cx.emit(Event::RdbSaveFailed);
             self.unlink_file(TEMPORARY, cx);
@@ -149,14 +149,14 @@ impl Data {
 
     /// If all keys were flushed in this turn, kills a background save of the old data and rewrites the RDB file.
     #[inline]
-    pub(crate) fn replace_snapshot_after_flush(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    pub(crate) fn replace_snapshot_after_flush(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         if self.persistence.snapshots.was_flushed {
             self.save_rdb_after_flush(host, cx);
         }
     }
 
     #[cold]
-    fn save_rdb_after_flush(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    fn save_rdb_after_flush(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         self.persistence.snapshots.was_flushed = false;
         self.kill_bgsave_child(host, cx);
         if let Some(bytes) = self.persistence.snapshots.after_flush.take() {
@@ -213,7 +213,7 @@ impl Data {
         let changes = self.unsaved_changes();
         let reached =
             |(seconds, least): &(u64, u64)| changes >= *least && now_s - snapshots.saved_s > *seconds as i64;
-        self.settings.save.iter().any(reached) && self.is_save_retry_allowed(clock)
+        self.settings.save.iter().any(reached) && self.persistence.is_save_retry_allowed(clock)
     }
 
     /// The earliest Unix time in ms at which a save point can be reached without further writes.
@@ -224,16 +224,11 @@ impl Data {
         due_s.unwrap_or(i64::MAX).saturating_mul(1000)
     }
 
-    fn is_save_retry_allowed(&self, clock: Clock) -> bool {
-        let snapshots = &self.persistence.snapshots;
-        !snapshots.has_failed || clock.cached_s() - snapshots.tried_s > RETRY_S
-    }
-
     /// Starts the save that BGSAVE SCHEDULE asked for, once no child is running (RB-1).
     pub(crate) fn start_scheduled_save(&mut self, cx: &mut Context<'_>) {
         if self.persistence.snapshots.is_scheduled
             && !self.has_child()
-            && self.is_save_retry_allowed(cx.clock)
+            && self.persistence.is_save_retry_allowed(cx.clock)
         {
             self.persistence.snapshots.is_scheduled = false;
             self.start_bgsave(cx);
@@ -287,14 +282,6 @@ impl Data {
         cx.effects.push(Effect::Disk(DiskRequest { job: DiskJob::Unlink, wait: DiskWaiter::Thread, steps }));
     }
 
-    fn note_successful_save(&mut self, changes: u64, size: u64, cx: &mut Context<'_>) {
-        let snapshots = &mut self.persistence.snapshots;
-        snapshots.changes_saved = changes;
-        snapshots.saved_s = cx.clock.now_s();
-        snapshots.has_failed = false;
-        cx.emit(Event::RdbSaved { size });
-    }
-
     /// Saves an RDB snapshot in the foreground: the process waits for the disk.
     pub(super) fn save_in_foreground(&mut self, purpose: SavePurpose, bytes: Bytes, cx: &mut Context<'_>) {
         let (changes, size) = (self.execution.dirty, bytes.len() as u64);
@@ -322,6 +309,21 @@ impl Data {
             .then(|| self.serialise_rdb(self.replication_position(), false, clock));
         let snapshots = &mut self.persistence.snapshots;
         (snapshots.was_flushed, snapshots.after_flush) = (true, bytes);
+    }
+}
+
+impl Persistence {
+    fn is_save_retry_allowed(&self, clock: Clock) -> bool {
+        let snapshots = &self.snapshots;
+        !snapshots.has_failed || clock.cached_s() - snapshots.tried_s > RETRY_S
+    }
+
+    fn note_successful_save(&mut self, changes: u64, size: u64, cx: &mut Context<'_>) {
+        let snapshots = &mut self.snapshots;
+        snapshots.changes_saved = changes;
+        snapshots.saved_s = cx.clock.now_s();
+        snapshots.has_failed = false;
+        cx.emit(Event::RdbSaved { size });
     }
 }
 

@@ -88,7 +88,7 @@ impl Data {
                 self.seed_lfu_increments(cx);
                 self.select(self.replication.database);
                 self.apply_write(command, cx.clock);
-                self.append_to_aof(&sent, self.replication.database);
+                self.persistence.append_to_aof(&sent, self.replication.database);
             }
         }
         self.append_to_stream(sent);

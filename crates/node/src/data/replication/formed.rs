@@ -38,7 +38,7 @@ impl Data {
         let (offset, now_s) = (self.replication.offset, clock.cached_s());
         let replica = AttachedReplica::new_online(remote.ip().to_string(), port, offset, now_s);
         self.replication.replicas.insert(connection, replica);
-        self.refresh_good_replicas(clock);
+        self.replication.refresh_good_replicas(clock, &self.settings);
     }
 
     /// Starts in an established replication stream, after `cron_loops` runs of the replication cron.

@@ -9,10 +9,10 @@ use std::sync::Arc;
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::ReplicaDropped;
-use rcsim_protocol::Reply;
+use rcsim_protocol::{Reply, Settings};
 
 use super::master::ReplicaState;
-use super::{BulkPiece, Feed, Snapshot};
+use super::{BulkPiece, Feed, Replication, Snapshot};
 use crate::context::{Clock, Context};
 use crate::data::{Data, DataHost};
 use crate::effect::{ClientOutput, Effect, Work};
@@ -45,7 +45,7 @@ impl Data {
     pub(in crate::data) fn continue_sync_after_bgsave(
         &mut self,
         is_live_key: bool,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
         let Some(sync) = self.replication.full_sync.as_mut().filter(|sync| !sync.snapshot.streamed) else {
@@ -70,7 +70,7 @@ impl Data {
     pub(super) fn handle_full_resync_request(
         &mut self,
         connection: ConnectionId,
-        host: &impl DataHost,
+        host: &dyn DataHost,
         cx: &mut Context<'_>,
     ) {
         if let Some(sync) = &self.replication.full_sync {
@@ -80,18 +80,19 @@ impl Data {
             let promised = self.replication.replicas.values().any(|replica| waits(&replica));
             if !sync.snapshot.streamed && !sync.is_done && promised {
                 let snapshot = Arc::clone(&sync.snapshot);
-                self.assign_snapshot_to_replica(connection, &snapshot, cx);
+                self.replication.assign_snapshot_to_replica(connection, &snapshot, cx);
             }
             return;
         }
-        let delayed = self.can_sync_diskless() && self.settings.repl_diskless_sync_delay > 0;
+        let delayed =
+            self.replication.can_sync_diskless(&self.settings) && self.settings.repl_diskless_sync_delay > 0;
         if !delayed && !self.has_child() {
             self.start_full_sync(host, cx);
         }
     }
 
     /// Starts a snapshot for waiting replicas once the diskless sync delay has passed, or enough replicas wait (RP-18).
-    pub(super) fn start_full_sync_if_due(&mut self, host: &impl DataHost, cx: &mut Context<'_>) {
+    pub(super) fn start_full_sync_if_due(&mut self, host: &dyn DataHost, cx: &mut Context<'_>) {
         if self.has_child() {
             return;
         }
@@ -111,19 +112,8 @@ impl Data {
         }
     }
 
-    /// Whether the next full sync can be diskless: the setting is on, and all waiting replicas announced `capa eof`
-    /// (RP-33).
-    fn can_sync_diskless(&self) -> bool {
-        let mut waiting = self
-            .replication
-            .replicas
-            .values()
-            .filter(|it| matches!(it.state, ReplicaState::WaitsForStart(_)));
-        self.settings.repl_diskless_sync && waiting.all(|replica| replica.sync_options.reads_marks)
-    }
-
     /// Forks the snapshot child, and assigns its snapshot to all waiting replicas.
-    fn start_full_sync(&mut self, host: &impl DataHost, cx: &mut Context<'_>) {
+    fn start_full_sync(&mut self, host: &dyn DataHost, cx: &mut Context<'_>) {
         let (length, keys) = (FRAME + self.keyspace.snapshot_len(), self.keyspace.total_keys());
         let snapshot = Arc::new(Snapshot {
             made_by: self.behaviour.version,
@@ -134,7 +124,7 @@ impl Data {
             keyspace: self.keyspace.clone(),
             length,
             keys,
-            streamed: self.can_sync_diskless(),
+            streamed: self.replication.can_sync_diskless(&self.settings),
             created_s: cx.clock.now_s(),
             imports: self.imports().to_vec(),
             open_slots: host.encode_open_slots(cx.registry),
@@ -149,7 +139,7 @@ impl Data {
         if snapshot.streamed {
             cx.effects.push(Effect::Fork { memory: length + keys * KEY_OVERHEAD });
             self.counts.forks += 1;
-            self.resume_diskless_sync_child(cx);
+            self.replication.resume_diskless_sync_child(cx);
         } else {
             self.replication.made_file = true;
             self.start_bgsave(cx);
@@ -162,26 +152,7 @@ impl Data {
         let waiting: Vec<ConnectionId> =
             replicas.filter(|(_, replica)| waits(replica.state)).map(|(id, _)| *id).collect();
         for connection in waiting {
-            self.assign_snapshot_to_replica(connection, &snapshot, cx);
-        }
-    }
-
-    /// Assigns a snapshot to a replica and sends it FULLRESYNC; writes after the snapshot's offset are buffered for it.
-    fn assign_snapshot_to_replica(
-        &mut self,
-        connection: ConnectionId,
-        snapshot: &Snapshot,
-        cx: &mut Context<'_>,
-    ) {
-        let Some(replica) = self.replication.replicas.get_mut(&connection) else { return };
-        (replica.state, replica.sent) = (ReplicaState::WaitsForEnd, snapshot.offset);
-        replica.wrote_s = cx.clock.cached_s();
-        self.replication.needs_select = true;
-        let (id, offset) = (snapshot.id, snapshot.offset);
-        cx.emit(Event::FullResync { offset });
-        if !replica.sync_options.is_old {
-            let reply = Reply::simple(format!("FULLRESYNC {id} {offset}"));
-            cx.effects.post(Effect::Client(connection, ClientOutput::Reply(reply)));
+            self.replication.assign_snapshot_to_replica(connection, &snapshot, cx);
         }
     }
 
@@ -195,14 +166,59 @@ impl Data {
         sync.is_working = false;
         sync.is_done = sync.made >= sync.snapshot.length;
         let piece = Arc::new(BulkPiece { snapshot: Arc::clone(&sync.snapshot), bytes, received: sync.made });
-        self.send_snapshot_piece(&piece, cx);
-        self.resume_diskless_sync_child(cx);
+        self.replication.send_snapshot_piece(&piece, cx);
+        self.replication.resume_diskless_sync_child(cx);
+    }
+
+    /// Reaps the full sync child if it is done: its replicas go online (diskless), or start to receive the file
+    /// (RP-20).
+    #[inline]
+    pub(crate) fn reap_full_sync_child(&mut self, clock: Clock) {
+        if let Some(sync) = self.replication.full_sync.take_if(|sync| sync.is_done) {
+            self.replication.advance_replicas_after_snapshot(&sync, clock, &self.settings);
+        }
+    }
+
+    /// Whether the RDB child is saving only for replicas that have since disconnected.
+    pub(in crate::data) fn is_saving_for_departed_replicas(&self) -> bool {
+        let is_for_replicas = self.replication.full_sync.as_ref().is_some_and(|sync| !sync.snapshot.streamed);
+        let child = self.persistence.snapshots.child;
+        child.is_some_and(|child| child.is_for_replicas) && !is_for_replicas && self.settings.save.is_empty()
+    }
+}
+
+impl Replication {
+    /// Whether the next full sync can be diskless: the setting is on, and all waiting replicas announced `capa eof`
+    /// (RP-33).
+    fn can_sync_diskless(&self, settings: &Settings) -> bool {
+        let mut waiting =
+            self.replicas.values().filter(|it| matches!(it.state, ReplicaState::WaitsForStart(_)));
+        settings.repl_diskless_sync && waiting.all(|replica| replica.sync_options.reads_marks)
+    }
+
+    /// Assigns a snapshot to a replica and sends it FULLRESYNC; writes after the snapshot's offset are buffered for it.
+    fn assign_snapshot_to_replica(
+        &mut self,
+        connection: ConnectionId,
+        snapshot: &Snapshot,
+        cx: &mut Context<'_>,
+    ) {
+        let Some(replica) = self.replicas.get_mut(&connection) else { return };
+        (replica.state, replica.sent) = (ReplicaState::WaitsForEnd, snapshot.offset);
+        replica.wrote_s = cx.clock.cached_s();
+        self.needs_select = true;
+        let (id, offset) = (snapshot.id, snapshot.offset);
+        cx.emit(Event::FullResync { offset });
+        if !replica.sync_options.is_old {
+            let reply = Reply::simple(format!("FULLRESYNC {id} {offset}"));
+            cx.effects.post(Effect::Client(connection, ClientOutput::Reply(reply)));
+        }
     }
 
     /// Sends one piece of a diskless snapshot to all replicas that wait for it.
     fn send_snapshot_piece(&mut self, piece: &Arc<BulkPiece>, cx: &mut Context<'_>) {
         let now_s = cx.clock.cached_s();
-        for (connection, replica) in &mut self.replication.replicas {
+        for (connection, replica) in &mut self.replicas {
             if replica.state == ReplicaState::WaitsForEnd {
                 let feed = Feed::Bulk(Arc::clone(piece));
                 replica.write_to_socket(*connection, feed, now_s, cx);
@@ -212,11 +228,11 @@ impl Data {
 
     /// Lets the diskless sync child produce its next piece, unless a replica's socket is full.
     pub(super) fn resume_diskless_sync_child(&mut self, cx: &mut Context<'_>) {
-        let Some(sync) = &mut self.replication.full_sync else { return };
+        let Some(sync) = &mut self.full_sync else { return };
         let clogged = |replica: &super::AttachedReplica| {
             replica.state == ReplicaState::WaitsForEnd && replica.is_clogged
         };
-        let blocked = self.replication.replicas.values().any(clogged);
+        let blocked = self.replicas.values().any(clogged);
         if sync.is_working || sync.is_done || blocked {
             return;
         }
@@ -226,19 +242,10 @@ impl Data {
         cx.effects.push(Effect::Child { child: sync.child, work });
     }
 
-    /// Reaps the full sync child if it is done: its replicas go online (diskless), or start to receive the file
-    /// (RP-20).
-    #[inline]
-    pub(crate) fn reap_full_sync_child(&mut self, clock: Clock) {
-        if let Some(sync) = self.replication.full_sync.take_if(|sync| sync.is_done) {
-            self.advance_replicas_after_snapshot(&sync, clock);
-        }
-    }
-
     #[cold]
-    fn advance_replicas_after_snapshot(&mut self, sync: &FullSync, clock: Clock) {
+    fn advance_replicas_after_snapshot(&mut self, sync: &FullSync, clock: Clock, settings: &Settings) {
         let now_s = clock.cached_s();
-        for (_, replica) in &mut self.replication.replicas {
+        for (_, replica) in &mut self.replicas {
             if replica.state != ReplicaState::WaitsForEnd {
                 continue;
             }
@@ -249,22 +256,20 @@ impl Data {
                 replica.file = Some(Arc::clone(&sync.snapshot));
             }
         }
-        self.replication.has_output = true;
-        self.refresh_good_replicas(clock);
-    }
-
-    /// Whether the RDB child is saving only for replicas that have since disconnected.
-    pub(in crate::data) fn is_saving_for_departed_replicas(&self) -> bool {
-        let is_for_replicas = self.replication.full_sync.as_ref().is_some_and(|sync| !sync.snapshot.streamed);
-        let child = self.persistence.snapshots.child;
-        child.is_some_and(|child| child.is_for_replicas) && !is_for_replicas && self.settings.save.is_empty()
+        self.has_output = true;
+        self.refresh_good_replicas(clock, settings);
     }
 
     /// Sends a replica as much of the RDB file as its socket accepts. After the last byte the replica is online
     /// (RP-20).
-    pub(super) fn send_rdb_file(&mut self, connection: ConnectionId, cx: &mut Context<'_>) {
+    pub(super) fn send_rdb_file(
+        &mut self,
+        connection: ConnectionId,
+        settings: &Settings,
+        cx: &mut Context<'_>,
+    ) {
         let now_s = cx.clock.cached_s();
-        let Some(replica) = self.replication.replicas.get_mut(&connection) else { return };
+        let Some(replica) = self.replicas.get_mut(&connection) else { return };
         let Some(snapshot) = replica.file.clone() else { return };
         while let ReplicaState::GetsFile(done) = replica.state
             && !replica.is_clogged
@@ -276,18 +281,18 @@ impl Data {
             replica.write_to_socket(connection, Feed::Bulk(Arc::new(piece)), now_s, cx);
             if received >= snapshot.length {
                 (replica.state, replica.ack_s, replica.file) = (ReplicaState::Online, now_s, None);
-                self.replication.has_output = true;
+                self.has_output = true;
             }
         }
-        self.refresh_good_replicas(cx.clock);
+        self.refresh_good_replicas(cx.clock, settings);
     }
 
     /// Cancels the full sync snapshot if no replica waits for it any more. A disk-based save continues if save points
     /// are configured, because its file is still useful.
-    pub(super) fn cancel_full_sync_without_replicas(&mut self) {
-        let is_promised = self.replication.replicas.values().any(|it| it.state == ReplicaState::WaitsForEnd);
-        let has_save_points = !self.settings.save.is_empty();
+    pub(super) fn cancel_full_sync_without_replicas(&mut self, settings: &Settings) {
+        let is_promised = self.replicas.values().any(|it| it.state == ReplicaState::WaitsForEnd);
+        let has_save_points = !settings.save.is_empty();
         let is_useless = |sync: &mut FullSync| !is_promised && (sync.snapshot.streamed || !has_save_points);
-        self.replication.full_sync.take_if(is_useless);
+        self.full_sync.take_if(is_useless);
     }
 }

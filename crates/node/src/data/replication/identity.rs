@@ -5,7 +5,7 @@
 
 use rcsim_protocol::{Change, Command, NodeId, Version};
 
-use super::AttachedReplica;
+use super::{AttachedReplica, Replication};
 use crate::data::Data;
 use crate::input::ConnectionId;
 
@@ -50,12 +50,6 @@ impl Data {
     /// The first version whose replicas take over when their master shuts down and asks them to (DV-50).
     const TAKES_OVER: Release = (9, 0);
 
-    /// Counts the online replicas whose version is at least `first`.
-    pub(crate) fn count_replicas_from_version(&self, first: Release) -> usize {
-        let counts = |replica: &&AttachedReplica| replica.is_online() && replica.identity.release >= first;
-        self.replication.replicas.values().filter(counts).count()
-    }
-
     /// The version whose RDB format the next full sync uses: an older format if any waiting replica needs it (DV-68).
     pub(super) fn rdb_format_for_replicas(&self) -> Version {
         let version = self.behaviour.version;
@@ -78,18 +72,6 @@ impl Data {
         let is_old = self.behaviour.has(Change::RdbToolGetsOldFormat) && self.needs_old_rdb_format(replica);
         let has_keys = replica.sync_options.only_functions.is_none();
         is_old && has_keys && replica.waits_for_snapshot() && self.keyspace.has_expiring_fields()
-    }
-
-    /// Picks a fully caught-up replica to take over at shutdown. `None` if any replica is too old to understand the
-    /// request (DV-50).
-    pub(crate) fn pick_replica_to_take_over(&self) -> Option<NodeId> {
-        let mut attached = self.replication.replicas.values().filter(|replica| replica.is_attached());
-        if attached.clone().any(|replica| replica.identity.release < Data::TAKES_OVER) {
-            return None;
-        }
-        let has_all =
-            |replica: &&AttachedReplica| replica.is_online() && replica.ack == self.replication.offset;
-        attached.find(has_all)?.identity.node
     }
 
     /// Sends a command that changes no keys to the replicas, but not to the AOF. A replica sends nothing, because
@@ -124,5 +106,24 @@ impl Data {
                 node: tells(Change::MasterHandsOver).then_some(node),
             };
         }
+    }
+}
+
+impl Replication {
+    /// Counts the online replicas whose version is at least `first`.
+    pub(crate) fn count_replicas_from_version(&self, first: Release) -> usize {
+        let counts = |replica: &&AttachedReplica| replica.is_online() && replica.identity.release >= first;
+        self.replicas.values().filter(counts).count()
+    }
+
+    /// Picks a fully caught-up replica to take over at shutdown. `None` if any replica is too old to understand the
+    /// request (DV-50).
+    pub(crate) fn pick_replica_to_take_over(&self) -> Option<NodeId> {
+        let mut attached = self.replicas.values().filter(|replica| replica.is_attached());
+        if attached.clone().any(|replica| replica.identity.release < Data::TAKES_OVER) {
+            return None;
+        }
+        let has_all = |replica: &&AttachedReplica| replica.is_online() && replica.ack == self.offset;
+        attached.find(has_all)?.identity.node
     }
 }

@@ -5,42 +5,21 @@
 
 use std::net::SocketAddr;
 
-use rcsim_protocol::{Change, Offset, ReplicationId, Reply};
+use rcsim_protocol::{Change, Offset, ReplicationId, Reply, Settings};
 
-use super::{AttachedReplica, MasterLink};
+use super::{AttachedReplica, MasterLink, Replication};
 use crate::context::Clock;
 use crate::data::Data;
 
 impl Data {
-    /// Builds the reply to ROLE (CM-28).
-    pub(crate) fn role(&self) -> Reply {
-        let link = self.replication.link;
-        if let Some(master) = link.address() {
-            return Reply::Array(vec![
-                Reply::bulk("slave"),
-                Reply::bulk(master.ip().to_string()),
-                Reply::Integer(master.port().into()),
-                Reply::bulk(link.name()),
-                Reply::Integer(self.applied_offset().0),
-            ]);
-        }
-        let online = self.replication.replicas.values().filter(|replica| replica.is_online());
-        let shown = |replica: &AttachedReplica| {
-            let words = [replica.ip.clone(), replica.port.to_string(), replica.ack.to_string()];
-            Reply::Array(words.into_iter().map(Reply::bulk).collect())
-        };
-        let replicas = online.map(shown).collect();
-        let offset = Reply::Integer(self.replication.offset.0);
-        Reply::Array(vec![Reply::bulk("master"), offset, Reply::Array(replicas)])
-    }
-
     /// Formats the replication section of INFO (CM-27).
     pub(crate) fn format_replication_section(&self, clock: Clock) -> String {
         let role = match self.replication.link.address() {
             Some(master) => self.format_master_link_lines(master, clock),
             None => "role:master\r\n".to_owned(),
         };
-        role + &self.format_connected_replica_lines(clock) + &self.format_offset_and_backlog_lines()
+        role + &self.format_connected_replica_lines(clock)
+            + &self.replication.format_offset_and_backlog_lines(&self.settings)
     }
 
     fn format_master_link_lines(&self, master: SocketAddr, clock: Clock) -> String {
@@ -60,7 +39,7 @@ impl Data {
             master.port(),
             u8::from(replication.link.is_in_transfer()),
             self.format_sync_buffer_lines(),
-            self.format_sync_progress_lines(clock),
+            self.replication.format_sync_progress_lines(clock),
             self.format_link_time_lines(clock),
             self.settings.replica_priority,
             u8::from(self.settings.replica_read_only),
@@ -99,34 +78,6 @@ impl Data {
         format!("master_link_up_since_seconds:{up_for}\r\nmaster_client_io_thread:0\r\n{down}")
     }
 
-    /// Formats the `master_sync_*` lines of INFO. The total size is -1 until the first byte arrives, and 0 in a
-    /// diskless sync, where it is unknown.
-    fn format_sync_progress_lines(&self, clock: Clock) -> String {
-        let MasterLink::Handshake(_, _, since) = self.replication.link else { return String::new() };
-        let Some(incoming) = &self.replication.incoming else { return String::new() };
-        let read = incoming.received as i64;
-        let total = match incoming.length {
-            Some(length) => length as i64,
-            None if read > 0 => 0,
-            None => -1,
-        };
-        let percent = match total {
-            -1 => "-0.00".to_owned(),
-            0 => "0.00".to_owned(),
-            _ => {
-                let hundredths = read * 10_000 / total;
-                format!("{}.{:02}", hundredths / 100, hundredths % 100)
-            }
-        };
-        format!(
-            "master_sync_total_bytes:{total}\r\nmaster_sync_read_bytes:{read}\r\n\
-             master_sync_left_bytes:{}\r\nmaster_sync_perc:{percent}\r\n\
-             master_sync_last_io_seconds_ago:{}\r\n",
-            total - read,
-            clock.cached_s() - since,
-        )
-    }
-
     /// Formats the INFO lines of the connected replicas. A client that has sent only REPLCONF does not count yet.
     fn format_connected_replica_lines(&self, clock: Clock) -> String {
         let replicas = self.replication.replicas.values();
@@ -154,19 +105,70 @@ impl Data {
         }
         lines
     }
+}
 
-    fn format_offset_and_backlog_lines(&self) -> String {
-        let replication = &self.replication;
-        let (previous, end) = replication.previous.unwrap_or((ReplicationId::NONE, Offset(-1)));
-        let backlog = replication.backlog.as_ref();
+impl Replication {
+    /// Builds the reply to ROLE (CM-28).
+    pub(crate) fn role(&self) -> Reply {
+        let link = self.link;
+        if let Some(master) = link.address() {
+            return Reply::Array(vec![
+                Reply::bulk("slave"),
+                Reply::bulk(master.ip().to_string()),
+                Reply::Integer(master.port().into()),
+                Reply::bulk(link.name()),
+                Reply::Integer(self.applied_offset().0),
+            ]);
+        }
+        let online = self.replicas.values().filter(|replica| replica.is_online());
+        let shown = |replica: &AttachedReplica| {
+            let words = [replica.ip.clone(), replica.port.to_string(), replica.ack.to_string()];
+            Reply::Array(words.into_iter().map(Reply::bulk).collect())
+        };
+        let replicas = online.map(shown).collect();
+        let offset = Reply::Integer(self.offset.0);
+        Reply::Array(vec![Reply::bulk("master"), offset, Reply::Array(replicas)])
+    }
+
+    /// Formats the `master_sync_*` lines of INFO. The total size is -1 until the first byte arrives, and 0 in a
+    /// diskless sync, where it is unknown.
+    fn format_sync_progress_lines(&self, clock: Clock) -> String {
+        let MasterLink::Handshake(_, _, since) = self.link else { return String::new() };
+        let Some(incoming) = &self.incoming else { return String::new() };
+        let read = incoming.received as i64;
+        let total = match incoming.length {
+            Some(length) => length as i64,
+            None if read > 0 => 0,
+            None => -1,
+        };
+        let percent = match total {
+            -1 => "-0.00".to_owned(),
+            0 => "0.00".to_owned(),
+            _ => {
+                let hundredths = read * 10_000 / total;
+                format!("{}.{:02}", hundredths / 100, hundredths % 100)
+            }
+        };
+        format!(
+            "master_sync_total_bytes:{total}\r\nmaster_sync_read_bytes:{read}\r\n\
+             master_sync_left_bytes:{}\r\nmaster_sync_perc:{percent}\r\n\
+             master_sync_last_io_seconds_ago:{}\r\n",
+            total - read,
+            clock.cached_s() - since,
+        )
+    }
+
+    fn format_offset_and_backlog_lines(&self, settings: &Settings) -> String {
+        let (previous, end) = self.previous.unwrap_or((ReplicationId::NONE, Offset(-1)));
+        let backlog = self.backlog.as_ref();
         format!(
             "master_failover_state:no-failover\r\nmaster_replid:{}\r\nmaster_replid2:{previous}\r\n\
              master_repl_offset:{}\r\nsecond_repl_offset:{end}\r\nrepl_backlog_active:{}\r\n\
              repl_backlog_size:{}\r\nrepl_backlog_first_byte_offset:{}\r\nrepl_backlog_histlen:{}\r\n",
-            replication.id,
-            replication.offset,
+            self.id,
+            self.offset,
             u8::from(backlog.is_some()),
-            self.settings.repl_backlog_size,
+            settings.repl_backlog_size,
             backlog.map_or(0, |backlog| backlog.first_byte_offset()),
             backlog.map_or(0, |backlog| backlog.len()),
         )

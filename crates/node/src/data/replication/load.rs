@@ -12,7 +12,7 @@ use rcsim_observe::reason::ReplicationDown;
 use rcsim_protocol::settings::DisklessLoad;
 use rcsim_protocol::{Change, Offset, ReplicationId, Rule};
 
-use super::{BulkPiece, Snapshot, StreamChunk};
+use super::{BulkPiece, Replication, Snapshot, StreamChunk};
 use crate::context::Context;
 use crate::data::keyspace::Functions;
 use crate::data::slot_import::Imports;
@@ -66,7 +66,7 @@ impl Data {
     pub(super) fn receive_snapshot_piece(
         &mut self,
         piece: &BulkPiece,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
         let is_empty = self.keyspace.total_keys() == 0;
@@ -100,7 +100,7 @@ impl Data {
     pub(super) fn load_snapshot(
         &mut self,
         snapshot: &Arc<Snapshot>,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
         let old_keys = self.keyspace.total_keys();
@@ -123,10 +123,10 @@ impl Data {
     pub(super) fn begin_loading(
         &mut self,
         snapshot: &Snapshot,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
-        let load = self.allocate_load_number();
+        let load = self.replication.allocate_load_number();
         let Some(incoming) = &mut self.replication.incoming else { return };
         incoming.loading = Some(load);
         let beside = incoming.beside;
@@ -144,7 +144,7 @@ impl Data {
     }
 
     /// Forgets the old replication position and backlog, and disconnects this node's own replicas.
-    fn discard_replication_history(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    fn discard_replication_history(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         self.replication.cached = None;
         self.drop_replicas(host, cx);
         self.replication.backlog = None;
@@ -152,22 +152,8 @@ impl Data {
 
     /// Whether data are being loaded, at startup or in a full sync: data commands are refused and no timer runs (LP-9).
     pub(crate) fn is_loading(&self) -> bool {
-        self.is_starting()
+        self.persistence.is_starting()
             || self.replication.incoming.as_ref().is_some_and(|incoming| incoming.loading.is_some())
-    }
-
-    /// Whether the old data are served during a `swapdb` load, which requires an unchanged replication ID.
-    pub(crate) fn serves_while_loading(&self) -> bool {
-        self.replication.incoming.as_ref().is_some_and(|incoming| {
-            let same = incoming.announced.is_some_and(|(id, _)| id == self.replication.id);
-            incoming.loading.is_some() && incoming.beside && same
-        })
-    }
-
-    /// Allocates the number for a new load.
-    pub(in crate::data) fn allocate_load_number(&mut self) -> u32 {
-        self.replication.loads += 1;
-        self.replication.loads
     }
 
     /// Applies `repl-timeout` to a load from the socket, during which the normal timer does not run (RP-12).
@@ -175,27 +161,6 @@ impl Data {
         if self.replication.incoming.as_ref().is_some_and(|incoming| incoming.complete.is_none()) {
             self.check_master_timeout(cx);
         }
-    }
-
-    /// Queues replicated commands that arrive before the snapshot is loaded; they are applied afterwards.
-    pub(super) fn queue_stream_until_loaded(&mut self, chunk: Arc<StreamChunk>) {
-        if let Some(incoming) = &mut self.replication.incoming {
-            incoming.queued.push(chunk);
-        }
-    }
-
-    /// Defers a closed master connection until the received snapshot is loaded; returns whether it was deferred.
-    pub(super) fn defer_disconnect_while_loading(&mut self) -> bool {
-        let complete = |incoming: &&mut Incoming| incoming.complete.is_some();
-        let Some(incoming) = self.replication.incoming.as_mut().filter(complete) else { return false };
-        incoming.hung_up = true;
-        true
-    }
-
-    /// Aborts a full sync. If the old data were already flushed, the node stays empty.
-    pub(super) fn abort_sync(&mut self, why: ReplicationDown, cx: &mut Context<'_>) {
-        let Some(incoming) = self.replication.incoming.take() else { return };
-        cx.emit(Event::SyncAborted { why, received: incoming.received });
     }
 
     /// Finishes a full sync: installs the snapshot, and takes over its replication ID and offset (RP-21).
@@ -224,12 +189,12 @@ impl Data {
         (self.replication.id, self.replication.offset) = place;
         self.replication.database = snapshot.database;
         (self.replication.previous, self.replication.strayed) = (None, false);
-        self.ensure_backlog();
+        self.replication.ensure_backlog();
         self.emit_data_digest(cx);
         if !incoming.direct {
             self.remove_sync_rdb_if_configured(cx);
         }
-        self.mark_master_link_up(address, true, host, cx);
+        self.replication.mark_master_link_up(address, true, host, cx);
         self.restart_aof_after_sync(cx);
         if snapshot.streamed {
             // RP-20: after a diskless sync, the master starts the stream only at the first ACK.
@@ -241,5 +206,42 @@ impl Data {
         if incoming.hung_up {
             self.handle_master_link_loss(ReplicationDown::Lost, cx);
         }
+    }
+}
+
+impl Replication {
+    /// Whether the old data are served during a `swapdb` load, which requires an unchanged replication ID.
+    pub(crate) fn serves_while_loading(&self) -> bool {
+        self.incoming.as_ref().is_some_and(|incoming| {
+            let same = incoming.announced.is_some_and(|(id, _)| id == self.id);
+            incoming.loading.is_some() && incoming.beside && same
+        })
+    }
+
+    /// Allocates the number for a new load.
+    pub(in crate::data) fn allocate_load_number(&mut self) -> u32 {
+        self.loads += 1;
+        self.loads
+    }
+
+    /// Queues replicated commands that arrive before the snapshot is loaded; they are applied afterwards.
+    pub(super) fn queue_stream_until_loaded(&mut self, chunk: Arc<StreamChunk>) {
+        if let Some(incoming) = &mut self.incoming {
+            incoming.queued.push(chunk);
+        }
+    }
+
+    /// Defers a closed master connection until the received snapshot is loaded; returns whether it was deferred.
+    pub(super) fn defer_disconnect_while_loading(&mut self) -> bool {
+        let complete = |incoming: &&mut Incoming| incoming.complete.is_some();
+        let Some(incoming) = self.incoming.as_mut().filter(complete) else { return false };
+        incoming.hung_up = true;
+        true
+    }
+
+    /// Aborts a full sync. If the old data were already flushed, the node stays empty.
+    pub(super) fn abort_sync(&mut self, why: ReplicationDown, cx: &mut Context<'_>) {
+        let Some(incoming) = self.incoming.take() else { return };
+        cx.emit(Event::SyncAborted { why, received: incoming.received });
     }
 }

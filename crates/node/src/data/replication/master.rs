@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::ReplicaDropped;
-use rcsim_protocol::{Change, Command, Offset, ReplicationId, Reply, Rule};
+use rcsim_protocol::{Change, Command, Offset, ReplicationId, Reply, Rule, Settings};
 
 use super::identity::ReplicaIdentity;
 use super::output::SOCKET_ROOM;
 use super::sync_options::SyncOptions;
-use super::{Backlog, Feed, Snapshot};
+use super::{Backlog, Feed, Replication, Snapshot};
 use crate::context::{Clock, Context};
 use crate::data::execution::Reach;
 use crate::data::keyspace::DatabaseId;
@@ -135,28 +135,29 @@ impl Data {
         &mut self,
         loops: u64,
         is_in_failover: bool,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
         let period = self.settings.repl_ping_replica_period.max(1) as u64;
         let paused = is_in_failover && self.is_paused;
         let paused = paused && self.keeps(Rule::PausedStreamIsStill);
         // Some versions ping on every pass while the offset is still zero, even during a manual failover (DV-37).
-        let is_fresh = self.behaviour.has(Change::FreshShardsArePinged) && self.offset() == Offset::ZERO;
+        let is_fresh =
+            self.behaviour.has(Change::FreshShardsArePinged) && self.replication.offset() == Offset::ZERO;
         let is_due = loops.is_multiple_of(period) && !paused || is_fresh;
-        if !self.is_replicating() && is_due && self.has_replicas() {
+        if !self.is_replicating() && is_due && self.replication.has_replicas() {
             self.append_to_stream(Command::new(["PING"]));
         }
-        self.keep_waiting_replicas_alive(cx);
+        self.replication.keep_waiting_replicas_alive(cx);
         self.drop_silent_replicas(host, cx);
         self.expire_backlog(cx);
         self.start_full_sync_if_due(host, cx);
         self.check_output_limits(host, cx);
-        self.refresh_good_replicas(cx.clock);
+        self.replication.refresh_good_replicas(cx.clock, &self.settings);
         self.remove_sync_rdb_when_unused(cx);
     }
 
-    fn drop_silent_replicas(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    fn drop_silent_replicas(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         let (now_s, timeout) = (cx.clock.cached_s(), self.settings.repl_timeout);
         let streamed = self.replication.full_sync.as_ref().is_some_and(|sync| sync.snapshot.streamed);
         let silent = |replica: &AttachedReplica| match replica.state {
@@ -178,29 +179,17 @@ impl Data {
         &mut self,
         connection: ConnectionId,
         why: ReplicaDropped,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
-        if self.has_started_replica_handshake(connection) {
-            self.report_dropped_replica(connection, why, cx);
+        if self.replication.has_started_replica_handshake(connection) {
+            self.replication.report_dropped_replica(connection, why, cx);
             host.drop_client(connection, self, cx);
         }
     }
 
-    /// Emits the event for a replica whose connection is about to be closed.
-    pub(crate) fn report_dropped_replica(
-        &self,
-        connection: ConnectionId,
-        why: ReplicaDropped,
-        cx: &mut Context<'_>,
-    ) {
-        if let Some(replica) = self.replication.replicas.get(&connection) {
-            cx.emit(Event::ReplicaDropped { why, offset: replica.sent });
-        }
-    }
-
     /// Closes the connections of all replicas; they may reconnect (RP-21, RP-25, RP-29).
-    pub(in crate::data) fn drop_replicas(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    pub(in crate::data) fn drop_replicas(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         let asked = |replica: &AttachedReplica| replica.state != ReplicaState::Greeting;
         let replicas = self.replication.replicas.iter();
         let all: Vec<ConnectionId> =
@@ -210,25 +199,9 @@ impl Data {
         }
     }
 
-    /// The number of clients that have sent REPLCONF, SYNC or PSYNC.
-    pub(crate) fn replica_count(&self) -> usize {
-        self.replication.replicas.len()
-    }
-
-    /// Whether a client has sent REPLCONF, SYNC or PSYNC.
-    pub(crate) fn has_started_replica_handshake(&self, connection: ConnectionId) -> bool {
-        self.replication.replicas.contains_key(&connection)
-    }
-
     /// Counts the online replicas that have acknowledged this offset (RP-24).
     pub(crate) fn acknowledged(&self, offset: Offset) -> i64 {
         self.replication.acknowledged(offset)
-    }
-
-    /// Counts the online replicas that have reported this offset as fsynced to their AOF (DV-28).
-    pub(crate) fn count_replicas_fsynced(&self, offset: Offset) -> i64 {
-        let replicas = self.replication.replicas.values();
-        replicas.filter(|replica| replica.is_online() && replica.durable >= offset).count() as i64
     }
 
     /// Schedules a REPLCONF GETACK for the end of the turn, because a client sent WAIT (RP-24).
@@ -259,7 +232,7 @@ impl Data {
         connection: ConnectionId,
         ip: Option<IpAddr>,
         command: &Command,
-        host: &impl DataHost,
+        host: &dyn DataHost,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
         let now_s = cx.clock.cached_s();
@@ -289,7 +262,7 @@ impl Data {
                 let is_durable = command.is(index + 2, "fack");
                 let number = |index| std::str::from_utf8(command.word(index)?).ok()?.parse().ok();
                 let durable = if is_durable { number(index + 3) } else { None };
-                self.record_replica_ack(
+                self.replication.record_replica_ack(
                     connection,
                     Offset(number(index + 1).unwrap_or(0)),
                     Offset(durable.unwrap_or(0)),
@@ -326,33 +299,12 @@ impl Data {
         Some(Reply::ok())
     }
 
-    /// Records a replica's REPLCONF ACK (RP-14). After a diskless sync, the first ACK starts the stream (RP-20).
-    fn record_replica_ack(
-        &mut self,
-        connection: ConnectionId,
-        offset: Offset,
-        durable: Offset,
-        clock: Clock,
-    ) {
-        let now_s = clock.cached_s();
-        let Some(replica) = self.replication.replicas.get_mut(&connection) else { return };
-        if replica.state == ReplicaState::Greeting {
-            return;
-        }
-        replica.ack = replica.ack.max(offset);
-        replica.durable = replica.durable.max(durable);
-        replica.ack_s = now_s;
-        if replica.is_online() && std::mem::take(&mut replica.starts_on_ack) {
-            self.replication.has_output = true;
-        }
-    }
-
     fn run_psync(
         &mut self,
         connection: ConnectionId,
         greeting: AttachedReplica,
         command: &Command,
-        host: &impl DataHost,
+        host: &dyn DataHost,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
         let attached = self.replication.replicas.get(&connection);
@@ -378,7 +330,7 @@ impl Data {
             let offset = Offset(asked_from - 1);
             (replica.state, replica.sent, replica.ack_s) = (ReplicaState::Online, offset, now_s);
             self.replication.has_output = true;
-            self.refresh_good_replicas(cx.clock);
+            self.replication.refresh_good_replicas(cx.clock, &self.settings);
             self.counts.partial_syncs += 1;
             cx.emit(Event::PartialResync { offset });
             let reply = Reply::simple(format!("CONTINUE {}", self.replication.id));
@@ -389,7 +341,7 @@ impl Data {
         self.counts.refused_partial_syncs += u64::from(asked_id.is_some());
         self.counts.full_syncs += 1;
         self.replication.has_output |= self.replication.replicas[&connection].sync_options.only_snapshot;
-        self.start_backlog(cx);
+        self.replication.start_backlog(cx);
         self.handle_full_resync_request(connection, host, cx);
         None
     }
@@ -407,15 +359,6 @@ impl Data {
         backlog.zip(before).is_some_and(|(backlog, before)| backlog.covers(before))
     }
 
-    /// Creates the backlog and a new replication ID when the first replica connects (RP-2).
-    fn start_backlog(&mut self, cx: &mut Context<'_>) {
-        if self.replication.backlog.is_none() {
-            self.replication.id = ReplicationId::from_random(cx.chance.id_bits());
-            self.replication.previous = None;
-            self.replication.backlog = Some(Backlog::starting_at(self.replication.offset));
-        }
-    }
-
     /// Propagates a write in the selected database to the AOF and the replicas (AO-4, RP-3).
     /// A replica's own writes are not replicated (RP-5).
     pub(in crate::data) fn propagate(&mut self, command: Command, cx: &mut Context<'_>) {
@@ -431,7 +374,7 @@ impl Data {
         _: &mut Context<'_>,
     ) {
         if reach != Reach::Replicas {
-            self.append_to_aof(&command, database);
+            self.persistence.append_to_aof(&command, database);
         }
         if reach == Reach::Log {
             return;
@@ -464,11 +407,6 @@ impl Data {
         self.replication.needs_select || self.keyspace.id() != self.replication.database
     }
 
-    /// The bytes of writes that went to replicas while CLUSTER SLOT-STATS was counting (DV-30).
-    pub(crate) fn replicated_bytes(&self) -> u64 {
-        self.replication.replicated_bytes
-    }
-
     /// Appends a command to the replication stream; it is sent at the end of the turn. Before the first replica there
     /// is no backlog, and the command is dropped (RP-2).
     pub(in crate::data) fn append_to_stream(&mut self, command: Command) {
@@ -484,20 +422,116 @@ impl Data {
         self.replication.has_output = true;
     }
 
+    /// Removes a closed client connection from the replicas, if it was one.
+    pub(crate) fn forget_replica(&mut self, connection: ConnectionId, clock: Clock) {
+        let gone = self.replication.replicas.remove(&connection);
+        if gone.is_none_or(|replica| replica.state == ReplicaState::Greeting) {
+            return;
+        }
+        if !self.replication.has_replicas() {
+            self.replication.no_replicas_since_s = clock.cached_s();
+        }
+        self.replication.cancel_full_sync_without_replicas(&self.settings);
+        self.replication.refresh_good_replicas(clock, &self.settings);
+    }
+
+    /// Frees the backlog and changes the replication ID after `repl-backlog-ttl` without replicas (RP-7).
+    fn expire_backlog(&mut self, cx: &mut Context<'_>) {
+        let ttl = self.settings.repl_backlog_ttl;
+        let idle = cx.clock.cached_s() - self.replication.no_replicas_since_s;
+        let is_over = ttl != 0 && idle > ttl && !self.replication.has_replicas() && !self.is_replicating();
+        if is_over && self.replication.backlog.is_some() {
+            self.replication.backlog = None;
+            self.replication.id = ReplicationId::from_random(cx.chance.id_bits());
+            self.replication.previous = None;
+        }
+    }
+
+    /// Whether writes are refused because `min-replicas-to-write` is not met (RP-23).
+    pub(crate) fn lacks_good_replicas(&self) -> bool {
+        let (needed, max_lag) = (self.settings.min_replicas_to_write, self.settings.min_replicas_max_lag);
+        needed > 0 && max_lag > 0 && self.replication.good_replicas < needed as usize
+    }
+}
+
+impl Replication {
+    /// Emits the event for a replica whose connection is about to be closed.
+    pub(crate) fn report_dropped_replica(
+        &self,
+        connection: ConnectionId,
+        why: ReplicaDropped,
+        cx: &mut Context<'_>,
+    ) {
+        if let Some(replica) = self.replicas.get(&connection) {
+            cx.emit(Event::ReplicaDropped { why, offset: replica.sent });
+        }
+    }
+
+    /// The number of clients that have sent REPLCONF, SYNC or PSYNC.
+    pub(crate) fn replica_count(&self) -> usize {
+        self.replicas.len()
+    }
+
+    /// Whether a client has sent REPLCONF, SYNC or PSYNC.
+    pub(crate) fn has_started_replica_handshake(&self, connection: ConnectionId) -> bool {
+        self.replicas.contains_key(&connection)
+    }
+
+    /// Counts the online replicas that have reported this offset as fsynced to their AOF (DV-28).
+    pub(crate) fn count_replicas_fsynced(&self, offset: Offset) -> i64 {
+        let replicas = self.replicas.values();
+        replicas.filter(|replica| replica.is_online() && replica.durable >= offset).count() as i64
+    }
+
+    /// Records a replica's REPLCONF ACK (RP-14). After a diskless sync, the first ACK starts the stream (RP-20).
+    fn record_replica_ack(
+        &mut self,
+        connection: ConnectionId,
+        offset: Offset,
+        durable: Offset,
+        clock: Clock,
+    ) {
+        let now_s = clock.cached_s();
+        let Some(replica) = self.replicas.get_mut(&connection) else { return };
+        if replica.state == ReplicaState::Greeting {
+            return;
+        }
+        replica.ack = replica.ack.max(offset);
+        replica.durable = replica.durable.max(durable);
+        replica.ack_s = now_s;
+        if replica.is_online() && std::mem::take(&mut replica.starts_on_ack) {
+            self.has_output = true;
+        }
+    }
+
+    /// Creates the backlog and a new replication ID when the first replica connects (RP-2).
+    fn start_backlog(&mut self, cx: &mut Context<'_>) {
+        if self.backlog.is_none() {
+            self.id = ReplicationId::from_random(cx.chance.id_bits());
+            self.previous = None;
+            self.backlog = Some(Backlog::starting_at(self.offset));
+        }
+    }
+
+    /// The bytes of writes that went to replicas while CLUSTER SLOT-STATS was counting (DV-30).
+    pub(crate) fn replicated_bytes(&self) -> u64 {
+        self.replicated_bytes
+    }
+
     /// Whether a client has sent PSYNC or SYNC; REPLCONF alone does not make it a replica.
     pub(crate) fn is_attached(&self, connection: ConnectionId) -> bool {
-        self.replication.replicas.get(&connection).is_some_and(AttachedReplica::is_attached)
+        self.replicas.get(&connection).is_some_and(AttachedReplica::is_attached)
     }
 
     /// Whether any client has sent PSYNC or SYNC.
     fn has_replicas(&self) -> bool {
-        self.replication.replicas.values().any(|replica| replica.state != ReplicaState::Greeting)
+        self.replicas.values().any(|replica| replica.state != ReplicaState::Greeting)
     }
 
     /// Sends a newline as a keepalive to replicas whose snapshot transfer has not started yet (RP-18).
     fn keep_waiting_replicas_alive(&mut self, cx: &mut Context<'_>) {
-        let streamed = self.replication.full_sync.as_ref().is_some_and(|sync| sync.snapshot.streamed);
-        for (connection, replica) in &self.replication.replicas {
+        let streamed = self.full_sync.as_ref().is_some_and(|sync| sync.snapshot.streamed);
+        for (connection, replica) in &self.replicas {
             let waits = match replica.state {
                 ReplicaState::WaitsForStart(_) => true,
                 ReplicaState::WaitsForEnd => !streamed,
@@ -509,50 +543,16 @@ impl Data {
         }
     }
 
-    /// Removes a closed client connection from the replicas, if it was one.
-    pub(crate) fn forget_replica(&mut self, connection: ConnectionId, clock: Clock) {
-        let gone = self.replication.replicas.remove(&connection);
-        if gone.is_none_or(|replica| replica.state == ReplicaState::Greeting) {
-            return;
-        }
-        if !self.has_replicas() {
-            self.replication.no_replicas_since_s = clock.cached_s();
-        }
-        self.cancel_full_sync_without_replicas();
-        self.refresh_good_replicas(clock);
-    }
-
-    /// Frees the backlog and changes the replication ID after `repl-backlog-ttl` without replicas (RP-7).
-    fn expire_backlog(&mut self, cx: &mut Context<'_>) {
-        let ttl = self.settings.repl_backlog_ttl;
-        let idle = cx.clock.cached_s() - self.replication.no_replicas_since_s;
-        let is_over = ttl != 0 && idle > ttl && !self.has_replicas() && !self.is_replicating();
-        if is_over && self.replication.backlog.is_some() {
-            self.replication.backlog = None;
-            self.replication.id = ReplicationId::from_random(cx.chance.id_bits());
-            self.replication.previous = None;
-        }
-    }
-
     /// Recounts the replicas within `min-replicas-max-lag` (RP-23): once per second, and when a replica joins or
     /// leaves.
-    pub(super) fn refresh_good_replicas(&mut self, clock: Clock) {
-        let oldest = clock.cached_s() - self.settings.min_replicas_max_lag;
+    pub(super) fn refresh_good_replicas(&mut self, clock: Clock, settings: &Settings) {
+        let oldest = clock.cached_s() - settings.min_replicas_max_lag;
         let good = |replica: &&AttachedReplica| replica.is_online() && replica.ack_s >= oldest;
-        self.replication.good_replicas = self.replication.replicas.values().filter(good).count();
+        self.good_replicas = self.replicas.values().filter(good).count();
     }
 
     /// Whether all replicas have acknowledged the current replication offset.
     pub(crate) fn are_replicas_caught_up(&self) -> bool {
-        self.replication
-            .replicas
-            .values()
-            .all(|replica| !replica.is_attached() || replica.ack == self.replication.offset)
-    }
-
-    /// Whether writes are refused because `min-replicas-to-write` is not met (RP-23).
-    pub(crate) fn lacks_good_replicas(&self) -> bool {
-        let (needed, max_lag) = (self.settings.min_replicas_to_write, self.settings.min_replicas_max_lag);
-        needed > 0 && max_lag > 0 && self.replication.good_replicas < needed as usize
+        self.replicas.values().all(|replica| !replica.is_attached() || replica.ack == self.offset)
     }
 }

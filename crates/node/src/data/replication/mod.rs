@@ -83,7 +83,7 @@ pub struct Replication {
     needs_select: bool,
     /// The database that the stream has selected at `offset` (DV-57).
     database: DatabaseId,
-    /// See [`Data::replicated_bytes`](crate::data::Data::replicated_bytes).
+    /// See [`Replication::replicated_bytes`].
     replicated_bytes: u64,
     /// The number of replication cron runs so far.
     cron_loops: u64,

@@ -7,11 +7,11 @@
 use std::sync::Arc;
 
 use rcsim_observe::reason::ReplicaDropped;
-use rcsim_protocol::Offset;
+use rcsim_protocol::{Offset, Settings};
 
 use super::backlog::bytes_between;
 use super::master::{AttachedReplica, ReplicaState};
-use super::{Feed, StreamChunk};
+use super::{Feed, Replication, StreamChunk};
 use crate::context::Context;
 use crate::data::{Data, DataHost};
 use crate::effect::{ClientOutput, Effect};
@@ -47,37 +47,37 @@ impl AttachedReplica {
 impl Data {
     /// Writes pending output to all replicas (LP-6), and disconnects replicas over their output buffer limit.
     #[inline]
-    pub(crate) fn send_to_replicas(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    pub(crate) fn send_to_replicas(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         if self.replication.has_output {
             self.write_to_replicas(host, cx);
         }
     }
 
     #[inline(never)]
-    fn write_to_replicas(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    fn write_to_replicas(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         if !self.is_replicating() {
             self.emit_digest_if_sampled(cx);
         }
         if self.replication.replicas.is_empty() {
             self.replication.has_output = false;
-            return self.trim_backlog();
+            return self.replication.trim_backlog(&self.settings);
         }
         let files = self.replication.replicas.iter();
         let gets_file = |state| matches!(state, ReplicaState::GetsFile(_));
         let files: Vec<ConnectionId> =
             files.filter(|(_, replica)| gets_file(replica.state)).map(|(id, _)| *id).collect();
         for connection in files {
-            self.send_rdb_file(connection, cx);
+            self.replication.send_rdb_file(connection, &self.settings, cx);
         }
         self.close_finished_transfers(host, cx);
-        self.send_stream(cx);
+        self.replication.send_stream(cx);
         self.replication.has_output = false;
         self.check_output_limits(host, cx);
-        self.trim_backlog();
+        self.replication.trim_backlog(&self.settings);
     }
 
     /// Closes the `rdb-only` clients that have their snapshot or cannot get one (RP-33).
-    fn close_finished_transfers(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    fn close_finished_transfers(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         let is_over = |replica: &AttachedReplica| {
             replica.sync_options.only_snapshot
                 && (replica.is_online() || self.is_rdb_format_too_old_for(replica))
@@ -90,7 +90,7 @@ impl Data {
 
     /// Disconnects replicas whose output buffer is over the hard limit, or over the soft limit for too long (RP-22). A
     /// hard limit below the backlog size is raised to that size.
-    pub(super) fn check_output_limits(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    pub(super) fn check_output_limits(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         let limits = self.settings.client_output_buffer_limit.replica;
         let hard = if limits.hard == 0 { u64::MAX } else { limits.hard.max(self.settings.repl_backlog_size) };
         let soft = if limits.soft == 0 { u64::MAX } else { limits.soft };
@@ -113,11 +113,26 @@ impl Data {
         }
     }
 
+    /// Handles a replica's socket that has `room` free bytes again.
+    pub(crate) fn handle_writable_socket(
+        &mut self,
+        connection: ConnectionId,
+        room: u64,
+        cx: &mut Context<'_>,
+    ) {
+        let Some(replica) = self.replication.replicas.get_mut(&connection) else { return };
+        (replica.room, replica.is_clogged) = (room, false);
+        self.replication.has_output = true;
+        self.replication.resume_diskless_sync_child(cx);
+    }
+}
+
+impl Replication {
     fn send_stream(&mut self, cx: &mut Context<'_>) {
-        let (end, now_s) = (self.replication.offset, cx.clock.cached_s());
-        let Some(backlog) = &self.replication.backlog else { return };
+        let (end, now_s) = (self.offset, cx.clock.cached_s());
+        let Some(backlog) = &self.backlog else { return };
         let mut shared: Option<(Offset, Arc<StreamChunk>)> = None;
-        for (connection, replica) in &mut self.replication.replicas {
+        for (connection, replica) in &mut self.replicas {
             if replica.sent >= end || !replica.is_ready_for_stream() {
                 continue;
             }
@@ -141,24 +156,11 @@ impl Data {
         }
     }
 
-    /// Handles a replica's socket that has `room` free bytes again.
-    pub(crate) fn handle_writable_socket(
-        &mut self,
-        connection: ConnectionId,
-        room: u64,
-        cx: &mut Context<'_>,
-    ) {
-        let Some(replica) = self.replication.replicas.get_mut(&connection) else { return };
-        (replica.room, replica.is_clogged) = (room, false);
-        self.replication.has_output = true;
-        self.resume_diskless_sync_child(cx);
-    }
-
-    fn trim_backlog(&mut self) {
-        let (end, limit) = (self.replication.offset, self.settings.repl_backlog_size);
-        let replicas = self.replication.replicas.values().filter(|replica| replica.has_output_buffer());
+    fn trim_backlog(&mut self, settings: &Settings) {
+        let (end, limit) = (self.offset, settings.repl_backlog_size);
+        let replicas = self.replicas.values().filter(|replica| replica.has_output_buffer());
         let needed = replicas.map(|replica| replica.sent).min().unwrap_or(end);
-        if let Some(backlog) = &mut self.replication.backlog {
+        if let Some(backlog) = &mut self.backlog {
             backlog.trim(limit, needed);
         }
     }

@@ -23,7 +23,7 @@ impl Data {
     pub(crate) fn handle_received_rdb_saved(
         &mut self,
         result: Result<(), DiskFailure>,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
         let Some(incoming) = &mut self.replication.incoming else { return };

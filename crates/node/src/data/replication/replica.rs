@@ -10,7 +10,7 @@ use rcsim_observe::reason::ReplicationDown;
 use rcsim_protocol::{Change, Command, NodeId, Offset, ReplicationId, Reply, Rule};
 
 use super::load::Incoming;
-use super::{Backlog, Feed};
+use super::{Backlog, Feed, Replication};
 use crate::context::{Clock, Context};
 use crate::data::{Data, DataHost, ReplicaHost};
 use crate::effect::Effect;
@@ -92,11 +92,11 @@ impl Data {
         if let MasterLink::Handshake(address, step, _) = self.replication.link
             && matches!(input, MasterInput::Reply(_) | MasterInput::Feed(_))
         {
-            self.set_handshake_step(address, step, cx.clock);
+            self.replication.set_handshake_step(address, step, cx.clock);
         }
         match (input, self.replication.link) {
             (MasterInput::Connected, MasterLink::Handshake(address, HandshakeStep::Connecting, _)) => {
-                self.set_handshake_step(address, HandshakeStep::Ping, cx.clock);
+                self.replication.set_handshake_step(address, HandshakeStep::Ping, cx.clock);
                 cx.effects.post(Effect::SendMaster(Command::new(["PING"])));
             }
             (MasterInput::Closed, link) => self.handle_master_disconnect(link, cx),
@@ -110,7 +110,7 @@ impl Data {
                 MasterInput::Feed(Feed::Stream(chunk)),
                 MasterLink::Handshake(_, HandshakeStep::Transfer, _),
             ) => {
-                self.queue_stream_until_loaded(chunk);
+                self.replication.queue_stream_until_loaded(chunk);
             }
             (MasterInput::Feed(Feed::Stream(chunk)), MasterLink::Up(_)) => {
                 self.apply_replication_stream(&chunk, host, cx)
@@ -133,15 +133,15 @@ impl Data {
                 self.send_auth_and_replconf(address, port, id, cx);
             }
             HandshakeStep::Auth(replies) if !reply.is_error() => {
-                self.set_handshake_step(address, HandshakeStep::Replconf(replies), cx.clock)
+                self.replication.set_handshake_step(address, HandshakeStep::Replconf(replies), cx.clock)
             }
             // Error replies to REPLCONF are ignored (RP-9).
             HandshakeStep::Replconf(replies) if replies > 1 => {
-                self.set_handshake_step(address, HandshakeStep::Replconf(replies - 1), cx.clock)
+                self.replication.set_handshake_step(address, HandshakeStep::Replconf(replies - 1), cx.clock)
             }
             HandshakeStep::Replconf(_) => {
-                self.set_handshake_step(address, HandshakeStep::Psync, cx.clock);
-                cx.effects.post(Effect::SendMaster(self.build_psync_command()));
+                self.replication.set_handshake_step(address, HandshakeStep::Psync, cx.clock);
+                cx.effects.post(Effect::SendMaster(self.replication.build_psync_command()));
             }
             HandshakeStep::Psync => self.handle_psync_reply(address, reply, host, cx),
             HandshakeStep::Ping
@@ -165,7 +165,7 @@ impl Data {
             Reply::Error(text) if !text.starts_with("NOMASTERLINK") && !text.starts_with("LOADING") => {
                 // RP-10: any other error is taken to mean that the master lacks PSYNC, so fall back to SYNC.
                 self.replication.incoming = Some(Incoming::new(None));
-                self.set_handshake_step(address, HandshakeStep::Transfer, cx.clock);
+                self.replication.set_handshake_step(address, HandshakeStep::Transfer, cx.clock);
                 return cx.effects.post(Effect::SendMaster(Command::new(["SYNC"])));
             }
             _ => return self.close_master_link(ReplicationDown::Refused, cx),
@@ -175,7 +175,7 @@ impl Data {
         let offset = words.next().and_then(|text| text.parse().ok()).map(Offset);
         if word == Some("FULLRESYNC") {
             self.replication.incoming = Some(Incoming::new(id.zip(offset)));
-            return self.set_handshake_step(address, HandshakeStep::Transfer, cx.clock);
+            return self.replication.set_handshake_step(address, HandshakeStep::Transfer, cx.clock);
         }
         let cached_id = self.replication.cached.map_or(self.replication.id, |(id, _)| id);
         if let Some(id) = id.filter(|id| *id != cached_id) {
@@ -185,25 +185,8 @@ impl Data {
             self.emit_data_digest(cx);
             self.drop_replicas(host, cx);
         }
-        self.ensure_backlog();
-        self.mark_master_link_up(address, false, host, cx);
-    }
-
-    pub(super) fn mark_master_link_up(
-        &mut self,
-        address: SocketAddr,
-        full: bool,
-        host: &mut impl ReplicaHost,
-        cx: &mut Context<'_>,
-    ) {
-        self.replication.link = MasterLink::Up(address);
-        self.replication.cached = None;
-        self.replication.down_since_s = 0;
-        self.replication.link_statistics.record_link_up(cx.clock.cached_s());
-        self.replication.last_io_s = cx.clock.cached_s();
-        if let Some(master) = host.master() {
-            cx.emit(Event::ReplicationUp { master, full, offset: self.replication.offset });
-        }
+        self.replication.ensure_backlog();
+        self.replication.mark_master_link_up(address, false, host, cx);
     }
 
     /// Runs the replication tasks once per second (LP-8). `is_in_failover`: a manual failover is in progress.
@@ -211,14 +194,14 @@ impl Data {
     pub(crate) fn replication_cron(
         &mut self,
         is_in_failover: bool,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
         let loops = self.replication.cron_loops;
         self.replication.cron_loops += 1;
         self.check_master_timeout(cx);
         if let MasterLink::Connect(address) = self.replication.link {
-            self.connect_master(address, cx);
+            self.replication.connect_master(address, cx);
         }
         if self.replication.link.is_up() {
             self.send_ack_to_master(cx);
@@ -228,18 +211,8 @@ impl Data {
 
     /// Starts replication on a restarted replica, once the master's address is known (CR-8).
     pub(crate) fn start_replication_after_restart(&mut self, master: SocketAddr, cx: &mut Context<'_>) {
-        self.synthesise_cached_master();
-        self.connect_master(master, cx);
-    }
-
-    /// The replication offset: the bytes of the stream that this node has produced or applied.
-    pub(crate) fn offset(&self) -> Offset {
-        self.replication.offset
-    }
-
-    /// Whether the replication link to the master is up.
-    pub(crate) fn is_master_link_up(&self) -> bool {
-        self.replication.link.is_up()
+        self.replication.synthesise_cached_master();
+        self.replication.connect_master(master, cx);
     }
 
     /// The seconds since the master was last heard, or since the replication link went down (EL-3).
@@ -262,29 +235,18 @@ impl Data {
         if cx.clock.now_s() - since > self.settings.repl_timeout {
             self.close_master_link(ReplicationDown::Timeout, cx);
             if let MasterLink::Connect(address) = self.replication.link {
-                self.connect_master(address, cx);
+                self.replication.connect_master(address, cx);
             }
         }
     }
 
-    /// Opens the connection to the master.
-    pub(super) fn connect_master(&mut self, address: SocketAddr, cx: &mut Context<'_>) {
-        self.replication.link = MasterLink::Handshake(address, HandshakeStep::Connecting, cx.clock.now_s());
-        self.replication.link_statistics.count_attempt();
-        cx.effects.connect_master(address);
-    }
-
     fn handle_master_disconnect(&mut self, link: MasterLink, cx: &mut Context<'_>) {
-        if self.defer_disconnect_while_loading() {
+        if self.replication.defer_disconnect_while_loading() {
             return;
         }
         let connecting = matches!(link, MasterLink::Handshake(_, HandshakeStep::Connecting, _));
         let why = if connecting { ReplicationDown::ConnectFailed } else { ReplicationDown::Lost };
         self.handle_master_link_loss(why, cx);
-    }
-
-    fn set_handshake_step(&mut self, address: SocketAddr, step: HandshakeStep, clock: Clock) {
-        self.replication.link = MasterLink::Handshake(address, step, clock.now_s());
     }
 
     /// Sends AUTH (if there is a password) and all REPLCONF commands in one pipeline (RP-9). `port` is this node's
@@ -311,23 +273,10 @@ impl Data {
         let replies = commands.len() as u8;
         let step =
             if has_password { HandshakeStep::Auth(replies - 1) } else { HandshakeStep::Replconf(replies) };
-        self.set_handshake_step(address, step, cx.clock);
+        self.replication.set_handshake_step(address, step, cx.clock);
         for command in commands {
             cx.effects.post(Effect::SendMaster(command));
         }
-    }
-
-    /// Builds PSYNC with the cached replication ID and offset, or `PSYNC ? -1` if there are none (RP-9).
-    fn build_psync_command(&self) -> Command {
-        match self.replication.cached {
-            Some((id, offset)) => Command::new(["PSYNC", &id.to_string(), &(offset.0 + 1).to_string()]),
-            None => Command::new(["PSYNC", "?", "-1"]),
-        }
-    }
-
-    pub(super) fn ensure_backlog(&mut self) {
-        let offset = self.replication.offset;
-        self.replication.backlog.get_or_insert_with(|| Backlog::starting_at(offset));
     }
 
     pub(super) fn send_ack_to_master(&mut self, cx: &mut Context<'_>) {
@@ -347,11 +296,6 @@ impl Data {
         self.handle_master_link_loss(why, cx);
     }
 
-    /// The master's address while the replication link is up; that link counts as a client (CM-38).
-    pub(crate) fn connected_master_address(&self) -> Option<SocketAddr> {
-        self.replication.link.address().filter(|_| self.replication.link.is_up())
-    }
-
     /// Closes the replication link for CLIENT KILL; the replica reconnects at once (CM-38).
     pub(crate) fn kill_master_link(&mut self, cx: &mut Context<'_>) {
         self.close_master_link(ReplicationDown::Lost, cx);
@@ -368,10 +312,10 @@ impl Data {
             cx.emit(Event::ReplicationDown { why });
         }
         if in_transfer {
-            self.abort_sync(why, cx);
+            self.replication.abort_sync(why, cx);
         }
         if was_up || in_transfer {
-            self.connect_master(address, cx);
+            self.replication.connect_master(address, cx);
         }
     }
 
@@ -386,13 +330,6 @@ impl Data {
         }
     }
 
-    /// Caches this node's own replication ID and offset for a partial resync, because the new master may continue that
-    /// history (RP-27).
-    pub(super) fn synthesise_cached_master(&mut self) {
-        self.ensure_backlog();
-        self.replication.cached = Some((self.replication.id, self.replication.offset));
-    }
-
     /// The offset that this replica has applied, also while its link is down; 0 if no offset is cached (WR-2, CM-7,
     /// CM-8).
     pub(crate) fn replica_offset(&self) -> Offset {
@@ -401,17 +338,82 @@ impl Data {
         }
         self.replication.cached.map_or(Offset::ZERO, |(_, offset)| offset)
     }
+}
+
+impl Replication {
+    pub(super) fn mark_master_link_up(
+        &mut self,
+        address: SocketAddr,
+        full: bool,
+        host: &mut impl ReplicaHost,
+        cx: &mut Context<'_>,
+    ) {
+        self.link = MasterLink::Up(address);
+        self.cached = None;
+        self.down_since_s = 0;
+        self.link_statistics.record_link_up(cx.clock.cached_s());
+        self.last_io_s = cx.clock.cached_s();
+        if let Some(master) = host.master() {
+            cx.emit(Event::ReplicationUp { master, full, offset: self.offset });
+        }
+    }
+
+    /// The replication offset: the bytes of the stream that this node has produced or applied.
+    pub(crate) fn offset(&self) -> Offset {
+        self.offset
+    }
+
+    /// Whether the replication link to the master is up.
+    pub(crate) fn is_master_link_up(&self) -> bool {
+        self.link.is_up()
+    }
+
+    /// Opens the connection to the master.
+    pub(super) fn connect_master(&mut self, address: SocketAddr, cx: &mut Context<'_>) {
+        self.link = MasterLink::Handshake(address, HandshakeStep::Connecting, cx.clock.now_s());
+        self.link_statistics.count_attempt();
+        cx.effects.connect_master(address);
+    }
+
+    fn set_handshake_step(&mut self, address: SocketAddr, step: HandshakeStep, clock: Clock) {
+        self.link = MasterLink::Handshake(address, step, clock.now_s());
+    }
+
+    /// Builds PSYNC with the cached replication ID and offset, or `PSYNC ? -1` if there are none (RP-9).
+    fn build_psync_command(&self) -> Command {
+        match self.cached {
+            Some((id, offset)) => Command::new(["PSYNC", &id.to_string(), &(offset.0 + 1).to_string()]),
+            None => Command::new(["PSYNC", "?", "-1"]),
+        }
+    }
+
+    pub(super) fn ensure_backlog(&mut self) {
+        let offset = self.offset;
+        self.backlog.get_or_insert_with(|| Backlog::starting_at(offset));
+    }
+
+    /// The master's address while the replication link is up; that link counts as a client (CM-38).
+    pub(crate) fn connected_master_address(&self) -> Option<SocketAddr> {
+        self.link.address().filter(|_| self.link.is_up())
+    }
+
+    /// Caches this node's own replication ID and offset for a partial resync, because the new master may continue that
+    /// history (RP-27).
+    pub(super) fn synthesise_cached_master(&mut self) {
+        self.ensure_backlog();
+        self.cached = Some((self.id, self.offset));
+    }
 
     /// Prefetches the fields from which a bus message's replication offset is read.
     #[inline]
     pub(crate) fn prefetch_offset(&self) {
-        prefetch_value(&self.replication.offset);
-        prefetch_value(&self.replication.link);
+        prefetch_value(&self.offset);
+        prefetch_value(&self.link);
     }
 
     /// The applied offset as ROLE prints it: −1 while the link is down (CM-28).
     pub(in crate::data) fn applied_offset(&self) -> Offset {
-        if self.replication.link.is_up() { self.replication.offset } else { Offset(-1) }
+        if self.link.is_up() { self.offset } else { Offset(-1) }
     }
 }
 

@@ -16,7 +16,7 @@ use crate::effect::Effect;
 
 impl Data {
     /// Stops replicating because this node is now a master, and takes a new replication ID (RP-25).
-    pub(crate) fn stop_replication(&mut self, host: &mut impl DataHost, cx: &mut Context<'_>) {
+    pub(crate) fn stop_replication(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         if !self.is_replicating() {
             return;
         }
@@ -42,17 +42,17 @@ impl Data {
         &mut self,
         master: Option<SocketAddr>,
         was_master: bool,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
         self.disconnect_from_master(cx);
         self.replication.link_statistics.reset_attempts();
         host.disconnect_blocked_clients(self, cx);
         if was_master {
-            self.synthesise_cached_master();
+            self.replication.synthesise_cached_master();
         }
         match master {
-            Some(address) => self.connect_master(address, cx),
+            Some(address) => self.replication.connect_master(address, cx),
             None => self.replication.link = MasterLink::Off,
         }
     }
@@ -62,7 +62,7 @@ impl Data {
     pub(crate) fn replicate_with_full_sync_from(
         &mut self,
         master: Option<SocketAddr>,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
         let was_up = self.replication.link.is_up();
@@ -80,6 +80,6 @@ impl Data {
             self.cache_master(cx.clock);
             cx.emit(Event::ReplicationDown { why: ReplicationDown::Repointed });
         }
-        self.abort_sync(ReplicationDown::Repointed, cx);
+        self.replication.abort_sync(ReplicationDown::Repointed, cx);
     }
 }

@@ -77,7 +77,7 @@ impl Server {
         let is_idle = |connection: &ConnectionId, session: &Session| {
             let may_be_silent = session.blocked.is_some()
                 || !session.subscribed.is_empty()
-                || parts.data.has_started_replica_handshake(*connection);
+                || parts.data.replication().has_started_replica_handshake(*connection);
             !may_be_silent && now_s - session.last_ms / 1000 > limit
         };
         let sessions = self.clients.sessions().filter(|(connection, session)| is_idle(connection, session));

@@ -223,8 +223,8 @@ impl Server {
         session.sent_replies += 1;
         let is_limited = session.output_limit(&self.settings).is_some();
         self.count_reply_for_slot(connection, &reply, protocol);
-        if parts.data.is_attached(connection) {
-            parts.data.report_dropped_replica(connection, ReplicaDropped::Answered, cx);
+        if parts.data.replication().is_attached(connection) {
+            parts.data.replication().report_dropped_replica(connection, ReplicaDropped::Answered, cx);
             return self.drop_client(connection, parts, cx);
         }
         match is_limited {

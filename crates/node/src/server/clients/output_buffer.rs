@@ -82,7 +82,7 @@ impl Server {
         data: &Data,
         clock: Clock,
     ) -> bool {
-        let (now_s, is_replica) = (clock.cached_s(), data.is_attached(connection));
+        let (now_s, is_replica) = (clock.cached_s(), data.replication().is_attached(connection));
         let Some(session) = self.clients.session_mut(connection) else { return false };
         (session.output.unsent, session.output.fresh) = (Some(bytes), 0);
         let limit = session.output_limit(&self.settings).filter(|_| !is_replica);

@@ -7,7 +7,6 @@
 
 use rcsim_protocol::{Change, Command, Reply};
 
-use crate::cluster::Cluster;
 use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
 use crate::context::Context;
@@ -18,7 +17,7 @@ use crate::input::ConnectionId;
 use crate::server::acl::denial::Denial;
 use crate::server::clients::{Paused, Session, Transaction};
 use crate::server::redirect::CommandTraits;
-use crate::server::{LowerParts, Server};
+use crate::server::{LowerParts, SentCommand, Server};
 use crate::text::wording::LOADING;
 
 /// The result of the checks before a command.
@@ -109,13 +108,12 @@ impl Server {
     /// Runs the checks on a client's command, and decides whether it runs, waits or is rejected.
     pub(super) fn admit(
         &self,
-        connection: ConnectionId,
+        sent: SentCommand<'_>,
         session: &Session,
-        declaration: &'static Declaration,
-        command: &Command,
         parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Admission {
+        let SentCommand { connection, declaration, command } = sent;
         let flags = self.effective_flags(declaration, command);
         let request = CheckedCommand::new(declaration, command, session, flags);
         let refusal = self
@@ -130,7 +128,7 @@ impl Server {
         {
             return Admission::Forbid(denial);
         }
-        if let Some(elsewhere) = self.redirect_for_command(&request, parts.data, parts.cluster, cx) {
+        if let Some(elsewhere) = self.redirect_for_command(&request, parts, cx) {
             return Admission::Redirect(elsewhere);
         }
         if parts.data.exceeds_maxmemory() && !self.is_busy() {
@@ -142,13 +140,12 @@ impl Server {
     /// Continues the checks after an eviction. `is_enough` says whether the data now fit into `maxmemory`.
     pub(super) fn run_checks_after_eviction(
         &self,
-        connection: ConnectionId,
+        sent: SentCommand<'_>,
         session: &Session,
-        declaration: &'static Declaration,
-        command: &Command,
         is_enough: bool,
         data: &Data,
     ) -> Admission {
+        let SentCommand { connection, declaration, command } = sent;
         let flags = self.effective_flags(declaration, command);
         let request = CheckedCommand::new(declaration, command, session, flags);
         self.run_checks_after_memory_check(connection, request, is_enough, data)
@@ -162,7 +159,8 @@ impl Server {
         data: &Data,
     ) -> Admission {
         // Redis treats a MONITOR client as a replica here.
-        request.from_replica = data.is_attached(connection) || self.clients.monitors().contains(&connection);
+        request.from_replica =
+            data.replication().is_attached(connection) || self.clients.monitors().contains(&connection);
         let refusal = refuse_if_memory_may_grow(&request)
             .filter(|_| !is_enough)
             .or_else(|| self.refuse_if_persistence_failed(&request, data))
@@ -184,12 +182,11 @@ impl Server {
     /// Returns the error if the node's state forbids a script's command. `noscript` and the ACL are checked earlier.
     pub(in crate::server) fn refuse_in_script(
         &self,
-        connection: ConnectionId,
-        declaration: &'static Declaration,
-        command: &Command,
+        sent: SentCommand<'_>,
         lacks_memory: bool,
         data: &Data,
     ) -> Option<Reply> {
+        let SentCommand { connection, declaration, command } = sent;
         let session = self.clients.session(connection)?;
         let request = CheckedCommand::new(declaration, command, session, declaration.flags);
         self.refuse_if_read_only_replica(&request, data)
@@ -203,18 +200,15 @@ impl Server {
     /// retried.
     pub(in crate::server) fn redirect_for_inner_command(
         &self,
-        connection: ConnectionId,
-        declaration: &'static Declaration,
-        command: &Command,
-        data: &Data,
-        cluster: &Cluster,
+        sent: SentCommand<'_>,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {
+        let SentCommand { connection, declaration, command } = sent;
         let session = self.clients.session(connection)?;
         self.redirect_for_command(
             &CheckedCommand::new(declaration, command, session, declaration.flags),
-            data,
-            cluster,
+            parts,
             cx,
         )
     }
@@ -235,8 +229,7 @@ impl Server {
     fn redirect_for_command(
         &self,
         request: &CheckedCommand<'_>,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {
         let command = CommandTraits {
@@ -250,7 +243,7 @@ impl Server {
                 || (request.flags.any(Flags::PUBSUB) && self.has(Change::ExecKnowsShardChannels)),
             needs_keys: !(request.is_queued() && self.has(Change::QueueingIgnoresKeys)),
             leaves_database: self.has(Change::DatabasesAreCounted)
-                && request.commands_with_databases(data).any(|(database, (declaration, command))| {
+                && request.commands_with_databases(parts.data).any(|(database, (declaration, command))| {
                     declaration.name == "move"
                         || declaration.name == "copy"
                             && named_databases(command).any(|(_, number)| number != i64::from(database.0))
@@ -258,12 +251,13 @@ impl Server {
         };
         if let Some(key) = request.declaration.keys.only(request.command) {
             let keys = std::iter::once((request.session.database, key));
-            return self.redirect_for_keys(keys, command, data, cluster, cx);
+            return self.redirect_for_keys(keys, command, parts, cx);
         }
-        let keys = request.commands_with_databases(data).flat_map(|(database, (declaration, command))| {
-            declaration.keys.of(command).map(move |key| (database, key))
-        });
-        self.redirect_for_keys(keys, command, data, cluster, cx)
+        let keys =
+            request.commands_with_databases(parts.data).flat_map(|(database, (declaration, command))| {
+                declaration.keys.of(command).map(move |key| (database, key))
+            });
+        self.redirect_for_keys(keys, command, parts, cx)
     }
 
     /// Refuses writes and PING with MISCONF after a failed AOF write or RDB save (AO-11).
@@ -282,7 +276,7 @@ impl Server {
     }
 
     fn refuse_if_master_link_down(&self, request: &CheckedCommand<'_>, data: &Data) -> Option<Reply> {
-        let cut_off = data.is_replicating() && !data.is_master_link_up();
+        let cut_off = data.is_replicating() && !data.replication().is_master_link_up();
         if cut_off && !self.settings.replica_serve_stale_data && request.lacking.any(Flags::STALE) {
             return refuse(
                 "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
@@ -299,7 +293,7 @@ impl Server {
 
     /// Returns LOADING for a command that may not run while the node loads its data (CM-2).
     fn refuse_if_loading(&self, request: &CheckedCommand<'_>, data: &Data) -> Option<Reply> {
-        let refused = if data.serves_while_loading() {
+        let refused = if data.replication().serves_while_loading() {
             request.flags.any(Flags::NO_ASYNC_LOADING)
         } else {
             data.is_loading() && request.lacking.any(Flags::LOADING)

@@ -5,12 +5,10 @@
 use rcsim_protocol::{Command, Reply, RespVersion};
 
 use super::monitoring::parse_entry_count;
-use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
 use crate::context::Clock;
-use crate::input::ConnectionId;
-use crate::server::Server;
 use crate::server::slow_log::SlowLog;
+use crate::server::{SentCommand, Server};
 use crate::text::arguments::ReplyResult;
 
 pub(crate) const HELP: &[&str] = &[
@@ -26,14 +24,8 @@ pub(crate) const HELP: &[&str] = &[
 
 impl Server {
     /// Adds a client's command to the logs of large requests and replies if it reaches their thresholds.
-    pub(super) fn record_sizes(
-        &mut self,
-        connection: ConnectionId,
-        declaration: &Declaration,
-        command: &Command,
-        reply: Option<&Reply>,
-        clock: Clock,
-    ) {
+    pub(super) fn record_sizes(&mut self, sent: SentCommand<'_>, reply: Option<&Reply>, clock: Clock) {
+        let SentCommand { connection, declaration, command } = sent;
         let is_exempt = declaration.flags.any(Flags::SKIP_SLOWLOG) || self.scripts.protocol().is_some();
         let Some(session) = self.clients.session(connection).filter(|_| !is_exempt) else { return };
         let protocol = if session.protocol == 3 { RespVersion::Resp3 } else { RespVersion::Resp2 };

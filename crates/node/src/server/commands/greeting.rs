@@ -5,8 +5,6 @@
 
 use rcsim_protocol::{Change, Command, Reply};
 
-use crate::cluster::Cluster;
-use crate::command_table::Declaration;
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::keyspace::{Bytes, DatabaseId};
@@ -15,7 +13,7 @@ use crate::server::acl::DEFAULT;
 use crate::server::acl::denial::Denial;
 use crate::server::acl::log::Refusal;
 use crate::server::clients::ReplyMode;
-use crate::server::{LowerParts, Server};
+use crate::server::{LowerParts, SentCommand, Server};
 use crate::text::arguments::{argument_for_error, integer, syntax_error, word};
 
 impl Server {
@@ -23,8 +21,7 @@ impl Server {
         &mut self,
         connection: ConnectionId,
         command: &Command,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
         let checked = match command.len() {
@@ -32,8 +29,8 @@ impl Server {
                 "AUTH <password> called without any password configured for the default user. Are you sure your \
                  configuration is correct?",
             )),
-            2 => self.authenticate(connection, DEFAULT, word(command, 1), data, cluster, cx),
-            3 => self.authenticate(connection, word(command, 1), word(command, 2), data, cluster, cx),
+            2 => self.authenticate(connection, DEFAULT, word(command, 1), parts, cx),
+            3 => self.authenticate(connection, word(command, 1), word(command, 2), parts, cx),
             _ => Err(syntax_error()),
         };
         Some(checked.map_or_else(|error| error, |()| Reply::ok()))
@@ -44,19 +41,17 @@ impl Server {
         &mut self,
         connection: ConnectionId,
         command: &Command,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
-        Some(self.run_hello(connection, command, data, cluster, cx).unwrap_or_else(|error| error))
+        Some(self.run_hello(connection, command, parts, cx).unwrap_or_else(|error| error))
     }
 
     fn run_hello(
         &mut self,
         connection: ConnectionId,
         command: &Command,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &mut Context<'_>,
     ) -> Result<Reply, Reply> {
         let version = match command.len() {
@@ -73,14 +68,7 @@ impl Server {
         while index < command.len() {
             let left = command.len() - index - 1;
             if command.is(index, "auth") && left >= 2 {
-                self.authenticate(
-                    connection,
-                    word(command, index + 1),
-                    word(command, index + 2),
-                    data,
-                    cluster,
-                    cx,
-                )?;
+                self.authenticate(connection, word(command, index + 1), word(command, index + 2), parts, cx)?;
                 index += 3;
             } else if command.is(index, "setname") && left >= 1 {
                 self.set_client_name(connection, word(command, index + 1))?;
@@ -98,7 +86,7 @@ impl Server {
                     .into(),
             ));
         }
-        Ok(self.build_hello_reply(connection, version, data))
+        Ok(self.build_hello_reply(connection, version, parts.data))
     }
 
     fn build_hello_reply(&mut self, connection: ConnectionId, version: Option<i64>, data: &Data) -> Reply {
@@ -129,21 +117,13 @@ impl Server {
         connection: ConnectionId,
         user: &[u8],
         password: &[u8],
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &mut Context<'_>,
     ) -> Result<(), Reply> {
         if !self.acl.authenticates(user, password) {
             let session = self.clients.session(connection);
             let object = session.map_or("auth", |session| session.last_command);
-            self.add_acl_log_entry(
-                connection,
-                ("auth", "toplevel"),
-                (object.as_bytes(), user),
-                data,
-                cluster,
-                cx,
-            );
+            self.add_acl_log_entry(connection, ("auth", "toplevel"), (object.as_bytes(), user), parts, cx);
             let text = "WRONGPASS invalid username-password pair or user is disabled.";
             return Err(Reply::error(text));
         }
@@ -157,13 +137,12 @@ impl Server {
     /// Adds an ACL LOG entry for a command that the ACL has denied.
     pub(in crate::server) fn log_acl_denial(
         &mut self,
-        connection: ConnectionId,
-        declaration: &Declaration,
+        sent: SentCommand<'_>,
         denial: &Denial,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) {
+        let SentCommand { connection, declaration, .. } = sent;
         let Some(session) = self.clients.session_mut(connection) else { return };
         session.last_command = declaration.name;
         let user = Bytes::from(session.user());
@@ -173,7 +152,7 @@ impl Server {
             () => "toplevel",
         };
         let reason = denial.reason.name();
-        self.add_acl_log_entry(connection, (reason, context), (&denial.object, &user), data, cluster, cx);
+        self.add_acl_log_entry(connection, (reason, context), (&denial.object, &user), parts, cx);
     }
 
     fn add_acl_log_entry(
@@ -181,13 +160,12 @@ impl Server {
         connection: ConnectionId,
         (reason, context): (&'static str, &'static str),
         (object, user): (&[u8], &[u8]),
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) {
         let session = self.clients.session(connection);
         let client = session
-            .map(|session| self.format_client_line(connection, session, data, cluster, cx))
+            .map(|session| self.format_client_line(connection, session, parts, cx))
             .unwrap_or_default();
         let refusal = Refusal { reason, context, object: object.into(), user: user.into(), client };
         let (now_ms, most) = (cx.clock.cached_ms, self.settings.acllog_max_len);

@@ -15,7 +15,7 @@ use crate::data::commands::stream_reads;
 use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
 use crate::server::clients::{Blocked, KeyWait};
-use crate::server::{LowerParts, Server};
+use crate::server::{LowerParts, SentCommand, Server};
 use crate::text::arguments::word;
 use crate::text::numbers::lenient_float;
 
@@ -83,13 +83,12 @@ impl Server {
     /// Runs a blocking command. Returns `None` if there is no data yet and the client is now blocked.
     pub(crate) fn run_blocking_command(
         &mut self,
-        connection: ConnectionId,
-        declaration: &'static Declaration,
+        sent: SentCommand<'_>,
         (run, limit): (DataHandler, WaitLimit),
-        command: &Command,
         data: &mut Data,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
+        let SentCommand { connection, declaration, command } = sent;
         let until_ms = match limit(command, cx.clock.key_ms_or(cx.now_ms)) {
             Ok(until_ms) => until_ms,
             Err(error) => return Some(error),
@@ -170,9 +169,10 @@ impl Server {
             only_key.and_then(|key| pop_from_one_key(declaration, &command, key)).unwrap_or(command);
         parts.data.select(database);
         parts.data.set_protocol(self.clients.session(connection).map_or(2, |session| session.protocol));
-        let before = self.read_keys_before(connection, declaration, &command, parts.data);
+        let sent = SentCommand { connection, declaration, command: &command };
+        let before = self.read_keys_before(sent, parts.data);
         let reply = parts.data.execute(run, declaration.flags.any(Flags::READONLY), &command, cx.clock);
-        self.report_key_writes(connection, (declaration, &command), before, parts.data, cx);
+        self.report_key_writes(sent, before, parts.data, cx);
         self.notify_key_changes(None, parts, cx);
         let keyspace = parts.data.keyspace();
         for (key, seen) in self.clients.key_waits.keys_mut(index) {
@@ -181,9 +181,7 @@ impl Server {
         let reply = match reply {
             // Later versions run the command again with all its checks, so a migrated stream gives ASK (DV-122).
             Reply::Error(_) if declaration.name == "xreadgroup" && self.has(Change::WaitsRunAgain) => {
-                let (data, cluster) = (&*parts.data, parts.cluster);
-                self.redirect_for_inner_command(connection, declaration, &command, data, cluster, cx)
-                    .unwrap_or(reply)
+                self.redirect_for_inner_command(sent, parts, cx).unwrap_or(reply)
             }
             Reply::Error(_) if declaration.name == "xreadgroup" => {
                 self.lost_group_error(&command, parts.data)
@@ -200,7 +198,7 @@ impl Server {
             reply => reply,
         };
         parts.data.end_execution(cx);
-        let offset = parts.data.offset();
+        let offset = parts.data.replication().offset();
         if let Some(session) = self.clients.session_mut(connection) {
             session.wrote_until = offset;
         }

@@ -41,14 +41,12 @@ use crate::data::Data;
 use crate::data::keyspace::DatabaseId;
 use crate::input::ConnectionId;
 use crate::server::key_writes::KeysBefore;
-use crate::server::{LowerParts, Server};
+use crate::server::{LowerParts, SentCommand, Server};
 use admission::Admission;
 
 /// A command that is executing, with the counts from which its effect on the data is derived afterwards.
 pub(crate) struct Call<'a> {
-    connection: ConnectionId,
-    declaration: &'static Declaration,
-    command: &'a Command,
+    sent: SentCommand<'a>,
     keys_before: u64,
     changes_before: u64,
     states_before: KeysBefore,
@@ -89,25 +87,19 @@ impl Server {
         };
         self.limit_tracked_keys(parts, cx);
         let session = self.clients.session(connection)?;
-        let mut admission = self.admit(connection, session, declaration, &command, parts, cx);
+        let sent = SentCommand { connection, declaration, command: &command };
+        let mut admission = self.admit(sent, session, parts, cx);
         if matches!(admission, Admission::Evict) {
             let is_enough = parts.data.evict_keys(cx);
             let session = self.clients.session(connection)?;
-            admission = self.run_checks_after_eviction(
-                connection,
-                session,
-                declaration,
-                &command,
-                is_enough,
-                parts.data,
-            );
+            admission = self.run_checks_after_eviction(sent, session, is_enough, parts.data);
         }
         match admission {
             Admission::Evict => panic!("keys were evicted, and it is known whether that is enough"),
             Admission::Run => {
                 let session = self.clients.session_mut(connection)?;
                 (session.last_command, session.offset_before_command) =
-                    (declaration.name, parts.data.offset());
+                    (declaration.name, parts.data.replication().offset());
                 self.hold_own_messages(connection);
                 return Some((declaration, command));
             }
@@ -123,7 +115,7 @@ impl Server {
             }
             Admission::Forbid(denial) => {
                 self.stats.count_rejection(declaration.name);
-                self.log_acl_denial(connection, declaration, &denial, parts.data, parts.cluster, cx);
+                self.log_acl_denial(sent, &denial, parts, cx);
                 self.reject_command(connection, declaration.name == "exec", denial.reply(), parts, cx);
             }
             Admission::Refuse(error) => {
@@ -153,12 +145,11 @@ impl Server {
     #[inline]
     pub(crate) fn begin_call<'a>(
         &self,
-        connection: ConnectionId,
-        declaration: &'static Declaration,
-        command: &'a Command,
+        sent: SentCommand<'a>,
         data: &mut Data,
         cx: &mut Context<'_>,
     ) -> Call<'a> {
+        let SentCommand { connection, declaration, command } = sent;
         let (keys_before, changes_before) = (data.keyspace().total_keys(), data.changes());
         data.seed_lfu_increments(cx);
         if declaration.flags.any(Flags::CHANCE) {
@@ -177,8 +168,8 @@ impl Server {
         let is_no_use =
             self.settings.maxmemory_policy.counts_only_writes() && !declaration.flags.any(Flags::WRITE);
         data.leave_untouched(is_no_use || is_untouched && declaration.name != "touch");
-        let states_before = self.read_keys_before(connection, declaration, command, data);
-        Call { connection, declaration, command, keys_before, changes_before, states_before }
+        let states_before = self.read_keys_before(sent, data);
+        Call { sent, keys_before, changes_before, states_before }
     }
 
     /// Follows a command's handler: sends keyspace notifications, and updates tracking, statistics and monitors.
@@ -190,24 +181,25 @@ impl Server {
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        let Call { connection, declaration, command, keys_before, changes_before, states_before } = call;
-        self.report_key_writes(connection, (declaration, command), states_before, parts.data, cx);
+        let Call { sent, keys_before, changes_before, states_before } = call;
+        let SentCommand { connection, declaration, command } = sent;
+        self.report_key_writes(sent, states_before, parts.data, cx);
         let has_failed = reply.is_some_and(Reply::is_error);
         // Commands from the replication stream always touch their keys.
         parts.data.leave_untouched(false);
         parts.data.set_import_source(false);
         self.notify_key_changes(Some(connection), parts, cx);
-        self.track_keys_if_read(connection, declaration, command);
+        self.track_keys_if_read(sent);
         self.stats.count_call(declaration.name, has_failed);
         let slept_us = std::mem::take(&mut self.slept_us);
-        self.record_duration(connection, declaration, command, slept_us, cx.clock);
+        self.record_duration(sent, slept_us, cx.clock);
         if self.has(Change::CommandLogs) {
-            self.record_sizes(connection, declaration, command, reply, cx.clock);
+            self.record_sizes(sent, reply, cx.clock);
         }
         if self.hot_keys.is_some() {
-            self.count_call_for_hot_keys(connection, (declaration, command), reply, parts.data, cx);
+            self.count_call_for_hot_keys(sent, reply, parts.data, cx);
         }
-        self.queue_for_monitors(connection, declaration, command, cx.clock);
+        self.queue_for_monitors(sent, cx.clock);
         if declaration.flags.any(Flags::ASKING) && !has_failed {
             let slot = key_slot(command.word(1).unwrap_or_default());
             cx.emit(Event::KeyArrived { slot });
@@ -233,7 +225,8 @@ impl Server {
         cx: &mut Context<'_>,
     ) {
         parts.data.end_execution(cx);
-        let (offset, reads_count) = (parts.data.offset(), !self.has(Change::WaitCountsOwnWrites));
+        let (offset, reads_count) =
+            (parts.data.replication().offset(), !self.has(Change::WaitCountsOwnWrites));
         if let Some(session) = self.clients.session_mut(connection)
             && (reads_count || offset != session.offset_before_command)
         {

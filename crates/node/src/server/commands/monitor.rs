@@ -4,12 +4,11 @@ use std::fmt::Write;
 
 use rcsim_protocol::{Command, Reply};
 
-use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
 use crate::context::{Clock, Context};
 use crate::input::ConnectionId;
-use crate::server::Server;
 use crate::server::slow_log::is_secret;
+use crate::server::{SentCommand, Server};
 
 impl Server {
     pub(crate) fn monitor_command(&mut self, connection: ConnectionId) -> Option<Reply> {
@@ -20,18 +19,12 @@ impl Server {
     }
 
     /// Queues an executed command for the MONITOR clients, if there are any. Admin commands are not shown.
-    pub(super) fn queue_for_monitors(
-        &mut self,
-        connection: ConnectionId,
-        declaration: &Declaration,
-        command: &Command,
-        clock: Clock,
-    ) {
-        if !self.clients.monitors().is_empty() && !declaration.flags.any(Flags::ADMIN) {
-            let session = self.clients.session(connection);
+    pub(super) fn queue_for_monitors(&mut self, sent: SentCommand<'_>, clock: Clock) {
+        if !self.clients.monitors().is_empty() && !sent.declaration.flags.any(Flags::ADMIN) {
+            let session = self.clients.session(sent.connection);
             let client =
                 session.map(|session| format!("{} {}", session.database, session.remote)).unwrap_or_default();
-            self.monitored.push(format_monitor_line(command, &client, clock.now_ms));
+            self.monitored.push(format_monitor_line(sent.command, &client, clock.now_ms));
         }
     }
 

@@ -2,11 +2,9 @@
 
 use rcsim_protocol::{Command, Reply};
 
-use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
 use crate::context::Clock;
-use crate::input::ConnectionId;
-use crate::server::Server;
+use crate::server::{SentCommand, Server};
 use crate::text::arguments::{ReplyResult, integer, subcommand_syntax_error, text};
 
 /// The number of entries that SLOWLOG GET shows by default.
@@ -48,14 +46,8 @@ pub(super) fn parse_entry_count(command: &Command, index: usize) -> Result<usize
 
 impl Server {
     /// Records a command's duration in µs for INFO, the slow log and the latency monitor.
-    pub(in crate::server) fn record_duration(
-        &mut self,
-        connection: ConnectionId,
-        declaration: &Declaration,
-        command: &Command,
-        micros: u64,
-        clock: Clock,
-    ) {
+    pub(in crate::server) fn record_duration(&mut self, sent: SentCommand<'_>, micros: u64, clock: Clock) {
+        let SentCommand { connection, declaration, command } = sent;
         let (threshold, now_s) = (self.settings.slowlog_log_slower_than, clock.cached_s());
         if micros > 0 {
             self.count_duration_for_slot(micros);

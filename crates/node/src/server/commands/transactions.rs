@@ -7,14 +7,13 @@ use std::collections::VecDeque;
 
 use rcsim_protocol::{Change, Command, Reply};
 
-use crate::cluster::Cluster;
 use crate::command_table::{CommandTable, Declaration};
 use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::keyspace::Bytes;
 use crate::input::ConnectionId;
 use crate::server::clients::{Transaction, Watch};
-use crate::server::{LowerParts, Server};
+use crate::server::{LowerParts, SentCommand, Server};
 
 /// The transaction that EXEC is executing.
 #[derive(Clone, Debug)]
@@ -248,17 +247,15 @@ impl Server {
     /// Checks the ACL again for a queued command, because it may have changed since MULTI. Logs and returns a denial.
     pub(crate) fn recheck_acl(
         &mut self,
-        connection: ConnectionId,
-        declaration: &Declaration,
-        command: &Command,
-        data: &Data,
-        cluster: &Cluster,
+        sent: SentCommand<'_>,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {
+        let SentCommand { connection, declaration, command } = sent;
         let session = self.clients.session(connection)?;
         let denial =
             self.acl.denial(session.user(), self.selection(session.database), declaration, command)?;
-        self.log_acl_denial(connection, declaration, &denial, data, cluster, cx);
+        self.log_acl_denial(sent, &denial, parts, cx);
         Some(denial.reply_in_exec())
     }
 }

@@ -129,7 +129,7 @@ impl Server {
     pub(super) fn count_acks(&self, wait: &AckWait, data: &Data) -> Acknowledged {
         match wait.purpose {
             AckPurpose::Durability { .. } => Acknowledged {
-                replicas: data.count_replicas_fsynced(wait.offset),
+                replicas: data.replication().count_replicas_fsynced(wait.offset),
                 master: Some(data.durable_offset().is_some_and(|durable| durable >= wait.offset)),
             },
             AckPurpose::Count | AckPurpose::Command => {
@@ -148,7 +148,7 @@ impl Server {
         data: &mut Data,
     ) {
         data.replicate_command(command.clone());
-        let (offset, replicas) = (data.offset(), replicas as i64);
+        let (offset, replicas) = (data.replication().offset(), replicas as i64);
         let wait = AckWait { purpose: AckPurpose::Command, offset, replicas, until_ms };
         if let Some(session) = self.clients.session_mut(connection) {
             session.waiting.push_front(command.clone());

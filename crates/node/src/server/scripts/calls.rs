@@ -2,17 +2,16 @@
 
 use rcsim_protocol::{Change, Command, Reply, RespVersion, key_slot};
 
-use crate::cluster::Cluster;
 use crate::command_table::flags::Flags;
 use crate::command_table::{CommandTable, Declaration};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::execution::Reach;
-use crate::server::Server;
 use crate::server::acl::denial::Denial;
 use crate::server::scripts::requests::{Answer, Request};
 use crate::server::scripts::running::RunningScript;
 use crate::server::scripts::wording;
+use crate::server::{LowerParts, SentCommand, Server};
 
 /// The writes of one script may take this many bytes, as data and as commands that wait for propagation.
 const MAX_WRITTEN: u64 = 512 << 20;
@@ -62,8 +61,7 @@ impl Server {
         &mut self,
         script: &mut RunningScript,
         request: &Request,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> RequestStep {
         if let Some(reply) = script.record.replay(request) {
@@ -72,7 +70,7 @@ impl Server {
         if let Some(reply) = script.migrate_reply.take() {
             return RequestStep::Reply(reply);
         }
-        if let Some(failure) = self.find_fatal_script_error(script, data) {
+        if let Some(failure) = self.find_fatal_script_error(script, parts.data) {
             return RequestStep::Answered(Answer::Fail(failure));
         }
         if self.is_time_slice_over(script) {
@@ -94,7 +92,7 @@ impl Server {
             Request::Run { command, protocol, reach } => {
                 self.scripts.protocol = Some(*protocol);
                 return self
-                    .admit_script_command(script, command, *reach, data, cluster, cx)
+                    .admit_script_command(script, command, *reach, parts, cx)
                     .unwrap_or_else(RequestStep::Reply);
             }
         })
@@ -137,12 +135,12 @@ impl Server {
         script: &mut RunningScript,
         command: &Command,
         reach: Reach,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Result<RequestStep, Reply> {
         let (declaration, command) = self.look_up_script_command(command)?;
-        if let Some(error) = self.refuse_script_command(script, declaration, &command, data, cluster, cx) {
+        let sent = SentCommand { connection: script.connection, declaration, command: &command };
+        if let Some(error) = self.refuse_script_command(script, sent, parts, cx) {
             return Err(error);
         }
         script.has_written |= declaration.flags.any(Flags::WRITE);
@@ -200,18 +198,17 @@ impl Server {
     fn refuse_script_command(
         &mut self,
         script: &mut RunningScript,
-        declaration: &'static Declaration,
-        command: &Command,
-        data: &Data,
-        cluster: &Cluster,
+        sent: SentCommand<'_>,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {
+        let SentCommand { declaration, command, .. } = sent;
         let may_wait = self.version().has(Change::ScriptsMayWait);
         if declaration.flags.any(Flags::NO_SCRIPT) {
             return Some(Reply::err(wording::NOT_ALLOWED.of(self.version())));
         }
         if let Some(denial) = self.check_script_acl(script, declaration, command) {
-            self.log_acl_denial(script.connection, declaration, &denial, data, cluster, cx);
+            self.log_acl_denial(sent, &denial, parts, cx);
             return Some(denial.reply_in_script());
         }
         if script.only_reads && declaration.flags.any(Flags::WRITE) {
@@ -227,23 +224,20 @@ impl Server {
             )));
         }
         let lacks_memory = script.lacks_memory && !script.has_written;
-        self.refuse_in_script(script.connection, declaration, command, lacks_memory, data)
-            .or_else(|| self.refuse_if_keys_not_local(script, declaration, command, data, cluster, cx))
+        self.refuse_in_script(sent, lacks_memory, parts.data)
+            .or_else(|| self.refuse_if_keys_not_local(script, sent, parts, cx))
     }
 
     /// Returns an error if this node does not serve a key, or if the key is in another slot than the script's.
     fn refuse_if_keys_not_local(
         &self,
         script: &mut RunningScript,
-        declaration: &'static Declaration,
-        command: &Command,
-        data: &Data,
-        cluster: &Cluster,
+        sent: SentCommand<'_>,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {
-        if let Some(Reply::Error(told)) =
-            self.redirect_for_inner_command(script.connection, declaration, command, data, cluster, cx)
-        {
+        let SentCommand { declaration, command, .. } = sent;
+        if let Some(Reply::Error(told)) = self.redirect_for_inner_command(sent, parts, cx) {
             return Some(Reply::err(match &*told {
                 "CLUSTERDOWN The cluster is down" => {
                     "Script attempted to execute a command while the cluster is down"

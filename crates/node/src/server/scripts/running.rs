@@ -19,8 +19,8 @@ use crate::data::Data;
 use crate::data::keyspace::DatabaseId;
 use crate::effect::Effect;
 use crate::input::ConnectionId;
-use crate::server::Server;
 use crate::server::clients::Blocked;
+use crate::server::{SentCommand, Server};
 
 /// The Lua code that a client has called.
 #[derive(Clone, Debug)]
@@ -185,7 +185,8 @@ impl Server {
             // EVAL itself is still running, and records this as its own duration.
             self.slept_us = micros;
         } else if let Ok(declaration) = CommandTable::of(self.version()).look_up_name(command) {
-            self.record_duration(script.connection, declaration, command, micros, clock);
+            let sent = SentCommand { connection: script.connection, declaration, command };
+            self.record_duration(sent, micros, clock);
         }
     }
 }

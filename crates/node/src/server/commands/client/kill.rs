@@ -34,8 +34,11 @@ impl Server {
             parts.data,
             cx.clock,
         );
-        let kills_master =
-            parts.data.connected_master_address().is_some_and(|address| wanted.matches_master_link(address));
+        let kills_master = parts
+            .data
+            .replication()
+            .connected_master_address()
+            .is_some_and(|address| wanted.matches_master_link(address));
         let reply = match (old_form, doomed.len() + usize::from(kills_master)) {
             (true, 0) => return Some(Reply::err("No such client")),
             (true, _) => Reply::ok(),

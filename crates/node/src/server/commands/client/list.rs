@@ -10,8 +10,8 @@ use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::Data;
 use crate::input::ConnectionId;
-use crate::server::Server;
 use crate::server::clients::{Session, SubscriptionKind};
+use crate::server::{LowerParts, Server};
 use crate::text::arguments::{ReplyResult, integer, syntax_error};
 
 /// The selection of the clients that CLIENT LIST shows.
@@ -21,33 +21,38 @@ impl Server {
     pub(crate) fn client_info(
         &self,
         connection: ConnectionId,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
         let session = self.clients.session(connection)?;
-        Some(Reply::verbatim(self.format_client_line(connection, session, data, cluster, cx) + "\n"))
+        Some(Reply::verbatim(self.format_client_line(connection, session, parts, cx) + "\n"))
     }
 
     pub(crate) fn client_list(
         &self,
         caller: ConnectionId,
         command: &Command,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &mut Context<'_>,
     ) -> ReplyResult {
         let wanted: Selection<'_> = match command.len() {
             2 => Box::new(|_, _| true),
             4.. if self.has(Change::ClientFiltersAreShared) => {
                 let filter = self.parse_client_filter(command, false)?;
-                let found =
-                    self.find_clients(&filter, caller, &self.local_address(cluster, cx), data, cx.clock);
+                let found = self.find_clients(
+                    &filter,
+                    caller,
+                    &self.local_address(parts.cluster, cx),
+                    parts.data,
+                    cx.clock,
+                );
                 Box::new(move |connection, _| found.contains(&connection))
             }
             4 if command.is(2, "type") => {
                 let class = Class::parse(command, 3, self.version())?;
-                Box::new(move |connection, session| self.classify_client(connection, session, data) == class)
+                Box::new(move |connection, session| {
+                    self.classify_client(connection, session, parts.data) == class
+                })
             }
             4.. if command.is(2, "id") => {
                 let ids: Option<Vec<i64>> = (3..command.len()).map(|index| integer(command, index)).collect();
@@ -57,15 +62,14 @@ impl Server {
             _ => return Err(syntax_error()),
         };
         let listed = self.clients.sessions().filter(|(connection, session)| wanted(*connection, session));
-        let lines = listed.map(|(connection, session)| {
-            self.format_client_line(connection, session, data, cluster, cx) + "\n"
-        });
+        let lines = listed
+            .map(|(connection, session)| self.format_client_line(connection, session, parts, cx) + "\n");
         Ok(Reply::verbatim(lines.collect::<String>()))
     }
 
     /// A client's type for CLIENT LIST and CLIENT KILL: normal, replica or pubsub.
     pub(super) fn classify_client(&self, connection: ConnectionId, session: &Session, data: &Data) -> Class {
-        if data.is_attached(connection) {
+        if data.replication().is_attached(connection) {
             Class::Replica
         } else if session.subscribed.is_empty() {
             Class::Normal
@@ -78,8 +82,7 @@ impl Server {
         &self,
         connection: ConnectionId,
         session: &Session,
-        data: &Data,
-        cluster: &Cluster,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> String {
         let seconds = |since: i64| (cx.clock.cached_ms - since) / 1000;
@@ -93,12 +96,12 @@ impl Server {
                 "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={}",
                 session.id,
                 session.remote,
-                self.local_address(cluster, cx),
+                self.local_address(parts.cluster, cx),
                 connection.0,
                 session.name,
                 seconds(session.opened_ms),
                 seconds(session.last_ms),
-                self.format_client_flags(connection, session, data),
+                self.format_client_flags(connection, session, parts.data),
             )),
             with(Change::ClientsTellAbilities, format!("capa={}", if claims.follows { "r" } else { "" })),
             Some(format!(

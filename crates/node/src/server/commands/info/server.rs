@@ -59,7 +59,7 @@ impl Server {
     }
 
     pub(super) fn format_clients_section(&self, data: &Data, cluster: &Cluster, clock: Clock) -> String {
-        let replicas = data.replica_count();
+        let replicas = data.replication().replica_count();
         let blocked = self.clients.sessions().filter(|(_, session)| session.blocked.is_some()).count();
         let mut text = format_fields(&[
             ("connected_clients", &self.clients.len().saturating_sub(replicas)),
