@@ -9,6 +9,7 @@ use crate::command_table::key_places::NONE;
 use crate::command_table::{Declaration, data, server, session};
 use crate::context::Context;
 use crate::data::Data;
+use crate::data::commands::keys;
 use crate::data::disk::DiskJob;
 use crate::input::ConnectionId;
 use crate::node::Node;
@@ -56,13 +57,7 @@ pub(crate) const LATER: &[(Change, Declaration)] = &[
     ),
     (
         Change::SlotsAreFlushed,
-        data(
-            "cluster|flushslot",
-            -3,
-            "write admin no_async_loading @keyspace",
-            NONE,
-            Data::flushslot_command,
-        ),
+        data("cluster|flushslot", -3, "write admin no_async_loading @keyspace", NONE, keys::flushslot),
     ),
     (
         Change::SlotsMoveWhole,
@@ -163,7 +158,7 @@ fn setslot(
         Ok(checked) => checked,
         Err(error) => return Some(error),
     };
-    let replicas = node.data.count_replicas_from_version(Data::SETSLOT_ON_REPLICAS);
+    let replicas = node.data.replication().count_replicas_from_version(Data::SETSLOT_ON_REPLICAS);
     if !node.has(Change::SetslotReplicatesFirst)
         || replicas == 0
         || node.server.take_replicated_flag(connection)

@@ -9,6 +9,7 @@ use super::dispatch::{call_handler, finish_suspended_command};
 use crate::context::Context;
 use crate::input::ConnectionId;
 use crate::node::Node;
+use crate::server::SentCommand;
 use crate::server::scripts::{Answer, Request, RequestStep, RunningScript};
 
 /// EVAL, EVALSHA and their `_RO` forms. Returns `None` while the script waits.
@@ -36,7 +37,7 @@ pub(crate) fn fcall_command(
 fn start_script(node: &mut Node, mut script: RunningScript, cx: &mut Context<'_>) -> Option<Reply> {
     let reply = run_slice(node, &mut script, cx);
     match reply {
-        Some(_) => node.server.record_script_duration(&script),
+        Some(_) => node.server.record_script_duration(&script, cx.clock),
         None => node.server.suspend_script(script),
     }
     reply
@@ -45,14 +46,14 @@ fn start_script(node: &mut Node, mut script: RunningScript, cx: &mut Context<'_>
 /// Runs the next slice of the suspended script. `migrate_reply` is the reply of the MIGRATE that it has waited for.
 pub(crate) fn continue_script(node: &mut Node, migrate_reply: Option<Reply>, cx: &mut Context<'_>) {
     let Some(mut script) = node.server.take_suspended_script(migrate_reply) else { return };
-    node.set_cached_ms(script.began_ms);
+    node.set_cached_ms(script.began_ms, cx);
     let reply = run_slice(node, &mut script, cx);
     node.server.feed_monitors(cx);
     let Some(reply) = reply else {
         node.server.suspend_script(script);
-        return node.set_cached_ms(cx.now_ms);
+        return node.set_cached_ms(cx.now_ms, cx);
     };
-    node.server.record_script_duration(&script);
+    node.server.record_script_duration(&script, cx.clock);
     finish_suspended_command(node, script.connection, reply, script.began_ms, cx);
 }
 
@@ -70,13 +71,15 @@ fn answer_request(
     request: &Request,
     cx: &mut Context<'_>,
 ) -> Answer {
-    let reply = match node.server.handle_script_request(script, request, &node.data, &node.cluster, cx) {
+    let step = node.with_server(|server, parts| server.handle_script_request(script, request, parts, cx));
+    let reply = match step {
         RequestStep::Answered(answer) => return answer,
         RequestStep::Reply(reply) => reply,
         RequestStep::Run { declaration, command, reach, now_ms } => {
             let pending = node.data.queued_propagation_len();
             let real_now_ms = std::mem::replace(&mut cx.now_ms, now_ms);
-            let reply = call_handler(node, script.connection, declaration, &command, cx);
+            let sent = SentCommand { connection: script.connection, declaration, command: &command };
+            let reply = call_handler(node, sent, cx);
             cx.now_ms = real_now_ms;
             node.data.restrict_pending_propagation(pending, reach);
             reply.unwrap_or(Reply::Null)

@@ -4,8 +4,9 @@
 //! |---|---|
 //! | `keyspace`, `eviction` | the keys and their values; eviction under `maxmemory` |
 //! | `import_mode` | the suspension of expiry and eviction while a tool fills a Valkey master |
-//! | `databases` | the selected database; MOVE and COPY between databases |
-//! | `commands` | the commands on keys, and on persistence |
+//! | `databases` | the selected database |
+//! | `commands` | the commands on keys |
+//! | `execution`, `expiry` | runs those commands and propagates their writes; active expiry |
 //! | `replication` | the replication stream, the link to the master, and the attached replicas |
 //! | `persistence`, `disk` | the AOF and RDB snapshots; disk requests |
 //! | `key_events` | the events behind keyspace notifications and invalidations |
@@ -25,6 +26,8 @@ mod counts;
 pub(crate) mod databases;
 pub mod disk;
 mod eviction;
+pub(crate) mod execution;
+mod expiry;
 mod import_mode;
 pub(crate) mod key_events;
 pub mod keyspace;
@@ -42,15 +45,14 @@ use std::sync::Arc;
 use rcsim_formats::listpack;
 pub(crate) use rcsim_formats::rdb::{self, SlotImport};
 use rcsim_observe::reason::ExitCause;
-use rcsim_protocol::{Behaviour, Command, NodeId, NodeIx, Registry, ReplicationId, Rule, Settings, SlotSet};
+use rcsim_protocol::{Behaviour, Command, NodeId, NodeIx, Registry, ReplicationId, Rule, Settings};
 
-use crate::clock::Clock;
 use crate::context::Context;
 use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
-use commands::access::Execution;
 use counts::DataCounts;
 use eviction::Eviction;
+use execution::Execution;
 use import_mode::ImportMode;
 use key_events::KeyNotice;
 use keyspace::Keyspace;
@@ -58,6 +60,7 @@ use migration::Migration;
 use persistence::Persistence;
 use replication::Replication;
 use slot_export::Exports;
+use slot_import::Imports;
 
 /// The calls that `Data` makes to the clients' side of the node.
 ///
@@ -97,7 +100,6 @@ pub(crate) struct Data {
     settings: Arc<Settings>,
     /// The server version, and the safeguards that are switched off.
     behaviour: Behaviour,
-    clock: Clock,
     keyspace: Keyspace,
     execution: Execution,
     eviction: Eviction,
@@ -108,9 +110,7 @@ pub(crate) struct Data {
     counts: DataCounts,
     /// The running exports of atomic slot migrations.
     exports: Exports,
-    imports: Vec<SlotImport>,
-    /// The slots of `imports`; their keys are hidden from clients.
-    imported: SlotSet,
+    imports: Imports,
     /// Key events for keyspace notifications and client tracking.
     notices: Vec<KeyNotice>,
     /// At least one client has tracking on, and needs invalidations.
@@ -128,7 +128,7 @@ impl Data {
     pub(crate) fn new(
         settings: Arc<Settings>,
         behaviour: Behaviour,
-        clock: Clock,
+        now_s: i64,
         stream: ReplicationId,
     ) -> Data {
         let mut keyspace = Keyspace::default();
@@ -137,17 +137,15 @@ impl Data {
             import_mode: ImportMode::new(&settings, behaviour.version),
             settings,
             behaviour,
-            clock,
             keyspace,
             execution: Execution::default(),
             eviction: Eviction::default(),
             replication: Replication::new(stream),
-            persistence: Persistence::starting_at(clock.now_s()),
+            persistence: Persistence::starting_at(now_s),
             migration: Migration::default(),
             counts: DataCounts::default(),
             exports: Exports::new(),
-            imports: Vec::new(),
-            imported: SlotSet::empty(),
+            imports: Imports::new(Vec::new()),
             notices: Vec::new(),
             is_cached_by_clients: false,
             was_flushed: false,
@@ -159,6 +157,16 @@ impl Data {
     /// Read access to the keys and their values.
     pub(crate) fn keyspace(&self) -> &Keyspace {
         &self.keyspace
+    }
+
+    /// Read access to the replication state.
+    pub(crate) fn replication(&self) -> &Replication {
+        &self.replication
+    }
+
+    /// Read access to the state of the AOF and the RDB snapshots.
+    pub(crate) fn persistence(&self) -> &Persistence {
+        &self.persistence
     }
 
     /// Adds a watcher to a key of the selected database; returns the key's change count so far.
@@ -179,11 +187,6 @@ impl Data {
     /// Whether a MIGRATE is blocking the process (MG-1).
     pub(crate) fn is_migrating(&self) -> bool {
         self.migration.is_running()
-    }
-
-    /// Records that all keys were flushed, which fails the running slot migrations (DV-59).
-    fn note_flush_during_slot_migration(&mut self) {
-        self.was_flushed = !self.exports.is_empty() || !self.imported.is_empty();
     }
 
     /// Returns whether all keys were flushed during a slot migration, and clears that flag.
@@ -239,11 +242,6 @@ impl Data {
         self.settings = Arc::clone(settings);
         self.import_mode.read_setting(settings, self.behaviour.version);
         self.refresh_key_event_recording();
-    }
-
-    /// Copies the node's clock into this part.
-    pub(crate) fn set_clock(&mut self, clock: Clock) {
-        self.clock = clock;
     }
 
     /// Whether a safeguard is on; a run can switch it off to show its effect.

@@ -13,11 +13,14 @@ use super::files::FileNames;
 use super::log::LogState;
 use super::rewrite::TEMPORARY_FIRST_BASE;
 use super::source::{Files, LogSource, Source, read_data_files};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::disk::{DiskJob, DiskStep};
 use crate::data::keyspace::KeyEntry;
+use crate::data::limits::packed;
+use crate::data::persistence::Persistence;
 use crate::data::rdb::{Loaded, LoadedKey};
+use crate::data::slot_import::Imports;
 use crate::effect::Effect;
 
 /// A load from disk that is in progress at startup.
@@ -41,7 +44,7 @@ impl Data {
         cx: &mut Context<'_>,
     ) -> Result<Option<Source>, DataDamage> {
         let names = FileNames::new(&self.settings);
-        let skip_before_ms = is_master.then_some(self.clock.key_ms_or(self.clock.now_ms));
+        let skip_before_ms = is_master.then_some(cx.clock.key_ms_or(cx.clock.now_ms));
         let (files, source) =
             read_data_files(disk, &names, &self.settings, skip_before_ms, self.behaviour.version)?;
         let log = &mut self.persistence.log;
@@ -50,7 +53,7 @@ impl Data {
         if work.bytes == 0 {
             return Ok(Some(source));
         }
-        let (number, since_s) = (self.allocate_load_number(), self.clock.now_s());
+        let (number, since_s) = (self.replication.allocate_load_number(), cx.clock.now_s());
         self.persistence.loading = Some(Loading { number, source, bytes: work.bytes, since_s });
         cx.emit(Event::LoadingStarted { bytes: work.bytes });
         cx.effects.push(Effect::Load { load: number, work, old_keys: 0 });
@@ -85,26 +88,24 @@ impl Data {
         self.persistence.damage = Some(damage);
     }
 
-    /// Whether the startup load from disk is in progress.
-    pub(crate) fn is_starting(&self) -> bool {
-        self.persistence.loading.is_some()
-    }
-
     /// Installs a loaded snapshot and its replication position. On a master, expired keys were skipped (RB-4, RB-6).
     fn install_loaded_snapshot(&mut self, loaded: Loaded, is_master: bool, cx: &mut Context<'_>) {
         self.persistence.snapshots.loaded = (loaded.records.len() as u64, loaded.expired.len() as u64);
         self.keyspace.set_functions(loaded.functions);
         self.take_records(loaded.records);
-        self.set_imports(loaded.aux.imports);
+        self.imports = Imports::new(loaded.aux.imports);
         if let Some(position) = loaded.aux.stream {
-            self.restore_replication_position(position, loaded.expired, is_master);
+            self.restore_replication_position(position, loaded.expired, is_master, cx.clock);
         }
         cx.emit(Event::DataLoaded { from: DataSource::Snapshot, keys: self.keyspace.total_keys(), cut: 0 });
     }
 
     pub(super) fn take_records(&mut self, records: Vec<LoadedKey>) {
         for record in records {
-            let entry = KeyEntry { value: self.packed(record.value), expires_at_ms: record.expires_at_ms };
+            let entry = KeyEntry {
+                value: packed(&self.settings, self.behaviour, record.value),
+                expires_at_ms: record.expires_at_ms,
+            };
             self.select(record.database);
             self.keyspace.insert(&record.key, entry);
         }
@@ -122,7 +123,7 @@ impl Data {
             }
             self.take_records(records);
             let open = if self.keeps(Rule::OpenTransactionsAreCut) { &[][..] } else { &replay.without_end };
-            self.apply_writes(replay.commands.iter().chain(open));
+            self.apply_writes(replay.commands.iter().chain(open), cx.clock);
             if !replay.is_short {
                 continue;
             }
@@ -159,7 +160,7 @@ impl Data {
             let temporary = TEMPORARY_FIRST_BASE.to_owned();
             steps.extend([
                 DiskStep::Create { file: temporary.clone() },
-                DiskStep::Append { file: temporary.clone(), bytes: self.serialise_aof_base() },
+                DiskStep::Append { file: temporary.clone(), bytes: self.serialise_aof_base(cx.clock) },
                 DiskStep::Fsync { file: temporary.clone() },
                 DiskStep::Rename { from: temporary, to: names.path(&base) },
             ]);
@@ -179,13 +180,13 @@ impl Data {
         log.current_size = loaded.iter().map(|(_, length)| length).sum();
         log.base_size = base_size;
         (log.written, log.synced) = (written, written);
-        log.last_fsync_s = self.clock.cached_s();
+        log.last_fsync_s = cx.clock.cached_s();
         log.files = files;
         self.delete_aof_history_files(cx);
     }
 
     /// Sets up the AOF state of a node that a run starts as long-running: a base file and an empty incremental file.
-    pub(crate) fn init_long_running_aof(&mut self) {
+    pub(crate) fn init_long_running_aof(&mut self, clock: Clock) {
         let preamble = self.settings.aof_use_rdb_preamble;
         let log = &mut self.persistence.log;
         log.names = FileNames::new(&self.settings);
@@ -195,7 +196,14 @@ impl Data {
             log.files.add_incr_file(&names);
             log.state = LogState::On;
             log.needs_select = true;
-            log.last_fsync_s = self.clock.cached_s();
+            log.last_fsync_s = clock.cached_s();
         }
+    }
+}
+
+impl Persistence {
+    /// Whether the startup load from disk is in progress.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.loading.is_some()
     }
 }

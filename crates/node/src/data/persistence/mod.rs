@@ -9,11 +9,12 @@
 //! | `load` | installing the data that were read (AO-15 … AO-17, BT-2, BT-3, BT-7) |
 //! | `stored` | the data that a process would load if it started now |
 //! | `snapshot` | saving RDB snapshots (RB-1 … RB-3) |
-//! | `info` | the persistence section of INFO |
+//! | `commands`, `info` | SAVE, BGSAVE and BGREWRITEAOF; the persistence section of INFO |
 //!
 //! The writes of a turn go to the disk before its replies are sent (LP-6). If the process must wait for the disk, the
 //! turn is suspended and continues with the disk's answer.
 
+mod commands;
 mod damage;
 mod files;
 mod info;
@@ -29,7 +30,7 @@ use rcsim_protocol::{Command, Reply};
 
 use super::disk::{DiskJob, DiskRequest, DiskStep, DiskWaiter};
 use super::keyspace::{Bytes, DatabaseId};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::{Data, DataHost};
 use crate::effect::Effect;
 use snapshot::Snapshots;
@@ -74,6 +75,18 @@ impl Persistence {
     pub(crate) fn starting_at(now_s: i64) -> Persistence {
         Persistence { snapshots: Snapshots::starting_at(now_s), ..Persistence::default() }
     }
+
+    /// The reason why the data on the disk could not be loaded, as the process logged it before it exited.
+    pub(crate) fn data_damage(&self) -> Option<&DataDamage> {
+        self.damage.as_ref()
+    }
+
+    /// Appends a write command to the AOF buffer (AO-4, AO-18).
+    pub(super) fn append_to_aof(&mut self, command: &Command, database: DatabaseId) {
+        // The rewrite's data are fixed as soon as `child` is set, so later writes are not in the new base.
+        let has_child = self.child.is_some();
+        self.log.append(command, database, has_child);
+    }
 }
 
 impl Data {
@@ -82,10 +95,13 @@ impl Data {
     pub(crate) fn persistence_cron(
         &mut self,
         is_second: bool,
-        host: &mut impl DataHost,
+        host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
-        if self.persistence.rewrite_scheduled && !self.has_child() && !self.is_rewrite_backing_off() {
+        if self.persistence.rewrite_scheduled
+            && !self.has_child()
+            && !self.persistence.is_rewrite_backing_off(cx.clock)
+        {
             self.start_aof_rewrite(cx);
         }
         if self.is_saving_for_departed_replicas() {
@@ -95,7 +111,7 @@ impl Data {
             self.reap_aof_rewrite_child(cx);
             self.reap_bgsave_child(host, cx);
         } else {
-            let is_save_due = self.is_save_due();
+            let is_save_due = self.is_save_due(cx.clock);
             if is_save_due {
                 self.start_bgsave(cx);
             }
@@ -111,7 +127,7 @@ impl Data {
     }
 
     /// The AOF files that a long-running node has on its disk, as paths and contents; empty if the AOF is off.
-    pub(crate) fn files_of_long_running_node(&self) -> Vec<(String, Vec<u8>)> {
+    pub(crate) fn files_of_long_running_node(&self, clock: Clock) -> Vec<(String, Vec<u8>)> {
         let log = &self.persistence.log;
         if !log.is_open() {
             return Vec::new();
@@ -119,15 +135,13 @@ impl Data {
         let names = &log.names;
         let mut files = vec![(names.path(&names.manifest_name()), log.files.text().into_bytes())];
         files.extend(
-            log.files.base.iter().map(|file| (names.path(&file.name), self.serialise_aof_base().to_vec())),
+            log.files
+                .base
+                .iter()
+                .map(|file| (names.path(&file.name), self.serialise_aof_base(clock).to_vec())),
         );
         files.extend(log.files.incr.iter().map(|file| (names.path(&file.name), Vec::new())));
         files
-    }
-
-    /// The reason why the data on the disk could not be loaded, as the process logged it before it exited.
-    pub(crate) fn data_damage(&self) -> Option<&DataDamage> {
-        self.persistence.damage.as_ref()
     }
 
     /// Sends a blocking disk request: the turn cannot end until it is answered.
@@ -161,7 +175,11 @@ impl Data {
     /// Whether the AOF is off, and no save, rewrite or disk request is running or scheduled.
     pub(super) fn persistence_is_idle(&self) -> bool {
         let Persistence { log, snapshots, rewrite_scheduled, awaited, is_turn_cut, .. } = &self.persistence;
-        !(log.is_open() || self.has_unsynced_aof() || *rewrite_scheduled || *is_turn_cut || self.has_child())
+        !(log.is_open()
+            || self.persistence.has_unsynced_aof()
+            || *rewrite_scheduled
+            || *is_turn_cut
+            || self.has_child())
             && snapshots.is_idle()
             && *awaited == 0
     }
@@ -184,13 +202,6 @@ impl Data {
         }
         let error = self.persistence.log.error()?;
         Some(Reply::error(format!("MISCONF Errors writing to the AOF file: {error}")))
-    }
-
-    /// Appends a write command to the AOF buffer (AO-4, AO-18).
-    pub(super) fn append_to_aof(&mut self, command: &Command, database: DatabaseId) {
-        // The rewrite's data are fixed as soon as `child` is set, so later writes are not in the new base.
-        let has_child = self.persistence.child.is_some();
-        self.persistence.log.append(command, database, has_child);
     }
 }
 

@@ -5,45 +5,25 @@
 
 use std::net::SocketAddr;
 
-use rcsim_protocol::{Change, Offset, ReplicationId, Reply};
+use rcsim_protocol::{Change, Offset, ReplicationId, Reply, Settings};
 
-use super::{AttachedReplica, MasterLink};
+use super::{AttachedReplica, MasterLink, Replication};
+use crate::context::Clock;
 use crate::data::Data;
 
 impl Data {
-    /// Builds the reply to ROLE (CM-28).
-    pub(crate) fn role(&self) -> Reply {
-        let link = self.replication.link;
-        if let Some(master) = link.address() {
-            return Reply::Array(vec![
-                Reply::bulk("slave"),
-                Reply::bulk(master.ip().to_string()),
-                Reply::Integer(master.port().into()),
-                Reply::bulk(link.name()),
-                Reply::Integer(self.applied_offset().0),
-            ]);
-        }
-        let online = self.replication.replicas.values().filter(|replica| replica.is_online());
-        let shown = |replica: &AttachedReplica| {
-            let words = [replica.ip.clone(), replica.port.to_string(), replica.ack.to_string()];
-            Reply::Array(words.into_iter().map(Reply::bulk).collect())
-        };
-        let replicas = online.map(shown).collect();
-        let offset = Reply::Integer(self.replication.offset.0);
-        Reply::Array(vec![Reply::bulk("master"), offset, Reply::Array(replicas)])
-    }
-
     /// Formats the replication section of INFO (CM-27).
-    pub(crate) fn format_replication_section(&self) -> String {
+    pub(crate) fn format_replication_section(&self, clock: Clock) -> String {
         let role = match self.replication.link.address() {
-            Some(master) => self.format_master_link_lines(master),
+            Some(master) => self.format_master_link_lines(master, clock),
             None => "role:master\r\n".to_owned(),
         };
-        role + &self.format_connected_replica_lines() + &self.format_offset_and_backlog_lines()
+        role + &self.format_connected_replica_lines(clock)
+            + &self.replication.format_offset_and_backlog_lines(&self.settings)
     }
 
-    fn format_master_link_lines(&self, master: SocketAddr) -> String {
-        let (replication, now_s) = (&self.replication, self.clock.cached_s());
+    fn format_master_link_lines(&self, master: SocketAddr, clock: Clock) -> String {
+        let (replication, now_s) = (&self.replication, clock.cached_s());
         let up = replication.link.is_up();
         let (status, last_io) = if up { ("up", now_s - replication.last_io_s) } else { ("down", -1) };
         let offset = self.replica_offset();
@@ -59,8 +39,8 @@ impl Data {
             master.port(),
             u8::from(replication.link.is_in_transfer()),
             self.format_sync_buffer_lines(),
-            self.format_sync_progress_lines(),
-            self.format_link_time_lines(),
+            self.replication.format_sync_progress_lines(clock),
+            self.format_link_time_lines(clock),
             self.settings.replica_priority,
             u8::from(self.settings.replica_read_only),
             u8::from(self.settings.replica_announced),
@@ -85,11 +65,11 @@ impl Data {
     }
 
     /// Formats the lines of later versions about the times with and without a replication link.
-    fn format_link_time_lines(&self) -> String {
+    fn format_link_time_lines(&self, clock: Clock) -> String {
         if !self.behaviour.has(Change::InfoCountsSyncAttempts) {
             return String::new();
         }
-        let (statistics, now_s) = (&self.replication.link_statistics, self.clock.cached_s());
+        let (statistics, now_s) = (&self.replication.link_statistics, clock.cached_s());
         let down = format!("total_disconnect_time_sec:{}\r\n", statistics.total_down_s(now_s));
         if !self.replication.link.is_up() {
             return down;
@@ -98,11 +78,63 @@ impl Data {
         format!("master_link_up_since_seconds:{up_for}\r\nmaster_client_io_thread:0\r\n{down}")
     }
 
+    /// Formats the INFO lines of the connected replicas. A client that has sent only REPLCONF does not count yet.
+    fn format_connected_replica_lines(&self, clock: Clock) -> String {
+        let replicas = self.replication.replicas.values();
+        let attached: Vec<(&AttachedReplica, &str)> =
+            replicas.filter_map(|replica| Some((replica, replica.state_name()?))).collect();
+        let mut lines = format!("connected_slaves:{}\r\n", attached.len());
+        if self.settings.min_replicas_to_write > 0 && self.settings.min_replicas_max_lag > 0 {
+            lines += &format!("min_slaves_good_slaves:{}\r\n", self.replication.good_replicas);
+        }
+        let has_dual_channel = self.behaviour.has(Change::InfoShowsDualChannel);
+        let last_field = match (has_dual_channel, self.behaviour.has(Change::InfoCountsSyncAttempts)) {
+            (true, _) => ",type=replica",
+            (false, true) => ",io-thread=0",
+            (false, false) => "",
+        };
+        for (index, (replica, state)) in attached.into_iter().enumerate() {
+            let lag = if replica.is_online() { clock.cached_s() - replica.ack_s } else { 0 };
+            let (ip, port, offset) = (&replica.ip, replica.port, replica.ack);
+            lines += &format!(
+                "slave{index}:ip={ip},port={port},state={state},offset={offset},lag={lag}{last_field}\r\n"
+            );
+        }
+        if has_dual_channel {
+            lines += "replicas_waiting_psync:0\r\n";
+        }
+        lines
+    }
+}
+
+impl Replication {
+    /// Builds the reply to ROLE (CM-28).
+    pub(crate) fn role(&self) -> Reply {
+        let link = self.link;
+        if let Some(master) = link.address() {
+            return Reply::Array(vec![
+                Reply::bulk("slave"),
+                Reply::bulk(master.ip().to_string()),
+                Reply::Integer(master.port().into()),
+                Reply::bulk(link.name()),
+                Reply::Integer(self.applied_offset().0),
+            ]);
+        }
+        let online = self.replicas.values().filter(|replica| replica.is_online());
+        let shown = |replica: &AttachedReplica| {
+            let words = [replica.ip.clone(), replica.port.to_string(), replica.ack.to_string()];
+            Reply::Array(words.into_iter().map(Reply::bulk).collect())
+        };
+        let replicas = online.map(shown).collect();
+        let offset = Reply::Integer(self.offset.0);
+        Reply::Array(vec![Reply::bulk("master"), offset, Reply::Array(replicas)])
+    }
+
     /// Formats the `master_sync_*` lines of INFO. The total size is -1 until the first byte arrives, and 0 in a
     /// diskless sync, where it is unknown.
-    fn format_sync_progress_lines(&self) -> String {
-        let MasterLink::Handshake(_, _, since) = self.replication.link else { return String::new() };
-        let Some(incoming) = &self.replication.incoming else { return String::new() };
+    fn format_sync_progress_lines(&self, clock: Clock) -> String {
+        let MasterLink::Handshake(_, _, since) = self.link else { return String::new() };
+        let Some(incoming) = &self.incoming else { return String::new() };
         let read = incoming.received as i64;
         let total = match incoming.length {
             Some(length) => length as i64,
@@ -122,50 +154,21 @@ impl Data {
              master_sync_left_bytes:{}\r\nmaster_sync_perc:{percent}\r\n\
              master_sync_last_io_seconds_ago:{}\r\n",
             total - read,
-            self.clock.cached_s() - since,
+            clock.cached_s() - since,
         )
     }
 
-    /// Formats the INFO lines of the connected replicas. A client that has sent only REPLCONF does not count yet.
-    fn format_connected_replica_lines(&self) -> String {
-        let replicas = self.replication.replicas.values();
-        let attached: Vec<(&AttachedReplica, &str)> =
-            replicas.filter_map(|replica| Some((replica, replica.state_name()?))).collect();
-        let mut lines = format!("connected_slaves:{}\r\n", attached.len());
-        if self.settings.min_replicas_to_write > 0 && self.settings.min_replicas_max_lag > 0 {
-            lines += &format!("min_slaves_good_slaves:{}\r\n", self.replication.good_replicas);
-        }
-        let has_dual_channel = self.behaviour.has(Change::InfoShowsDualChannel);
-        let last_field = match (has_dual_channel, self.behaviour.has(Change::InfoCountsSyncAttempts)) {
-            (true, _) => ",type=replica",
-            (false, true) => ",io-thread=0",
-            (false, false) => "",
-        };
-        for (index, (replica, state)) in attached.into_iter().enumerate() {
-            let lag = if replica.is_online() { self.clock.cached_s() - replica.ack_s } else { 0 };
-            let (ip, port, offset) = (&replica.ip, replica.port, replica.ack);
-            lines += &format!(
-                "slave{index}:ip={ip},port={port},state={state},offset={offset},lag={lag}{last_field}\r\n"
-            );
-        }
-        if has_dual_channel {
-            lines += "replicas_waiting_psync:0\r\n";
-        }
-        lines
-    }
-
-    fn format_offset_and_backlog_lines(&self) -> String {
-        let replication = &self.replication;
-        let (previous, end) = replication.previous.unwrap_or((ReplicationId::NONE, Offset(-1)));
-        let backlog = replication.backlog.as_ref();
+    fn format_offset_and_backlog_lines(&self, settings: &Settings) -> String {
+        let (previous, end) = self.previous.unwrap_or((ReplicationId::NONE, Offset(-1)));
+        let backlog = self.backlog.as_ref();
         format!(
             "master_failover_state:no-failover\r\nmaster_replid:{}\r\nmaster_replid2:{previous}\r\n\
              master_repl_offset:{}\r\nsecond_repl_offset:{end}\r\nrepl_backlog_active:{}\r\n\
              repl_backlog_size:{}\r\nrepl_backlog_first_byte_offset:{}\r\nrepl_backlog_histlen:{}\r\n",
-            replication.id,
-            replication.offset,
+            self.id,
+            self.offset,
             u8::from(backlog.is_some()),
-            self.settings.repl_backlog_size,
+            settings.repl_backlog_size,
             backlog.map_or(0, |backlog| backlog.first_byte_offset()),
             backlog.map_or(0, |backlog| backlog.len()),
         )

@@ -11,10 +11,11 @@ use crate::command_table::{DataHandler, Declaration, WaitLimit};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::commands::pops::check_blocking_mpop_arguments;
+use crate::data::commands::stream_reads;
 use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::input::ConnectionId;
 use crate::server::clients::{Blocked, KeyWait};
-use crate::server::{LowerParts, Server};
+use crate::server::{LowerParts, SentCommand, Server};
 use crate::text::arguments::word;
 use crate::text::numbers::lenient_float;
 
@@ -82,18 +83,17 @@ impl Server {
     /// Runs a blocking command. Returns `None` if there is no data yet and the client is now blocked.
     pub(crate) fn run_blocking_command(
         &mut self,
-        connection: ConnectionId,
-        declaration: &'static Declaration,
+        sent: SentCommand<'_>,
         (run, limit): (DataHandler, WaitLimit),
-        command: &Command,
         data: &mut Data,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {
-        let until_ms = match limit(command, self.clock.key_ms_or(cx.now_ms)) {
+        let SentCommand { connection, declaration, command } = sent;
+        let until_ms = match limit(command, cx.clock.key_ms_or(cx.now_ms)) {
             Ok(until_ms) => until_ms,
             Err(error) => return Some(error),
         };
-        let reply = data.execute(run, declaration.flags.any(Flags::READONLY), command);
+        let reply = data.execute(run, declaration.flags.any(Flags::READONLY), command, cx.clock);
         let Some(until_ms) = until_ms.filter(|_| is_null(&reply) && !self.is_in_exec_or_script()) else {
             return Some(reply);
         };
@@ -102,7 +102,7 @@ impl Server {
         let wait = KeyWait {
             connection,
             declaration,
-            command: data.resolve_dollar_ids(command),
+            command: stream_reads::resolve_dollar_ids(data.keyspace(), command),
             run,
             database: data.keyspace().id(),
             keys,
@@ -169,9 +169,10 @@ impl Server {
             only_key.and_then(|key| pop_from_one_key(declaration, &command, key)).unwrap_or(command);
         parts.data.select(database);
         parts.data.set_protocol(self.clients.session(connection).map_or(2, |session| session.protocol));
-        let before = self.read_keys_before(connection, declaration, &command, parts.data);
-        let reply = parts.data.execute(run, declaration.flags.any(Flags::READONLY), &command);
-        self.report_key_writes(connection, (declaration, &command), before, parts.data, cx);
+        let sent = SentCommand { connection, declaration, command: &command };
+        let before = self.read_keys_before(sent, parts.data);
+        let reply = parts.data.execute(run, declaration.flags.any(Flags::READONLY), &command, cx.clock);
+        self.report_key_writes(sent, before, parts.data, cx);
         self.notify_key_changes(None, parts, cx);
         let keyspace = parts.data.keyspace();
         for (key, seen) in self.clients.key_waits.keys_mut(index) {
@@ -180,9 +181,7 @@ impl Server {
         let reply = match reply {
             // Later versions run the command again with all its checks, so a migrated stream gives ASK (DV-122).
             Reply::Error(_) if declaration.name == "xreadgroup" && self.has(Change::WaitsRunAgain) => {
-                let (data, cluster) = (&*parts.data, parts.cluster);
-                self.redirect_for_inner_command(connection, declaration, &command, data, cluster, cx)
-                    .unwrap_or(reply)
+                self.redirect_for_inner_command(sent, parts, cx).unwrap_or(reply)
             }
             Reply::Error(_) if declaration.name == "xreadgroup" => {
                 self.lost_group_error(&command, parts.data)
@@ -190,7 +189,7 @@ impl Server {
             // The key now has the wrong type, so the client stays blocked.
             Reply::Error(_) => return false,
             reply if is_null(&reply) && declaration.name.starts_with("xread") => {
-                match parts.data.reply_for_deleted_entry(&command) {
+                match stream_reads::reply_for_deleted_entry(&mut parts.data.keys(cx.clock), &command) {
                     Some(reply) => reply,
                     None => return false,
                 }
@@ -199,7 +198,7 @@ impl Server {
             reply => reply,
         };
         parts.data.end_execution(cx);
-        let offset = parts.data.offset();
+        let offset = parts.data.replication().offset();
         if let Some(session) = self.clients.session_mut(connection) {
             session.wrote_until = offset;
         }
@@ -251,7 +250,7 @@ impl Server {
         if self.has(Change::GroupReadsClaim) {
             self.serve_claiming_readers(parts, cx);
         }
-        let now_ms = self.clock.key_ms_or(cx.now_ms);
+        let now_ms = cx.clock.key_ms_or(cx.now_ms);
         let is_late = |wait: &&KeyWait| wait.until_ms.is_some_and(|until_ms| until_ms < now_ms);
         let waits = self.clients.key_waits.all();
         for connection in waits.iter().filter(is_late).map(|wait| wait.connection).collect::<Vec<_>>() {
@@ -263,8 +262,8 @@ impl Server {
     fn serve_claiming_readers(&mut self, parts: &mut LowerParts<'_>, cx: &mut Context<'_>) {
         let mut index = 0;
         while let Some(wait) = self.clients.key_waits.all().get(index) {
-            let can_claim =
-                wait.declaration.name == "xreadgroup" && parts.data.has_claimable_entry(&wait.command);
+            let can_claim = wait.declaration.name == "xreadgroup"
+                && stream_reads::has_claimable_entry(parts.data.keyspace(), cx.clock.key_ms(), &wait.command);
             if !(can_claim && self.retry_blocked_command(index, None, parts, cx)) {
                 index += 1;
             }

@@ -7,14 +7,13 @@ use std::collections::VecDeque;
 
 use rcsim_protocol::{Change, Command, Reply};
 
-use crate::cluster::Cluster;
 use crate::command_table::{CommandTable, Declaration};
-use crate::context::Context;
+use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::keyspace::Bytes;
 use crate::input::ConnectionId;
 use crate::server::clients::{Transaction, Watch};
-use crate::server::{LowerParts, Server};
+use crate::server::{LowerParts, SentCommand, Server};
 
 /// The transaction that EXEC is executing.
 #[derive(Clone, Debug)]
@@ -56,6 +55,7 @@ impl Server {
         connection: ConnectionId,
         command: &Command,
         data: &mut Data,
+        clock: Clock,
     ) -> Option<Reply> {
         let session = self.clients.session(connection)?;
         if session.transaction.is_some() {
@@ -68,7 +68,8 @@ impl Server {
                 continue;
             }
             let key = Bytes::from(key);
-            let was_expired = data.keyspace().get(&key).is_some_and(|entry| data.counts_as_expired(entry));
+            let was_expired =
+                data.keyspace().get(&key).is_some_and(|entry| data.counts_as_expired(entry, clock));
             watched.push(Watch { changes: data.watch(&key), database: session.database, key, was_expired });
         }
         self.clients.session_mut(connection)?.watched.extend(watched);
@@ -77,13 +78,13 @@ impl Server {
 
     /// Whether a watched key has changed or expired since WATCH. Deleting a key that had expired before WATCH does not
     /// count.
-    fn has_watched_key_changed_or_expired(&self, watched: &[Watch], data: &Data) -> bool {
+    fn has_watched_key_changed_or_expired(&self, watched: &[Watch], data: &Data, clock: Clock) -> bool {
         let has_expired = |watch: &Watch| {
             !watch.was_expired
                 && data
                     .keyspace()
                     .get_in(watch.database, &watch.key)
-                    .is_some_and(|entry| data.counts_as_expired(entry))
+                    .is_some_and(|entry| data.counts_as_expired(entry, clock))
         };
         self.has_watched_key_changed(watched, data) || watched.iter().any(has_expired)
     }
@@ -138,7 +139,7 @@ impl Server {
             return Some(Reply::err("EXEC without MULTI"));
         };
         let (aborted, overtaken) =
-            (transaction.aborted, self.has_watched_key_changed_or_expired(&session.watched, data));
+            (transaction.aborted, self.has_watched_key_changed_or_expired(&session.watched, data, cx.clock));
         let transaction = self.end_transaction(connection, data)?;
         if aborted {
             let text = "EXECABORT Transaction discarded because of previous errors.";
@@ -147,7 +148,7 @@ impl Server {
         if overtaken {
             return Some(Reply::NullArray);
         }
-        self.begin_exec_for_hot_keys(connection, transaction.queued().len());
+        self.begin_exec_for_hot_keys(connection, transaction.queued().len(), cx.clock);
         self.begin_array(connection, transaction.queued().len(), cx);
         self.transaction = Some(RunningTransaction { connection, rest: transaction.into_queued() });
         None
@@ -246,17 +247,15 @@ impl Server {
     /// Checks the ACL again for a queued command, because it may have changed since MULTI. Logs and returns a denial.
     pub(crate) fn recheck_acl(
         &mut self,
-        connection: ConnectionId,
-        declaration: &Declaration,
-        command: &Command,
-        data: &Data,
-        cluster: &Cluster,
+        sent: SentCommand<'_>,
+        parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {
+        let SentCommand { connection, declaration, command } = sent;
         let session = self.clients.session(connection)?;
         let denial =
             self.acl.denial(session.user(), self.selection(session.database), declaration, command)?;
-        self.log_acl_denial(connection, declaration, &denial, data, cluster, cx);
+        self.log_acl_denial(sent, &denial, parts, cx);
         Some(denial.reply_in_exec())
     }
 }
