@@ -73,8 +73,7 @@ fn finish(
         let path = folder.path().to_owned();
         let command = |seed| reproduction::of_seed(description, servers, Some(&path), seed);
         let summary = json::to_json(description, swept, &command).to_string();
-        let mut scenario_of = |seed| swept.grown.get(&seed).cloned().unwrap_or_else(|| sweep.resolved(seed));
-        folder.finish(&mut scenario_of, &summary).map_err(because)?;
+        folder.finish(&sweep, &summary).map_err(because)?;
     }
     print((format, file), description, swept, servers, folder.as_ref(), terminal)?;
     if swept.stop == SweepStop::Interrupted {
@@ -112,32 +111,27 @@ fn prepare(
         scenario,
         seeds,
         shard: arguments.shard,
-        method: match (arguments.swarm, arguments.guided) {
-            (true, _) => Method::Swarm,
-            (_, true) => Method::Guided,
-            _ => Method::Plain,
-        },
+        method: if arguments.swarm { Method::Swarm } else { Method::Plain },
         known_weaknesses: arguments.known_weaknesses.into(),
         binaries: binaries.records(),
     };
     // Check this before the folder is created.
     description.part().map_err(because)?;
-    if description.method != Method::Plain && description.scenario.nemesis.is_none() {
+    if arguments.swarm && description.scenario.nemesis.is_none() {
         return Err(because(NoNemesis));
     }
-    if description.method == Method::Guided && description.scenario.draws_everything() {
-        return Err(because(SweepError::NothingToMutate));
-    }
-    if description.method == Method::Guided {
-        terminal.note(
-            "--guided is deprecated, because it finds no more bugs than plain seeds; `rcsim explore` without a \
-             scenario finds far more",
-        );
+    if arguments.guided {
+        terminal.note("--guided is deprecated and runs plain seeds, which find as many bugs");
     }
     match arguments.out.as_deref().map(|path| Folder::create(path, &description)).transpose() {
         Err(FolderError::Taken(path)) if arguments.resume_if_same => {
             let (_, stored) = Folder::open_to_read(&path).map_err(because)?;
-            check_same_sweep(&path, &stored, &description)?;
+            let method = if arguments.guided && stored.method == Method::Guided {
+                Method::Guided
+            } else {
+                description.method
+            };
+            check_same_sweep(&path, &stored, &SweepDefinition { method, ..description })?;
             check_same_binaries(&path, &stored.binaries, &binaries)?;
             reopen(&path, servers, terminal)
         }
@@ -152,11 +146,12 @@ fn reopen(
     terminal: &Terminal,
 ) -> Result<(SweepDefinition, Servers, Option<Folder>), CommandError> {
     let (folder, description) = Folder::open(path).map_err(because)?;
-    if let Some(EarlierResults { version, path }) = folder.earlier() {
-        terminal.note(&format!(
-            "rcsim {version} began this sweep; runs of {VERSION} may differ, so every seed runs again; the old results are in {}",
-            path.display()
-        ));
+    if let Some(EarlierResults { version, is_guided, path }) = folder.earlier() {
+        let why = match is_guided {
+            true => "this sweep began with the guided search, which no longer exists, so it starts again with plain seeds".to_owned(),
+            false => format!("rcsim {version} began this sweep; runs of {VERSION} may differ, so every seed runs again"),
+        };
+        terminal.note(&format!("{why}; the old results are in {}", path.display()));
     }
     Ok((description, servers, Some(folder)))
 }

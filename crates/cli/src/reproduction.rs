@@ -92,7 +92,7 @@ pub(crate) fn of_one_seed(arguments: &ExploreArguments) -> Vec<String> {
     words
 }
 
-/// The command that repeats a seed of a sweep. Derived plans are only available in the folder.
+/// The command that repeats a seed of a sweep. The runs of a guided search are only available in the folder.
 pub(crate) fn of_seed(
     description: &SweepDefinition,
     servers: &ServerArguments,

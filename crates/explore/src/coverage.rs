@@ -48,11 +48,6 @@ impl Coverage {
         seen.states.insert(state);
     }
 
-    /// The events with their numbers, by name.
-    pub fn event_counts(&self) -> impl Iterator<Item = (&str, u64)> {
-        self.event_counts.iter().map(|(name, seen)| (name.as_str(), seen.times))
-    }
-
     /// The events with the states in which they happened.
     pub fn situations(&self) -> impl Iterator<Item = (&str, CoverageState)> {
         self.event_counts

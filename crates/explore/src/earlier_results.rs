@@ -11,6 +11,8 @@ use crate::folder::{FAILURES, FolderError, RESULTS, SUMMARY, io};
 pub struct EarlierResults {
     /// The version that produced them.
     pub version: String,
+    /// Whether a guided search produced them.
+    pub is_guided: bool,
     /// Their new folder.
     pub path: PathBuf,
 }
@@ -18,12 +20,16 @@ pub struct EarlierResults {
 impl EarlierResults {
     /// Moves results, summary and failing scenarios to a sub-folder that is named after their version. Existing files
     /// there are kept: an interrupted attempt has moved them, and the files in the main folder are new and empty.
-    pub(crate) fn move_aside(folder: &Path, version: &str) -> Result<EarlierResults, FolderError> {
+    pub(crate) fn move_aside(
+        folder: &Path,
+        version: &str,
+        is_guided: bool,
+    ) -> Result<EarlierResults, FolderError> {
         // The version comes from a file that may have been edited.
         let is_plain = |letter: char| letter.is_ascii_alphanumeric() || ".-+".contains(letter);
         let name: String =
             version.chars().map(|letter| if is_plain(letter) { letter } else { '_' }).collect();
-        let path = folder.join(format!("rcsim-{name}"));
+        let path = folder.join(format!("rcsim-{name}{}", if is_guided { "-guided" } else { "" }));
         fs::create_dir_all(&path).map_err(|error| io("make", &path, &error))?;
         for name in [SUMMARY, FAILURES, RESULTS] {
             let (from, to) = (folder.join(name), path.join(name));
@@ -31,6 +37,6 @@ impl EarlierResults {
                 fs::rename(&from, &to).map_err(|error| io("move", &from, &error))?;
             }
         }
-        Ok(EarlierResults { version: version.to_owned(), path })
+        Ok(EarlierResults { version: version.to_owned(), is_guided, path })
     }
 }

@@ -9,7 +9,7 @@ use thiserror::Error;
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("the run with seed {seed} ended in an error: {error}")]
 pub struct FailedRun {
-    /// The seed; in a guided sweep, the number of the plan.
+    /// The seed.
     pub seed: u64,
     /// The index of the variant in a comparison; otherwise 0.
     pub variant: usize,

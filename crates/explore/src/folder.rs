@@ -13,13 +13,12 @@
 //! Each line is written when its run has finished, so a sweep that was killed can be resumed. The folder of a
 //! complete sweep is always identical, regardless of the number of threads and interruptions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
 use std::io::{BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use rcsim_report::shell;
-use rcsim_scenario::Scenario;
 use thiserror::Error;
 
 use crate::earlier_results::EarlierResults;
@@ -27,6 +26,7 @@ use crate::limited::{read_line, read_text};
 use crate::lock::Lock;
 use crate::outcome::SeedResult;
 use crate::signature::Signature;
+use crate::sweep::{Method, Sweep};
 use crate::sweep_definition::SweepDefinition;
 
 /// Number of failing scenarios that are kept for each signature, those with the smallest seeds.
@@ -161,25 +161,36 @@ impl Folder {
     }
 
     /// Opens the folder of a sweep to resume it, and returns its definition. The folder is locked, because two
-    /// processes would overwrite each other's results. If the results are of another version, they are moved aside
-    /// ([`Folder::earlier`]) and every seed runs again.
+    /// processes would overwrite each other's results. If the results are of another version, or of an unfinished
+    /// guided search, they are moved aside ([`Folder::earlier`]) and every seed runs again.
     ///
     /// # Errors
     /// There is no sweep, another process uses it, or it cannot be read.
     pub fn open(path: &Path) -> Result<(Folder, SweepDefinition), FolderError> {
-        let (folder, _) = Folder::open_to_read(path)?;
+        Folder::open_to_read(path)?;
         let lock = Lock::take(path)?;
         // Read again: the previous owner of the lock may have written to it.
-        let (_, mut description) = Folder::open_to_read(path)?;
+        let (mut folder, mut description) = Folder::open_to_read(path)?;
         let mut earlier = None;
-        if description.version != crate::VERSION {
-            earlier = Some(EarlierResults::move_aside(path, &description.version)?);
+        let is_guided = description.method == Method::Guided;
+        if description.version != crate::VERSION || (is_guided && !folder.is_finished(&description)?) {
+            earlier = Some(EarlierResults::move_aside(path, &description.version, is_guided)?);
+            if is_guided {
+                description.method = Method::Plain;
+            }
             write(&path.join(RESULTS), "")?;
             crate::VERSION.clone_into(&mut description.version);
             // Written last: until then the folder belongs to the other version.
             write(&path.join(SWEEP), &description.to_json())?;
         }
-        Ok((Folder { earlier, _lock: Some(lock), ..folder }, description))
+        Ok((Folder { earlier, whole: 0, _lock: Some(lock), ..folder }, description))
+    }
+
+    /// Whether every seed has a result, and [`Folder::finish`] has written its files.
+    fn is_finished(&mut self, description: &SweepDefinition) -> Result<bool, FolderError> {
+        let mut done = BTreeSet::new();
+        self.read(&mut |outcome| _ = done.insert(outcome.seed))?;
+        Ok(done.len() as u64 == description.seeds.count() && self.path.join(SUMMARY).is_file())
     }
 
     /// Opens the folder of a sweep for reading, even while another process writes to it, and returns its definition.
@@ -252,15 +263,11 @@ impl Folder {
     }
 
     /// Completes the folder after a sweep or a part of it: sorts the lines by seed, and writes the failing scenarios
-    /// and the summary. `scenario_of` returns the scenario for a seed.
+    /// and the summary. The failing scenarios of a guided search stay, because no seed gives them.
     ///
     /// # Errors
     /// A file cannot be read or written.
-    pub fn finish(
-        &mut self,
-        scenario_of: &mut dyn FnMut(u64) -> Scenario,
-        summary: &str,
-    ) -> Result<(), FolderError> {
+    pub fn finish(&mut self, sweep: &Sweep, summary: &str) -> Result<(), FolderError> {
         self.results = None;
         let mut kept = KeptSeeds::default();
         let mut index = Vec::new();
@@ -271,21 +278,33 @@ impl Folder {
         index.sort_unstable();
         index.dedup_by_key(|(seed, ..)| *seed);
         self.sort(&index)?;
-        let failures = self.path.join(FAILURES);
-        if failures.exists() {
-            fs::remove_dir_all(&failures).map_err(|error| io("empty", &failures, &error))?;
-        }
-        for seed in kept.seeds() {
-            self.keep_scenario(seed, &scenario_of(seed))?;
+        if sweep.method != Method::Guided {
+            let failures = self.path.join(FAILURES);
+            if failures.exists() {
+                fs::remove_dir_all(&failures).map_err(|error| io("empty", &failures, &error))?;
+            }
+            for seed in kept.seeds() {
+                self.keep_scenario(seed, &sweep.resolved(seed).to_json())?;
+            }
         }
         write(&self.path.join(SUMMARY), summary)
     }
 
-    /// Writes the scenario of a seed into `failures/`.
-    pub(crate) fn keep_scenario(&self, seed: u64, scenario: &Scenario) -> Result<(), FolderError> {
-        let failures = self.path.join(FAILURES);
-        make(&failures)?;
-        write(&failures.join(format!("seed-{seed}.json")), &scenario.to_json())
+    /// Copies the files of `failures/` into another folder.
+    pub(crate) fn copy_failures_to(&mut self, other: &Folder) -> Result<(), FolderError> {
+        let mut seeds = Vec::new();
+        self.read(&mut |outcome| seeds.push(outcome.seed))?;
+        seeds.retain(|seed| self.scenario_path(*seed).is_file());
+        seeds.into_iter().try_for_each(|seed| other.keep_scenario(seed, &read(&self.scenario_path(seed))?))
+    }
+
+    fn keep_scenario(&self, seed: u64, scenario: &str) -> Result<(), FolderError> {
+        make(&self.path.join(FAILURES))?;
+        write(&self.scenario_path(seed), scenario)
+    }
+
+    fn scenario_path(&self, seed: u64) -> PathBuf {
+        self.path.join(FAILURES).join(format!("seed-{seed}.json"))
     }
 
     /// Like [`Folder::read`], with the position and length of each line.

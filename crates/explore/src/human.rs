@@ -11,7 +11,7 @@ use crate::binary_record::BinaryRecord;
 use crate::coverage::Runs;
 use crate::outcome::{RunConclusion, Weight};
 use crate::signature::Signature;
-use crate::sweep::{SweepStop, Swept};
+use crate::sweep::{Method, SweepStop, Swept};
 use crate::sweep_definition::SweepDefinition;
 use crate::tally::FindingGroup;
 
@@ -75,9 +75,10 @@ impl SweepReport<'_> {
             }
         };
         let shard = self.description.shard.map(|shard| format!(" (shard {shard})")).unwrap_or_default();
+        let unit = if self.description.method == Method::Guided { "guided plans" } else { "seeds" };
         let rows = [
             ("scenario", self.description.scenario.name.clone()),
-            ("seeds", format!("{} to {}{shard}, {how_far}", seeds.first(), seeds.last())),
+            (unit, format!("{} to {}{shard}, {how_far}", seeds.first(), seeds.last())),
             (
                 "virtual time",
                 format!("{} s, {} events", self.swept.tally.sim_ns / 1_000_000_000, self.swept.tally.events),

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | [`sweep`] | runs a scenario with many seeds on several threads |
 //! | [`seeds`], [`mod@merge`] | distributes seeds over several machines, and merges the results |
-//! | [`swarm`], [`guided`] | other ways to generate faults than the nemesis |
+//! | [`swarm`] | gives each seed a random subset of the kinds of faults |
 //! | [`signature`] | identifies findings with the same cause |
 //! | [`outcome`] | the result of one run in a sweep, and its line in a file |
 //! | [`coverage`] | which events happened, and in which state of the node |
@@ -36,7 +36,6 @@ pub mod earlier_results;
 pub mod exhaustive;
 mod failed_run;
 pub mod folder;
-pub mod guided;
 pub mod human;
 pub mod json;
 mod limited;

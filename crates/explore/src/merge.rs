@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::binary_record::BinaryRecord;
 use crate::folder::{Folder, FolderError};
-use crate::sweep::{SweepStop, Swept};
+use crate::sweep::{Method, SweepStop, Swept};
 use crate::sweep_definition::SweepDefinition;
 use crate::tally::Tally;
 
@@ -39,8 +39,11 @@ pub fn merge(parts: &[PathBuf], out: &Path) -> Result<(Folder, SweepDefinition, 
     }
     let mut joined = Folder::create(out, &whole)?;
     let tally = join(&mut opened, &mut joined)?;
+    if whole.method == Method::Guided {
+        opened.iter_mut().try_for_each(|part| part.copy_failures_to(&joined))?;
+    }
     let stop = if tally.runs == whole.seeds.count() { SweepStop::Complete } else { SweepStop::PartsMissing };
-    Ok((joined, whole, Swept { fresh: 0, wall: Default::default(), tally, stop, grown: BTreeMap::new() }))
+    Ok((joined, whole, Swept { fresh: 0, wall: Default::default(), tally, stop }))
 }
 
 /// Copies every result once.

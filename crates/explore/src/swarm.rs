@@ -10,9 +10,7 @@ use thiserror::Error;
 
 /// The scenario has no nemesis, so there are no kinds of faults to select.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error(
-    "--swarm and --guided vary a scenario's random faults, but this scenario has none: add a `nemesis` to it"
-)]
+#[error("--swarm varies a scenario's random faults, but this scenario has none: add a `nemesis` to it")]
 pub struct NoNemesis;
 
 /// The scenario with the kinds of faults for this seed: each with a probability of one half, but at least one. A

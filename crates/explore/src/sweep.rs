@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -17,7 +17,6 @@ use thiserror::Error;
 use crate::coverage::Coverage;
 use crate::failed_run::{FailedRun, FirstFailure};
 use crate::folder::{Folder, FolderError};
-use crate::guided::{Guide, GuidedPlan, ROUND};
 use crate::outcome::{RunConclusion, SeedResult, Weight};
 use crate::seeds::Seeds;
 use crate::swarm::{NoNemesis, swarmed};
@@ -49,7 +48,8 @@ pub enum Method {
     Plain,
     /// With a random subset of the nemesis's kinds of faults ([`swarmed`]).
     Swarm,
-    /// By plans that are derived from those that showed something new ([`guided`](crate::guided)).
+    /// By the guided search of earlier releases. Its runs have numbers instead of seeds, and only their files in
+    /// `failures/` can repeat them. Such a sweep can be read, but no run can be added.
     Guided,
 }
 
@@ -107,9 +107,6 @@ pub struct Swept {
     pub fresh: u64,
     /// The duration of this execution.
     pub wall: Duration,
-    /// The scenarios of failing seeds that [`Sweep::resolved`] cannot reproduce, because their plans were derived
-    /// from others.
-    pub grown: BTreeMap<u64, Scenario>,
 }
 
 impl Swept {
@@ -131,13 +128,12 @@ impl Sweep {
         Options { keep: Keep::Nothing, known_weaknesses: self.known_weaknesses, ..Options::seeded(seed) }
     }
 
-    /// The scenario for one seed with explicit faults, to reproduce it with `rcsim run`. For a guided sweep, a plan
-    /// that is not derived from others.
+    /// The scenario for one seed with explicit faults, to reproduce it with `rcsim run`.
     pub fn resolved(&self, seed: u64) -> Scenario {
         Scenario { seed: Some(seed), ..rcsim_runner::plan(&self.varied(seed), seed) }
     }
 
-    /// Runs one seed of a sweep that is not guided; `None` if it was aborted.
+    /// Runs one seed; `None` if it was aborted.
     fn outcome(&self, seed: u64, servers: &Servers, go_on: &dyn Fn() -> bool) -> RunResult {
         outcome_with_servers(&self.varied(seed), &self.options(seed), servers, go_on)
     }
@@ -162,27 +158,20 @@ impl Sweep {
         folder: Option<&mut Folder>,
         progress: &mut dyn FnMut(&Progress),
     ) -> Result<Swept, SweepError> {
-        if self.method != Method::Plain && self.scenario.nemesis.is_none() {
+        if self.method == Method::Swarm && self.scenario.nemesis.is_none() {
             return Err(SweepError::NoNemesis(NoNemesis));
         }
-        if self.method == Method::Guided && self.scenario.draws_everything() {
-            return Err(SweepError::NothingToMutate);
-        }
         let mut book = SweepRecorder::new(self, control, folder)?;
-        let grown = match self.method {
-            Method::Plain | Method::Swarm => {
-                book.make_all(servers, progress)?;
-                BTreeMap::new()
-            }
-            Method::Guided => book.grow_all(servers, progress)?,
-        };
+        if self.method != Method::Guided {
+            book.run_missing_seeds(servers, progress)?;
+        }
         let (tally, fresh, wall) = (book.tally, book.fresh, book.watch.elapsed());
         let stop = match (tally.runs == self.seeds.count(), control.interrupted.load(Ordering::Relaxed)) {
             (true, _) => SweepStop::Complete,
             (false, false) => SweepStop::Budget,
             (false, true) => SweepStop::Interrupted,
         };
-        Ok(Swept { tally, stop, fresh, wall, grown })
+        Ok(Swept { tally, stop, fresh, wall })
     }
 }
 
@@ -195,11 +184,6 @@ pub enum SweepError {
     /// The method needs a nemesis.
     #[error(transparent)]
     NoNemesis(#[from] NoNemesis),
-    /// A guided sweep needs plans that share one cluster.
-    #[error(
-        "--guided mutates the faults of one cluster, but this nemesis draws a new cluster for each seed; leave out --guided"
-    )]
-    NothingToMutate,
     /// A run ended in an error. The folder keeps the results of the other runs.
     #[error(transparent)]
     Run(#[from] FailedRun),
@@ -208,9 +192,6 @@ pub enum SweepError {
 /// The result of one run; `None` if it was aborted.
 pub(crate) type RunResult = Result<Option<SeedResult>, ServerError>;
 
-/// Executes one run, and regularly checks whether to abort it. Returns the seed with the result.
-type WorkFn<'w, T> = dyn Fn(&T, &dyn Fn() -> bool) -> (u64, RunResult) + Sync + 'w;
-
 /// A sweep in progress: the results so far, and the folder.
 struct SweepRecorder<'a> {
     sweep: &'a Sweep,
@@ -218,8 +199,8 @@ struct SweepRecorder<'a> {
     folder: Option<&'a mut Folder>,
     watch: SweepTimer,
     tally: Tally,
-    /// The seeds that were completed earlier. For a guided sweep, with their coverage and whether they failed.
-    done: BTreeMap<u64, Option<(Coverage, bool)>>,
+    /// The seeds that were completed earlier.
+    done: BTreeSet<u64>,
     fresh: u64,
     shown: Duration,
 }
@@ -230,89 +211,25 @@ impl<'a> SweepRecorder<'a> {
         control: &'a Control<'a>,
         mut folder: Option<&'a mut Folder>,
     ) -> Result<SweepRecorder<'a>, FolderError> {
-        let (mut tally, mut done) = (Tally::default(), BTreeMap::new());
+        let (mut tally, mut done) = (Tally::default(), BTreeSet::new());
         if let Some(folder) = &mut folder {
             folder.read(&mut |outcome| {
                 tally.add(&outcome);
-                let failed = outcome.failed();
-                let kept = (sweep.method == Method::Guided).then_some((outcome.coverage, failed));
-                done.insert(outcome.seed, kept);
+                done.insert(outcome.seed);
             })?;
         }
         let (watch, shown) = (SweepTimer::start(), Duration::ZERO);
         Ok(SweepRecorder { sweep, control, folder, watch, tally, done, fresh: 0, shown })
     }
 
-    fn make_all(&mut self, servers: &Servers, progress: &mut dyn FnMut(&Progress)) -> Result<(), SweepError> {
-        let sweep = self.sweep;
-        let seeds: Vec<u64> = sweep.seeds.iter().filter(|seed| !self.done.contains_key(seed)).collect();
-        let work = |seed: &u64, go_on: &dyn Fn() -> bool| (*seed, sweep.outcome(*seed, servers, go_on));
-        self.make(&seeds, &work, &mut |_| {}, progress)
-    }
-
-    /// Creates and runs plans, one round after the other; returns the failing ones.
-    fn grow_all(
+    /// Runs the seeds without a result on all threads, and stores the results.
+    fn run_missing_seeds(
         &mut self,
         servers: &Servers,
         progress: &mut dyn FnMut(&Progress),
-    ) -> Result<BTreeMap<u64, Scenario>, SweepError> {
-        let sweep = self.sweep;
-        let mut guide = Guide::new(&sweep.scenario, sweep.seeds.first())?;
-        let mut grown = BTreeMap::new();
-        let mut numbers = sweep.seeds.iter().peekable();
-        while numbers.peek().is_some() {
-            let round: Vec<GuidedPlan> =
-                numbers.by_ref().take(ROUND).map(|number| guide.candidate(number)).collect();
-            let mut results: BTreeMap<u64, (Coverage, bool)> = BTreeMap::new();
-            for candidate in &round {
-                let known = self.done.remove(&candidate.number).flatten();
-                results.extend(known.map(|known| (candidate.number, known)));
-            }
-            let missing: Vec<&GuidedPlan> =
-                round.iter().filter(|candidate| !results.contains_key(&candidate.number)).collect();
-            let work = |candidate: &&GuidedPlan, go_on: &dyn Fn() -> bool| {
-                let (seed, options) = (candidate.number, sweep.options(candidate.seed()));
-                let run = outcome_with_servers(&candidate.scenario, &options, servers, go_on);
-                (seed, run.map(|outcome| Some(SeedResult { seed, ..outcome? })))
-            };
-            let mut note = |outcome: &SeedResult| {
-                results.insert(outcome.seed, (outcome.coverage.clone(), outcome.failed()));
-            };
-            let made = self.make(&missing, &work, &mut note, progress);
-            made.or_else(|error| self.keep_failed_plan(&error, &round).and(Err(error)))?;
-            for candidate in &round {
-                if results.get(&candidate.number).is_some_and(|(_, failed)| *failed) {
-                    grown.insert(candidate.number, candidate.scenario.clone());
-                }
-            }
-            if results.len() < round.len() {
-                return Ok(grown);
-            }
-            // In the order of their numbers, so that the number of threads does not matter.
-            round.iter().for_each(|candidate| guide.learn(candidate, &results[&candidate.number].0));
-        }
-        Ok(grown)
-    }
-
-    /// Writes the plan that ended in an error into the folder, because its number alone cannot repeat it.
-    fn keep_failed_plan(&self, error: &SweepError, round: &[GuidedPlan]) -> Result<(), SweepError> {
-        if let (SweepError::Run(run), Some(folder)) = (error, &self.folder)
-            && let Some(plan) = round.iter().find(|plan| plan.number == run.seed)
-        {
-            folder.keep_scenario(run.seed, &plan.scenario)?;
-        }
-        Ok(())
-    }
-
-    /// Runs the given items on all threads, and stores the results.
-    fn make<T: Sync>(
-        &mut self,
-        items: &[T],
-        work: &WorkFn<'_, T>,
-        note: &mut dyn FnMut(&SeedResult),
-        progress: &mut dyn FnMut(&Progress),
     ) -> Result<(), SweepError> {
-        let (control, watch) = (self.control, self.watch);
+        let (sweep, control, watch) = (self.sweep, self.control, self.watch);
+        let seeds: Vec<u64> = sweep.seeds.iter().filter(|seed| !self.done.contains(seed)).collect();
         let go_on = || !control.interrupted.load(Ordering::Relaxed);
         let in_budget = || control.budget.is_none_or(|budget| watch.elapsed() < budget);
         let cannot_write = AtomicBool::new(false);
@@ -320,14 +237,10 @@ impl<'a> SweepRecorder<'a> {
         let book = RefCell::new(self);
         threads::for_each(
             control.jobs,
-            items,
+            &seeds,
             &|| go_on() && in_budget() && !cannot_write.load(Ordering::Relaxed) && failed_run.is_empty(),
-            &|item| {
-                let (seed, run) = work(item, &go_on);
-                failed_run.catch(seed, 0, run)
-            },
+            &|seed| failed_run.catch(*seed, 0, sweep.outcome(*seed, servers, &go_on)),
             &mut |_, outcome| {
-                note(&outcome);
                 let written = book.borrow_mut().write_down(&outcome);
                 cannot_write.fetch_or(written.is_err(), Ordering::Relaxed);
                 failure = failure.take().or(written.err());
@@ -401,13 +314,8 @@ mod tests {
 
     #[test]
     fn what_is_missing_makes_the_verdict_at_least_unknown() {
-        let mut swept = Swept {
-            tally: Tally::default(),
-            stop: SweepStop::Budget,
-            fresh: 0,
-            wall: Duration::ZERO,
-            grown: BTreeMap::new(),
-        };
+        let mut swept =
+            Swept { tally: Tally::default(), stop: SweepStop::Budget, fresh: 0, wall: Duration::ZERO };
         assert_eq!(swept.ended(), RunConclusion::Judged(Verdict::Unknown));
         swept.stop = SweepStop::Complete;
         assert_eq!(swept.ended(), RunConclusion::Judged(Verdict::Passed));

@@ -1,6 +1,5 @@
 //! Test data: results of runs.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rcsim_observe::{FindingKind, Verdict};
@@ -75,7 +74,7 @@ pub(crate) fn swept(seeds: &[u64]) -> (SweepDefinition, Swept) {
         binaries: Vec::new(),
     };
     let (fresh, wall) = (seeds.len() as u64, Duration::from_secs(2));
-    (description, Swept { tally, stop: SweepStop::Complete, fresh, wall, grown: BTreeMap::new() })
+    (description, Swept { tally, stop: SweepStop::Complete, fresh, wall })
 }
 
 /// A binary for all nodes, whose hash repeats one digit.

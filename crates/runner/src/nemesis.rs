@@ -17,7 +17,7 @@ use crate::random_fault::FaultGenerator;
 pub const ID_PREFIX: &str = "nemesis-";
 
 /// Shorter faults are not worth adding.
-pub const SHORTEST_FAULT_NS: u64 = 1_000_000;
+const SHORTEST_FAULT_NS: u64 = 1_000_000;
 
 /// Returns the scenario with the faults of its nemesis in the timeline; a scenario without a nemesis is unchanged.
 pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {

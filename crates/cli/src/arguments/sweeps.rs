@@ -144,7 +144,7 @@ pub(crate) struct ExploreArguments {
     /// Swarm testing: each seed uses a random subset of the scenario's random fault types
     #[arg(long, conflicts_with = "resume")]
     pub(crate) swarm: bool,
-    /// Deprecated, because it finds no more than plain seeds. Mutates the fault plans that reached new states; needs --out
+    /// Deprecated: runs plain seeds; needs --out
     #[arg(long, requires = "out", conflicts_with_all = ["swarm", "shard", "resume"])]
     pub(crate) guided: bool,
     /// Instead of trying seeds, try the possible message orders of one election systematically

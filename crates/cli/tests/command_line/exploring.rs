@@ -175,27 +175,57 @@ fn a_swarm_leaves_families_out_and_each_seed_can_be_shown_again() {
 }
 
 #[test]
-fn a_guided_sweep_is_the_same_with_any_number_of_jobs_and_after_a_break() {
-    let sweep = |name: &str, jobs: &str| {
-        let out = folder(name);
-        let arguments = ["--seeds", "150", "--guided", "--jobs", jobs, "--out", path(&out)];
-        (explore_text(FAMILIES, &arguments), out)
-    };
-    let ((told, one), (_, torn)) = (sweep("guided-1", "1"), sweep("guided-3", "3"));
-    assert!(told.stderr.contains("--guided is deprecated"), "{}", told.stderr);
-    let but_commands = |out: &Path| -> Vec<(String, String)> {
-        contents(out).into_iter().filter(|(name, _)| name != "summary.json").collect()
-    };
-    assert_eq!(but_commands(&torn), but_commands(&one));
-    let results = torn.join("results.jsonl");
-    let lines: String =
-        fs::read_to_string(&results).expect("results").split_inclusive('\n').step_by(2).collect();
-    fs::write(&results, lines).expect("a file with gaps");
-    let resumed = rcsim(&["explore", "--resume", path(&torn)]);
-    assert!(resumed.stderr.contains("75 seeds in "), "{}", resumed.stderr);
-    assert_eq!(but_commands(&torn), but_commands(&one));
-    let kept = told.last_line().strip_prefix("rcsim run ").expect("a command that shows the first failure");
-    assert_eq!(rcsim(&["run", kept]).code, told.code, "{}", told.last_line());
+fn guided_runs_plain_seeds() {
+    let (guided, plain) = (folder("guided"), folder("unguided"));
+    let told = explore_text(FAMILIES, &["--seeds", "5", "--guided", "--out", path(&guided)]);
+    assert!(told.stderr.contains("--guided is deprecated and runs plain seeds"), "{}", told.stderr);
+    let expected = explore_text(FAMILIES, &["--seeds", "5", "--out", path(&plain)]);
+    assert_eq!(
+        (told.code, told.stdout, contents(&guided)),
+        (expected.code, expected.stdout, contents(&plain))
+    );
+}
+
+/// A copy of a folder that the guided search wrote, as if with this version. Plan 31 fails, and so do three plans that
+/// were derived from it.
+fn guided_folder(name: &str) -> PathBuf {
+    let stored = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/compatibility/0.2/guided-sweep");
+    let copy = folder(name);
+    fs::create_dir_all(copy.join("failures")).expect("a scratch folder");
+    for (name, text) in contents(Path::new(stored)) {
+        let text = text.replace("\"0.2.0\"", concat!("\"", env!("CARGO_PKG_VERSION"), "\""));
+        fs::write(copy.join(name), text).expect("a copy");
+    }
+    copy
+}
+
+#[test]
+fn a_finished_guided_sweep_is_reported_and_merged_with_its_own_plans() {
+    let (old, merged) = (guided_folder("guided-whole"), folder("guided-merged"));
+    let plans = contents(&old.join("failures"));
+    let resumed = rcsim(&["explore", "--resume", path(&old)]);
+    let joined = rcsim(&["merge", path(&old), "--out", path(&merged)]);
+    for (told, out) in [(resumed, old), (joined, merged)] {
+        assert!(told.stdout.contains("guided plans  1 to 80, all 80 done"), "{}{}", told.stdout, told.stderr);
+        assert_eq!((told.code, &contents(&out.join("failures"))), (1, &plans));
+        assert!(told.last_line().contains("seed-31.json"), "{}", told.last_line());
+        assert_eq!(rcsim(&["run", path(&out.join("failures/seed-65.json"))]).code, 1);
+    }
+}
+
+#[test]
+fn an_unfinished_guided_sweep_is_moved_aside_and_starts_again_with_plain_seeds() {
+    let (old, plain) = (guided_folder("guided-torn"), folder("guided-afresh"));
+    let results = |out: &Path| fs::read_to_string(out.join("results.jsonl")).expect("results");
+    let (lines, plans) =
+        (String::from_iter(results(&old).split_inclusive('\n').take(70)), contents(&old.join("failures")));
+    fs::write(old.join("results.jsonl"), &lines).expect("a shorter file");
+    let resumed = rcsim(&["explore", "--resume", path(&old)]);
+    assert!(resumed.stderr.contains("starts again with plain seeds"), "{}", resumed.stderr);
+    let aside = old.join(concat!("rcsim-", env!("CARGO_PKG_VERSION"), "-guided"));
+    assert_eq!((results(&aside), contents(&aside.join("failures"))), (lines, plans));
+    rcsim(&["explore", path(&old.join("scenario.json")), "--seeds", "80", "--out", path(&plain)]);
+    assert_eq!(results(&old), results(&plain));
 }
 
 #[test]
@@ -301,7 +331,6 @@ fn what_cannot_be_swept_is_told() {
     );
     told(rcsim(&["explore", "--resume", "docs"]), "there is no sweep in docs");
     told(rcsim(&["explore", "--exhaustive", "--runs", "1"]), "--exhaustive needs a scenario");
-    told(rcsim(&["explore", "--guided", "--out", path(&folder("unguided"))]), "leave out --guided");
     told(rcsim(&["explore", "lessons/hello", "--shard", "5/4"]), "write a shard as NUMBER/TOTAL");
     told(rcsim(&["explore", "lessons/hello", "--seeds", "3", "--shard", "1/4"]), "not enough for 4 shards");
     let (one, other, both) = (folder("of-one"), folder("of-other"), folder("of-both"));
