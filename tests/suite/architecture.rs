@@ -78,11 +78,7 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows("check", &["protocol", "observe"], &["indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["petgraph", "serde_json", "textwrap"]),
-    arrows(
-        "runner",
-        &["engine", "protocol", "observe", "world", "check", "scenario"],
-        &["litemap", "serde_json"],
-    ),
+    arrows("runner", &["engine", "protocol", "observe", "world", "check", "scenario"], &["litemap"]),
     arrows("election", &["protocol", "observe", "node"], &["xxhash-rust"]),
     arrows(
         "explore",

@@ -21,11 +21,17 @@ fn options(seed: u64) -> Options {
     Options { keep: Keep::Nothing, ..Options::seeded(seed) }
 }
 
-/// Drawing panics if a scenario is not valid.
+/// Draws a scenario, and checks that the parser accepts its file and reads the same from it.
+fn valid_plan(template: &Scenario, seed: u64) -> Scenario {
+    let drawn = plan(template, seed);
+    assert_eq!(parse(&drawn.to_json(), "drawn"), drawn, "seed {seed}");
+    drawn
+}
+
 #[test]
 fn drawn_scenarios_are_valid_and_use_every_kind_of_fault() {
     let scenario = template("{}");
-    let drawn = (1..=300).flat_map(|seed| plan(&scenario, seed).timeline);
+    let drawn = (1..=300).flat_map(|seed| valid_plan(&scenario, seed).timeline);
     let kinds: BTreeSet<ActionKind> = drawn.map(|entry| entry.action.kind()).collect();
     let unused: Vec<_> =
         ActionKind::ALL.into_iter().filter(|kind| kind.is_fault() && !kinds.contains(kind)).collect();
@@ -38,7 +44,7 @@ fn drawn_scenarios_are_valid_for_extreme_node_timeouts_and_mixed_versions() {
         let mut scenario =
             template(&format!(r#"{{ "settings": {{ "cluster-node-timeout": "{timeout}" }} }}"#));
         scenario.nemesis.as_mut().expect("it has one").versions = Version::EXTREMES.to_vec();
-        let nodes = (1..=60).flat_map(|seed| plan(&scenario, seed).cluster.nodes);
+        let nodes = (1..=60).flat_map(|seed| valid_plan(&scenario, seed).cluster.nodes);
         assert_eq!(nodes.filter_map(|node| node.version).collect::<BTreeSet<_>>().len(), 2, "{timeout}");
     }
 }
@@ -63,7 +69,7 @@ fn atomic_slot_migration_is_drawn_for_the_versions_that_have_it() {
         [("redis-7.4", None), ("redis-8", Some("MIGRATION")), ("valkey-9.0", Some("MIGRATESLOTS"))]
     {
         let scenario = template(&format!(r#"{{ "version": "{version}" }}"#));
-        let drawn: String = (1..=40).map(|seed| plan(&scenario, seed).to_json()).collect();
+        let drawn: String = (1..=40).map(|seed| valid_plan(&scenario, seed).to_json()).collect();
         let used =
             ["MIGRATION", "MIGRATESLOTS"].into_iter().filter(|it| drawn.contains(&format!("\"{it}\"")));
         assert_eq!(Vec::from_iter(used), Vec::from_iter(word), "{version}");

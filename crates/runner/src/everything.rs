@@ -5,8 +5,8 @@
 //! states common. Each scenario uses only a few kinds of episodes, of one theme (swarm testing). Most episodes hit one shard. And an
 //! episode often starts at an event that the episode before it causes, at the node where the event happens.
 //!
-//! The generator never looks at the rules that are switched off. It writes the scenario as JSON, so every drawn
-//! scenario passes the same checks as a file.
+//! The generator never looks at the rules that are switched off. A test checks that drawn scenarios pass the same
+//! checks as a file.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -14,11 +14,13 @@
 //! | [`themes`] | the ranges from which scenarios are drawn |
 //! | [`setup`] | nodes, settings, devices and clients |
 //! | [`busy_slots`] | the slots that clients write to, and the slots of each master |
+//! | [`actions`] | actions and expectations with the defaults of a file |
 //! | [`script`] | the timeline under construction, and the choice of victims |
 //! | [`episodes`] | the table of all episodes, and their sequence |
 //! | [`faults`], [`operations`], [`slot_moves`], [`atomic_moves`], [`races`], [`redirects`] | the episodes |
 //! | [`drills`] | an episode of procedures and faults with known outcomes |
 
+mod actions;
 mod atomic_moves;
 mod busy_slots;
 mod dice;
@@ -33,8 +35,7 @@ mod setup;
 mod slot_moves;
 mod themes;
 
-use rcsim_scenario::{Colour, Scenario};
-use serde_json::{Value, json};
+use rcsim_scenario::Scenario;
 
 use crate::random_fault::Choices;
 use dice::Dice;
@@ -44,36 +45,13 @@ use setup::Setup;
 /// Draws a scenario. The version, settings, missing rules and limits of `template` are kept, and so are the
 /// versions of its nemesis.
 pub fn draw_everything(template: &Scenario, choices: &mut dyn Choices) -> Scenario {
-    let text = draw_json(template, &mut Dice::new(choices)).to_string();
-    let mut drawn = rcsim_scenario::parse(&text, "the drawn scenario", &crate::vocabulary())
-        .unwrap_or_else(|errors| panic!("a drawn scenario must be valid:\n{}", errors.render(Colour::Plain)));
+    let mut dice = Dice::new(choices);
+    let (setup, scenario) = Setup::draw(template, &mut dice);
+    let mut script = Script::new(&setup, &mut dice, scenario);
+    episodes::draw(&mut script);
+    let mut drawn = script.finish();
     let given = &template.cluster.settings;
     drawn.cluster.settings.retain(|(name, _)| given.iter().all(|(other, _)| other != name));
     drawn.cluster.settings.extend(given.iter().cloned());
-    drawn.cluster.without = template.cluster.without;
-    let Scenario { name, cluster, clients, network, disk, process, timeline, expect, until, .. } = drawn;
-    let name = format!("{}: {name}", template.name);
-    Scenario {
-        name,
-        cluster,
-        clients,
-        network,
-        disk,
-        process,
-        timeline,
-        expect,
-        until,
-        nemesis: None,
-        ..template.clone()
-    }
-}
-
-fn draw_json(template: &Scenario, dice: &mut Dice<'_>) -> Value {
-    let (setup, mut scenario) = Setup::draw(template, dice);
-    let mut script = Script::new(&setup, dice);
-    episodes::draw(&mut script);
-    let (timeline, until) = script.finish();
-    scenario["timeline"] = json!(timeline);
-    scenario["until"] = json!(until);
-    scenario
+    drawn
 }

@@ -69,7 +69,7 @@ pub use diagnostic::{Colour, Diagnostic, Diagnostics, Severity};
 pub use encoding::{NotText, decode};
 pub use limits::{limited_duration, read_limited};
 pub use model::*;
-pub use read::Vocabulary;
+pub use read::{Vocabulary, parse_target, restart_after};
 pub use reference::reference;
 pub use rules::{UnknownRule, unknown as unknown_rule};
 pub use schema::{schema, schema_text};

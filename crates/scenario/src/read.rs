@@ -27,7 +27,9 @@ use crate::model::{Anchor, Entry, Member, RestartChange, Span};
 use crate::source::TreeNode;
 use crate::suggest::nearest;
 
+pub use restart::restart_after;
 pub(crate) use root::scenario;
+pub use target::parse_target;
 
 /// Names that are defined outside of the scenario.
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,9 +1,9 @@
 //! Episodes in which the servers move the busy slots by themselves (DV-24).
 
 use rcsim_protocol::{Change, Version};
-use serde_json::json;
+use rcsim_scenario::Action;
 
-use super::dice::ms;
+use super::actions::{Interruption, LinkFault, host, isolate, partition, pause, stop};
 use super::script::Script;
 
 /// The commands for atomic slot migration. Neither family understands the other's.
@@ -71,14 +71,14 @@ impl AtomicMove {
         let replica = format!("one-of:replicas-of:{end}");
         match script.dice.between(0, if script.setup.replicas > 0 { 11 } else { 7 }) {
             0 | 1 => {
-                let action = script.dice.pick(&["crash", "power-off", "pause", "stop"]);
-                script.add_for(json!({ action: end }), length_ms);
+                let action =
+                    script.dice.pick::<Interruption>(&[Action::Crash, Action::PowerOff, pause, stop]);
+                script.add_for(action(host(end)), length_ms);
             }
-            2 => script.add_for(json!({ "partition": [[self.source], [self.target]] }), length_ms),
-            3 => script.add_for(json!({ "partition": [[end], ["*"]] }), 3 * length_ms),
+            2 => script.add_for(partition(vec![host(&self.source)], vec![host(&self.target)]), length_ms),
+            3 => script.add_for(isolate(end), 3 * length_ms),
             4 => {
-                let fault = json!({ "between": [self.source, self.target], "reset": true });
-                script.add_for(json!({ "network": fault }), 10);
+                script.add_for(LinkFault::reset().between(&self.source, &self.target), 10);
             }
             5 if script.setup.atomic_dialect == Some(Dialect::Valkey) => {
                 script.command(end, "CLUSTER CANCELSLOTMIGRATIONS")
@@ -95,7 +95,7 @@ impl AtomicMove {
                 let option = script.dice.pick(&["", "", " FORCE", " TAKEOVER"]);
                 script.command(&replica, &format!("CLUSTER FAILOVER{option}"));
             }
-            10 => script.add_for(json!({ "crash": replica }), 10),
+            10 => script.add_for(Action::Crash(host(&replica)), 10),
             _ => script.command(end, "CLIENT KILL TYPE replica"),
         }
     }
@@ -112,8 +112,7 @@ pub(super) fn planned(script: &mut Script<'_, '_>) {
 /// A migration over a slow link, with up to three mishaps during its few round trips.
 pub(super) fn disturbed(script: &mut Script<'_, '_>) {
     let (planned, latency_ms) = (AtomicMove::draw(script), script.dice.on_log_scale(10, 500));
-    let fault = json!({ "between": [planned.source, planned.target], "latency": ms(latency_ms) });
-    script.add_for(json!({ "network": fault }), 16 * latency_ms);
+    script.add_for(LinkFault::delay(latency_ms).between(&planned.source, &planned.target), 16 * latency_ms);
     planned.start(script);
     let mishaps = script.dice.between(1, 3);
     for _ in 0..mishaps {

@@ -59,8 +59,8 @@ impl BusySlots {
         self.are_alone || self.pair == LOWEST
     }
 
-    /// The slots of each master, as a scenario writes them; empty if the masters have their default shares.
-    pub(super) fn shares(&self, masters: u64) -> Vec<String> {
+    /// The slots of each master; empty if the masters have their default shares.
+    pub(super) fn shares(&self, masters: u64) -> Vec<SlotSet> {
         if masters == 1 || (self.pair == LOWEST && !self.are_alone) {
             return Vec::new();
         }
@@ -78,7 +78,7 @@ impl BusySlots {
                     _ => _ = slots.remove(slot(number)),
                 }
             }
-            slots.to_string().replace(' ', ",")
+            slots
         };
         (0..masters).map(slots_of).collect()
     }
@@ -107,7 +107,9 @@ mod tests {
 
     #[test]
     fn the_first_master_gets_the_busy_slots_out_of_any_share() {
-        let shares = |are_alone| BusySlots { pair: OTHERS[2], are_alone }.shares(3);
+        let text = |slots: &SlotSet| slots.to_string().replace(' ', ",");
+        let shares =
+            |are_alone| Vec::from_iter(BusySlots { pair: OTHERS[2], are_alone }.shares(3).iter().map(text));
         assert_eq!(shares(false), ["0-5461,6400,12351", "5462-6399,6401-10923", "10924-12350,12352-16383"]);
         assert_eq!(shares(true), ["6400,12351", "0-6399,6401-8191", "8192-12350,12352-16383"]);
     }

@@ -1,5 +1,7 @@
 //! Random values of the usual forms. The smallest choice always gives the simplest value, so that proptest can shrink.
 
+use rcsim_scenario::Span;
+
 use crate::random_fault::Choices;
 
 /// A source of random values.
@@ -42,7 +44,7 @@ impl<'a> Dice<'a> {
     }
 }
 
-/// A duration in ms as a scenario writes it.
-pub(super) fn ms(duration_ms: u64) -> String {
-    format!("{duration_ms}ms")
+/// A duration in ms.
+pub(super) const fn ms(duration_ms: u64) -> Span {
+    Span::from_millis(duration_ms)
 }

@@ -27,9 +27,9 @@ mod restarts;
 mod slots;
 mod steps;
 
-use serde_json::{Value, json};
+use rcsim_scenario::{Action, Distribution, ProcessSpec, Scenario, Span, Target};
 
-use super::dice::Dice;
+use super::dice::{Dice, ms};
 use super::script::Script;
 use model::Model;
 
@@ -148,14 +148,18 @@ const SETTINGS: &[(&str, &[&str])] = &[
 ];
 
 /// Adapts a drawn cluster to the drills.
-pub(super) fn adapt(scenario: &mut Value, dice: &mut Dice<'_>) {
+pub(super) fn adapt(scenario: &mut Scenario, dice: &mut Dice<'_>) {
     for (name, values) in SETTINGS {
-        scenario["cluster"]["settings"][name] = json!(dice.pick(values));
+        let (settings, value) = (&mut scenario.cluster.settings, dice.pick(values).to_owned());
+        match settings.iter_mut().find(|(other, _)| other == name) {
+            Some(setting) => setting.1 = value,
+            None => settings.push(((*name).to_owned(), value)),
+        }
     }
     // No message overtakes its cause on another path, as in W-X-5.
-    scenario["network"] = json!({ "latency": { "uniform": ["400us", "700us"] } });
+    scenario.network.latency = Distribution::Uniform(Span::from_micros(400), Span::from_micros(700));
     // A snapshot lasts long enough for writes and further replicas to arrive meanwhile.
-    scenario["process"] = json!({ "save-per-key": "100ms" });
+    scenario.process = ProcessSpec { save_per_key: ms(100), ..ProcessSpec::default() };
 }
 
 /// Adds a few of these drills.
@@ -184,5 +188,5 @@ pub(super) fn run(script: &mut Script<'_, '_>, drills: &[Drill]) {
     comparison::compare_views(script, &model);
     script.label = None;
     // The run is long enough for every wait to reach its limit. Dead nodes cost nothing for the rest of that time.
-    script.add(json!({ "crash": "all" }));
+    script.add(Action::Crash(Target::All));
 }

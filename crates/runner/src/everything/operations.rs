@@ -1,8 +1,11 @@
 //! Episodes in which an operator changes roles, epochs, members or files. Nodes are chosen by their first role, so a
 //! command may reach a node whose role has changed since, as in real life.
 
-use serde_json::json;
+use rcsim_scenario::{
+    Action, DiskContents, Readiness, ReadyState, Rollout, RolloutAddress, RolloutOrder, Target,
+};
 
+use super::actions::{host, hosts, is_master};
 use super::dice::ms;
 use super::script::Script;
 
@@ -41,13 +44,13 @@ pub(super) fn planned_failover(script: &mut Script<'_, '_>) {
         script.roles.promoted.push(node.clone());
         script.command(&node, "CLUSTER FAILOVER");
         script.wait(2000);
-        script.add(json!({ "check": [{ "role": { "node": node, "is": "master" } }] }));
+        script.check(vec![is_master(&node)]);
     }
 }
 
 /// A planned failover as soon as the replicas have synchronised with their restarted masters, at offset 0.
 pub(super) fn failover_after_restart(script: &mut Script<'_, '_>) {
-    script.add_for(json!({ "crash": "masters" }), 10);
+    script.add_for(Action::Crash(Target::Masters), 10);
     // A full sync waits up to five seconds for further replicas.
     script.wait(7500);
     planned_failover(script);
@@ -117,7 +120,7 @@ pub(super) fn add_first_replicas(script: &mut Script<'_, '_>) {
         script.command(node, &format!("CLUSTER REPLICATE id-of:{}", script.master_of(shard)));
         if node == last_before_death {
             script.wait(2500);
-            script.add(json!({ "crash": script.setup.busy.master() }));
+            script.add(Action::Crash(host(&script.setup.busy.master())));
             let delay_ms = script.setup.timeout_ms + script.length_ms();
             script.wait(delay_ms);
         }
@@ -156,18 +159,30 @@ pub(super) fn rollout(script: &mut Script<'_, '_>) {
     let nodes: Vec<String> =
         (0..=script.setup.replicas).map(|position| script.setup.name(shard, position)).collect();
     let away_ms = script.dice.on_log_scale(100, 2 * script.setup.timeout_ms);
-    let mut rollout = json!({
-        "rollout": nodes,
-        "order": script.dice.pick(&["replicas-first", "listed", "failover-first"]),
-        "ready": script.dice.pick(&["cluster-ok", "started", "synced"]),
-        "away": ms(away_ms),
-        "grace": "2s",
-    });
-    if !script.setup.versions.is_empty() {
-        rollout["version"] = json!(script.dice.pick(&script.setup.versions).name());
-    }
-    script.add(rollout);
-    script.wait(nodes.len() as u64 * (away_ms + 2000));
+    let rollout = Rollout {
+        nodes: hosts(&nodes),
+        order: script.dice.pick(&[
+            RolloutOrder::ReplicasFirst,
+            RolloutOrder::Listed,
+            RolloutOrder::FailoverFirst,
+        ]),
+        ready: Readiness::State(script.dice.pick(&[
+            ReadyState::ClusterOk,
+            ReadyState::Started,
+            ReadyState::Synced,
+        ])),
+        version: (!script.setup.versions.is_empty()).then(|| script.dice.pick(&script.setup.versions)),
+        away: ms(away_ms),
+        grace: ms(2000),
+        pre_stop: None,
+        disk: DiskContents::Kept,
+        address: RolloutAddress::Same,
+        settings: Vec::new(),
+        min_ready: ms(0),
+    };
+    let length_ms = nodes.len() as u64 * (away_ms + 2000);
+    script.add_rollout(&rollout, nodes);
+    script.wait(length_ms);
 }
 
 /// A client that knows nothing about slots writes to some node.

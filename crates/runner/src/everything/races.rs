@@ -1,19 +1,21 @@
 //! Episodes in which a fault is already active when the busy shard changes its master, its slots or its files.
 //! Independent episodes rarely overlap in this way.
 
-use serde_json::json;
+use rcsim_protocol::bus::MessageKind::{AuthAck, AuthRequest};
+use rcsim_scenario::Traffic::Bus;
+use rcsim_scenario::{Action, FsyncFault, Target};
 
-use super::dice::ms;
+use super::actions::{DiskFault, Interruption, LinkFault, cut, group, host, partition, pause, restart};
 use super::script::Script;
 
 /// A replica misses the last writes of its master, which then dies.
 pub(super) fn lagging_replica(script: &mut Script<'_, '_>) {
     let (master, replica) = (script.setup.busy.master(), script.busy_replica());
-    script.add_for(json!({ "cut": { "from": master, "to": replica } }), 50);
+    script.add_for(cut(&master, &replica), 50);
     write(script, &master, "late");
     script.wait(40);
     let length_ms = 3 * script.setup.timeout_ms + script.length_ms();
-    script.add_for(json!({ "power-off": master }), length_ms);
+    script.add_for(Action::PowerOff(host(&master)), length_ms);
 }
 
 /// The votes of a forced failover are so late that they arrive during the replica's next attempt.
@@ -31,14 +33,14 @@ pub(super) fn late_votes(script: &mut Script<'_, '_>) {
 pub(super) fn frozen_voter(script: &mut Script<'_, '_>) {
     let (replica, shard) = (script.busy_replica(), script.shard_other_than(0));
     let voter = script.master_of(shard);
-    script.add(json!({ "crash": script.setup.busy.master() }));
-    script.add(json!({ "pause": voter }));
+    script.add(Action::Crash(host(&script.setup.busy.master())));
+    script.add(pause(host(&voter)));
     script.command(&replica, "CLUSTER FAILOVER FORCE");
     script.wait((4 * script.setup.timeout_ms).max(4000) + 500);
     script.command(&replica, "CLUSTER FAILOVER FORCE");
     let delay_ms = script.dice.between(0, 500);
     script.wait(delay_ms);
-    script.add(json!({ "resume": voter }));
+    script.add(Action::Resume(host(&voter)));
 }
 
 /// Masters take new config epochs shortly before or during a slow election.
@@ -56,23 +58,21 @@ pub(super) fn contested_epoch(script: &mut Script<'_, '_>) {
 
 /// Delays either the vote requests of a replica, or the votes for it.
 fn delay_election(script: &mut Script<'_, '_>, replica: &str, latency_ms: u64) {
-    let (between, messages) = script.dice.pick(&[([replica, "*"], "auth-req"), (["*", replica], "auth-ack")]);
-    let fault =
-        json!({ "between": between, "latency": ms(latency_ms), "one-way": true, "messages": messages });
-    script.add_for(json!({ "network": fault }), 1000);
+    let (from, to, kind) = script.dice.pick(&[(replica, "*", AuthRequest), ("*", replica, AuthAck)]);
+    script.add_for(LinkFault::delay(latency_ms).only(&[Bus(kind)]).one_way().between(from, to), 1000);
 }
 
 /// A replica replaces its dead master, and dies right after its promotion. Then one of the two comes back.
 pub(super) fn doomed_successor(script: &mut Script<'_, '_>) {
     let (master, replica) = (script.master_of(0), script.busy_replica());
-    script.add(json!({ "crash": master }));
+    script.add(Action::Crash(host(&master)));
     script.command(&replica, "CLUSTER FAILOVER FORCE");
     script.start_at_event("promoted");
     script.wait(5);
-    script.add(json!({ "power-off": "it" }));
+    script.add(Action::PowerOff(Target::It));
     script.wait(300);
     let survivor = script.dice.pick(&[master, replica]);
-    script.add(json!({ "restart": survivor }));
+    script.add(restart(host(&survivor)));
 }
 
 /// A manual failover while the replica is cut off from the voters, or from another replica.
@@ -86,7 +86,7 @@ pub(super) fn unheard_failover(script: &mut Script<'_, '_>) {
             .collect(),
     };
     let length_ms = script.dice.between(1000, 8000);
-    script.add_for(json!({ "partition": [[replica], others] }), length_ms);
+    script.add_for(partition(vec![host(&replica)], group(&others)), length_ms);
     script.command(&replica, "CLUSTER FAILOVER");
     script.wait(length_ms);
 }
@@ -97,7 +97,7 @@ pub(super) fn split_brain(script: &mut Script<'_, '_>) {
     let length_ms = script.dice.between(1000, 3000);
     let nodes = (1..=script.setup.members()).map(|number| format!("n{number}"));
     let others: Vec<String> = nodes.filter(|node| *node != master).collect();
-    script.add_for(json!({ "partition": [[master], others] }), length_ms);
+    script.add_for(partition(vec![host(&master)], group(&others)), length_ms);
     script.command(&replica, "CLUSTER FAILOVER FORCE");
     script.wait(300);
     for (node, most) in [(&master, 2), (&replica, 4)] {
@@ -113,8 +113,7 @@ pub(super) fn unheard_slot_move(script: &mut Script<'_, '_>) {
     let target_shard = script.shard_other_than(source_shard);
     let (source, target) = (script.master_of(source_shard), script.master_of(target_shard));
     let (witness, latency_ms) = (script.peer_of(&target), script.dice.on_log_scale(500, 4000));
-    let fault = json!({ "between": [target, witness], "latency": ms(latency_ms), "one-way": true });
-    script.add_for(json!({ "network": fault }), latency_ms);
+    script.add_for(LinkFault::delay(latency_ms).one_way().between(&target, &witness), latency_ms);
     hand_over_without_keys(script, 0, &source, &target);
     let delay_ms = script.dice.between(20, latency_ms);
     script.wait(delay_ms);
@@ -128,7 +127,7 @@ pub(super) fn stale_candidate(script: &mut Script<'_, '_>) {
         (script.busy_replica(), script.dice.pick(&[0, 1]), script.shard_other_than(0));
     let (source, target) = (script.master_of(0), script.master_of(shard));
     let length_ms = script.dice.between(400, 2 * script.setup.timeout_ms);
-    script.add_for(json!({ "cut": { "from": "*", "to": replica } }), length_ms);
+    script.add_for(cut("*", &replica), length_ms);
     hand_over_without_keys(script, slot, &source, &target);
     let delay_ms = script.dice.between(20, length_ms - 200);
     script.wait(delay_ms);
@@ -147,22 +146,23 @@ fn hand_over_without_keys(script: &mut Script<'_, '_>, slot: usize, source: &str
 
 /// A node dies while it saves nodes.conf to a slow disk.
 pub(super) fn interrupted_save(script: &mut Script<'_, '_>) {
-    let (node, call) = (script.member(), script.dice.pick(&["write", "fsync"]));
+    let (node, stall) =
+        (script.member(), script.dice.pick(&[DiskFault::StalledWrites, DiskFault::Fsync(FsyncFault::Stall)]));
     let stall_ms = script.dice.between(20, 200);
-    script.add_for(json!({ "disk": { "node": node, call: "stall" } }), stall_ms);
+    script.add_for(stall.at(&node), stall_ms);
     script.command(&node, "CLUSTER SAVECONFIG");
     script.wait(stall_ms / 2);
-    let action = script.dice.pick(&["crash", "crash", "power-off"]);
-    script.add_for(json!({ action: node }), stall_ms);
+    let action = script.dice.pick::<Interruption>(&[Action::Crash, Action::Crash, Action::PowerOff]);
+    script.add_for(action(host(&node)), stall_ms);
 }
 
 /// The disk of the busy master is full for a while; then the master restarts, and loads what it has written.
 pub(super) fn restart_after_full_disk(script: &mut Script<'_, '_>) {
     let (master, length_ms) = (script.setup.busy.master(), script.dice.on_log_scale(100, 1000));
-    script.add_for(json!({ "disk": { "node": master, "full": true } }), length_ms);
+    script.add_for(DiskFault::Full.at(&master), length_ms);
     let delay_ms = length_ms + script.dice.between(1000, 5000);
     script.wait(delay_ms);
-    script.add_for(json!({ "crash": master }), 10);
+    script.add_for(Action::Crash(host(&master)), 10);
     script.wait(2000);
 }
 

@@ -4,8 +4,7 @@
 //! The expected replies come from a small model of the slot, which knows where each key is. That holds only without
 //! faults and without other clients.
 
-use serde_json::json;
-
+use super::actions::{cli, equals, fails_with};
 use super::busy_slots::BusySlots;
 use super::script::Script;
 
@@ -184,12 +183,12 @@ impl SlotModel {
 
     fn send(&self, script: &mut Script<'_, '_>, role: Role, line: &str, expected: Expected) {
         let reply = match expected {
-            Expected::Ok => json!("OK"),
-            Expected::Count(count) => json!(count.to_string()),
-            Expected::Error(text) => json!({ "error": text }),
+            Expected::Ok => equals("OK"),
+            Expected::Count(count) => equals(count),
+            Expected::Error(text) => fails_with(text),
         };
         script.command(&self.names[role as usize], line);
-        script.expect("reply", reply);
+        script.expect_reply(reply);
         script.wait(50);
     }
 
@@ -200,9 +199,10 @@ impl SlotModel {
             Expected::Count(count) => format!("(integer) {count}"),
             Expected::Error(text) => format!("(error) {text}"),
         };
-        let lines: Vec<&str> = ["ASKING"].into_iter().chain(expected.iter().map(|_| line)).collect();
-        script.add(json!({ "cli": format!("-h {}", self.names[role as usize]), "types": lines }));
-        script.expect("prints", [&Expected::Ok].into_iter().chain(expected).map(printed).collect());
+        let lines: Vec<String> =
+            ["ASKING"].into_iter().chain(expected.iter().map(|_| line)).map(str::to_owned).collect();
+        script.add(cli("cli".to_owned(), &format!("-h {}", self.names[role as usize]), lines.clone()));
+        script.expect_result(None, [&Expected::Ok].into_iter().chain(expected).map(printed).collect());
         // Typing a line takes a second.
         script.wait(1000 * lines.len() as u64 + 1100);
     }

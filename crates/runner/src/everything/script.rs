@@ -1,29 +1,14 @@
 //! The timeline under construction: when the next entry acts, how long faults last, and which nodes they hit.
 
-use serde_json::{Value, json};
+use rcsim_scenario::{
+    Action, Awaited, Entry, Expectation, ReplyPattern, RestartChange, Rollout, Scenario, Span, Target, When,
+};
 
+use super::actions::{cli, command, event, host, list, pause, restart};
 use super::dice::{Dice, ms};
 use super::setup::Setup;
 use super::themes::Sequence;
 use crate::nemesis::ID_PREFIX;
-
-/// The start of an entry.
-enum Start {
-    At {
-        time_ms: u64,
-    },
-    /// After an earlier entry: at the first event of this name, or without a name at once; then after a delay.
-    After {
-        entry: String,
-        event: Option<&'static str>,
-        delay_us: u64,
-    },
-    /// After a trigger, which is the entry's `when`, and a delay.
-    When {
-        trigger: Value,
-        delay_us: u64,
-    },
-}
 
 /// The roles that the operator believes the nodes have. Faults and refused commands make them wrong.
 pub(super) struct Roles {
@@ -40,8 +25,11 @@ pub(super) struct Script<'a, 'd> {
     pub(super) setup: &'a Setup,
     pub(super) dice: &'a mut Dice<'d>,
     pub(super) roles: Roles,
-    entries: Vec<Value>,
-    next: Start,
+    scenario: Scenario,
+    /// The number of added entries, and the id of the last. Neither includes the steps that an entry is expanded to.
+    count: usize,
+    last_id: Option<String>,
+    next: When,
     /// An estimate of the time of the next entry, in ms; the time of an event is not known before the run.
     now_ms: u64,
     /// The earliest possible time of the last entry, in ms.
@@ -53,7 +41,7 @@ pub(super) struct Script<'a, 'd> {
 }
 
 impl<'a, 'd> Script<'a, 'd> {
-    pub(super) fn new(setup: &'a Setup, dice: &'a mut Dice<'d>) -> Script<'a, 'd> {
+    pub(super) fn new(setup: &'a Setup, dice: &'a mut Dice<'d>, scenario: Scenario) -> Script<'a, 'd> {
         let roles = Roles {
             busy_shards: [0, 0],
             master_positions: vec![0; setup.masters as usize],
@@ -63,8 +51,10 @@ impl<'a, 'd> Script<'a, 'd> {
             setup,
             dice,
             roles,
-            entries: Vec::new(),
-            next: Start::At { time_ms: 0 },
+            scenario,
+            count: 0,
+            last_id: None,
+            next: When::At(Span::ZERO),
             now_ms: 0,
             earliest_ms: 0,
             end_ms: 0,
@@ -73,61 +63,98 @@ impl<'a, 'd> Script<'a, 'd> {
     }
 
     /// Adds an entry. Unless the start is changed, the next entry follows it at once.
-    pub(super) fn add(&mut self, action: Value) {
-        let Value::Object(action) = action else { panic!("an action is an object, not {action}") };
-        let word = self.label.unwrap_or_else(|| action.keys().next().expect("an action has a key"));
-        let id = format!("{ID_PREFIX}{}-{word}", self.entries.len() + 1).replace('_', "-");
-        // A random entry may have no effect, so the scenario does not demand one.
-        let mut entry = json!({ "id": id, "must-fire": false });
-        match &self.next {
-            Start::At { time_ms } => entry["at"] = json!(ms(*time_ms)),
-            Start::After { entry: earlier, event, delay_us } => {
-                entry["when"] = json!({ "since": [earlier] });
-                entry["after"] = json!(format!("{delay_us}us"));
-                if let Some(event) = event {
-                    entry["when"]["event"] = json!(event);
-                }
-            }
-            Start::When { trigger, delay_us } => {
-                (entry["when"], entry["after"]) = (trigger.clone(), json!(format!("{delay_us}us")));
-            }
-        }
-        self.earliest_ms = match self.next {
-            Start::At { time_ms } => time_ms,
-            Start::After { delay_us, .. } | Start::When { delay_us, .. } => {
-                self.earliest_ms + delay_us / 1000
-            }
-        };
-        action.into_iter().for_each(|(key, value)| entry[key] = value);
-        self.entries.push(entry);
-        if !matches!(self.next, Start::At { .. }) {
-            self.next = Start::After { entry: id, event: None, delay_us: 0 };
-        }
-        self.end_ms = self.end_ms.max(self.now_ms);
+    pub(super) fn add(&mut self, action: Action) {
+        let entry = self.next_entry(action.kind().word(), action);
+        self.scenario.timeline.push(entry);
     }
 
-    /// Adds a fault that ends by itself.
-    pub(super) fn add_for(&mut self, mut action: Value, length_ms: u64) {
-        action["for"] = json!(ms(length_ms));
-        self.add(action);
+    /// Adds a fault that ends by itself; a process that it ends is restarted.
+    pub(super) fn add_for(&mut self, action: Action, length_ms: u64) {
+        let mut fault = self.next_entry(action.kind().word(), action);
+        let mut restart = None;
+        match fault.action.length_mut() {
+            Some(length) => *length = Some(ms(length_ms)),
+            None => restart = rcsim_scenario::restart_after(&fault, ms(length_ms)),
+        }
+        self.scenario.timeline.push(fault);
+        self.scenario.timeline.extend(restart);
         self.end_ms = self.end_ms.max(self.now_ms + length_ms);
+    }
+
+    /// Adds a restart with further changes.
+    pub(super) fn restart_with(&mut self, node: &str, change: RestartChange) {
+        let entry = self.next_entry("restart", restart(host(node)));
+        self.scenario.cluster.restart_changes.insert(entry.id.clone(), change);
+        self.scenario.timeline.push(entry);
+    }
+
+    /// Adds the steps of a rollout of these nodes.
+    pub(super) fn add_rollout(&mut self, rollout: &Rollout, nodes: Vec<String>) {
+        let mark = self.next_entry("rollout", Action::Check(Vec::new()));
+        let Scenario { cluster, timeline, .. } = &mut self.scenario;
+        let members = cluster.members();
+        timeline.extend(rollout.steps(mark, nodes, &members, &mut cluster.restart_changes));
+    }
+
+    /// Gives an action its id and its start.
+    fn next_entry(&mut self, word: &str, action: Action) -> Entry {
+        self.count += 1;
+        let id = format!("{ID_PREFIX}{}-{}", self.count, self.label.unwrap_or(word)).replace('_', "-");
+        let when = self.next.clone();
+        self.last_id = Some(id.clone());
+        match when {
+            When::Following { after, .. } => {
+                self.earliest_ms += after.as_millis();
+                self.follow_last(Awaited::Nothing, None, Span::ZERO);
+            }
+            When::At(time) => self.earliest_ms = time.as_millis(),
+            _ => unreachable!("an entry has a time, or follows another"),
+        }
+        self.end_ms = self.end_ms.max(self.now_ms);
+        // A random entry may have no effect, so the scenario does not demand one.
+        Entry { id, when, action, must_fire: false }
+    }
+
+    fn follow_last(&mut self, awaits: Awaited, within: Option<Span>, after: Span) {
+        self.next = When::Following { since: Vec::from_iter(self.last_id.clone()), awaits, within, after };
     }
 
     /// Sends a command, given as words with spaces between them.
     pub(super) fn command(&mut self, node: &str, line: &str) {
-        self.add(json!({ "command": { "node": node, "argv": line.split(' ').collect::<Vec<_>>() } }));
+        self.add(command(host(node), &Vec::from_iter(line.split(' '))));
     }
 
-    /// Adds an expectation to the last entry, unless settings or versions of the user might rightly change the result.
-    pub(super) fn expect(&mut self, key: &str, value: Value) {
-        if let Some(entry) = self.entries.last_mut().filter(|_| self.setup.is_standard) {
-            entry[key] = value;
+    pub(super) fn pause_clients(&mut self, length_ms: u64) {
+        self.add_for(
+            pause(list(self.setup.clients.iter().cloned().map(Target::Client).collect())),
+            length_ms,
+        );
+    }
+
+    /// The last action, to add an expectation; `None` if settings or versions of the user might rightly change its result.
+    fn checked_action(&mut self) -> Option<&mut Action> {
+        self.scenario.timeline.last_mut().filter(|_| self.setup.is_standard).map(|entry| &mut entry.action)
+    }
+
+    /// Expects this reply to the last entry, which is a command.
+    pub(super) fn expect_reply(&mut self, pattern: ReplyPattern) {
+        if let Some(Action::Command { reply, .. }) = self.checked_action() {
+            *reply = Some(pattern);
         }
     }
 
-    /// Checks expectations now, under the same condition as [`Script::expect`].
-    pub(super) fn check(&mut self, expectations: Vec<Value>) {
-        self.add(json!({ "check": if self.setup.is_standard { expectations } else { Vec::new() } }));
+    /// Expects an exit status, texts in the output, or both from the last entry, which is a program.
+    pub(super) fn expect_result(&mut self, status: Option<u8>, texts: Vec<String>) {
+        if let Some(Action::Cli { exit, prints, .. } | Action::Script { exit, prints, .. }) =
+            self.checked_action()
+        {
+            (*exit, *prints) = (status, texts);
+        }
+    }
+
+    /// Checks expectations now, under the same condition as [`Script::checked_action`].
+    pub(super) fn check(&mut self, expectations: Vec<Expectation>) {
+        self.add(Action::Check(if self.setup.is_standard { expectations } else { Vec::new() }));
     }
 
     /// Adds an entry that does nothing, from which a wait can begin.
@@ -141,27 +168,26 @@ impl<'a, 'd> Script<'a, 'd> {
     }
 
     pub(super) fn entry_count(&self) -> usize {
-        self.entries.len()
+        self.count
     }
 
     /// Runs redis-cli at a terminal of its own, so that it does not wait for earlier programs.
     pub(super) fn redis_cli(&mut self, arguments: &str) {
-        self.add(json!({ "cli": arguments, "as": format!("op{}", self.entries.len() + 1) }));
+        self.add(cli(format!("op{}", self.count + 1), arguments, Vec::new()));
     }
 
     /// Delays the next entry.
     pub(super) fn wait(&mut self, length_ms: u64) {
         self.now_ms += length_ms;
-        match &mut self.next {
-            Start::At { time_ms } => *time_ms += length_ms,
-            Start::After { delay_us, .. } | Start::When { delay_us, .. } => *delay_us += 1000 * length_ms,
+        if let When::At(time) | When::Following { after: time, .. } = &mut self.next {
+            *time = time.saturating_add(ms(length_ms));
         }
     }
 
     /// Starts the next entry at a fixed time, this long after the last entry.
     pub(super) fn start_after(&mut self, gap_ms: u64) {
         self.now_ms += gap_ms;
-        self.next = Start::At { time_ms: self.now_ms };
+        self.next = When::At(ms(self.now_ms));
     }
 
     /// Starts the next entry this long after all faults so far have ended.
@@ -170,19 +196,20 @@ impl<'a, 'd> Script<'a, 'd> {
     }
 
     /// Starts the next entry shortly after the first event of this name that follows the last entry.
-    pub(super) fn start_at_event(&mut self, event: &'static str) {
-        let Some(entry) = self.entries.last().and_then(|entry| entry["id"].as_str()) else { return };
-        let delay_us = if self.dice.one_in(2) { self.dice.on_log_scale(50, 200_000) } else { 0 };
-        self.next = Start::After { entry: entry.to_owned(), event: Some(event), delay_us };
-        self.now_ms += self.pace_ms();
+    pub(super) fn start_at_event(&mut self, name: &str) {
+        if self.last_id.is_some() {
+            let delay_us = if self.dice.one_in(2) { self.dice.on_log_scale(50, 200_000) } else { 0 };
+            self.follow_last(event(name, None, None), None, Span::from_micros(delay_us));
+            self.now_ms += self.pace_ms();
+        }
     }
 
     /// Starts the next entry when a trigger fires after the last entry, or at the latest `limit_ms` after that entry.
-    pub(super) fn start_when(&mut self, mut trigger: Value, limit_ms: u64) {
-        let Some(last) = self.entries.last() else { return };
-        (trigger["since"], trigger["within"]) = (json!([last["id"]]), json!(ms(limit_ms)));
-        self.next = Start::When { trigger, delay_us: 0 };
-        self.now_ms += limit_ms;
+    pub(super) fn start_when(&mut self, trigger: Awaited, limit_ms: u64) {
+        if self.last_id.is_some() {
+            self.follow_last(trigger, Some(ms(limit_ms)), Span::ZERO);
+            self.now_ms += limit_ms;
+        }
     }
 
     /// The time in which the part of the server that is tested reacts, in ms.
@@ -203,7 +230,9 @@ impl<'a, 'd> Script<'a, 'd> {
 
     /// The target of a fault: mostly the node of the triggering event, or a node of the busy shard.
     pub(super) fn victim(&mut self) -> String {
-        if matches!(self.next, Start::After { event: Some(_), .. }) && !self.dice.one_in(3) {
+        if matches!(self.next, When::Following { awaits: Awaited::Event { .. }, within: None, .. })
+            && !self.dice.one_in(3)
+        {
             return "it".to_owned();
         }
         match self.dice.between(0, 5) {
@@ -262,8 +291,8 @@ impl<'a, 'd> Script<'a, 'd> {
         self.dice.pick(&names.filter(|name| name != node).collect::<Vec<_>>())
     }
 
-    /// Returns the timeline and the end of the run, which leaves the cluster the time that the invariants allow.
-    pub(super) fn finish(mut self) -> (Vec<Value>, String) {
+    /// Returns the scenario. Its end leaves the cluster the time that the invariants allow.
+    pub(super) fn finish(mut self) -> Scenario {
         let timeout_ms = self.setup.timeout_ms;
         // Safety needs no long wait, and most runs do without it.
         let recovery_ms = if self.dice.one_in(self.setup.theme.recovery_rarity) {
@@ -274,8 +303,8 @@ impl<'a, 'd> Script<'a, 'd> {
         self.start_after_all(self.pace_ms() + 2500);
         // Clients cost more than the nodes do, and show nothing new while the cluster settles.
         if !self.setup.clients.is_empty() {
-            self.add_for(json!({ "pause": self.setup.clients }), recovery_ms);
+            self.pause_clients(recovery_ms);
         }
-        (self.entries, ms(self.now_ms + recovery_ms + 1))
+        Scenario { until: ms(self.now_ms + recovery_ms + 1), ..self.scenario }
     }
 }

@@ -1,8 +1,10 @@
 //! The cluster of a drawn scenario: nodes, settings, devices and clients.
 
 use rcsim_protocol::Version;
-use rcsim_scenario::Scenario;
-use serde_json::{Map, Value, json};
+use rcsim_scenario::{
+    ClientSpec, Cluster, Count, DiskSpec, Distribution, Expectation, NetworkSpec, NodeOverride, ProcessSpec,
+    Rate, Ratio, Scenario, Shift, SlotRange, Span,
+};
 
 use super::atomic_moves::Dialect;
 use super::busy_slots::BusySlots;
@@ -45,8 +47,8 @@ pub(super) struct Setup {
     pub(super) is_standard: bool,
     /// The version of all nodes, unless `versions` has some.
     pub(super) version: Version,
-    /// The drawn settings, by name.
-    settings: Value,
+    /// The drawn settings.
+    settings: Vec<(String, String)>,
     /// A replica that follows the master of another shard than its name suggests, and that master.
     moved_replica: Option<(String, String)>,
     pub(super) busy: BusySlots,
@@ -63,7 +65,7 @@ pub(super) struct Setup {
 
 impl Setup {
     /// Draws the setup, and returns it with its scenario, which has no timeline yet.
-    pub(super) fn draw(template: &Scenario, dice: &mut Dice<'_>) -> (Setup, Value) {
+    pub(super) fn draw(template: &Scenario, dice: &mut Dice<'_>) -> (Setup, Scenario) {
         let given_timeout = template.cluster.settings.iter().find(|(name, _)| name == "cluster-node-timeout");
         let versions = template.nemesis.as_ref().map_or(Vec::new(), |nemesis| nemesis.versions.clone());
         let only_version = [template.cluster.version];
@@ -84,7 +86,7 @@ impl Setup {
             is_formed: theme.sequence != Sequence::Overlapping || !dice.one_in(12),
             is_standard,
             version: template.cluster.version,
-            settings: Value::Null,
+            settings: Vec::new(),
             moved_replica: None,
             busy: BusySlots::USUAL,
             busy_replicas: Vec::new(),
@@ -97,45 +99,60 @@ impl Setup {
             setup.busy = BusySlots::draw(dice, setup.is_irregular() && masters > 1);
         }
         setup.draw_replicas(dice);
-        let mut scenario = json!({
-            "name": theme.name,
-            "cluster": {
-                "masters": setup.masters,
-                "replicas": setup.replicas,
-                "extra": setup.extra,
-                "formed": setup.is_formed,
-                "version": template.cluster.version.name(),
-                "settings": setup.draw_settings(dice),
-                "nodes": setup.draw_nodes(dice),
-            },
-            "clients": (0..setup.clients.len()).map(|index| setup.draw_client(index, dice)).collect::<Value>(),
-        });
+        let cluster = Cluster {
+            masters: masters as u16,
+            replicas: replicas as u16,
+            extra: setup.extra as u16,
+            formed: setup.is_formed,
+            version: template.cluster.version,
+            without: template.cluster.without,
+            settings: setup.draw_settings(dice),
+            nodes: setup.draw_nodes(dice),
+            ..Cluster::default()
+        };
+        let mut scenario = Scenario {
+            name: format!("{}: {}", template.name, theme.name),
+            cluster,
+            clients: (0..setup.clients.len()).map(|index| setup.draw_client(index, dice)).collect(),
+            network: NetworkSpec::default(),
+            disk: DiskSpec::default(),
+            process: ProcessSpec::default(),
+            timeline: Vec::new(),
+            nemesis: None,
+            expect: Vec::new(),
+            ..template.clone()
+        };
         if theme.sequence != Sequence::Orderly {
             setup.draw_devices(&mut scenario, dice);
         } else if !setup.clients.is_empty() && setup.versions.is_empty() {
             // MIGRATE to an older version fails, and an operator who goes on then loses keys.
-            scenario["expect"] = json!([{ "lost-acknowledged-writes": 0 }, { "linearizable": true }]);
+            let no_loss = Expectation::LostAcknowledgedWrites { count: Count::NONE, because: None };
+            scenario.expect = vec![no_loss, Expectation::Linearizable(true)];
         }
         (theme.adapt)(&mut scenario, dice);
-        setup.settings = scenario["cluster"]["settings"].clone();
+        setup.settings.clone_from(&scenario.cluster.settings);
         (setup, scenario)
     }
 
+    fn setting(&self, name: &str) -> Option<&str> {
+        self.settings.iter().find(|(other, _)| other == name).map(|(_, value)| value.as_str())
+    }
+
     pub(super) fn has_aof(&self) -> bool {
-        self.settings["appendonly"] == "yes"
+        self.setting("appendonly") == Some("yes")
     }
 
     pub(super) fn allows_replica_migration(&self) -> bool {
-        self.settings["cluster-allow-replica-migration"] != "no"
+        self.setting("cluster-allow-replica-migration") != Some("no")
     }
 
     /// The setting `cluster-port`; 0 means the client port plus 10000.
     pub(super) fn cluster_port(&self) -> &str {
-        self.settings["cluster-port"].as_str().unwrap_or("0")
+        self.setting("cluster-port").unwrap_or("0")
     }
 
     pub(super) fn requires_full_coverage(&self) -> bool {
-        self.settings["cluster-require-full-coverage"] != "no"
+        self.setting("cluster-require-full-coverage") != Some("no")
     }
 
     /// The number of masters and replicas.
@@ -172,93 +189,98 @@ impl Setup {
         }
     }
 
-    fn draw_settings(&self, dice: &mut Dice<'_>) -> Map<String, Value> {
-        let mut settings = Map::new();
-        settings.insert("cluster-node-timeout".into(), json!(ms(self.timeout_ms)));
+    /// Names and values are as CONFIG GET prints them.
+    fn draw_settings(&self, dice: &mut Dice<'_>) -> Vec<(String, String)> {
+        let mut settings = Vec::new();
+        let mut set = |name: &str, value: &str| settings.push((name.to_owned(), value.to_owned()));
+        set("cluster-node-timeout", &self.timeout_ms.to_string());
         // The default of 5 s makes every full sync outlast the episode that causes it.
         if !dice.one_in(5) {
-            settings.insert("repl-diskless-sync-delay".into(), json!("0"));
+            set("repl-diskless-sync-delay", "0");
         }
         let has_aof = dice.one_in(self.theme.aof_rarity);
         if has_aof {
-            settings.insert("appendonly".into(), json!("yes"));
+            set("appendonly", "yes");
         }
         if self.replicas > 0 && dice.one_in(16) {
-            settings.insert("min-replicas-to-write".into(), json!("1"));
+            set("min-replicas-to-write", "1");
         }
         for (name, rarity, values) in SETTINGS.iter().chain(AOF_SETTINGS.iter().filter(|_| has_aof)) {
             if dice.one_in(*rarity) {
-                settings.insert((*name).into(), json!(dice.pick(values)));
+                set(name, dice.pick(values));
             }
         }
         settings
     }
 
-    fn draw_nodes(&self, dice: &mut Dice<'_>) -> Vec<Value> {
-        let mut nodes: Vec<Value> =
-            (1..=self.members()).map(|it| json!({ "name": format!("n{it}") })).collect();
+    fn draw_nodes(&self, dice: &mut Dice<'_>) -> Vec<NodeOverride> {
+        let plain = |name| NodeOverride { name, ..NodeOverride::default() };
+        let mut nodes = Vec::from_iter((1..=self.members()).map(|it| plain(format!("n{it}"))));
         for (node, slots) in nodes.iter_mut().zip(self.busy.shares(self.masters)) {
-            node["slots"] = json!(slots);
+            let runs = slots.runs().into_iter();
+            node.slots = Some(
+                runs.map(|(first, last)| SlotRange { first: first.number(), last: last.number() }).collect(),
+            );
         }
-        if let Some((replica, master)) = &self.moved_replica {
-            nodes
-                .iter_mut()
-                .filter(|node| node["name"] == *replica)
-                .for_each(|node| node["replica-of"] = json!(master));
+        if let Some((replica, master)) = &self.moved_replica
+            && let Some(node) = nodes.iter_mut().find(|node| node.name == *replica)
+        {
+            node.replica_of = Some(master.clone());
         }
         if self.is_irregular() && dice.one_in(5) {
-            let (node, sign) = (dice.between(0, self.members() - 1), dice.pick(&["+", "+", "-"]));
-            nodes[node as usize]["clock"] =
-                json!({ "offset": format!("{sign}{}", ms(dice.on_log_scale(4000, 600_000))) });
+            let (node, back) = (dice.between(0, self.members() - 1), dice.pick(&[false, false, true]));
+            nodes[node as usize].clock.offset = Shift { back, by: ms(dice.on_log_scale(4000, 600_000)) };
         }
-        nodes.extend((1..=self.extra).map(|it| json!({ "name": format!("e{it}") })));
+        nodes.extend((1..=self.extra).map(|it| plain(format!("e{it}"))));
         for node in nodes.iter_mut().filter(|_| !self.versions.is_empty()) {
-            node["version"] = json!(dice.pick(&self.versions).name());
+            node.version = Some(dice.pick(&self.versions));
         }
-        nodes.retain(|node| node.as_object().is_some_and(|keys| keys.len() > 1));
+        nodes.retain(|node| *node != plain(node.name.clone()));
         nodes
     }
 
-    fn draw_client(&self, index: usize, dice: &mut Dice<'_>) -> Value {
-        let mut client = json!({
-            "name": self.clients[index],
-            "workload": dice.pick(self.theme.workloads),
-            "rate": format!("{}/s", dice.pick(self.theme.rates)),
-            "reads": if self.theme.sequence == Sequence::Orderly { "1/2" } else { "1/5" },
-            "keys": self.keys,
-            "life": ms(dice.on_log_scale(200, 8000)),
-        });
+    fn draw_client(&self, index: usize, dice: &mut Dice<'_>) -> ClientSpec {
+        let keys = self.keys as u32;
+        let mut client = ClientSpec {
+            workload: dice.pick(self.theme.workloads),
+            rate: Rate { count: dice.pick(self.theme.rates), per: Span::from_secs(1) },
+            reads: Ratio {
+                numerator: 1,
+                denominator: if self.theme.sequence == Sequence::Orderly { 2 } else { 5 },
+            },
+            keys,
+            life: ms(dice.on_log_scale(200, 8000)),
+            ..ClientSpec::named(&self.clients[index])
+        };
         if dice.one_in(6) {
-            client["keys"] = json!(4 * self.keys);
-            client["group"] = json!(2);
+            (client.keys, client.group) = (4 * keys, 2);
         } else {
-            client["prefix"] = json!(self.busy.prefix(index));
-            client["group"] = json!(self.keys);
+            (client.prefix, client.group) = (Some(self.busy.prefix(index).to_owned()), keys);
         }
         // The first client tends to stay with its master in a partition, and the second with the majority.
         if dice.one_in(4) == (index > 0) {
-            client["near"] = json!(self.name(0, dice.pick(&[0, 0, 0, 1]).min(self.replicas)));
+            client.near = Some(self.name(0, dice.pick(&[0, 0, 0, 1]).min(self.replicas)));
         }
         client
     }
 
-    fn draw_devices(&self, scenario: &mut Value, dice: &mut Dice<'_>) {
+    fn draw_devices(&self, scenario: &mut Scenario, dice: &mut Dice<'_>) {
         if dice.one_in(3) {
             // `--cluster create` takes about ten round trips per node, and must end before the first fault.
             let most_ms = if self.is_formed { u64::MAX } else { 50 };
-            let longest_ms = dice.on_log_scale(2, most_ms.min(self.timeout_ms / 16));
+            let longest = ms(dice.on_log_scale(2, most_ms.min(self.timeout_ms / 16)));
             // With a constant latency, symmetric decisions stay in step.
-            let shortest = if dice.one_in(2) { ms(longest_ms) } else { "200us".to_owned() };
-            scenario["network"] = json!({ "latency": { "uniform": [shortest, ms(longest_ms)] } });
+            let shortest = if dice.one_in(2) { longest } else { Span::from_micros(200) };
+            scenario.network.latency = Distribution::Uniform(shortest, longest);
         }
         if dice.one_in(self.theme.slow_disk_rarity + 1) {
-            scenario["process"] = json!({ "save-per-key": ms(dice.on_log_scale(16, 1000)) });
+            scenario.process.save_per_key = ms(dice.on_log_scale(16, 1000));
         }
         if dice.one_in(6) {
-            scenario["process"]["load-per-key"] = json!(ms(dice.on_log_scale(2, 100)));
+            scenario.process.load_per_key = ms(dice.on_log_scale(2, 100));
         }
         if dice.one_in(self.theme.slow_disk_rarity) {
-            scenario["disk"] = json!({ "fsync": { "uniform": ["1ms", ms(dice.on_log_scale(4, 64))] } });
+            scenario.disk.fsync = Distribution::Uniform(ms(1), ms(dice.on_log_scale(4, 64)));
         }
     }
 }

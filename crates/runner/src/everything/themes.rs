@@ -1,7 +1,10 @@
 //! The themes of drawn scenarios. A theme keeps a scenario to one part of the server, so that its episodes meet, and
 //! spends nothing on clients or waiting times that this part does not need.
 
-use serde_json::Value;
+use rcsim_scenario::Workload::{
+    Counters, Hashes, Lists, Locks, MultiKey, Queues, Registers, Sessions, Sets, Streams, Transactions,
+};
+use rcsim_scenario::{Scenario, Workload};
 
 use super::dice::Dice;
 use super::drills;
@@ -31,15 +34,15 @@ pub(super) struct Theme {
     pub(super) most_episodes: u64,
     pub(super) sequence: Sequence,
     /// The workloads of its clients.
-    pub(super) workloads: &'static [&'static str],
+    pub(super) workloads: &'static [Workload],
     /// Their rates, in operations per second.
-    pub(super) rates: &'static [u64],
+    pub(super) rates: &'static [u32],
     /// The disks are slow once in so many scenarios.
     pub(super) slow_disk_rarity: u32,
     /// Whether the theme is left out if the user has chosen settings or a mix of versions.
     pub(super) needs_standard_setup: bool,
     /// Changes the drawn scenario, before it gets its timeline.
-    pub(super) adapt: fn(&mut Value, &mut Dice<'_>),
+    pub(super) adapt: fn(&mut Scenario, &mut Dice<'_>),
 }
 
 /// The way in which episodes follow each other.
@@ -87,19 +90,19 @@ const FAILOVERS: Theme = Theme {
     most_episodes: 12,
     sequence: Sequence::Overlapping,
     workloads: &[
-        "registers",
-        "counters",
-        "counters",
-        "lists",
-        "multi-key",
-        "transactions",
-        "sessions",
-        "sessions",
-        "hashes",
-        "sets",
-        "queues",
-        "streams",
-        "locks",
+        Registers,
+        Counters,
+        Counters,
+        Lists,
+        MultiKey,
+        Transactions,
+        Sessions,
+        Sessions,
+        Hashes,
+        Sets,
+        Queues,
+        Streams,
+        Locks,
     ],
     rates: &[10, 3, 5, 20],
     slow_disk_rarity: 3,
@@ -177,7 +180,7 @@ const PERSISTENCE: Theme = Theme {
         INTERRUPTED_SAVE,
     ],
     most_episodes: 6,
-    workloads: &["counters", "lists", "lists", "transactions"],
+    workloads: &[Counters, Lists, Lists, Transactions],
     rates: &[20, 10, 40],
     slow_disk_rarity: 1,
     sequence: Sequence::Quick,
@@ -241,7 +244,7 @@ const MAINTENANCE: Theme = Theme {
     name: "planned maintenance",
     most_episodes: 3,
     // The check of the history needs reads of what other requests wrote.
-    workloads: &["registers", "counters", "multi-key", "transactions"],
+    workloads: &[Registers, Counters, MultiKey, Transactions],
     rates: &[20],
     shapes: &[(3, 1), (3, 0)],
     timeouts_ms: &[5000],

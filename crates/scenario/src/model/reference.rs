@@ -2,6 +2,8 @@
 //!
 //! The released types cannot get new variants or fields, so a reference is a name with a prefix.
 
+use std::collections::BTreeMap;
+
 use super::{Action, Entry, Scenario, Target, When};
 use crate::json::Json;
 use crate::keys::KeyValue;
@@ -22,6 +24,13 @@ pub struct RestartChange {
 }
 
 impl RestartChange {
+    /// Records it for the entry with this id, unless it changes nothing.
+    pub(crate) fn add_to(self, changes: &mut BTreeMap<String, RestartChange>, id: String) {
+        if self != RestartChange::default() {
+            changes.insert(id, self);
+        }
+    }
+
     /// Its keys in a `restart` entry.
     pub(crate) fn write_keys(&self) -> Vec<(String, Json)> {
         let settings = self.settings.write(&ValueKind::Settings).filter(|_| !self.settings.is_empty());

@@ -11,30 +11,30 @@ use crate::table::{ObjectSpec, ValueKind};
 
 object! {
     /// A rolling restart: the nodes restart one at a time, as in a StatefulSet or a maintenance window.
-    pub(crate) struct Rollout = "rollout" {
+    pub struct Rollout = "rollout" {
         /// The value selects the nodes to restart: `all`, node names, or a zone.
-        pub(crate) nodes: Target = required("rollout", r#""all""#),
+        pub nodes: Target = required("rollout", r#""all""#),
         /// The order in which the nodes restart.
-        pub(crate) order: RolloutOrder = with_default("order", r#""ordinal""#, r#""failover-first""#),
+        pub order: RolloutOrder = with_default("order", r#""ordinal""#, r#""failover-first""#),
         /// A script that runs before each node gets its SIGTERM. In the script, `redis-cli` talks to the node that is about to stop, and `$NODE` is that node's name.
-        pub(crate) pre_stop: Option<Script> = optional("pre-stop", r#""redis-cli save""#),
+        pub pre_stop: Option<Script> = optional("pre-stop", r#""redis-cli save""#),
         /// The time limit for the `pre-stop` script, and then again for the shutdown; after it the script or the
         /// process is killed.
-        pub(crate) grace: Span = with_default("grace", r#""30s""#, r#""10s""#),
+        pub grace: Span = with_default("grace", r#""30s""#, r#""10s""#),
         /// The downtime of each node, from the exit of the old process to the start of the new one.
-        pub(crate) away: Span = with_default("away", r#""5s""#, r#""20s""#),
+        pub away: Span = with_default("away", r#""5s""#, r#""20s""#),
         /// The disk contents that each new process starts with.
-        pub(crate) disk: DiskContents = with_default("disk", r#""kept""#, r#""empty""#),
+        pub disk: DiskContents = with_default("disk", r#""kept""#, r#""empty""#),
         /// The address that each new process listens on.
-        pub(crate) address: RolloutAddress = with_default("address", r#""same""#, r#""new""#),
+        pub address: RolloutAddress = with_default("address", r#""same""#, r#""new""#),
         /// The server version of the new processes. By default the version stays the same.
-        pub(crate) version: Option<Version> = optional("version", r#""valkey-9.1""#),
+        pub version: Option<Version> = optional("version", r#""valkey-9.1""#),
         /// Settings that change for the new processes.
-        pub(crate) settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "appendonly": "yes" }"#),
+        pub settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "appendonly": "yes" }"#),
         /// The condition that must hold after a restart before the next node is stopped. If the condition never holds, the rollout stalls.
-        pub(crate) ready: Readiness = with_default("ready", r#""cluster-ok""#, r#""synced""#),
+        pub ready: Readiness = with_default("ready", r#""cluster-ok""#, r#""synced""#),
         /// An extra wait after a node is ready, like `minReadySeconds`.
-        pub(crate) min_ready: Span = with_default("min-ready", r#""0s""#, r#""10s""#),
+        pub min_ready: Span = with_default("min-ready", r#""0s""#, r#""10s""#),
     }
 }
 
@@ -84,20 +84,22 @@ words! {
 
 object! {
     /// A script that decides whether a restarted node is ready.
-    pub(crate) struct ReadinessProbe = "readiness probe" {
+    pub struct ReadinessProbe = "readiness probe" {
         /// The node is ready when this script exits with 0. In the script, `redis-cli` talks to that node, and `$NODE`
         /// is its name.
-        pub(crate) script: Script = required("sh", r#""redis-cli ping | grep -q PONG""#),
+        pub script: Script = required("sh", r#""redis-cli ping | grep -q PONG""#),
         /// The pause before each attempt.
-        pub(crate) every: Span = with_default("every", r#""5s""#, r#""1s""#),
+        pub every: Span = with_default("every", r#""5s""#, r#""1s""#),
         /// An attempt that takes longer than this counts as failed.
-        pub(crate) timeout: Span = with_default("timeout", r#""1s""#, r#""5s""#),
+        pub timeout: Span = with_default("timeout", r#""1s""#, r#""5s""#),
     }
 }
 
 /// The condition that gates the next node of a rollout.
-pub(crate) enum Readiness {
+pub enum Readiness {
+    /// A state of the node or of the cluster.
     State(ReadyState),
+    /// A script.
     Probe(ReadinessProbe),
 }
 

@@ -12,57 +12,58 @@ pub(super) fn restart_id(fault: &str) -> String {
     format!("{fault}-restart")
 }
 
+/// The restart that the key `for` stands for on `fault`: its processes start again when they have been `away` for this
+/// time. `None` if the action has no target.
+pub fn restart_after(fault: &Entry, away: Span) -> Option<Entry> {
+    let target = *fault.action.targets().first()?;
+    let later = |time: &Span| time.saturating_add(away);
+    let when = match &fault.when {
+        When::Every { every, from, to, times } => {
+            When::Every { every: *every, from: later(from), to: to.as_ref().map(later), times: *times }
+        }
+        When::At(at) if fault.action.grace().is_none() => When::At(later(at)),
+        _ => {
+            let since = vec![format!("{END_OF}{}", fault.id)];
+            When::Following { since, awaits: Awaited::Nothing, within: None, after: away }
+        }
+    };
+    let who = match members(target).iter().all(|member| matches!(member, Target::Node(_) | Target::All)) {
+        true => target.clone(),
+        false => Target::Node(format!("{TARGETS_OF}{}", fault.id)),
+    };
+    let action = Action::Restart { who, disk: DiskContents::Kept, address: Address::Same };
+    Some(Entry { id: restart_id(&fault.id), when, action, must_fire: fault.must_fire })
+}
+
+/// The members of a list, or the target itself.
+pub(super) fn members(target: &Target) -> &[Target] {
+    if let Target::List(members) = target { members } else { std::slice::from_ref(target) }
+}
+
 impl Reading<'_> {
     /// The restart after a fault that ends processes for the time in `length`.
     pub(super) fn restart_after(&mut self, fault: &Entry, length: &TreeNode) -> Option<Entry> {
         let away: Span = length.text()?.parse().ok()?;
         let target = *fault.action.targets().first()?;
-        let members =
-            if let Target::List(members) = target { &members[..] } else { std::slice::from_ref(target) };
-        let mut refuse = |message: &str, help: &str| {
-            let error = self.diagnostics.error(code::KEYS_EXCLUDE, length.place, message.to_owned());
-            error.at(&length.pointer).help(help);
-            None
+        let (message, help) = if members(target).iter().any(|member| matches!(member, Target::Terminal(_))) {
+            ("a killed program cannot be restarted", "remove \"for\", or use \"pause\"")
+        } else if matches!(fault.when, When::Every { every, .. } if away >= every) {
+            ("the nodes would still be down when this entry repeats", "make \"for\" shorter than \"every\"")
+        } else {
+            return restart_after(fault, away);
         };
-        if members.iter().any(|member| matches!(member, Target::Terminal(_))) {
-            return refuse("a killed program cannot be restarted", "remove \"for\", or use \"pause\"");
-        }
-        let later = |time: &Span| time.saturating_add(away);
-        let when = match &fault.when {
-            When::Every { every, .. } if away >= *every => {
-                return refuse(
-                    "the nodes would still be down when this entry repeats",
-                    "make \"for\" shorter than \"every\"",
-                );
-            }
-            When::Every { every, from, to, times } => {
-                When::Every { every: *every, from: later(from), to: to.as_ref().map(later), times: *times }
-            }
-            When::At(at) if fault.action.grace().is_none() => When::At(later(at)),
-            _ => {
-                let since = vec![format!("{END_OF}{}", fault.id)];
-                When::Following { since, awaits: Awaited::Nothing, within: None, after: away }
-            }
-        };
-        let who = match members.iter().all(|member| matches!(member, Target::Node(_) | Target::All)) {
-            true => target.clone(),
-            false => Target::Node(format!("{TARGETS_OF}{}", fault.id)),
-        };
-        let action = Action::Restart { who, disk: DiskContents::Kept, address: Address::Same };
-        Some(Entry { id: restart_id(&fault.id), when, action, must_fire: fault.must_fire })
+        self.diagnostics
+            .error(code::KEYS_EXCLUDE, length.place, message.to_owned())
+            .at(&length.pointer)
+            .help(help);
+        None
     }
 
     /// Reads the keys of a `restart` entry that its action has no field for.
     pub(super) fn read_restart_change(&mut self, id: &str, node: &TreeNode) {
         let settings = node.get("settings").map(settings::read).unwrap_or_default();
         let old_address_of = node.get("old-address-of").and_then(TreeNode::text).map(str::to_owned);
-        self.add_restart_change(id.to_owned(), RestartChange { settings, old_address_of });
-    }
-
-    pub(super) fn add_restart_change(&mut self, id: String, change: RestartChange) {
-        if change != RestartChange::default() {
-            self.restart_changes.insert(id, change);
-        }
+        RestartChange { settings, old_address_of }.add_to(&mut self.restart_changes, id.to_owned());
     }
 
     /// Checks that the version of the new processes has the settings of a `restart` or `rollout` entry.

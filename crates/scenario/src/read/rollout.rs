@@ -1,11 +1,15 @@
 //! Expands a `rollout` into the entries of its steps. For the rollout `r` and the node `n1` their ids are
 //! `r-n1-failover`, `r-n1-pre-stop`, `r-n1-stop`, `r-n1-restart` and `r-n1-ready`, between the marks `r` and `r-done`.
 
+use std::collections::BTreeMap;
+
 use super::Reading;
+use super::restart::members;
 use crate::code;
 use crate::model::{
-    Action, Address, Awaited, END_OF, Entry, EventFilter, MemberRole, Readiness, ReadyState, RestartChange,
-    Rollout, RolloutAddress, RolloutOrder, Script, Span, State, TARGETS_OF, Target, When, shell_quoted,
+    Action, Address, Awaited, END_OF, Entry, EventFilter, Member, MemberRole, Readiness, ReadyState,
+    RestartChange, Rollout, RolloutAddress, RolloutOrder, Script, Span, State, TARGETS_OF, Target, When,
+    shell_quoted,
 };
 use crate::source::TreeNode;
 
@@ -37,6 +41,45 @@ struct Steps<'a> {
     next: (String, Span),
 }
 
+impl Rollout {
+    /// The entries for a rollout of `nodes`, which are `members` of the cluster. `mark` becomes the first entry, and
+    /// has the id and the time. Further changes of the restarts are added to `changes`.
+    pub fn steps(
+        &self,
+        mark: Entry,
+        mut nodes: Vec<String>,
+        members: &[Member],
+        changes: &mut BTreeMap<String, RestartChange>,
+    ) -> Vec<Entry> {
+        self.put_in_order(&mut nodes, members);
+        let id = mark.id.clone();
+        let mut steps =
+            Steps { id: &id, must_fire: mark.must_fire, next: (id.clone(), Span::ZERO), entries: vec![mark] };
+        for (index, name) in nodes.iter().enumerate() {
+            let previous = index.checked_sub(1).map(|before| nodes[before].clone());
+            let old_address_of = previous.filter(|_| self.address == RolloutAddress::Reused);
+            steps.add_hooks(self, name);
+            let restart = steps.add_restart(self, name);
+            RestartChange { settings: self.settings.clone(), old_address_of }.add_to(changes, restart);
+            steps.add_readiness(self, name);
+        }
+        steps.add(done_id(&id), Awaited::Nothing, Action::Check(Vec::new()));
+        steps.entries
+    }
+
+    fn put_in_order(&self, nodes: &mut [String], members: &[Member]) {
+        if self.order == RolloutOrder::Listed {
+            return;
+        }
+        let mut ranks = BTreeMap::new();
+        for (index, member) in members.iter().enumerate() {
+            let is_last = self.order != RolloutOrder::Ordinal && matches!(member.role, MemberRole::Master(_));
+            ranks.insert(&*member.name, (is_last, std::cmp::Reverse(index)));
+        }
+        nodes.sort_by_key(|name| ranks.get(name.as_str()).copied());
+    }
+}
+
 impl Reading<'_> {
     /// The entries for a rollout; `mark` has its id and its time.
     pub(super) fn expand_rollout(
@@ -51,48 +94,14 @@ impl Reading<'_> {
             error.help("add a second rollout with \"when\": { \"since\": [\"end-of:rollout-1\"] }");
             return None;
         }
-        let nodes = self.nodes_in_order(rollout, node.get("rollout")?)?;
-        let id = mark.id.clone();
-        let mut steps =
-            Steps { id: &id, must_fire: mark.must_fire, next: (id.clone(), Span::ZERO), entries: vec![mark] };
-        for (index, name) in nodes.iter().enumerate() {
-            let previous = index.checked_sub(1).map(|before| nodes[before].clone());
-            let old_address_of = previous.filter(|_| rollout.address == RolloutAddress::Reused);
-            steps.add_hooks(rollout, name);
-            let restart = steps.add_restart(rollout, name);
-            self.add_restart_change(
-                restart,
-                RestartChange { settings: rollout.settings.clone(), old_address_of },
-            );
-            steps.add_readiness(rollout, name);
-        }
-        steps.add(done_id(&id), Awaited::Nothing, Action::Check(Vec::new()));
-        Some(steps.entries)
-    }
-
-    fn nodes_in_order(&mut self, rollout: &Rollout, place: &TreeNode) -> Option<Vec<String>> {
-        let mut nodes = self.named_nodes(&rollout.nodes, place)?;
-        if rollout.order == RolloutOrder::Listed {
-            return Some(nodes);
-        }
-        let members = self.members.iter().enumerate();
-        let ranks: std::collections::BTreeMap<&str, _> = members
-            .map(|(index, member)| {
-                let is_last =
-                    rollout.order != RolloutOrder::Ordinal && matches!(member.role, MemberRole::Master(_));
-                (&*member.name, (is_last, std::cmp::Reverse(index)))
-            })
-            .collect();
-        nodes.sort_by_key(|name| ranks.get(name.as_str()).copied());
-        Some(nodes)
+        let nodes = self.named_nodes(&rollout.nodes, node.get("rollout")?)?;
+        Some(rollout.steps(mark, nodes, &self.members, &mut self.restart_changes))
     }
 
     /// The nodes of a target that must be known before the run, each once.
     pub(super) fn named_nodes(&mut self, target: &Target, place: &TreeNode) -> Option<Vec<String>> {
-        let members =
-            if let Target::List(members) = target { &members[..] } else { std::slice::from_ref(target) };
         let mut nodes = Vec::new();
-        for member in members {
+        for member in members(target) {
             match member {
                 Target::Node(name) if !name.starts_with(TARGETS_OF) => nodes.push(name.clone()),
                 Target::All => nodes.extend(self.nodes.clone()?),

@@ -7,6 +7,11 @@ use crate::source::TreeNode;
 use crate::table::{Allowed, ValueKind};
 use crate::words::{self, TARGET_WORDS};
 
+/// A target as a file writes it, where every name is that of a node; `None` if the text is no target.
+pub fn parse_target(text: &str) -> Option<Target> {
+    words::target(text).ok()
+}
+
 impl<'a> Reading<'a> {
     /// One target, or a list of them.
     pub(crate) fn target(&mut self, node: &TreeNode, kind: &ValueKind) -> Option<Target> {

@@ -1,34 +1,29 @@
 //! The entries that compare a settled cluster with the model.
 
-use serde_json::json;
-
 use super::model::{EMPTY_SLOT, Model, Shard, counter};
 use super::steps::{
     PORT, REPLY_MS, demand, demand_error, demand_in_session, demand_of_all, demand_output, demand_redirection,
 };
+use crate::everything::actions::{contains, equals, owns, within};
 use crate::everything::script::Script;
 
 /// Compares roles, slot owners and keys.
 pub(super) fn compare(script: &mut Script<'_, '_>, model: &Model) {
     let busy_slots = [0, 1].map(|slot| (script.setup.busy.number(slot), model.slots[slot].shard));
-    let owners = busy_slots.into_iter().chain([(EMPTY_SLOT.0, model.empty_slot_shard)]).map(
-        |(slot, shard)| json!({ "owner": { "slots": slot.to_string(), "is": model.shards[shard].master } }),
-    );
+    let owners = busy_slots
+        .into_iter()
+        .chain([(EMPTY_SLOT.0, model.empty_slot_shard)])
+        .map(|(slot, shard)| owns(&model.shards[shard].master, slot));
     script.check(model.shards.iter().flat_map(Shard::roles).chain(owners).collect());
     for (index, shard) in model.shards.iter().enumerate() {
-        demand_of_all(script, &shard.nodes(), "DBSIZE", json!(model.key_count(index).to_string()));
+        demand_of_all(script, &shard.nodes(), "DBSIZE", equals(model.key_count(index)));
     }
     let slot = script.dice.pick(&[0, 1]);
     let (number, expected) = (script.setup.busy.number(slot), &model.slots[slot]);
     let line = format!("CLUSTER COUNTKEYSINSLOT {number}");
-    demand_of_all(
-        script,
-        &model.shards[expected.shard].nodes(),
-        &line,
-        json!(expected.key_count().to_string()),
-    );
-    let (key, bounds) = (counter(script, slot), expected.ttl_bounds_s(script));
-    demand(script, model.owner(slot), &format!("TTL {key}"), json!({ "between": bounds }));
+    demand_of_all(script, &model.shards[expected.shard].nodes(), &line, equals(expected.key_count()));
+    let (key, [least, most]) = (counter(script, slot), expected.ttl_bounds_s(script));
+    demand(script, model.owner(slot), &format!("TTL {key}"), within(least, Some(most)));
     let (command, node) =
         (script.dice.pick(&["GET", "INCR"]), script.dice.pick(&model.nodes_except(model.owner(slot))));
     demand_error(script, &node, &format!("{command} {key}"), &format!("MOVED {number} "));
@@ -62,7 +57,7 @@ pub(super) fn compare_views(script: &mut Script<'_, '_>, model: &Model) {
     let nodes = model.nodes();
     script.wait(script.setup.heartbeat_round_ms());
     let sizes = format!("cluster_known_nodes:{}\r\ncluster_size:{}\r\n", nodes.len(), script.setup.masters);
-    demand_of_all(script, &nodes, "CLUSTER INFO", json!({ "contains": sizes }));
+    demand_of_all(script, &nodes, "CLUSTER INFO", contains(&sizes));
     let (shard, observer) = (model.draw_shard(script), script.dice.pick(&nodes));
     let Shard { master, replicas } = &model.shards[shard];
     // A node does not notice that its own address has changed (HS-10), so its own line is compared without the address.

@@ -1,19 +1,22 @@
 //! Drills in which nodes suspect a master, but no replica may replace it.
 
-use serde_json::json;
+use rcsim_scenario::{Action, State};
 
 use super::model::{Model, counter};
 use super::steps::{
     allow_failovers, configure, demand, demand_error, demand_of_all, heal, separate, settle, wait_until,
+};
+use crate::everything::actions::{
+    LinkFault, contains, equals, event, group, host, hosts, is_in, partition, pause,
 };
 use crate::everything::script::Script;
 
 /// A master is paused for less than the node timeout, and nobody may suspect it (CR-6.6).
 pub(super) fn pause_briefly(script: &mut Script<'_, '_>, model: &mut Model) {
     let (master, length_ms) = (model.owner(0), script.setup.timeout_ms.saturating_sub(100));
-    script.add_for(json!({ "pause": master }), length_ms + 1);
+    script.add_for(pause(host(master)), length_ms + 1);
     script.wait(length_ms);
-    let healthy = json!({ "contains": "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\n" });
+    let healthy = contains("cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\n");
     demand_of_all(script, &model.nodes_except(master), "CLUSTER INFO", healthy);
 }
 
@@ -29,12 +32,7 @@ pub(super) fn cut_master_from_minority(script: &mut Script<'_, '_>, model: &mut 
         separate(script, &master, &[&replicas[..], std::slice::from_ref(other)].concat());
         let length_ms = 3 * timeout_ms + 2000;
         script.wait(length_ms);
-        demand_of_all(
-            script,
-            &model.nodes(),
-            "CLUSTER INFO",
-            json!({ "contains": "cluster_slots_fail:0\r\n" }),
-        );
+        demand_of_all(script, &model.nodes(), "CLUSTER INFO", contains("cluster_slots_fail:0\r\n"));
         model.write(script);
         heal(script);
         // The replication links look healthy while TCP waits for its next retransmission.
@@ -54,16 +52,16 @@ pub(super) fn lose_reporter(script: &mut Script<'_, '_>, model: &mut Model) {
     script.wait(2 * timeout_ms);
     allow_failovers(script, &model.replicas(), false);
     separate(script, suspect, &[reporter]);
-    wait_until(script, json!({ "event": "failure-report", "node": witness, "about": suspect }));
-    demand(script, witness, &count_reports, json!("1"));
-    script.add(json!({ "pause": reporter }));
+    wait_until(script, event("failure-report", Some(witness), Some(suspect)));
+    demand(script, witness, &count_reports, equals("1"));
+    script.add(pause(host(reporter)));
     script.wait(3 * timeout_ms / 2);
-    demand(script, witness, &count_reports, json!("1"));
+    demand(script, witness, &count_reports, equals("1"));
     script.wait(timeout_ms / 2 + 1100);
-    demand(script, witness, &count_reports, json!("0"));
+    demand(script, witness, &count_reports, equals("0"));
     script.wait(timeout_ms + 2000);
     heal(script);
-    script.add(json!({ "resume": reporter }));
+    script.add(Action::Resume(host(reporter)));
     settle(script);
     allow_failovers(script, &model.replicas(), true);
 }
@@ -84,8 +82,8 @@ pub(super) fn isolate_shard(script: &mut Script<'_, '_>, model: &mut Model) {
     // Earlier failure reports expire before the shard suspects anybody.
     script.wait(timeout_ms + 1000);
     script.add(match is_refused {
-        true => json!({ "network": { "between": [shard.nodes(), others], "refuse": true, "reset": true } }),
-        false => json!({ "partition": [shard.nodes(), others] }),
+        true => LinkFault::reset_and_refuse().between_targets((hosts(&shard.nodes()), hosts(&others))),
+        false => partition(group(&shard.nodes()), group(&others)),
     });
     // Some versions pause between their connection attempts (DV-52).
     script.wait(3 * timeout_ms / 2 + timeout_ms / 20 + 500);
@@ -102,7 +100,7 @@ pub(super) fn isolate_shard(script: &mut Script<'_, '_>, model: &mut Model) {
         // The links are back at once, so only the rejoin delay remains (ST-7).
         script.wait(timeout_ms.clamp(500, 5000) + timeout_ms / 10 + 500);
         model.read(script, 0);
-        script.check(vec![json!({ "state": "cluster-ok", "node": shard.master })]);
+        script.check(vec![is_in(State::ClusterOk, Some(&shard.master))]);
     }
     settle(script);
     allow_failovers(script, &shard.replicas, true);

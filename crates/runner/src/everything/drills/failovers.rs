@@ -1,7 +1,9 @@
 //! Drills in which a master is lost.
 
 use rcsim_protocol::Change;
-use serde_json::json;
+use rcsim_protocol::bus::MessageKind::{AuthAck, AuthRequest, Fail};
+use rcsim_scenario::Traffic::Bus;
+use rcsim_scenario::{Action, Awaited, State};
 
 use super::full_syncs::resync_shard;
 use super::manual_failovers::promote;
@@ -10,7 +12,9 @@ use super::steps::{
     Outage, REPLY_MS, allow_failovers, configure, demand_error, heal, save_keys, separate, settle,
     slow_down_network, wait_between, wait_until,
 };
-use crate::everything::dice::ms;
+use crate::everything::actions::{
+    LinkFault, event, host, hosts, is_in, is_master, is_replica, pause, restart, states,
+};
 use crate::everything::script::Script;
 
 const VALIDITY_FACTOR: &str = "cluster-replica-validity-factor";
@@ -41,7 +45,7 @@ pub(super) fn lose_master(script: &mut Script<'_, '_>, model: &mut Model) {
     script.wait(script.setup.timeout_ms + 500);
     model.write(script);
     if outage == Outage::Partition {
-        script.check(vec![json!({ "state": "cluster-fail", "node": master })]);
+        script.check(vec![is_in(State::ClusterFail, Some(&master))]);
     }
     heal(script);
     bring_back_old_master(script, outage, &master, &replica);
@@ -73,7 +77,6 @@ fn hinder_failover(script: &mut Script<'_, '_>, model: &Model, replica: &str) {
     if matches!(hindrance, LostFailMessages | LostVoteRequest | LateVotes | SlowNetwork) {
         configure(script, replica, VALIDITY_FACTOR, "0");
     }
-    let between = ["*", replica];
     match hindrance {
         Hindrance::None => (),
         OldData => {
@@ -82,16 +85,15 @@ fn hinder_failover(script: &mut Script<'_, '_>, model: &Model, replica: &str) {
         }
         LostFailMessages => {
             let deaf = script.dice.pick(&[replica, "all"]);
-            script.add(json!({ "network": { "between": ["*", deaf], "drop": "fail", "one-way": true } }));
+            script.add(LinkFault::discard(Fail, None).one_way().between("*", deaf));
         }
         LostVoteRequest => {
-            let count = model.nodes().len() - 1;
-            script.add(json!({ "network": { "between": between, "drop": "auth-req", "count": count } }));
+            let count = model.nodes().len() as u64 - 1;
+            script.add(LinkFault::discard(AuthRequest, Some(count)).between("*", replica));
         }
         LateVotes => {
-            let latency = ms(9 * script.setup.timeout_ms / 20);
-            let fault = json!({ "between": between, "messages": "auth-ack", "latency": latency });
-            script.add(json!({ "network": fault }));
+            let latency_ms = 9 * script.setup.timeout_ms / 20;
+            script.add(LinkFault::delay(latency_ms).only(&[Bus(AuthAck)]).between("*", replica));
         }
         SlowNetwork => slow_down_network(script),
     }
@@ -104,8 +106,8 @@ fn bring_back_old_master(script: &mut Script<'_, '_>, outage: Outage, master: &s
     }
     if script.dice.one_in(3) {
         separate(script, master, &[successor]);
-        wait_until(script, json!({ "event": "reconfigured", "node": master }));
-        script.check(vec![json!({ "role": { "node": master, "is": "replica", "of": successor } })]);
+        wait_until(script, event("reconfigured", Some(master), None));
+        script.check(vec![is_replica(master, Some(successor))]);
         heal(script);
     }
 }
@@ -137,20 +139,20 @@ pub(super) fn refuse_old_replica(script: &mut Script<'_, '_>, model: &mut Model)
     let restarts = script.dice.one_in(3);
     if restarts {
         save_keys(script, std::slice::from_ref(&replica));
-        script.add(json!({ "pause": master }));
-        script.add_for(json!({ "crash": replica }), 10);
+        script.add(pause(host(&master)));
+        script.add_for(Action::Crash(host(&replica)), 10);
         script.wait(500);
         configure(script, &replica, VALIDITY_FACTOR, "10");
     } else {
         configure(script, &replica, VALIDITY_FACTOR, "1");
-        script.add(json!({ "network": { "between": [master, replica], "refuse": true, "reset": true } }));
+        script.add(LinkFault::reset_and_refuse().between(&master, &replica));
         // The limit is the ping period of at most 10 s and a node timeout. Ages count in whole seconds.
         script.wait(12_000 + timeout_ms);
-        script.add(json!({ "pause": master }));
+        script.add(pause(host(&master)));
     }
-    wait_until(script, json!({ "states": ["cluster-fail"], "node": replica }));
+    wait_until(script, Awaited::States { states: vec![State::ClusterFail], node: Some(host(&replica)) });
     script.wait(2 * timeout_ms + 3000);
-    script.check(vec![json!({ "role": { "node": replica, "is": "replica" } })]);
+    script.check(vec![is_replica(&replica, None)]);
     if script.dice.one_in(2) {
         demand_error(script, &replica, "CLUSTER FAILOVER", "ERR Master is down");
         promote(script, model, shard, &replica, " FORCE");
@@ -159,7 +161,7 @@ pub(super) fn refuse_old_replica(script: &mut Script<'_, '_>, model: &mut Model)
         allow_failovers(script, std::slice::from_ref(&replica), false);
     }
     heal(script);
-    script.add(json!({ "resume": master }));
+    script.add(Action::Resume(host(&master)));
     settle(script);
     allow_failovers(script, &[&rivals[..], std::slice::from_ref(&replica)].concat(), true);
     configure(script, &replica, VALIDITY_FACTOR, "10");
@@ -169,10 +171,10 @@ pub(super) fn refuse_old_replica(script: &mut Script<'_, '_>, model: &mut Model)
 pub(super) fn lose_majority(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(lost) = draw_lost_shards(script, model, script.setup.masters / 2 + 1) else { return };
     let masters: Vec<String> = lost.iter().map(|(shard, _)| model.shards[*shard].master.clone()).collect();
-    script.add(json!({ "pause": masters }));
+    script.add(pause(hosts(&masters)));
     script.wait(3 * script.setup.timeout_ms + 3000);
-    let replicas = lost.iter().map(|(_, replica)| json!({ "role": { "node": replica, "is": "replica" } }));
-    script.check(replicas.chain([json!({ "state": "cluster-fail" })]).collect());
+    let replicas = lost.iter().map(|(_, replica)| is_replica(replica, None));
+    script.check(replicas.chain([is_in(State::ClusterFail, None)]).collect());
     // After the first takeover there is a majority again.
     allow_failovers(script, &model.replicas(), false);
     let forbidden = model.replicas();
@@ -180,7 +182,7 @@ pub(super) fn lose_majority(script: &mut Script<'_, '_>, model: &mut Model) {
         promote(script, model, *shard, replica, " TAKEOVER");
         script.wait(100);
     }
-    script.add(json!({ "resume": masters }));
+    script.add(Action::Resume(hosts(&masters)));
     settle(script);
     allow_failovers(script, &forbidden, true);
 }
@@ -194,11 +196,11 @@ pub(super) fn lose_two_masters(script: &mut Script<'_, '_>, model: &mut Model) {
     wait_for_earlier_elections(script, model);
     allow_failovers(script, &rivals, false);
     lost.iter().for_each(|(_, replica)| configure(script, replica, VALIDITY_FACTOR, "0"));
-    script.add(json!({ "crash": masters }));
-    wait_until(script, json!({ "states": ["slots-covered"] }));
+    script.add(Action::Crash(hosts(&masters)));
+    wait_until(script, states(&[State::SlotsCovered]));
     lost.iter().for_each(|(shard, replica)| model.shards[*shard].promote(replica));
     script.wait(100);
-    script.add(json!({ "restart": masters }));
+    script.add(restart(hosts(&masters)));
     settle(script);
     allow_failovers(script, &rivals, true);
 }
@@ -223,15 +225,15 @@ pub(super) fn lose_shard(script: &mut Script<'_, '_>, model: &mut Model) {
     }
     wait_for_earlier_elections(script, model);
     save_keys(script, &nodes);
-    script.add(json!({ "crash": nodes }));
+    script.add(Action::Crash(hosts(&nodes)));
     script.wait(10);
-    script.add(json!({ "restart": replica }));
+    script.add(restart(host(&replica)));
     script.wait(600);
     promote(script, model, shard, &replica, " FORCE");
     // A replica that hears of its old master's demotion first may go on following that node (W-X-5).
     for returning in [&nodes[1..], &nodes[..]] {
         script.wait(1000);
-        script.add(json!({ "restart": returning }));
+        script.add(restart(hosts(returning)));
     }
 }
 
@@ -241,8 +243,8 @@ pub(super) fn wait_for_promotion(
     shard: usize,
     replica: &str,
 ) {
-    wait_until(script, json!({ "event": "promoted", "node": replica }));
-    script.check(vec![json!({ "role": { "node": replica, "is": "master" } })]);
+    wait_until(script, event("promoted", Some(replica), None));
+    script.check(vec![is_master(replica)]);
     model.shards[shard].promote(replica);
 }
 

@@ -1,7 +1,9 @@
 //! Drills in which an operator replaces a running master.
 
 use rcsim_protocol::Change;
-use serde_json::json;
+use rcsim_protocol::bus::MessageKind::{AuthAck, AuthRequest, MfStart};
+use rcsim_scenario::Target;
+use rcsim_scenario::Traffic::{Bus, Replication};
 
 use super::failovers::{wait_for_earlier_elections, wait_for_promotion};
 use super::model::{Model, counter};
@@ -9,7 +11,7 @@ use super::steps::{
     REPLY_MS, allow_failovers, demand_info, demand_late_error, demand_ok, demand_output, heal, separate,
     settle,
 };
-use crate::everything::dice::ms;
+use crate::everything::actions::{LinkFault, equals, group, partition, slow_loop};
 use crate::everything::script::Script;
 
 /// The time after which both ends give up a manual failover (MF-2).
@@ -30,7 +32,7 @@ pub(super) fn hand_over(script: &mut Script<'_, '_>, model: &mut Model) {
     }
     if script.dice.one_in(2) {
         // All votes arrive in one iteration of the event loop.
-        script.add_for(json!({ "slow": { "node": replica, "loop": "5ms" } }), 300);
+        script.add_for(slow_loop(&replica, 5), 300);
     }
     promote(script, model, shard, &replica, option);
     settle(script);
@@ -49,10 +51,10 @@ pub(super) fn hand_over_to_lagging_replica(script: &mut Script<'_, '_>, model: &
         (model.slots[0].shard, model.owner(0).to_owned(), script.dice.one_in(3));
     let lag_ms = script.dice.between(800, 2500) + if is_repeated { TIMEOUT_MS } else { 0 };
     wait_for_earlier_elections(script, model);
-    let between = [&master, &replica];
-    let fault =
-        json!({ "between": between, "messages": "replication", "latency": ms(lag_ms), "one-way": true });
-    script.add_for(json!({ "network": fault }), REPLY_MS);
+    script.add_for(
+        LinkFault::delay(lag_ms).only(&[Replication]).one_way().between(&master, &replica),
+        REPLY_MS,
+    );
     model.increment(script, 0);
     demand_ok(script, &master, &format!("SET {} 1 PX 300", script.setup.busy.key(0, "brief")));
     demand_ok(script, &replica, "CLUSTER FAILOVER");
@@ -80,15 +82,14 @@ pub(super) fn hand_over_to_lagging_replica(script: &mut Script<'_, '_>, model: &
 pub(super) fn hand_over_at_second_attempt(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some((shard, replica)) = model.draw_replica(script) else { return };
     wait_for_earlier_elections(script, model);
-    let lost = script.dice.pick(&["auth-req", "auth-ack", "mfstart"]);
-    script.add_for(json!({ "network": { "between": [replica, "*"], "drop": lost } }), TIMEOUT_MS + 500);
+    let lost = script.dice.pick(&[AuthRequest, AuthAck, MfStart]);
+    script.add_for(LinkFault::discard(lost, None).between(&replica, "*"), TIMEOUT_MS + 500);
     demand_ok(script, &replica, "CLUSTER FAILOVER");
     let other_shard = model.draw_other_shard(script, shard);
     if let Some(other) = model.shards[other_shard].draw_replica(script).filter(|_| script.dice.one_in(2)) {
         // A longer delay would hold up a PING, and the link would be closed (CR-6.2).
-        let (master, latency) = (&model.shards[other_shard].master, ms(2 * script.setup.timeout_ms / 5));
-        let fault = json!({ "between": [other, master], "messages": "mfstart", "latency": latency });
-        script.add_for(json!({ "network": fault }), REPLY_MS);
+        let (master, latency_ms) = (&model.shards[other_shard].master, 2 * script.setup.timeout_ms / 5);
+        script.add_for(LinkFault::delay(latency_ms).only(&[Bus(MfStart)]).between(&other, master), REPLY_MS);
         demand_ok(script, &other, "CLUSTER FAILOVER");
         model.shards[other_shard].promote(&other);
     }
@@ -107,7 +108,7 @@ pub(super) fn take_over(script: &mut Script<'_, '_>, model: &mut Model) {
     if script.dice.one_in(2) {
         cut_off.extend(model.busy_shard().replicas_except(&replica));
     }
-    script.add(json!({ "partition": [cut_off, ["*"]] }));
+    script.add(partition(group(&cut_off), vec![Target::Rest]));
     model.write_doomed_key(script);
     promote(script, model, shard, &replica, " TAKEOVER");
     script.wait(REPLY_MS);
@@ -130,6 +131,6 @@ pub(super) fn promote(
     option: &str,
 ) {
     script.command(replica, &format!("CLUSTER FAILOVER{option}"));
-    script.expect("reply", json!("OK"));
+    script.expect_reply(equals("OK"));
     wait_for_promotion(script, model, shard, replica);
 }

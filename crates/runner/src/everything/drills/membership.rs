@@ -1,14 +1,16 @@
 //! Drills in which a node joins, leaves, or changes its master or its address.
 
 use rcsim_protocol::Change;
-use serde_json::json;
+use rcsim_scenario::{Action, Address, RestartChange, State, Target};
 
 use super::model::{Model, counter};
 use super::steps::{
     PORT, REPLY_MS, allow_failovers, configure, demand, demand_error, demand_of_all, demand_ok,
     demand_output, demand_redirection, heal, save_keys, settle, wait_until,
 };
-use crate::everything::dice::ms;
+use crate::everything::actions::{
+    LinkFault, contains, equals, host, hosts, isolate, restart_at, restart_empty, states,
+};
 use crate::everything::script::Script;
 
 /// The time after which no node bans a forgotten node any more, in ms. Bans that spread last a little longer (GS-14, DV-3).
@@ -33,9 +35,9 @@ pub(super) fn rejoin(script: &mut Script<'_, '_>, model: &mut Model) {
     if script.setup.version.has(Change::MeetIsRepeated) {
         demand_ok(script, &node, "CLUSTER RESET SOFT");
     }
-    demand_of_all(script, &members, &format!("CLUSTER FORGET id-of:{node}"), json!("OK"));
+    demand_of_all(script, &members, &format!("CLUSTER FORGET id-of:{node}"), equals("OK"));
     script.wait(2 * script.setup.timeout_ms + 1000);
-    let known = json!({ "contains": format!("cluster_known_nodes:{}\r\n", members.len()) });
+    let known = contains(&format!("cluster_known_nodes:{}\r\n", members.len()));
     demand_of_all(script, &members, "CLUSTER INFO", known);
     match script.dice.between(0, 3) {
         0 => {
@@ -43,17 +45,17 @@ pub(super) fn rejoin(script: &mut Script<'_, '_>, model: &mut Model) {
             script.wait(BAN_MS);
         }
         1 => {
-            script.add(json!({ "crash": node }));
-            script.add(json!({ "restart": node, "disk": "empty" }));
+            script.add(Action::Crash(host(&node)));
+            script.add(restart_empty(host(&node)));
             script.wait(500);
         }
         _ => {
             demand_ok(script, &node, "CLUSTER RESET HARD");
             let alone = "cluster_known_nodes:1\r\ncluster_size:0\r\ncluster_current_epoch:0\r\ncluster_my_epoch:0\r\n";
-            demand(script, &node, "CLUSTER INFO", json!({ "contains": alone }));
+            demand(script, &node, "CLUSTER INFO", contains(alone));
         }
     }
-    demand(script, &node, "DBSIZE", json!("0"));
+    demand(script, &node, "DBSIZE", equals("0"));
     meet(script, &members, &node);
     let shard = model.draw_shard(script);
     replicate(script, model, node, shard);
@@ -66,16 +68,14 @@ pub(super) fn meet(script: &mut Script<'_, '_>, members: &[String], node: &str) 
     let (from, to) = script.dice.pick(&[(node, &*member), (&member, node)]);
     let timeout_ms = script.setup.timeout_ms.max(1000);
     match script.dice.between(0, 2) {
-        0 => {
-            script.add_for(json!({ "network": { "between": [from, to], "refuse": true } }), timeout_ms - 400)
-        }
-        1 => script.add(json!({ "network": { "between": [from, to], "latency": ms(timeout_ms / 6) } })),
+        0 => script.add_for(LinkFault::refuse().between(from, to), timeout_ms - 400),
+        1 => script.add(LinkFault::delay(timeout_ms / 6).between(from, to)),
         _ => (),
     }
     introduce(script, from, to);
     script.wait(2 * timeout_ms);
     heal(script);
-    wait_until(script, json!({ "states": ["converged"] }));
+    wait_until(script, states(&[State::Converged]));
 }
 
 fn introduce(script: &mut Script<'_, '_>, from: &str, to: &str) {
@@ -90,9 +90,9 @@ fn introduce(script: &mut Script<'_, '_>, from: &str, to: &str) {
 pub(super) fn move_cluster(script: &mut Script<'_, '_>, model: &mut Model) {
     let nodes = model.nodes();
     save_keys(script, &nodes);
-    script.add(json!({ "crash": nodes }));
+    script.add(Action::Crash(hosts(&nodes)));
     script.wait(10);
-    script.add(json!({ "restart": nodes, "address": "new" }));
+    script.add(restart_at(hosts(&nodes), Address::New));
     script.wait(300);
     // The masters are suspected until all nodes have their addresses.
     allow_failovers(script, &model.replicas(), false);
@@ -120,14 +120,14 @@ pub(super) fn reuse_address(script: &mut Script<'_, '_>, model: &mut Model) {
     let one = script.dice.pick(&replicas);
     replicas.retain(|replica| *replica != one);
     let other = script.dice.pick(&replicas);
-    script.add(json!({ "crash": [one, other] }));
+    script.add(Action::Crash(Target::List(vec![host(&one), host(&other)])));
     script.wait(10);
     let length_ms = script.dice.between(500, 3 * script.setup.timeout_ms);
     // The old address is free only once its node has another one.
-    script.add_for(json!({ "partition": [[one], ["*"]] }), length_ms);
-    script.add(json!({ "restart": one, "address": "new" }));
+    script.add_for(isolate(&one), length_ms);
+    script.add(restart_at(host(&one), Address::New));
     script.wait(10);
-    script.add(json!({ "restart": other, "old-address-of": one }));
+    script.restart_with(&other, RestartChange { settings: Vec::new(), old_address_of: Some(one) });
     script.wait(length_ms);
 }
 
@@ -139,9 +139,10 @@ pub(super) fn change_port(script: &mut Script<'_, '_>, model: &mut Model) {
         .pick(&[("port", ["7000", PORT]), ("cluster-port", ["17000", script.setup.cluster_port()])]);
     for port in ports {
         save_keys(script, std::slice::from_ref(&master));
-        script.add(json!({ "crash": master }));
+        script.add(Action::Crash(host(&master)));
         script.wait(10);
-        script.add(json!({ "restart": master, "settings": { setting: port } }));
+        let settings = vec![(setting.to_owned(), port.to_owned())];
+        script.restart_with(&master, RestartChange { settings, old_address_of: None });
         settle(script);
         model.write(script);
         let (node, moved) = (
@@ -178,7 +179,7 @@ pub(super) fn publish(script: &mut Script<'_, '_>, model: &mut Model) {
         script,
         &publisher,
         &format!("{prefix}PUBLISH {channel} hello"),
-        json!(u8::from(publisher == subscriber).to_string()),
+        equals(u8::from(publisher == subscriber)),
     );
     script.wait(1000);
 }

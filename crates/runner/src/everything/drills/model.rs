@@ -1,8 +1,9 @@
 //! The cluster as it must be after the drills so far, and the writes that change its keys.
 
-use serde_json::{Value, json};
+use rcsim_scenario::{Expectation, ReplyPattern};
 
 use super::steps::{REPLY_MS, demand, demand_in_session, demand_ok};
+use crate::everything::actions::{equals, fails_with, is_master, is_replica};
 use crate::everything::script::Script;
 
 /// The first value of the counters. All later values have as many digits, so none is a prefix of another.
@@ -138,7 +139,7 @@ impl Model {
         let deletion =
             script.dice.pick(&[format!("DEL {flag}"), format!("UNLINK {flag}"), format!("PEXPIRE {flag} 5")]);
         let line = if self.slots[slot].has_flag { deletion } else { format!("INCR {flag}") };
-        demand(script, owner, &line, json!("1"));
+        demand(script, owner, &line, equals("1"));
         // The next cron run finds the expired key.
         script.wait(if line.starts_with("PEXPIRE") { 150 } else { 0 });
         self.slots[slot].has_flag ^= true;
@@ -152,7 +153,7 @@ impl Model {
 
     pub(super) fn renew_ttl(&mut self, script: &mut Script<'_, '_>, slot: usize) {
         let line = format!("EXPIRE {} {COUNTER_LIFE_S}", counter(script, slot));
-        demand(script, self.owner(slot), &line, json!("1"));
+        demand(script, self.owner(slot), &line, equals("1"));
         self.slots[slot].ttl_start_ms = script.time_bounds_ms().0;
     }
 
@@ -163,7 +164,7 @@ impl Model {
 
     /// Demands that the owner of the first busy slot refuses a write with this error.
     pub(super) fn fail_to_write(&self, script: &mut Script<'_, '_>, error: &str) {
-        demand(script, self.owner(0), &format!("INCR {}", counter(script, 0)), json!({ "error": error }));
+        demand(script, self.owner(0), &format!("INCR {}", counter(script, 0)), fails_with(error));
     }
 
     /// Writes a key into the first busy slot that the model does not count, because the drill must lose it.
@@ -198,8 +199,8 @@ impl BusySlot {
     }
 
     /// The counter, as an expected reply.
-    pub(super) fn value(&self) -> Value {
-        json!(self.count.to_string())
+    pub(super) fn value(&self) -> ReplyPattern {
+        equals(self.count)
     }
 
     /// The least and the greatest TTL that the counter can have at the time of the last entry, in seconds.
@@ -232,9 +233,9 @@ impl Shard {
     }
 
     /// The role of each node, as expectations.
-    pub(super) fn roles(&self) -> impl Iterator<Item = Value> {
-        let replica = |node| json!({ "role": { "node": node, "is": "replica", "of": self.master } });
-        self.replicas.iter().map(replica).chain([json!({ "role": { "node": self.master, "is": "master" } })])
+    pub(super) fn roles(&self) -> impl Iterator<Item = Expectation> {
+        let replica = |node: &String| is_replica(node, Some(&self.master));
+        self.replicas.iter().map(replica).chain([is_master(&self.master)])
     }
 }
 

@@ -1,12 +1,13 @@
 //! Drills in which a master restarts at once, and must find its keys on its disk.
 
-use serde_json::json;
+use rcsim_scenario::{Action, FsyncFault};
 
 use super::model::{Model, counter};
 use super::steps::{
     REPLY_MS, SNAPSHOT_MS, configure, demand_ok, restart_at_once, save_keys, settle, wait_between,
     wait_for_service,
 };
+use crate::everything::actions::{DiskFault, command, host, hosts, pause, restart, slow_loop};
 use crate::everything::script::Script;
 
 /// A master is back before it is replaced, with the data that it has saved.
@@ -24,20 +25,20 @@ pub(super) fn restart_master(script: &mut Script<'_, '_>, model: &mut Model) {
     }
     let pauses_replicas = !replicas.is_empty() && script.dice.one_in(2);
     if pauses_replicas {
-        script.add(json!({ "pause": replicas }));
+        script.add(pause(hosts(&replicas)));
     }
     restart_at_once(script, &master);
     model.write(script);
     model.write(script);
     if pauses_replicas {
-        script.add(json!({ "resume": replicas }));
+        script.add(Action::Resume(hosts(&replicas)));
     }
 }
 
 /// Starts a rewrite of the append-only file in the same iteration of the event loop as a write.
 fn rewrite_during_writes(script: &mut Script<'_, '_>, model: &mut Model) {
     let master = model.owner(0).to_owned();
-    script.add_for(json!({ "slow": { "node": master, "loop": "40ms" } }), 200);
+    script.add_for(slow_loop(&master, 40), 200);
     script.command(&master, "PING");
     script.wait(20);
     let mut lines = [format!("INCR {}", counter(script, 0)), "BGREWRITEAOF".to_owned()];
@@ -57,7 +58,7 @@ fn rewrite_during_slow_fsync(script: &mut Script<'_, '_>, model: &mut Model) {
     let master = model.owner(0).to_owned();
     configure(script, &master, "appendfsync", "everysec");
     script.wait(1000);
-    script.add_for(json!({ "disk": { "node": master, "fsync": { "slow": "600ms" } } }), 2 * REPLY_MS);
+    script.add_for(DiskFault::slow_fsync(600).at(&master), 2 * REPLY_MS);
     model.write(script);
     script.command(&master, "BGREWRITEAOF");
     script.wait(2 * SNAPSHOT_MS);
@@ -80,7 +81,7 @@ pub(super) fn cut_power(script: &mut Script<'_, '_>, model: &mut Model) {
     } else {
         save_keys(script, std::slice::from_ref(&master));
     }
-    script.add_for(json!({ "power-off": master }), 10);
+    script.add_for(Action::PowerOff(host(&master)), 10);
     wait_for_service(script, &master);
 }
 
@@ -110,7 +111,7 @@ pub(super) fn fill_disk(script: &mut Script<'_, '_>, model: &mut Model) {
     let policy = script.dice.pick(&["everysec", "always"]);
     configure(script, &master, "appendfsync", policy);
     script.wait(2 * SNAPSHOT_MS);
-    script.add_for(json!({ "disk": { "node": master, "full": true } }), SNAPSHOT_MS + 4 * REPLY_MS);
+    script.add_for(DiskFault::Full.at(&master), SNAPSHOT_MS + 4 * REPLY_MS);
     if !script.setup.has_aof() {
         script.command(&master, "BGSAVE");
     } else if policy == "everysec" {
@@ -118,9 +119,9 @@ pub(super) fn fill_disk(script: &mut Script<'_, '_>, model: &mut Model) {
         model.increment(script, 0);
     } else {
         script.redis_cli(&format!("-h {master} INCR '{}'", counter(script, 0)));
-        script.expect("exit", json!(1));
+        script.expect_result(Some(1), Vec::new());
         script.wait(SNAPSHOT_MS + 5 * REPLY_MS);
-        script.add(json!({ "restart": master }));
+        script.add(restart(host(&master)));
         return wait_for_service(script, &master);
     }
     script.wait(SNAPSHOT_MS);
@@ -144,7 +145,7 @@ pub(super) fn fail_fsync(script: &mut Script<'_, '_>, model: &mut Model) {
     script.wait(2 * SNAPSHOT_MS);
     // Clients cannot write while the error lasts, but the deletion of this key causes another fsync.
     demand_ok(script, &master, &format!("SET {} 1 PX 4000", script.setup.busy.key(0, "brief")));
-    script.add_for(json!({ "disk": { "node": master, "fsync": "fail" } }), 2500);
+    script.add_for(DiskFault::Fsync(FsyncFault::Fail).at(&master), 2500);
     script.command(&master, &format!("SET {} 1 XX KEEPTTL", script.setup.busy.key(0, "brief")));
     script.wait(2300);
     model.fail_to_write(script, "MISCONF");
@@ -167,12 +168,12 @@ pub(super) fn switch_persistence_on(script: &mut Script<'_, '_>, model: &mut Mod
             script.wait(700);
             configure(script, &master, "appendfsync", "everysec");
             configure(script, &master, "appendonly", "yes");
-            script.add_for(json!({ "disk": { "node": master, "full": true } }), 450);
+            script.add_for(DiskFault::Full.at(&master), 450);
             script.wait(61_000);
         }
         configure(script, &master, "appendonly", "yes");
     } else {
-        script.add(json!({ "command": { "node": master, "argv": ["CONFIG", "SET", "save", "1 1"] } }));
+        script.add(command(host(&master), &["CONFIG", "SET", "save", "1 1"]));
         model.increment(script, 0);
         wait_between(script, 0, 2000);
     }

@@ -1,9 +1,10 @@
 //! A drill in which a master loses all its replicas.
 
-use serde_json::json;
+use rcsim_scenario::Action;
 
 use super::model::{Model, Shard};
 use super::steps::{allow_failovers, demand_info, demand_of_all};
+use crate::everything::actions::{equals, host, hosts, pause, restart};
 use crate::everything::script::Script;
 
 /// Exactly one replica must migrate to the orphan, if the settings allow it, the orphan lives, and some master can spare
@@ -22,10 +23,10 @@ pub(super) fn orphan_master(script: &mut Script<'_, '_>, model: &mut Model) {
     if is_master_lost {
         // The master must be flagged FAIL before its replicas are, or it is an orphan for a moment.
         allow_failovers(script, &replicas, false);
-        script.add(json!({ "pause": master }));
+        script.add(pause(host(&master)));
         script.wait(2 * script.setup.timeout_ms + 2000);
     }
-    script.add(json!({ "crash": replicas }));
+    script.add(Action::Crash(hosts(&replicas)));
     script.wait(2 * script.setup.timeout_ms + 5000 + script.setup.heartbeat_round_ms());
     let other_shards = model.shards.iter().filter(|it| it.master != master);
     let has_spare = other_shards.clone().any(|it| it.replicas.len() > barrier);
@@ -36,13 +37,13 @@ pub(super) fn orphan_master(script: &mut Script<'_, '_>, model: &mut Model) {
     }
     let setup = script.setup;
     configure_migration(script, &others, 9, setup.allows_replica_migration(), setup.requires_full_coverage());
-    script.add(json!({ "resume": master }));
+    script.add(Action::Resume(host(&master)));
     for Shard { master, replicas } in other_shards {
-        demand_of_all(script, replicas, &format!("CLUSTER REPLICATE id-of:{master}"), json!("OK"));
+        demand_of_all(script, replicas, &format!("CLUSTER REPLICATE id-of:{master}"), equals("OK"));
     }
     // A replica that came back now might replace a master that is still flagged FAIL.
     script.wait(2 * script.setup.timeout_ms + script.setup.heartbeat_round_ms());
-    script.add(json!({ "restart": replicas }));
+    script.add(restart(hosts(&replicas)));
 }
 
 fn configure_migration(
@@ -58,5 +59,5 @@ fn configure_migration(
         "CONFIG SET cluster-migration-barrier {barrier} cluster-allow-replica-migration {is_allowed} \
          cluster-require-full-coverage {needs_coverage}"
     );
-    demand_of_all(script, nodes, &line, json!("OK"));
+    demand_of_all(script, nodes, &line, equals("OK"));
 }

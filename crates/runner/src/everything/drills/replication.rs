@@ -1,12 +1,14 @@
 //! Drills in which a replica loses its master for a while, and must get the same keys again.
 
-use serde_json::json;
+use rcsim_scenario::Action;
+use rcsim_scenario::Traffic::Replication;
 
 use super::model::{Model, counter};
 use super::steps::{
     Outage, REPLY_MS, SNAPSHOT_MS, configure, demand, demand_error, demand_in_session, demand_info,
     demand_of_all, demand_ok, heal, separate, settle, slow_down_network, wait_for_service,
 };
+use crate::everything::actions::{LinkFault, command, equals, fails_with, host, pause, stop, within};
 use crate::everything::script::Script;
 
 /// More bytes than the backlog holds, however the server rounds its size.
@@ -49,10 +51,7 @@ pub(super) fn disconnect_replicas(script: &mut Script<'_, '_>, model: &mut Model
     let mut longest_ms = length_ms;
     for replica in &model.busy_shard().replicas {
         longest_ms += script.dice.between(300, 2500);
-        script.add_for(
-            json!({ "network": { "between": [master, replica], "refuse": true, "reset": true } }),
-            longest_ms,
-        );
+        script.add_for(LinkFault::reset_and_refuse().between(&master, replica), longest_ms);
     }
     script.wait(length_ms);
     model.write(script);
@@ -67,19 +66,19 @@ pub(super) fn resume_replication(script: &mut Script<'_, '_>, model: &mut Model)
     demand_ok(script, &master, "CONFIG RESETSTAT");
     // The append-only file has no replication offset (AO-17).
     match script.dice.between(0, if script.setup.has_aof() { 1 } else { 3 }) {
-        0 => demand(script, &replica, "CLIENT KILL TYPE master", json!("1")),
-        1 => demand(script, &master, "CLIENT KILL TYPE replica", json!({ "at-least": 1 })),
+        0 => demand(script, &replica, "CLIENT KILL TYPE master", equals("1")),
+        1 => demand(script, &master, "CLIENT KILL TYPE replica", within(1, None)),
         2 => {
             // The replica's snapshot has a TTL that ends while the replica is down, but the master renews the TTL. So the
             // replica must keep the key when it loads the snapshot (RP-32).
-            demand(script, &master, &format!("PEXPIRE {} 300", counter(script, 0)), json!("1"));
-            script.add_for(json!({ "stop": replica }), 500);
+            demand(script, &master, &format!("PEXPIRE {} 300", counter(script, 0)), equals("1"));
+            script.add_for(stop(host(&replica)), 500);
             script.wait(REPLY_MS);
             model.renew_ttl(script, 0);
             script.wait(SNAPSHOT_MS);
         }
         _ => {
-            script.add_for(json!({ "stop": master }), 10);
+            script.add_for(stop(host(&master)), 10);
             wait_for_service(script, &master);
         }
     }
@@ -94,11 +93,9 @@ pub(super) fn wait_for_replica(script: &mut Script<'_, '_>, model: &mut Model) {
     let (master, is_late) = (model.owner(0).to_owned(), script.dice.one_in(2));
     let count = model.busy_shard().replicas.len();
     configure(script, &master, "repl-backlog-ttl", "3600");
-    script
-        .add_for(json!({ "network": { "between": [master, replica], "refuse": true, "reset": true } }), 300);
+    script.add_for(LinkFault::reset_and_refuse().between(&master, &replica), 300);
     if is_late {
-        let fault = json!({ "between": [master, replica], "messages": "replication", "latency": "3s" });
-        script.add_for(json!({ "network": fault }), 2000);
+        script.add_for(LinkFault::delay(3000).only(&[Replication]).between(&master, &replica), 2000);
     }
     script.wait(10);
     model.increment_and_wait(script, count - usize::from(is_late), 2800);
@@ -113,7 +110,7 @@ pub(super) fn time_out_link(script: &mut Script<'_, '_>, model: &mut Model) {
     configure(script, &master, "repl-ping-replica-period", "1");
     model.write(script);
     demand_ok(script, &master, "CONFIG RESETSTAT");
-    demand_of_all(script, &ends, &format!("CONFIG SET repl-timeout {}", SHORT_TIMEOUT.0), json!("OK"));
+    demand_of_all(script, &ends, &format!("CONFIG SET repl-timeout {}", SHORT_TIMEOUT.0), equals("OK"));
     script.wait(SHORT_TIMEOUT.1);
     demand_info(script, &master, "stats", "sync_full:0\r\nsync_partial_ok:0");
     separate(script, &master, &[&replica]);
@@ -122,7 +119,7 @@ pub(super) fn time_out_link(script: &mut Script<'_, '_>, model: &mut Model) {
     configure(script, &replica, "replica-serve-stale-data", "no");
     demand_error(script, &replica, "DBSIZE", "MASTERDOWN");
     configure(script, &replica, "replica-serve-stale-data", "yes");
-    demand_of_all(script, &ends, "CONFIG SET repl-timeout 60", json!("OK"));
+    demand_of_all(script, &ends, "CONFIG SET repl-timeout 60", equals("OK"));
     model.write(script);
     heal(script);
 }
@@ -132,13 +129,13 @@ pub(super) fn require_good_replicas(script: &mut Script<'_, '_>, model: &mut Mod
     let Some(replica) = model.busy_shard().draw_replica(script) else { return };
     let (master, count) = (model.owner(0).to_owned(), model.busy_shard().replicas.len());
     demand_ok(script, &master, &format!("CONFIG SET min-replicas-to-write {count} min-replicas-max-lag 3"));
-    script.add(json!({ "pause": replica }));
+    script.add(pause(host(&replica)));
     script.wait(1000);
     model.increment(script, 0);
     script.wait(4300);
     model.fail_to_write(script, "NOREPLICAS");
     model.read(script, 0);
-    script.add(json!({ "resume": replica }));
+    script.add(Action::Resume(host(&replica)));
     script.wait(2300);
     model.increment_and_wait(script, count, 100);
     configure(script, &master, "min-replicas-to-write", "0");
@@ -149,18 +146,18 @@ pub(super) fn expire_key(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(replica) = model.busy_shard().draw_replica(script) else { return };
     let (master, key) = (model.owner(0), script.setup.busy.key(0, "brief"));
     demand_ok(script, master, &format!("SET {key} 1 PX 150"));
-    script.add_for(json!({ "pause": master }), 600);
+    script.add_for(pause(host(master)), 600);
     script.wait(300);
     demand_in_session(script, &replica, &["READONLY", &format!("EXISTS {key}")], "0");
     let line = format!("CLUSTER COUNTKEYSINSLOT {}", script.setup.busy.number(0));
-    demand(script, &replica, &line, json!((model.slots[0].key_count() + 1).to_string()));
+    demand(script, &replica, &line, equals(model.slots[0].key_count() + 1));
     script.wait(300);
 }
 
 /// A master deletes all its keys, which a replica may not do by itself (RD-21).
 pub(super) fn flush(script: &mut Script<'_, '_>, model: &mut Model) {
     let line = script.dice.pick(&["FLUSHALL", "FLUSHALL ASYNC", "FLUSHDB"]);
-    demand_of_all(script, &model.busy_shard().replicas, line, json!({ "error": "READONLY" }));
+    demand_of_all(script, &model.busy_shard().replicas, line, fails_with("READONLY"));
     model.write_doomed_key(script);
     demand_ok(script, model.owner(0), line);
     for slot in 0..model.slots.len() {
@@ -175,7 +172,7 @@ pub(super) fn fill_backlog(script: &mut Script<'_, '_>, model: &Model, bytes: u6
     let source = "for i = 1, 3 do redis.call('SET', KEYS[1], string.rep('x', ARGV[1])) end \
                   return redis.call('DEL', KEYS[1])";
     let argv = ["EVAL", source, "1", &script.setup.busy.key(0, "large"), &(bytes / 3).to_string()];
-    script.add(json!({ "command": { "node": model.owner(0), "argv": argv } }));
-    script.expect("reply", json!("1"));
+    script.add(command(host(model.owner(0)), &argv));
+    script.expect_reply(equals("1"));
     script.wait(REPLY_MS);
 }

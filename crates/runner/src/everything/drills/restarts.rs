@@ -1,12 +1,13 @@
 //! Drills in which masters shut down or die, and come back in their old roles.
 
-use serde_json::json;
+use rcsim_scenario::{Action, State};
 
 use super::model::Model;
 use super::steps::{
     REPLY_MS, SNAPSHOT_MS, demand, demand_late_error, demand_ok, demand_output, heal, save_keys, separate,
     wait_for_service, wait_until,
 };
+use crate::everything::actions::{contains, event, host, hosts, pause, restart, states, stop};
 use crate::everything::script::Script;
 
 /// A shard without keys is down until all others have flagged it. They stop serving only if they require full coverage.
@@ -17,8 +18,8 @@ pub(super) fn interrupt_shard(script: &mut Script<'_, '_>, model: &mut Model) {
     }
     let (master, nodes) = (model.shards[shard].master.clone(), model.shards[shard].nodes());
     save_keys(script, &nodes);
-    script.add(json!({ "crash": nodes }));
-    wait_until(script, json!({ "event": "fail", "about": master }));
+    script.add(Action::Crash(hosts(&nodes)));
+    wait_until(script, event("fail", None, Some(&master)));
     script.wait(300);
     let is_failed = format!("redis-cli -h {} CLUSTER NODES | grep -c 'master,fail '", model.owner(0));
     demand_output(script, &is_failed, "1");
@@ -27,10 +28,10 @@ pub(super) fn interrupt_shard(script: &mut Script<'_, '_>, model: &mut Model) {
         false => model.write(script),
     }
     // A replica that came first might replace its master.
-    script.add(json!({ "restart": master }));
-    wait_until(script, json!({ "states": ["cluster-ok"] }));
+    script.add(restart(host(&master)));
+    wait_until(script, states(&[State::ClusterOk]));
     script.wait(2 * script.setup.timeout_ms + 2000 * script.setup.members());
-    script.add(json!({ "restart": nodes }));
+    script.add(restart(hosts(&nodes)));
 }
 
 /// All nodes shut down or die at the same moment, and must come back as they were.
@@ -38,14 +39,14 @@ pub(super) fn restart_cluster(script: &mut Script<'_, '_>, model: &mut Model) {
     let nodes = model.nodes();
     if script.dice.one_in(2) {
         save_keys(script, &nodes);
-        script.add(json!({ "crash": nodes }));
+        script.add(Action::Crash(hosts(&nodes)));
     } else {
         // Masters would wait for replicas that have gone with their last ACK unsent.
         script.wait(1100);
-        script.add(json!({ "stop": nodes }));
+        script.add(stop(hosts(&nodes)));
     }
     script.wait(2 * SNAPSHOT_MS);
-    script.add(json!({ "restart": nodes }));
+    script.add(restart(hosts(&nodes)));
 }
 
 /// A master shuts down in an orderly way, and is back with all its data before it is replaced. It must wait for a
@@ -61,13 +62,13 @@ pub(super) fn shut_down_master(script: &mut Script<'_, '_>, model: &mut Model) {
         separate(script, &master, &[replica]);
         model.increment(script, 0);
     }
-    script.add_for(json!({ "stop": master }), 10);
+    script.add_for(stop(host(&master)), 10);
     if lagging.is_some() {
         script.wait(SNAPSHOT_MS);
-        demand(script, &master, "INFO server", json!({ "contains": "shutdown_in_milliseconds:" }));
+        demand(script, &master, "INFO server", contains("shutdown_in_milliseconds:"));
         heal(script);
     }
-    wait_until(script, json!({ "event": "started", "node": master }));
+    wait_until(script, event("started", Some(&master), None));
     script.mark();
     wait_for_service(script, &master);
 }
@@ -76,7 +77,7 @@ pub(super) fn shut_down_master(script: &mut Script<'_, '_>, model: &mut Model) {
 pub(super) fn cancel_shutdown(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(replica) = model.busy_shard().draw_replica(script) else { return };
     let master = model.owner(0).to_owned();
-    script.add_for(json!({ "pause": replica }), 10 * REPLY_MS);
+    script.add_for(pause(host(&replica)), 10 * REPLY_MS);
     model.increment(script, 0);
     demand_late_error(script, &master, "SHUTDOWN", "ERR Errors trying to SHUTDOWN");
     demand_ok(script, &master, "SHUTDOWN ABORT");

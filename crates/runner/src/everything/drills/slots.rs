@@ -1,7 +1,7 @@
 //! Drills in which a slot gets another owner.
 
 use rcsim_protocol::Change;
-use serde_json::json;
+use rcsim_scenario::Action;
 
 use super::comparison::compare;
 use super::failovers::{lose_master, wait_for_earlier_elections};
@@ -12,6 +12,7 @@ use super::steps::{
     PORT, REPLY_MS, demand, demand_error, demand_in_session, demand_late_error, demand_of_all, demand_ok,
     demand_redirection, heal, restart_at_once, separate, settle, wait_until,
 };
+use crate::everything::actions::{LinkFault, equals, event, host, is_master, owns, pause};
 use crate::everything::script::Script;
 
 const MIGRATE_TIMEOUT_MS: u64 = 200;
@@ -61,7 +62,7 @@ impl OpenSlot {
     /// A first attempt to migrate the counter leaves it on the source (MG-5, MG-8). The target may have a copy.
     fn fail_to_migrate(&self, script: &mut Script<'_, '_>, model: &mut Model) {
         let (source, plain) = (&self.source, self.migration(script, "", &["counter"]));
-        demand(script, source, &self.migration(script, "", &["missing"]), json!("NOKEY"));
+        demand(script, source, &self.migration(script, "", &["missing"]), equals("NOKEY"));
         match script.dice.between(0, 2) {
             0 => {
                 demand_ok(script, source, &self.migration(script, " COPY", &["counter"]));
@@ -69,13 +70,12 @@ impl OpenSlot {
                 demand_error(script, source, &both, "ERR Target instance replied with error: BUSYKEY");
             }
             1 => {
-                let fault = json!({ "between": [source, self.target], "refuse": true, "reset": true });
-                script.add_for(json!({ "network": fault }), 100);
+                script.add_for(LinkFault::reset_and_refuse().between(source, &self.target), 100);
                 script.wait(10);
                 demand_error(script, source, &plain, "IOERR");
             }
             _ => {
-                script.add_for(json!({ "pause": self.target }), 3 * MIGRATE_TIMEOUT_MS / 2);
+                script.add_for(pause(host(&self.target)), 3 * MIGRATE_TIMEOUT_MS / 2);
                 demand_error(script, source, &plain, "IOERR");
                 script.wait(2 * MIGRATE_TIMEOUT_MS);
             }
@@ -136,10 +136,10 @@ pub(super) fn move_slot(script: &mut Script<'_, '_>, model: &mut Model) {
         // Only an UPDATE message can tell the source of the new owner (PK-16.2).
         separate(script, source, &[target]);
         open.assign(script, model, &[target]);
-        wait_until(script, json!({ "event": "slots-moved", "node": source }));
+        wait_until(script, event("slots-moved", Some(source), None));
         script.mark();
         script.wait(REPLY_MS);
-        script.check(vec![json!({ "owner": { "slots": open.number.to_string(), "is": target } })]);
+        script.check(vec![owns(target, open.number)]);
         heal(script);
         open.assign(script, model, &[source]);
     } else {
@@ -215,7 +215,7 @@ pub(super) fn reassign_empty_slot(script: &mut Script<'_, '_>, model: &mut Model
     let (owner, (slot, key)) = (model.shards[model.empty_slot_shard].master.clone(), EMPTY_SLOT);
     let arguments = script.dice.pick(&[format!("SLOTS {slot}"), format!("SLOTSRANGE {slot} {slot}")]);
     demand_ok(script, &owner, &format!("CLUSTER DEL{arguments}"));
-    demand_of_all(script, &model.nodes_except(&owner), &format!("CLUSTER DEL{arguments}"), json!("OK"));
+    demand_of_all(script, &model.nodes_except(&owner), &format!("CLUSTER DEL{arguments}"), equals("OK"));
     demand_error(script, &owner, &format!("GET {key}"), "CLUSTERDOWN Hash slot not served");
     match script.setup.requires_full_coverage() {
         true => model.fail_to_write(script, "CLUSTERDOWN"),
@@ -237,7 +237,7 @@ pub(super) fn add_master(script: &mut Script<'_, '_>, model: &mut Model) {
         1 => move_slot(script, model),
         2 => {
             let length_ms = 3 * script.setup.timeout_ms + 2000;
-            script.add_for(json!({ "crash": newcomer }), length_ms);
+            script.add_for(Action::Crash(host(&newcomer)), length_ms);
             script.wait(length_ms);
         }
         _ => (),
@@ -263,10 +263,10 @@ pub(super) fn add_master(script: &mut Script<'_, '_>, model: &mut Model) {
         model.shards[shard].replicas.push(newcomer.clone());
     } else {
         settle(script);
-        script.check(vec![json!({ "role": { "node": newcomer, "is": "master" } })]);
+        script.check(vec![is_master(&newcomer)]);
         replicate(script, model, newcomer.clone(), shard);
     }
     // The restart clears a stale "owner stopped claiming" flag (W-SL-01).
     script.wait(200);
-    script.add_for(json!({ "crash": newcomer }), 10);
+    script.add_for(Action::Crash(host(&newcomer)), 10);
 }
