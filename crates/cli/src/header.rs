@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::BinaryReport;
+use rcsim_protocol::phrases::counted;
 use rcsim_protocol::{RuleSet, Settings, Version};
 use rcsim_scenario::{Cluster, Distribution, MemberRole, NetworkSpec, Pacing, Scenario, Span};
 
@@ -77,17 +78,16 @@ fn cluster(cluster: &Cluster) -> String {
         MemberRole::Master(_) | MemberRole::Bare => None,
     });
     let follows: Vec<String> = follows.collect();
-    let count = |number: usize, what: &str| format!("{number} {what}{}", if number == 1 { "" } else { "s" });
     let nodes = match cluster.formed {
-        false => count(members.len(), "unjoined node"),
+        false => counted(members.len(), "unjoined node"),
         true if cluster.extra > 0 => {
             let masters = members.len() - follows.len() - usize::from(cluster.extra);
-            let extra = count(cluster.extra.into(), "extra node");
-            format!("{}, {}, {extra}", count(masters, "master"), count(follows.len(), "replica"))
+            let extra = counted(cluster.extra.into(), "extra node");
+            format!("{}, {}, {extra}", counted(masters, "master"), counted(follows.len(), "replica"))
         }
         true => {
             let masters = members.len() - follows.len();
-            format!("{}, {}", count(masters, "master"), count(follows.len(), "replica"))
+            format!("{}, {}", counted(masters, "master"), counted(follows.len(), "replica"))
         }
     };
     let named = match follows.len() {

@@ -8,6 +8,7 @@ use rcsim_explore::shrink::{choose, is_drawn_expectation, run_once};
 use rcsim_explore::{ScenarioSize, SeedResult, Shrink, ShrinkStop, Shrunk};
 use rcsim_observe::Verdict;
 use rcsim_protocol::RuleSet;
+use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_report::shell;
 use rcsim_runner::KnownWeaknesses;
 use rcsim_scenario::Scenario;
@@ -67,7 +68,7 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
 pub(crate) fn progress_notes(pulse: &Spinner<'_>) -> impl FnMut(ScenarioSize, u64) {
     let mut last_counts = None;
     move |size, runs| {
-        let text = format!("after {}, the scenario has {}", several(runs, "run", "runs"), told(size));
+        let text = format!("after {}, the scenario has {}", counted(runs as usize, "run"), told(size));
         let counts = (size.entries, size.clients, size.nodes, size.settings);
         if last_counts.replace(counts) != Some(counts) {
             pulse.note(&text);
@@ -171,15 +172,12 @@ fn tell(shrunk: &Shrunk, terminal: &Terminal) {
 /// Describes a size in words.
 pub(crate) fn told(size: ScenarioSize) -> String {
     format!(
-        "{}, {}, {}, {}, {} of virtual time",
-        several(size.entries as u64, "timeline entry", "timeline entries"),
-        several(size.clients as u64, "client", "clients"),
-        several(size.nodes as u64, "node", "nodes"),
-        several(size.settings as u64, "setting", "settings"),
+        "{} timeline {}, {}, {}, {}, {} of virtual time",
+        size.entries,
+        agreeing(size.entries, "entry", "entries"),
+        counted(size.clients, "client"),
+        counted(size.nodes, "node"),
+        counted(size.settings, "setting"),
         size.until
     )
-}
-
-fn several(count: u64, one: &str, many: &str) -> String {
-    format!("{count} {}", if count == 1 { one } else { many })
 }

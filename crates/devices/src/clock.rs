@@ -44,11 +44,6 @@ impl WallClock {
         shown.clamp(i128::from(i64::MIN), i128::from(i64::MAX)) as i64
     }
 
-    /// Unix time in microseconds, rounded down.
-    pub fn wall_us(&self, now: Nanos) -> i64 {
-        self.wall_ns(now).div_euclid(1_000)
-    }
-
     /// Unix time in milliseconds, rounded down.
     #[inline(always)]
     pub fn wall_ms(&self, now: Nanos) -> i64 {

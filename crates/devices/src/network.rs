@@ -127,11 +127,6 @@ impl<P: Clone> Network<P> {
         HostIx(self.hosts.len() as u32 - 1)
     }
 
-    /// The number of hosts, with or without power.
-    pub fn host_count(&self) -> u32 {
-        self.hosts.len() as u32
-    }
-
     /// Whether the host has power.
     pub fn is_up(&self, host: HostIx) -> bool {
         self.hosts[host.index()].up

@@ -4,6 +4,7 @@ mod moves;
 
 use std::collections::BTreeSet;
 
+use rcsim_protocol::phrases::agreeing;
 use rcsim_protocol::{SLOT_COUNT, SlotSet};
 use rcsim_report::escape::in_line;
 
@@ -13,7 +14,7 @@ use crate::health::{Refusal, needs_replicas, refusals};
 use crate::loss::Severity;
 use crate::repair::Repair;
 use crate::step::Step;
-use crate::words::{agreeing, joined, slots_text};
+use crate::words::{joined, slots_text};
 
 /// The use of a file with saved keys.
 pub(crate) const COPY_BACK: &str = "Afterwards, load the file into a server without cluster mode, and copy from there the \

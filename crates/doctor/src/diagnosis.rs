@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_protocol::{NodeId, SLOT_COUNT, SlotSet};
 use rcsim_report::escape::in_line;
 
@@ -10,7 +11,7 @@ use crate::cluster_state::{ClusterState, Rivals, Status, StrayKeys};
 use crate::disagreement::disagreements;
 use crate::overlap::Overlap;
 use crate::view::Source;
-use crate::words::{about, agreeing, counted, joined, listed, slots_text};
+use crate::words::{about, joined, listed, slots_text};
 
 /// The sentences, the gravest first. Empty if nothing is wrong.
 pub(crate) fn diagnosis(state: &ClusterState) -> Vec<String> {

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::phrases::agreeing;
 use rcsim_protocol::{NodeId, Slot, SlotSet};
 
 use crate::cluster_state::ClusterState;
 use crate::overlap::Overlap;
-use crate::words::{agreeing, slots_text};
+use crate::words::slots_text;
 
 /// Slots on which the members disagree in the same way.
 #[derive(Clone, Debug)]

@@ -1,10 +1,12 @@
 //! Losses that the input shows, but that the simulation of a repair cannot: it has neither the real nodes' memory limits
 //! nor their real keys.
 
+use rcsim_protocol::phrases::{agreeing, counted};
+
 use crate::cluster_state::{ClusterState, Status};
 use crate::health::{Memory, may_have_only_copy};
 use crate::step::Step;
-use crate::words::{agreeing, counted, slots_text};
+use crate::words::slots_text;
 
 /// A sentence for each way in which these steps may lose keys.
 pub(crate) fn hazards(state: &ClusterState, steps: &[Step]) -> Vec<String> {

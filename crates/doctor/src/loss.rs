@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_protocol::SlotSet;
+use rcsim_protocol::phrases::{agreeing, counted};
 
 use crate::case::{Case, is_far_behind};
 use crate::cluster_state::ClusterState;
@@ -10,7 +11,7 @@ use crate::end_state::Fate;
 use crate::keys::{Data, Sample};
 use crate::overlap::Overlap;
 use crate::trial::Outcome;
-use crate::words::{agreeing, counted, joined, slots_text};
+use crate::words::{joined, slots_text};
 
 /// The weight of a loss, the lightest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use rcsim_protocol::SLOT_COUNT;
+use rcsim_protocol::phrases::agreeing;
 
 use crate::case::{Case, has_stale_data};
 use crate::cluster_state::{ClusterState, Status};
 use crate::health::refusals;
 use crate::recorded_scenario::is_only_a_link_in_doubt;
 use crate::trial::Outcome;
-use crate::words::{about, agreeing, joined, slots_text};
+use crate::words::{about, joined, slots_text};
 
 /// The sentences.
 pub(crate) fn prognosis(state: &ClusterState, untreated: &[(Case, Outcome)]) -> Vec<String> {

@@ -13,7 +13,6 @@ use rcsim_scenario::{
 use crate::case::{Case, cases, unseen_ends};
 use crate::cluster_state::{ClusterState, KnownNode, Status};
 use crate::view::{RecordedView, summary_line};
-use crate::words::agreeing;
 
 /// The time that a node has been down if the views do not show it.
 const DOWN_FOR: Span = Span::from_secs(20);
@@ -107,7 +106,7 @@ pub(crate) fn assumptions(state: &ClusterState, case: &Case) -> String {
     }
     let silent = state.select(|node| node.status == Status::Silent);
     if !silent.is_empty() {
-        let verb = agreeing(silent.len(), "is", "are");
+        let verb = rcsim_protocol::phrases::agreeing(silent.len(), "is", "are");
         sentences.push(format!(
             "{} {verb} assumed to be down, but may only be out of reach.",
             state.names(&silent)

@@ -1,5 +1,6 @@
 //! The answer as text: the nodes, what is wrong, what happens without intervention, and the repairs.
 
+use rcsim_protocol::phrases::counted;
 use rcsim_report::escape::in_line;
 use rcsim_scenario::Scenario;
 
@@ -15,7 +16,7 @@ use crate::repair::{Bench, Repair};
 use crate::repair_scenario::repair_scenario;
 use crate::risks::risks;
 use crate::view::Source;
-use crate::words::{about, counted, joined, ranges};
+use crate::words::{about, joined, ranges};
 
 /// Sentences are broken at this width; commands never are.
 const WIDTH: usize = 110;

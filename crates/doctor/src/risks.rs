@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
+use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_report::escape::in_line;
 
 use crate::cluster_state::ClusterState;
 use crate::view::{RecordedView, Source};
-use crate::words::{agreeing, counted};
 
 /// The sentences; none if the input leaves out nodes.
 pub(crate) fn risks(state: &ClusterState) -> Vec<String> {

@@ -1,5 +1,6 @@
 //! Slots, names and durations in sentences.
 
+use rcsim_protocol::phrases::{agreeing, enumerated};
 use rcsim_protocol::{Slot, SlotSet};
 use rcsim_scenario::Span;
 
@@ -25,23 +26,9 @@ pub(crate) fn slots_text(slots: &SlotSet) -> String {
     format!("{} {}", agreeing(slots.len().into(), "slot", "slots"), ranges(slots))
 }
 
-/// The singular or the plural form.
-pub(crate) fn agreeing<'a>(count: usize, one: &'a str, several: &'a str) -> &'a str {
-    if count == 1 { one } else { several }
-}
-
-/// `1 key` or `5 keys`.
-pub(crate) fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", agreeing(count, "", "s"))
-}
-
 /// Items in a row: `n1, n2 and n3`, or with another conjunction.
 pub(crate) fn joined(items: &[String], conjunction: &str) -> String {
-    match items {
-        [] => "no node".to_owned(),
-        [one] => one.clone(),
-        [first @ .., last] => format!("{} {conjunction} {last}", first.join(", ")),
-    }
+    if items.is_empty() { "no node".to_owned() } else { enumerated(items, conjunction) }
 }
 
 /// Names in a row; the end of a long list is counted.

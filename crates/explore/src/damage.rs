@@ -1,7 +1,8 @@
 //! Damage that the verdict of a run does not show, for one run and for a sweep.
 
 use rcsim_observe::Summary;
-use rcsim_report::verdict::{Membership, with_commas};
+use rcsim_protocol::phrases::with_commas;
+use rcsim_report::verdict::Membership;
 use serde_json::{Value, json};
 
 use crate::coverage::Runs;

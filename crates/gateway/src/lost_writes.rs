@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::LossCause;
-use rcsim_report::verdict::with_commas;
+use rcsim_protocol::phrases::with_commas;
 use rcsim_report::{StoryLine, Symbol};
 use rcsim_scenario::Span;
 use serde_json::{Value, json};

@@ -207,9 +207,6 @@ impl Fault {
 
 /// Names of nodes as they stand in a sentence: `n1, n2 and n3`.
 pub(crate) fn list(night: &Night, nodes: &[usize]) -> String {
-    let names: Vec<&str> = nodes.iter().map(|node| night.members[*node].name.as_str()).collect();
-    match names.split_last() {
-        Some((last, first)) if !first.is_empty() => format!("{} and {last}", first.join(", ")),
-        _ => names.concat(),
-    }
+    let names: Vec<String> = nodes.iter().map(|node| night.members[*node].name.clone()).collect();
+    rcsim_protocol::phrases::enumerated(&names, "and")
 }

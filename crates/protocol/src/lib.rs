@@ -20,6 +20,7 @@
 //! | [`key_hash`] | a hash of keys that never changes |
 //! | [`resp`] | the encoding of commands and replies, in both versions of RESP |
 //! | [`version`] | the versions of Redis and Valkey that a node can be, and what differs between them |
+//! | [`phrases`] | counts and lists in English sentences |
 
 pub mod address;
 pub mod arguments;
@@ -30,6 +31,7 @@ pub mod flags;
 pub mod key_hash;
 pub mod node_id;
 pub mod offset;
+pub mod phrases;
 pub mod registry;
 pub mod reply;
 pub mod resp;

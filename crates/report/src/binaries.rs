@@ -2,9 +2,10 @@
 
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{BinaryReport, Crash, Finding, Names, Unjudged, UsedBinary};
+use rcsim_protocol::phrases::enumerated;
 use serde_json::{Value, json};
 
-use crate::narration::{enumerated, named};
+use crate::narration::named;
 use crate::time::millis_json;
 
 /// Number of hexadecimal digits of a hash in text; JSON has all.
@@ -37,7 +38,7 @@ fn unjudged_lines(all: &[Unjudged]) -> Vec<String> {
         let ids: Vec<String> =
             all.iter().filter(|it| it.reason == first.reason).map(|it| it.id.clone()).collect();
         let title = if ids.len() == 1 { format!(" ({})", first.title) } else { String::new() };
-        format!("not checked: {}{title}, because {}", enumerated(&ids), first.reason)
+        format!("not checked: {}{title}, because {}", enumerated(&ids, "and"), first.reason)
     };
     all.iter().enumerate().filter(is_first_of_reason).map(line).collect()
 }
@@ -45,7 +46,8 @@ fn unjudged_lines(all: &[Unjudged]) -> Vec<String> {
 /// The clause for the verdict: `S14 and S17 could not be judged`.
 pub(crate) fn unjudged_clause(report: &BinaryReport) -> Option<String> {
     let ids: Vec<String> = report.unjudged_invariants.iter().map(|it| it.id.clone()).collect();
-    (!ids.is_empty()).then(|| format!("{} could not be checked on the server binaries", enumerated(&ids)))
+    (!ids.is_empty())
+        .then(|| format!("{} could not be checked on the server binaries", enumerated(&ids, "and")))
 }
 
 /// The server's own report on the crash behind a finding; empty for other findings.

@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{ClientFailure, ClientFailureKind, Names, Place, Summary};
+use rcsim_protocol::phrases::{counted_with_commas, with_commas};
 use serde_json::{Value, json};
 
 use crate::narration::{StoryLine, listed};
 use crate::sentence::{Interest, Sentence, Symbol};
 use crate::time::{millis_json, second_digits, stamp};
-use crate::verdict::{counted, with_commas};
 
 /// A failure after a pause of this length starts a new group, in ns.
 const BREAK_NS: u64 = 10_000_000_000;
@@ -117,7 +117,7 @@ impl FailureGroup<'_> {
 /// `13 requests failed, 2 had an unknown outcome`. Counts of 0 are left out.
 pub(crate) fn requests(counts: &[(u64, &str)]) -> String {
     let clause = |(index, (count, what)): (usize, &(u64, &str))| match index {
-        0 => format!("{} {what}", counted(*count, "request")),
+        0 => format!("{} {what}", counted_with_commas(*count, "request")),
         _ => format!("{} {what}", with_commas(*count)),
     };
     counts.iter().filter(|(count, _)| *count > 0).enumerate().map(clause).collect::<Vec<_>>().join(", ")

@@ -3,6 +3,7 @@
 
 use rcsim_observe::summary::{Millis, ProgramRun};
 use rcsim_observe::{Ending, Names, NoService, Outage, Place, Unreachable};
+use rcsim_protocol::phrases::counted;
 use rcsim_protocol::{SLOT_COUNT, SlotSet};
 use serde_json::{Value, json};
 
@@ -188,7 +189,7 @@ impl Teller<'_> {
 }
 
 fn writes(count: u64) -> String {
-    if count == 1 { "1 acknowledged write".to_owned() } else { format!("{count} acknowledged writes") }
+    counted(count as usize, "acknowledged write")
 }
 
 /// `slot 5`, `slots 0-5460`, or `5461 slots` if there are many ranges.

@@ -14,10 +14,11 @@ mod text;
 
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{EventKind, Finding, Place, Record};
+use rcsim_protocol::phrases::enumerated;
 use serde_json::{Value, json};
 
 use crate::causality::{Causality, Role, role_of};
-use crate::narration::{enumerated, narrate};
+use crate::narration::narrate;
 use crate::ndjson::record_to_json;
 use crate::node_states::RecordedRun;
 use crate::sentence::Interest;
@@ -239,8 +240,9 @@ fn missing_steps(run: RecordedRun<'_>) -> Option<String> {
         [EventKind::Pfail, EventKind::CannotFailover, EventKind::ElectionScheduled, EventKind::VoteDenied];
     let hidden = steps.into_iter().filter(|kind| run.states.why_hidden(*kind, None).is_some());
     let names: Vec<String> = hidden.map(|kind| kind.name().to_owned()).collect();
-    (!names.is_empty())
-        .then(|| format!("this answer may be wrong: a server binary does not show {}", enumerated(&names)))
+    (!names.is_empty()).then(|| {
+        format!("this answer may be wrong: a server binary does not show {}", enumerated(&names, "and"))
+    })
 }
 
 /// An event as a question: `why n4 becomes master with config epoch 7`.

@@ -1,9 +1,9 @@
 //! Describes each failover: who replaced which master, and how long each step took.
 
 use rcsim_observe::summary::{Failover, Millis};
+use rcsim_protocol::phrases::counted_with_commas;
 
 use crate::time::stamp;
-use crate::verdict::counted;
 
 /// The outcome of a failover, and a line with the steps that it reached.
 pub(crate) fn lines(failover: &Failover, digits: usize) -> Vec<String> {
@@ -33,9 +33,9 @@ pub(crate) fn outcome(failover: &Failover, digits: usize) -> String {
     let outcome = match (&failover.winner, failover.back_ms) {
         (Some(winner), _) => {
             let after = failover.promoted_ms.map(|after| format!(" after {} ms", whole(after)));
-            let votes = failover
-                .votes
-                .map_or("without an election".to_owned(), |votes| format!("with {}", counted(votes, "vote")));
+            let votes = failover.votes.map_or("without an election".to_owned(), |votes| {
+                format!("with {}", counted_with_commas(votes.into(), "vote"))
+            });
             let epoch = failover.epoch.map(|epoch| format!(" in epoch {epoch}"));
             format!("{winner} took over{}, {votes}{}", after.unwrap_or_default(), epoch.unwrap_or_default())
         }

@@ -2,8 +2,8 @@
 
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{ActionKind, ActionSubject};
+use rcsim_protocol::phrases::enumerated;
 
-use crate::narration::enumerated;
 use crate::sentence::{Interest, Sentence, Symbol, say};
 
 /// Maximum length of a command line in a story, in characters.
@@ -57,7 +57,7 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
 /// The sides of a partition, which the ledger separates with `|`: `[n1, c1] and [n2, n3]`.
 fn sides(targets: &[String]) -> String {
     let sides = targets.split(|target| target == "|").map(|side| format!("[{}]", side.join(", ")));
-    enumerated(&sides.collect::<Vec<_>>())
+    enumerated(&sides.collect::<Vec<_>>(), "and")
 }
 
 /// The id of the timeline entry, and whether it changed nothing, for example because the process was already dead.

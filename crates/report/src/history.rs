@@ -3,10 +3,10 @@
 use rcsim_observe::consistency::{Consistency, Content, Example, Measure, Witness};
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{Names, Operation, OperationKind, OperationOutcome, StreamEntry};
+use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
 
 use crate::time::{millis_json, stamp};
-use crate::verdict::counted;
 
 /// Number of keys that are not linearizable, and of operations before the impossible one, that are shown without
 /// details.
@@ -26,7 +26,7 @@ pub(crate) fn lines(found: &Consistency, names: &Names, digits: usize, all: bool
         let Some(first) = measure.first.as_ref().filter(|_| measure.count > 0) else { continue };
         lines.push(format!(
             "{} ({meaning}), for example on key {}:",
-            counted(measure.count, noun),
+            counted_with_commas(measure.count, noun),
             first.shown_by.key
         ));
         lines.extend(example(first, names, digits));
@@ -50,11 +50,16 @@ fn overview(found: &Consistency, keys: u64) -> String {
     ];
     let counts = counts.into_iter().filter(|(count, _)| *count > 0);
     let mut parts: Vec<String> =
-        counts.map(|(count, what)| format!("{} {what}", counted(count, "key"))).collect();
+        counts.map(|(count, what)| format!("{} {what}", counted_with_commas(count, "key"))).collect();
     if !found.unchecked.is_empty() {
-        parts.push(format!("{} not checked", counted(found.unchecked.len() as u64, "other key")));
+        parts.push(format!("{} not checked", counted_with_commas(found.unchecked.len() as u64, "other key")));
     }
-    format!("{} on {}: {}", counted(found.operations, "operation"), counted(keys, "key"), parts.join(", "))
+    format!(
+        "{} on {}: {}",
+        counted_with_commas(found.operations, "operation"),
+        counted_with_commas(keys, "key"),
+        parts.join(", ")
+    )
 }
 
 /// Each kind of anomaly with its noun and its meaning.

@@ -6,6 +6,7 @@
 
 use rcsim_observe::summary::{ExpectationResult, FaultLedger, NodeSummary};
 use rcsim_observe::{BinaryReport, Event, Finding, FindingKind, Record, Summary};
+use rcsim_protocol::phrases::counted_with_commas;
 
 use crate::binaries;
 use crate::client_failures;
@@ -21,7 +22,7 @@ use crate::sentence::Interest;
 use crate::similar_findings::{SimilarFindings, similar_findings};
 use crate::table::{Align, table, table_within};
 use crate::time::{length, second_digits, stamp};
-use crate::verdict::{VerdictText, counted, finding_in_words, lost_writes_in_words, weakness_note};
+use crate::verdict::{VerdictText, finding_in_words, lost_writes_in_words, weakness_note};
 
 /// Number of events before a finding, and number of nodes, that are shown without details.
 const LED_BY_SHOWN: usize = 10;
@@ -270,12 +271,12 @@ impl RunReport<'_> {
         let most = if all { usize::MAX } else { FAILURES_SHOWN };
         lines.extend(client_failures::lines(self.summary, digits, most));
         if clients.unreachable_acknowledged > 0 {
-            let writes = counted(clients.unreachable_acknowledged, "acknowledged write");
+            let writes = counted_with_commas(clients.unreachable_acknowledged, "acknowledged write");
             lines.push(format!("{writes} still stored, but unreachable for clients at the end"));
         }
         if clients.stale_reads > 0 {
             let (reads, behind_ms) =
-                (counted(clients.stale_reads, "read"), clients.stalest_ns.div_ceil(1_000_000));
+                (counted_with_commas(clients.stale_reads, "read"), clients.stalest_ns.div_ceil(1_000_000));
             lines.push(format!("{reads} returned stale data, up to {behind_ms} ms out of date"));
         }
         self.section("clients", lines)

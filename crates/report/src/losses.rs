@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{Loss, LossCause, Names, Place, Summary};
+use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
 
 use crate::time::{millis_json, stamp};
-use crate::verdict::counted;
 
 /// Lines for each cause and acknowledging node: how many writes, the period, the last ones, and settings that would
 /// have reduced the loss.
@@ -35,7 +35,7 @@ fn group_lines(
     let when = if losses.len() == 1 { format!("it at {from}") } else { format!("them from {from} to {to}") };
     let fate = if last.is_removal { "was undone" } else { "is missing" };
     let mut lines = vec![
-        format!("{} lost: {by} acknowledged {when}", counted(losses.len() as u64, "write")),
+        format!("{} lost: {by} acknowledged {when}", counted_with_commas(losses.len() as u64, "write")),
         format!("    cause: {} ({})", cause.sentence(), cause.word()),
         format!("    example: {} {fate} on {}", described(last), names.place(last.owner)),
     ];

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{ActionKind, Event, Finding, Names, Place, Record, Summary};
+use rcsim_protocol::phrases::enumerated;
 
 use crate::client_failures;
 use crate::ending::{Remarks, remarks};
@@ -127,16 +128,7 @@ pub(crate) fn shortened_list(mut words: Vec<String>) -> String {
         let others = words.split_off(NAMES_IN_LINE - 1);
         words.push(format!("{} more", others.len()));
     }
-    enumerated(&words)
-}
-
-/// `a, b and c`.
-pub(crate) fn enumerated(words: &[String]) -> String {
-    match words {
-        [] => String::new(),
-        [only] => only.clone(),
-        [before @ .., last] => format!("{} and {last}", before.join(", ")),
-    }
+    enumerated(&words, "and")
 }
 
 fn whole_millis(ns: u64) -> String {

@@ -150,14 +150,6 @@ pub fn sentence(event: &Event, names: &Names, faults: &[FaultLedger]) -> Sentenc
     }
 }
 
-/// `1 key`, `2 keys`.
-fn count_of_keys(count: impl Into<u64>) -> String {
-    match count.into() {
-        1 => "1 key".to_owned(),
-        count => format!("{count} keys"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use rcsim_observe::event_names;

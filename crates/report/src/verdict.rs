@@ -10,9 +10,9 @@ mod violations;
 use std::collections::BTreeMap;
 
 use rcsim_observe::{BinaryReport, Event, FindingKind, LossCause, Summary, Verdict};
+use rcsim_protocol::phrases::{enumerated, with_commas};
 
 use crate::ending::remarks;
-use crate::narration::enumerated;
 use crate::paint::Style;
 use crate::sentence::zone_risk;
 pub use membership::Membership;
@@ -142,7 +142,7 @@ fn why_passed(run: &Summary, allowed: &[String]) -> String {
         }
         ([], true) => "no invariant was violated".to_owned(),
         ([], false) => "the only violations come from known weaknesses that real servers have too".to_owned(),
-        _ => format!("the scenario expects or allows that {}", enumerated(allowed)),
+        _ => format!("the scenario expects or allows that {}", enumerated(allowed, "and")),
     }
 }
 
@@ -219,34 +219,15 @@ fn is_by_design(cause: LossCause) -> bool {
     )
 }
 
-/// A count with its noun: `1 key`, `1,556 keys`.
-pub(crate) fn counted(count: impl Into<u64>, noun: &str) -> String {
-    let count = count.into();
-    format!("{} {noun}{}", with_commas(count), if count == 1 { "" } else { "s" })
-}
-
 /// The note under a finding that a known weakness explains. The prefix `W-` tells it from the rule with the same id.
 pub(crate) fn weakness_note(id: &str) -> String {
     format!("this is a known weakness of real servers: `rcsim lookup W-{id}` explains it")
-}
-
-/// A count with thousands separators: `1,556`.
-pub fn with_commas(count: u64) -> String {
-    match count {
-        0..1000 => count.to_string(),
-        _ => format!("{},{:03}", with_commas(count / 1000), count % 1000),
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::example;
-
-    #[test]
-    fn counts_have_thousands_separators() {
-        assert_eq!([0, 999, 1_056, 12_000_003].map(with_commas), ["0", "999", "1,056", "12,000,003"]);
-    }
 
     #[test]
     fn redis_is_not_said_to_allow_a_loss_that_it_must_prevent() {

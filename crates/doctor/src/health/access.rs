@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::phrases::agreeing;
 use rcsim_report::escape::in_line;
 
 use super::{Fault, infos};
@@ -9,7 +10,7 @@ use crate::advice::Instruction;
 use crate::cluster_state::ClusterState;
 use crate::commands::Commands;
 use crate::input::{ServerInfo, Silence};
-use crate::words::{agreeing, listed};
+use crate::words::listed;
 
 /// Settings that make a master refuse a write which another one accepts.
 pub(super) const WRITE_LIMITS: [&str; 3] =

@@ -1,5 +1,6 @@
 //! Replicas that receive no writes, and keys that no client can reach.
 
+use rcsim_protocol::phrases::counted;
 use rcsim_report::shell;
 
 use super::{Fault, infos};
@@ -7,7 +8,6 @@ use crate::advice::{COPY_BACK, Instruction};
 use crate::cluster_state::ClusterState;
 use crate::commands::Commands;
 use crate::input::{ServerInfo, Silence};
-use crate::words::counted;
 
 /// Marks each foreign slot that has keys as importing, because only then does the server count them (DV-120).
 const FIND_HIDDEN_KEYS: &str = "local found = {} for slot = 0, 16383 do \

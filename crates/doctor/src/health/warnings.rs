@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_protocol::SLOT_COUNT;
+use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_report::escape::in_line;
 
 use super::access::{WRITE_LIMITS, different_setting, different_users};
@@ -10,7 +11,7 @@ use super::infos;
 use super::writes::{Memory, Refusal, needs_replicas, refusals};
 use crate::cluster_state::ClusterState;
 use crate::input::ServerInfo;
-use crate::words::{agreeing, counted, listed};
+use crate::words::listed;
 
 const NEARLY_FULL_PERCENT: u64 = 90;
 /// Fewer keys than this differ much by chance.

@@ -1,11 +1,13 @@
 //! Why a master refuses writes although it serves its slots.
 
+use rcsim_protocol::phrases::counted;
+
 use super::{Fault, infos};
 use crate::advice::Instruction;
 use crate::cluster_state::ClusterState;
 use crate::commands::Commands;
 use crate::input::ServerInfo;
-use crate::words::{bytes, counted};
+use crate::words::bytes;
 
 /// A node that refuses writes hovers around its limit, because the buffers of clients come and go.
 const FULL_PERCENT: u64 = 98;

@@ -3,6 +3,7 @@
 use rcsim_election::{Counterexample, FAILED_MASTER, Property, SearchEnd, Setup, node_name};
 use rcsim_observe::Verdict;
 use rcsim_protocol::NodeIx;
+use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_report::human::joined;
 use rcsim_report::{Paint, Style};
 use serde_json::{Value, json};
@@ -91,12 +92,10 @@ impl ModelChecked {
             if without.is_empty() { String::new() } else { format!(", without {}", without.join(", ")) };
         let ([one, other], failed) = (setup.candidates().map(node_name), node_name(FAILED_MASTER));
         let (last_voter, majority) = (node_name(NodeIx(setup.voters.into())), setup.majority());
-        let count =
-            |number: u8, one: &str, many: &str| format!("{number} {}", if number == 1 { one } else { many });
         let bounds = [
-            count(setup.elections, "election", "elections"),
-            count(setup.crashes, "crash", "crashes"),
-            count(setup.heartbeats, "extra heartbeat", "extra heartbeats"),
+            counted(setup.elections.into(), "election"),
+            format!("{} {}", setup.crashes, agreeing(setup.crashes.into(), "crash", "crashes")),
+            counted(setup.heartbeats.into(), "extra heartbeat"),
         ];
         let queued = if setup.queued_output { "output may be queued on a link" } else { "no queued output" };
         let end = match self.result.end {

@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use rcsim_observe::{ActionKind, Event, Harm, Loss, LossCause, Place};
+use rcsim_protocol::phrases::with_commas;
 use rcsim_protocol::{Slot, key_slot};
 
 use crate::causality::fault_between;
 use crate::losses::{advice, described, remedy_in_words, waited};
 use crate::node_states::RecordedRun;
-use crate::verdict::with_commas;
 
 /// Maximum number of groups that are explained, the largest first.
 const GROUPS_EXPLAINED: usize = 3;

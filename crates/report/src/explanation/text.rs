@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::Record;
 use rcsim_observe::reason::VoteDenied;
+use rcsim_protocol::phrases::{agreeing, enumerated};
 
 use super::{Explanation, refusal};
 use crate::escape::in_line;
@@ -174,12 +175,11 @@ fn folded(run: RecordedRun<'_>, records: &[Record]) -> Vec<(u8, StoryLine)> {
 
 /// Appends the causes to a line: `because of steps 1, 2 and 5`.
 fn add_causes(line: &mut StoryLine, causes: &[usize]) {
+    if causes.is_empty() {
+        return;
+    }
     let numbers: Vec<String> = causes.iter().map(|cause| (cause + 1).to_string()).collect();
-    let told = match numbers.as_slice() {
-        [] => return,
-        [one] => format!("step {one}"),
-        [before @ .., last] => format!("steps {} and {last}", before.join(", ")),
-    };
+    let told = format!("{} {}", agreeing(numbers.len(), "step", "steps"), enumerated(&numbers, "and"));
     let why = &mut line.sentence.why;
     *why = if why.is_empty() { format!("because of {told}") } else { format!("{why}; because of {told}") };
 }

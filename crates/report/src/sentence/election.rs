@@ -3,10 +3,10 @@
 use rcsim_observe::reason::{CannotFailover, ManualFailoverKind, VoteDenied};
 use rcsim_observe::{Event, Names};
 use rcsim_protocol::NodeIx;
+use rcsim_protocol::phrases::{counted, counted_with_commas};
 
 use super::{Interest, Sentence, Symbol, say};
 use crate::reason_text;
-use crate::verdict::counted;
 
 pub(super) fn election(event: &Event, names: &Names) -> Sentence {
     use Interest::{Detail, Story, Trace};
@@ -60,7 +60,7 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
             format!("votes so far: {votes}"),
         ),
         Event::ElectionWon { epoch, votes, needed } => {
-            let why = format!("it got {} ({needed} needed)", counted(*votes, "vote"));
+            let why = format!("it got {} ({needed} needed)", counted_with_commas((*votes).into(), "vote"));
             say(Up, Story, "wins", format!("the election in epoch {epoch}"), why)
         }
         Event::Promoted { cause, old_master, epoch, slots } => {
@@ -68,7 +68,7 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
             let taken = if *slots == 0 {
                 String::new()
             } else {
-                format!("; it takes over {slots} slot{}{from}", if *slots == 1 { "" } else { "s" })
+                format!("; it takes over {}{from}", counted(*slots as usize, "slot"))
             };
             let why = format!("{}{taken}", reason_text::promotion(*cause));
             say(Up, Story, "becomes", format!("master with config epoch {epoch}"), why)

@@ -2,10 +2,10 @@
 
 use rcsim_observe::{Event, Names};
 use rcsim_protocol::NodeIx;
+use rcsim_protocol::phrases::counted_with_commas;
 
 use super::{Interest, Sentence, Symbol, say};
 use crate::reason_text;
-use crate::verdict::counted;
 
 pub(super) fn failure(event: &Event, names: &Names) -> Sentence {
     use Interest::{Detail, Story};
@@ -40,7 +40,7 @@ pub(super) fn failure(event: &Event, names: &Names) -> Sentence {
         Event::Fail { subject, reports, own_vote, needed } => {
             let why = format!(
                 "{} reported it down ({needed} needed)",
-                counted(reports + u32::from(*own_vote), "master")
+                counted_with_commas(u64::from(*reports) + u64::from(*own_vote), "master")
             );
             say(Down, Story, "marks", format!("{} as failed (FAIL)", n(subject)), why)
         }

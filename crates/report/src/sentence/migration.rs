@@ -2,8 +2,9 @@
 
 use rcsim_observe::reason::{CloseCause, MigrateStage, OpenCause, SlotMark};
 use rcsim_observe::{Event, Names};
+use rcsim_protocol::phrases::counted;
 
-use super::{Interest, Sentence, Symbol, count_of_keys, say};
+use super::{Interest, Sentence, Symbol, say};
 
 /// The sentence for an event of this topic. A reshard causes thousands of them, so the story only shows problems.
 pub(super) fn migration(event: &Event, names: &Names) -> Sentence {
@@ -38,7 +39,7 @@ pub(super) fn migration(event: &Event, names: &Names) -> Sentence {
                 Rest,
                 Detail,
                 "migrates",
-                format!("{} of slot {slot} to another node", count_of_keys(*left)),
+                format!("{} of slot {slot} to another node", counted(*left as usize, "key")),
                 why,
             )
         }
@@ -60,9 +61,13 @@ pub(super) fn migration(event: &Event, names: &Names) -> Sentence {
         Event::KeysChanged { slot: Some(slot), gone: 0, .. } => {
             say(Rest, Detail, "changes", format!("a key in slot {slot}"), "by a command")
         }
-        Event::KeysChanged { slot: Some(slot), gone, .. } => {
-            say(Down, Story, "deletes", format!("{} in slot {slot}", count_of_keys(*gone)), "by a command")
-        }
+        Event::KeysChanged { slot: Some(slot), gone, .. } => say(
+            Down,
+            Story,
+            "deletes",
+            format!("{} in slot {slot}", counted(*gone as usize, "key")),
+            "by a command",
+        ),
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }
 }

@@ -1,8 +1,9 @@
 //! Sentences for loading, saving and logging data.
 
 use rcsim_observe::Event;
+use rcsim_protocol::phrases::counted;
 
-use super::{Interest, Sentence, Symbol, count_of_keys, say};
+use super::{Interest, Sentence, Symbol, say};
 use crate::reason_text;
 
 pub(super) fn persistence(event: &Event) -> Sentence {
@@ -17,12 +18,12 @@ pub(super) fn persistence(event: &Event) -> Sentence {
             "meanwhile it accepts no cluster bus connections",
         ),
         Event::DataLoaded { from, keys, cut: 0 } => {
-            say(Up, Story, "loads", count_of_keys(*keys), reason_text::data_source(*from))
+            say(Up, Story, "loads", counted(*keys as usize, "key"), reason_text::data_source(*from))
         }
         Event::DataLoaded { from, keys, cut } => {
             let from = reason_text::data_source(*from);
             let why = format!("{from}, whose incomplete last {cut} bytes were discarded");
-            say(Up, Story, "loads", count_of_keys(*keys), why)
+            say(Up, Story, "loads", counted(*keys as usize, "key"), why)
         }
         Event::RdbSaved { size } => say(Rest, Detail, "saves", "a snapshot", format!("{size} bytes")),
         Event::RdbSaveFailed => say(Down, Story, "fails", "to save a snapshot", ""),

@@ -2,8 +2,9 @@
 
 use rcsim_observe::{Event, Names};
 use rcsim_protocol::NodeIx;
+use rcsim_protocol::phrases::counted;
 
-use super::{Interest, Sentence, Symbol, count_of_keys, say};
+use super::{Interest, Sentence, Symbol, say};
 use crate::reason_text;
 
 pub(super) fn replication(event: &Event, names: &Names) -> Sentence {
@@ -41,7 +42,7 @@ pub(super) fn replication(event: &Event, names: &Names) -> Sentence {
         }
         Event::KeysDropped { keys } => {
             let why = "a master keeps no keys of slots that it does not own";
-            say(Down, Story, "deletes", count_of_keys(*keys), why)
+            say(Down, Story, "deletes", counted(*keys as usize, "key"), why)
         }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }

@@ -1,8 +1,8 @@
 //! Findings as clauses of the verdict: the effect first, then its code.
 
 use rcsim_observe::{Finding, FindingKind, Summary};
+use rcsim_protocol::phrases::enumerated;
 
-use crate::narration::enumerated;
 use crate::similar_findings::CRASHED;
 
 /// Maximum number of invariants, and of known weaknesses, that the verdict names; the others are counted.
@@ -86,7 +86,7 @@ pub(super) fn known_weaknesses(run: &Summary) -> Vec<String> {
     let names = distinct(run.findings.iter().filter_map(|finding| finding.known_as));
     let clause = |name: &str| {
         let effects = effects(run.findings.iter().filter(|finding| finding.known_as == Some(name)));
-        format!("{} because of the known weakness W-{name}", enumerated(&effects))
+        format!("{} because of the known weakness W-{name}", enumerated(&effects, "and"))
     };
     shortened(
         names.into_iter().map(clause).collect(),

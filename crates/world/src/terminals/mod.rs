@@ -77,11 +77,6 @@ impl Terminals {
         self[index].enqueue_program(entry, custom, cx);
     }
 
-    /// Whether no terminal has a running or queued program.
-    pub(crate) fn are_all_idle(&self) -> bool {
-        self.terminals.iter().all(Terminal::is_idle)
-    }
-
     /// Takes the snapshot and replication stream bytes that have arrived for real clients, with connection numbers.
     pub(crate) fn take_replication_bytes(&mut self) -> Vec<(u32, Vec<u8>)> {
         self.terminals.iter_mut().flat_map(Terminal::take_replication_bytes).collect()

@@ -90,11 +90,6 @@ impl Terminal {
         self.host
     }
 
-    /// Whether no program is running or queued.
-    pub(super) fn is_idle(&self) -> bool {
-        self.running.is_none() && self.queue.is_empty()
-    }
-
     // ---- programs ---------------------------------------------------------------------------------------------
 
     /// Queues the program of a timeline entry, and starts it if the terminal is free.

@@ -306,11 +306,6 @@ impl World {
     pub fn programs(&self) -> &[ProgramRun] {
         &self.io.journal.programs
     }
-
-    /// Whether no terminal has a running or queued program.
-    pub fn have_all_programs_ended(&self) -> bool {
-        self.terminals.are_all_idle()
-    }
 }
 
 /// Server binaries.
