@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::{Finding, Place};
+use rcsim_protocol::SharedSort;
 
 use crate::catalogue::InvariantInfo;
 use crate::invariant::Scene;
@@ -76,7 +77,7 @@ impl Findings {
         broken.known_as = broken.known_as.filter(|name| {
             invariant.weaknesses.contains(name) && scene.facts.servers.may_explain(name, invariant.id)
         });
-        broken.places.sort_unstable();
+        broken.places.shared_sort();
         broken.places.dedup();
         Some(broken)
     }

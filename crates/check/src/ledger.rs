@@ -35,7 +35,7 @@ use rcsim_observe::{
     OperationKind, Place, Process, Record, Unreachable, WorldView,
 };
 use rcsim_protocol::key_hash::KeyHash;
-use rcsim_protocol::{NodeIx, Slot, key_slot};
+use rcsim_protocol::{NodeIx, SharedSort, Slot, key_slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::claims::Claims;
@@ -294,9 +294,9 @@ impl WriteLedger {
             return Vec::new();
         }
         let mut losses: Vec<Loss> = self.keys.iter().flat_map(|(key, held)| held.losses(key)).collect();
-        losses.sort_by(|one, other| one.key.cmp(&other.key));
+        losses.shared_sort_by(|one, other| one.key.cmp(&other.key));
         losses.extend(self.unserved.losses.iter().cloned());
-        losses.sort_by_key(|loss| loss.acknowledged_ns);
+        losses.shared_sort_by_key(|loss| loss.acknowledged_ns);
         losses
     }
 

@@ -9,7 +9,7 @@ use litemap::LiteMap;
 use rcsim_observe::{
     Ending, Event, NoService, NodeView, Outage, PeerView, Place, Process, Record, WorldView,
 };
-use rcsim_protocol::{NodeFlags, NodeIx, SLOT_COUNT, Slot, SlotSet};
+use rcsim_protocol::{NodeFlags, NodeIx, SLOT_COUNT, SharedSort, Slot, SlotSet};
 
 use crate::facts::claims::Claims;
 use crate::ledger::WriteLedger;
@@ -104,7 +104,7 @@ impl SlotService {
         let mut missing = all_slots().without(&served);
         let mut groups: LiteMap<NoService, (SlotSet, BTreeSet<Place>)> = LiteMap::new();
         let mut owning: Vec<_> = claims.owning().collect();
-        owning.sort_by_key(|(place, claim)| (std::cmp::Reverse(claim.epoch), *place));
+        owning.shared_sort_by_key(|(place, claim)| (std::cmp::Reverse(claim.epoch), *place));
         let absent = self.absent_owners.iter().map(|(place, slots)| (*place, slots));
         for (place, slots) in owning.into_iter().map(|(place, claim)| (place, &claim.slots)).chain(absent) {
             let mine = missing.intersection(slots);

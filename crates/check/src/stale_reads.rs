@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 
 use indexmap::IndexMap;
 use rcsim_observe::{Loss, Operation, OperationKind, OperationOutcome};
+use rcsim_protocol::Gather;
 use rcsim_protocol::key_hash::KeyHash;
 
 use crate::ledger::Evictions;
@@ -54,7 +55,7 @@ enum ReadResult<'a> {
 
 /// The stale reads among these operations, which are ordered by their ends. `losses` are the lost writes.
 pub fn stale_reads(operations: &[Operation], losses: &[Loss], evictions: &Evictions) -> Vec<StaleRead> {
-    let lost: BTreeSet<(u64, &str)> = losses.iter().map(|loss| (loss.value, &*loss.key)).collect();
+    let lost: BTreeSet<(u64, &str)> = losses.iter().map(|loss| (loss.value, &*loss.key)).gather();
     let mut told: IndexMap<&str, AcknowledgedWrites, KeyHash> = IndexMap::default();
     let mut reads = Vec::new();
     for (index, operation) in operations.iter().enumerate() {

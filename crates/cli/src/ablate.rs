@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use rcsim_explore::ablation::mutations::MUTATIONS;
 use rcsim_explore::ablation::{self, Ablated, Trial, proofs, story};
 use rcsim_explore::{Control, Seeds, ShrinkStop};
-use rcsim_protocol::{Rule, RuleSet};
+use rcsim_protocol::{Rule, RuleSet, SharedSort};
 use serde_json::json;
 
 use crate::arguments::{AblateArguments, AblateFormat};
@@ -137,7 +137,7 @@ fn object(subject: &AblationSubject, ablated: &Ablated) -> String {
 
 /// How many were detected, and how fast.
 fn total(firsts: &mut [u64], watch: Stopwatch) -> String {
-    firsts.sort_unstable();
+    firsts.shared_sort();
     let noticed = firsts.iter().filter(|first| **first != u64::MAX).count();
     let median = firsts.get(firsts.len() / 2).filter(|median| **median != u64::MAX);
     let median = median.map_or("–".to_owned(), u64::to_string);

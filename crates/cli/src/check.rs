@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use rcsim_protocol::SharedSort;
 use rcsim_report::checks::{Check, FailedCheck};
 use rcsim_scenario::Severity;
 
@@ -85,7 +86,7 @@ fn collect(
     }
     let entries = fs::read_dir(path).and_then(Iterator::collect::<Result<Vec<_>, _>>).map_err(unreadable)?;
     let mut inside: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).collect();
-    inside.sort();
+    inside.shared_sort();
     for path in inside {
         let name = path.to_string_lossy();
         if path.is_dir() || (name.ends_with(".json") && !name.ends_with(".schema.json")) {

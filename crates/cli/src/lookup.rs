@@ -4,7 +4,7 @@
 mod rule_book;
 
 use rcsim_observe::LossCause;
-use rcsim_protocol::Rule;
+use rcsim_protocol::{Rule, SharedSort};
 use rcsim_report::wrap;
 use rcsim_scenario::{CODES, action_word, nearest};
 
@@ -182,7 +182,7 @@ fn advice(code: &str) -> String {
             _ => None,
         })
         .collect();
-    siblings.sort_unstable();
+    siblings.shared_sort();
     siblings.dedup();
     let same: Vec<&str> = siblings.iter().filter(|(it, _)| Some(*it) == number).map(|(_, id)| *id).collect();
     if !same.is_empty() {

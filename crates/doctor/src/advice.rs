@@ -5,7 +5,7 @@ mod moves;
 use std::collections::BTreeSet;
 
 use rcsim_protocol::phrases::agreeing;
-use rcsim_protocol::{SLOT_COUNT, SlotSet};
+use rcsim_protocol::{SLOT_COUNT, SharedSort, SlotSet};
 use rcsim_report::escape::in_line;
 
 use crate::cluster_state::{ClusterState, KnownNode, Status};
@@ -178,7 +178,7 @@ impl Adviser<'_> {
         );
         check(text, each(&unsure, "PING"));
         let mut moved: Vec<usize> = state.links.misaddressed.iter().map(|(_, node)| *node).collect();
-        moved.sort_unstable();
+        moved.shared_sort();
         moved.dedup();
         let text = "Check first that each new address leads to the node with the id in the table above.";
         check(text.to_owned(), each(&moved, "CLUSTER MYID"));

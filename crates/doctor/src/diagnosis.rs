@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_protocol::phrases::{agreeing, counted};
-use rcsim_protocol::{NodeId, SLOT_COUNT, SlotSet};
+use rcsim_protocol::{NodeId, SLOT_COUNT, SharedSort, SlotSet};
 use rcsim_report::escape::in_line;
 
 use crate::case::shard_of_spares;
@@ -347,7 +347,7 @@ fn replicas(state: &ClusterState) -> Vec<String> {
 fn handshakes(state: &ClusterState) -> Option<String> {
     let mut addresses: Vec<String> =
         state.views.iter().flat_map(|it| &it.handshakes).map(|it| in_line(it).into_owned()).collect();
-    addresses.sort();
+    addresses.shared_sort();
     addresses.dedup();
     (!addresses.is_empty()).then(|| {
         format!(

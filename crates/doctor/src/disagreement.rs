@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_protocol::phrases::agreeing;
-use rcsim_protocol::{NodeId, Slot, SlotSet};
+use rcsim_protocol::{NodeId, SharedSort, Slot, SlotSet};
 
 use crate::cluster_state::ClusterState;
 use crate::overlap::Overlap;
@@ -57,7 +57,7 @@ pub(crate) fn disagreements(state: &ClusterState) -> Vec<Disagreement> {
         parts = parts.into_iter().flat_map(|part| split(part, viewer, &claims, is_alone)).collect();
     }
     parts.retain(|part| part.opinions.len() > 1);
-    parts.sort_by_key(|part| part.slots.iter().next());
+    parts.shared_sort_by_key(|part| part.slots.iter().next());
     parts
 }
 

@@ -1,6 +1,7 @@
 //! Losses that the input shows, but that the simulation of a repair cannot: it has neither the real nodes' memory limits
 //! nor their real keys.
 
+use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{agreeing, counted};
 
 use crate::cluster_state::{ClusterState, Status};
@@ -28,7 +29,7 @@ pub(crate) fn hazards(state: &ClusterState, steps: &[Step]) -> Vec<String> {
             _ => {}
         }
     }
-    sentences.sort();
+    sentences.shared_sort();
     sentences.dedup();
     sentences
 }
@@ -47,7 +48,7 @@ pub(crate) fn nodes_to_back_up(state: &ClusterState, steps: &[Step]) -> Vec<usiz
         nodes.extend(pairs.iter().map(|(node, _)| *node).filter(has_own_keys));
     }
     nodes.retain(|node| state.keys(*node) != Some(0));
-    nodes.sort_unstable();
+    nodes.shared_sort();
     nodes.dedup();
     nodes
 }

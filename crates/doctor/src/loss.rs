@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::SlotSet;
 use rcsim_protocol::phrases::{agreeing, counted};
+use rcsim_protocol::{SharedSort, SlotSet};
 
 use crate::case::{Case, is_far_behind};
 use crate::cluster_state::ClusterState;
@@ -67,7 +67,7 @@ pub(crate) fn losses(samples: &[Sample], trials: &[(&Case, Outcome)]) -> Vec<Los
     let whole = losses.iter().filter(|loss| loss.data == Data::Shard && loss.is_certain);
     let whole = whole.fold(SlotSet::empty(), |all, loss| all.union(&loss.slots));
     losses.retain(|loss| !matches!(loss.data, Data::LastWrites(_)) || !loss.slots.without(&whole).is_empty());
-    losses.sort_by_key(|loss| matches!(loss.data, Data::LastWrites(_)));
+    losses.shared_sort_by_key(|loss| matches!(loss.data, Data::LastWrites(_)));
     losses
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet};
+use rcsim_protocol::{SLOT_COUNT, SharedSort, Slot, SlotSet};
 
 use crate::case::shard_of_spares;
 use crate::cluster_state::{ClusterState, KnownNode, Status};
@@ -167,7 +167,7 @@ impl<'a> Planner<'a> {
         );
         lost.extend(links.unknown.iter().filter(|it| it.0 == entry).map(|it| it.1));
         lost.retain(|node| *node != entry);
-        lost.sort_unstable();
+        lost.shared_sort();
         lost.dedup();
         self.push_if_any(lost.into_iter().map(|node| (entry, node)).collect(), Step::Meet);
     }
@@ -271,7 +271,7 @@ impl<'a> Planner<'a> {
                 || (state.nodes[*node].runs() && are_needed)
         };
         candidates.retain(|node| state.nodes[*node].is_outside || !has_role(node));
-        candidates.sort_by_key(|node| !state.nodes[*node].is_outside);
+        candidates.shared_sort_by_key(|node| !state.nodes[*node].is_outside);
         let mut pairs = Vec::new();
         for node in candidates {
             if state.nodes[node].is_outside || self.replicas.values().any(|count| *count == 0) {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_protocol::SharedSort;
 use rcsim_scenario::Span;
 
 use crate::case::{Case, cases};
@@ -98,7 +99,7 @@ impl<'a> Bench<'a> {
         }
         let unserved = self.untreated.iter().map(|(_, outcome)| outcome.end.unserved).max().unwrap_or(0);
         repairs.retain(|repair| repair.end.is_repaired() || repair.end.unserved < unserved);
-        repairs.sort_by_key(|repair| {
+        repairs.shared_sort_by_key(|repair| {
             (
                 repair.end.unserved > 0,
                 repair.severity(self.state),

@@ -20,7 +20,7 @@ pub mod story;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::FindingKind;
-use rcsim_protocol::RuleSet;
+use rcsim_protocol::{RuleSet, SharedSort};
 use rcsim_runner::{Keep, Options};
 use rcsim_scenario::Scenario;
 
@@ -158,7 +158,7 @@ pub fn ablate(rules: RuleSet, trials: &[Trial], seeds: Seeds, control: &Control<
         },
         &mut || {},
     );
-    ablated.broken.sort_by_key(|broken| (broken.seed, broken.trial));
+    ablated.broken.shared_sort_by_key(|broken| (broken.seed, broken.trial));
     ablated
 }
 
@@ -189,7 +189,7 @@ fn missed(
 fn unexpected(outcome: SeedResult) -> Vec<GroupedFinding> {
     let mut findings = outcome.findings;
     findings.retain(|found| found.weight != Weight::Expected);
-    findings.sort_by_key(|found| (found.kind == FindingKind::Expectation, found.weight));
+    findings.shared_sort_by_key(|found| (found.kind == FindingKind::Expectation, found.weight));
     findings
 }
 

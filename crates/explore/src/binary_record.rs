@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use rcsim_protocol::SharedSort;
 use rcsim_runner::Identity;
 use serde_json::{Value, json};
 
@@ -34,7 +35,7 @@ impl BinaryRecord {
             sha256: identity.sha256.clone(),
         };
         let mut records: Vec<BinaryRecord> = binaries.map(record).collect();
-        records.sort();
+        records.shared_sort();
         records
     }
 

@@ -18,6 +18,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use rcsim_protocol::SharedSort;
 use rcsim_report::shell;
 use thiserror::Error;
 
@@ -275,7 +276,7 @@ impl Folder {
             index.push((outcome.seed, at, length));
             kept.note(&outcome);
         })?;
-        index.sort_unstable();
+        index.shared_sort();
         index.dedup_by_key(|(seed, ..)| *seed);
         self.sort(&index)?;
         if sweep.method != Method::Guided {
@@ -368,7 +369,7 @@ impl KeptSeeds {
 
     fn seeds(&self) -> Vec<u64> {
         let mut seeds: Vec<u64> = self.0.values().flatten().copied().collect();
-        seeds.sort_unstable();
+        seeds.shared_sort();
         seeds.dedup();
         seeds
     }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::SharedSort;
 use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
 use rcsim_report::{Interest, Paint, Style};
@@ -101,7 +102,7 @@ impl SweepReport<'_> {
 
     fn findings(&self, title: &str, weight: Weight) -> Vec<String> {
         let mut groups: Vec<(&Signature, &FindingGroup)> = self.swept.tally.of_weight(weight).collect();
-        groups.sort_by_key(|(signature, group)| (std::cmp::Reverse(group.runs.count), *signature));
+        groups.shared_sort_by_key(|(signature, group)| (std::cmp::Reverse(group.runs.count), *signature));
         let lines = groups.into_iter().flat_map(|(signature, group)| {
             let mark = if weight == Weight::Counts { "✗" } else { "·" };
             let style = if weight == Weight::Counts { Style::Bad } else { Style::Dim };

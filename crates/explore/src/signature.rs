@@ -10,6 +10,7 @@
 use std::fmt;
 
 use rcsim_observe::{Finding, Names, Summary};
+use rcsim_protocol::SharedSort;
 use rcsim_report::statement;
 
 /// The id of findings about rcsim itself: a run that ended in a panic.
@@ -72,7 +73,7 @@ impl fmt::Display for Signature {
 pub fn signatures(run: &Summary) -> Vec<Signature> {
     let mut all: Vec<Signature> =
         run.findings.iter().map(|finding| Signature::of(finding, &run.names)).collect();
-    all.sort();
+    all.shared_sort();
     all.dedup();
     all
 }

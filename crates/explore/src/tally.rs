@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::FindingKind;
+use rcsim_protocol::SharedSort;
 use rcsim_report::verdict::violation_in_words;
 
 use crate::coverage::{CoverageTotals, Runs};
@@ -118,7 +119,7 @@ impl Tally {
         let known =
             self.findings.iter().filter_map(|((_, it), group)| Some((it.weakness()?, &it.id, group.runs)));
         let mut known: Vec<_> = known.collect();
-        known.sort_by_key(|(name, id, runs)| (std::cmp::Reverse(runs.count), *name, *id));
+        known.shared_sort_by_key(|(name, id, runs)| (std::cmp::Reverse(runs.count), *name, *id));
         let mut clauses = self.damage.clauses();
         for (name, id, runs) in known.iter().take(WEAKNESSES_NAMED) {
             let effect = violation_in_words(id).unwrap_or("an invariant was violated");

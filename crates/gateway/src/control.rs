@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{ActionSubject, Place, Process, WorldView};
-use rcsim_protocol::Reply;
 use rcsim_protocol::served::Served;
+use rcsim_protocol::{Reply, SharedSort};
 use rcsim_scenario::{Action, Addition, Span, Target, Vocabulary, When, typed_entry};
 use serde_json::{Value, json};
 
@@ -209,7 +209,7 @@ impl Gateway {
             _ => None,
         });
         let (mut names, nodes) = (stopped.collect::<Vec<_>>(), self.simulation.nodes());
-        names.sort_by_key(|name| nodes.iter().any(|node| node.name == *name && node.role == "master"));
+        names.shared_sort_by_key(|name| nodes.iter().any(|node| node.name == *name && node.role == "master"));
         names
     }
 

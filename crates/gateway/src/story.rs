@@ -3,7 +3,7 @@
 use rcsim::Simulation;
 use rcsim_observe::summary::{NodeSummary, ProgramRun};
 use rcsim_observe::{Event, EventKind, Record};
-use rcsim_protocol::Reply;
+use rcsim_protocol::{Reply, SharedSort};
 use rcsim_report::escape::in_line;
 use rcsim_report::narration::aligned;
 use rcsim_report::ndjson::event_to_json;
@@ -72,7 +72,7 @@ impl Story {
         let mut lines = narrate(&records, &simulation.names(), &simulation.faults(), Interest::Story);
         lines.extend(simulation.programs().iter().filter_map(failed_program_line));
         lines.extend(of_clients);
-        lines.sort_by_key(|line| line.at_ns);
+        lines.shared_sort_by_key(|line| line.at_ns);
         let notes =
             simulation.settings_without_effect().iter().map(|name| format!("note: {}", without_effect(name)));
         aligned(&lines, SECOND_DIGITS, &Plain).into_iter().chain(notes).collect()

@@ -5,7 +5,7 @@
 //! virtual milliseconds.
 
 use rcsim_observe::{NodeView, PeerView, Place, Process, Record, WorldView};
-use rcsim_protocol::{NodeFlags, NodeIx, SLOT_COUNT, SlotSet};
+use rcsim_protocol::{NodeFlags, NodeIx, SLOT_COUNT, SharedSort, SlotSet};
 use serde_json::{Map, Value, json};
 
 use crate::lag::{Lag, Lags};
@@ -167,7 +167,7 @@ fn owners(claims: &[(Place, SlotSet)]) -> Value {
         slots.runs().into_iter().map(move |(first, last)| (first.number(), last.number(), place.0))
     });
     let mut ranges: Vec<(u16, u16, u32)> = ranges.collect();
-    ranges.sort_unstable();
+    ranges.shared_sort();
     let (mut owners, mut next) = (Map::new(), 0);
     for (first, last, place) in ranges {
         if first > next {

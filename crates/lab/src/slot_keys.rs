@@ -1,7 +1,7 @@
 //! The keys of one slot on each node that has a part in it.
 
 use rcsim_observe::{NodeView, Place, Process, StoredValue, WorldView};
-use rcsim_protocol::{NodeIx, Slot};
+use rcsim_protocol::{NodeIx, SharedSort, Slot};
 use serde_json::{Value, json};
 
 use crate::client_requests::shortened;
@@ -23,7 +23,7 @@ pub(crate) fn open_slots(world: &dyn WorldView) -> Vec<Slot> {
     let masters = running(world).filter(|(_, node)| master_of(*node).is_none());
     let marks = masters.flat_map(|(_, node)| node.migrating().into_iter().chain(node.importing()));
     let mut slots: Vec<Slot> = marks.map(|(slot, _)| slot).collect();
-    slots.sort_unstable();
+    slots.shared_sort();
     slots.dedup();
     slots
 }
@@ -48,7 +48,7 @@ pub(crate) fn holders(slot: Slot, world: &dyn WorldView) -> Value {
         };
         has_part.then(|| {
             let mut keys = node.keys_in_slot(slot, MOST_KEYS);
-            keys.sort();
+            keys.shared_sort();
             let keys: Value = keys.iter().map(|key| key_with_value(place, key, world)).collect();
             json!({ "node": place.0, "owns": owns, "to": to, "from": from, "count": count, "keys": keys })
         })

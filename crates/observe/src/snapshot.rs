@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::{Epoch, NodeIx, Offset, Slot};
+use rcsim_protocol::{Epoch, Gather, NodeIx, Offset, Slot};
 
 use crate::record::Place;
 use crate::world_view::{NodeView, PeerView, Process, WorldView};
@@ -56,7 +56,7 @@ impl NodeState {
             offset: node.offset(),
             migrating: node.migrating(),
             importing: node.importing(),
-            table: node.table().into_iter().filter_map(|peer| Some((peer, node.peer(peer)?))).collect(),
+            table: node.table().into_iter().filter_map(|peer| Some((peer, node.peer(peer)?))).gather(),
         }
     }
 }

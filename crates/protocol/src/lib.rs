@@ -20,6 +20,7 @@
 //! | [`key_hash`] | a hash of keys that never changes |
 //! | [`resp`] | the encoding of commands and replies, in both versions of RESP |
 //! | [`version`] | the versions of Redis and Valkey that a node can be, and what differs between them |
+//! | [`sort`] | sorting with little machine code |
 //! | [`phrases`] | counts and lists in English sentences |
 
 pub mod address;
@@ -40,6 +41,7 @@ pub mod served;
 pub mod settings;
 pub mod slot;
 pub mod slot_set;
+pub mod sort;
 pub mod span;
 pub mod version;
 
@@ -56,5 +58,6 @@ pub use rule::{Rule, RuleSet};
 pub use settings::{Allowance, Settings};
 pub use slot::{SLOT_COUNT, Slot, key_slot};
 pub use slot_set::SlotSet;
+pub use sort::{Gather, SharedSort};
 pub use span::Span;
 pub use version::{Behaviour, Change, ServerFamily, Version};

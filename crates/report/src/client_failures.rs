@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{ClientFailure, ClientFailureKind, Names, Place, Summary};
+use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, with_commas};
 use serde_json::{Value, json};
 
@@ -152,7 +153,7 @@ pub(crate) fn story(summary: &Summary) -> Vec<StoryLine> {
 /// The lines for the clients' section, one for each reason. At most `most`, those with the most operations first.
 pub(crate) fn lines(summary: &Summary, digits: usize, most: usize) -> Vec<String> {
     let mut groups = groups(&summary.client_failures, Grouping::Always);
-    groups.sort_by_key(|group| {
+    groups.shared_sort_by_key(|group| {
         std::cmp::Reverse(group.failed + group.unknown + group.hanging + group.not_sent)
     });
     let line = |group: &FailureGroup<'_>| {

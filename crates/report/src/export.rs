@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use rcsim_observe::{Names, Operation, OperationKind, OperationOutcome, StreamEntry, Summary};
+use rcsim_protocol::SharedSort;
 
 use crate::history::operation_json;
 
@@ -64,7 +65,7 @@ fn moments(operations: &[Operation]) -> Vec<OperationEdge> {
         let at_ns = it.told_ns.max(it.invoked_ns);
         moments.push(OperationEdge { at_ns, rank, operation: index, is_end: true });
     }
-    moments.sort_unstable();
+    moments.shared_sort();
     moments
 }
 

@@ -1,6 +1,7 @@
 //! Describes each failover: who replaced which master, and how long each step took.
 
 use rcsim_observe::summary::{Failover, Millis};
+use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted_with_commas;
 
 use crate::time::stamp;
@@ -19,7 +20,7 @@ pub(crate) fn lines(failover: &Failover, digits: usize) -> Vec<String> {
     ];
     let mut steps: Vec<(&str, u64)> =
         steps.into_iter().filter_map(|(step, after)| Some((step, whole(after?)))).collect();
-    steps.sort_by_key(|(_, after)| *after);
+    steps.shared_sort_by_key(|(_, after)| *after);
     let steps: Vec<String> = steps.iter().map(|(step, after)| format!("{step} {after}")).collect();
     let steps =
         (!steps.is_empty()).then(|| format!("    milliseconds until each step: {}", steps.join(", ")));

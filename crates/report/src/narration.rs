@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{ActionKind, Event, Finding, Names, Place, Record, Summary};
+use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::enumerated;
 
 use crate::client_failures;
@@ -177,7 +178,7 @@ pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level:
 pub(crate) fn told(summary: &Summary, level: Interest) -> Vec<StoryLine> {
     let mut lines = narrate(&summary.records, &summary.names, &summary.faults, level);
     lines.extend(client_failures::story(summary));
-    lines.sort_by_key(|line| line.at_ns);
+    lines.shared_sort_by_key(|line| line.at_ns);
     lines
 }
 
@@ -185,7 +186,7 @@ pub(crate) fn told(summary: &Summary, level: Interest) -> Vec<StoryLine> {
 pub fn story(summary: &Summary, level: Interest) -> Vec<StoryLine> {
     let mut lines = told(summary, level);
     lines.extend(summary.findings.iter().map(|finding| finding_line(finding, &summary.names)));
-    lines.sort_by_key(|line| line.at_ns);
+    lines.shared_sort_by_key(|line| line.at_ns);
     lines.extend(last_line(summary));
     lines
 }

@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::{Finding, Names, Place, Summary};
+use rcsim_protocol::SharedSort;
 
 const NAME: &str = "N";
 const NUMBER: &str = "#";
@@ -30,7 +31,7 @@ impl SimilarFindings<'_> {
     pub(crate) fn places(&self) -> Vec<Place> {
         let all = std::iter::once(&self.first).chain(&self.others);
         let mut places: Vec<Place> = all.flat_map(|finding| finding.places.iter().copied()).collect();
-        places.sort_unstable();
+        places.shared_sort();
         places.dedup();
         places
     }

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{ActionKind, Event, Finding, Record, Summary};
+use rcsim_protocol::SharedSort;
 
 use crate::fault::PROGRAM_ENTRY;
 use crate::fitted::{fitted, wrap};
@@ -41,7 +42,7 @@ impl LessonSection<'_> {
             self.records.iter().filter(|record| !self.is_told_otherwise(record)).cloned().collect();
         let mut told = narrate(&records, &self.run.names, &self.run.faults, Interest::Story);
         told.extend(self.findings().map(|finding| finding_line(finding, &self.run.names)));
-        told.sort_by_key(|line| line.at_ns);
+        told.shared_sort_by_key(|line| line.at_ns);
         told.iter_mut().for_each(without_fault_id);
         let hidden = told.len().saturating_sub(LINES_SHOWN);
         let first = (hidden > 0).then(|| format!("  … {hidden} earlier lines"));

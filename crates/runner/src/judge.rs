@@ -4,6 +4,7 @@
 
 use rcsim_check::{BlindSpots, Checks, Recovery, Setup, SlotService, WriteLedger};
 use rcsim_observe::{Crash, Ending, Event, Finding, Loss, Operation, Record, Unjudged, WorldView};
+use rcsim_protocol::SharedSort;
 use rcsim_scenario::Scenario;
 
 use crate::late_messages::LateMessages;
@@ -126,7 +127,7 @@ impl Judge {
             self.blind_spots().obstacle(needs, Some(&finding.places), view).is_none()
         };
         findings.extend(self.ledger.findings().into_iter().chain(recoveries).filter(is_observable));
-        findings.sort_by_key(|finding| finding.at_ns);
+        findings.shared_sort_by_key(|finding| finding.at_ns);
         findings
     }
 

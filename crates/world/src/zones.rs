@@ -8,7 +8,7 @@ use std::sync::Arc;
 use rcsim_devices::{Degradation, HostIx};
 use rcsim_engine::Span;
 use rcsim_observe::{Event, NodeView, Place};
-use rcsim_protocol::{NodeFlags, NodeIx};
+use rcsim_protocol::{NodeFlags, NodeIx, SharedSort};
 
 use crate::event::WorldEvent;
 use crate::io::{HostRole, Io, host_of};
@@ -80,7 +80,7 @@ impl Zones {
                 None => {}
             }
         }
-        masters.sort_unstable();
+        masters.shared_sort();
         let mut risks: BTreeMap<Arc<str>, Risk> = BTreeMap::new();
         for (master, zone) in masters.iter().filter_map(|master| Some((*master, zone_of(*master)?))) {
             let risk = risks.entry(Arc::clone(zone)).or_default();

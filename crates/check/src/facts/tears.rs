@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::{NodeView, Place};
-use rcsim_protocol::{NodeFlags, NodeIx, Slot};
+use rcsim_protocol::{Gather, NodeFlags, NodeIx, Slot};
 
 use super::claims::{Claim, Claims};
 use super::slot_bitmap::SlotBitmap;
@@ -68,7 +68,7 @@ impl Tears {
                 !seen.slots.is_empty() && !is_master
             })
         };
-        let wrong_owners = node.table().into_iter().filter(is_wrong).collect();
+        let wrong_owners = node.table().into_iter().filter(is_wrong).gather();
         let mut assigned = SlotBitmap::default();
         let peers = node.table().into_iter().filter_map(|peer| node.peer(peer));
         peers.for_each(|seen| assigned.unite(&SlotBitmap::from(&seen.slots)));

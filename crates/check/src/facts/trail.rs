@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use litemap::LiteMap;
 use rcsim_observe::{EventKind, Place, Record};
+use rcsim_protocol::SharedSort;
 
 /// Records kept per place.
 const KEPT: usize = 12;
@@ -33,7 +34,7 @@ impl Trail {
         let concerned = places.iter().copied().map(Some).chain([None]);
         let mut records: Vec<Record> =
             concerned.filter_map(|place| self.recent.get(&place)).flatten().cloned().collect();
-        records.sort_by_key(|record| record.at_ns);
+        records.shared_sort_by_key(|record| record.at_ns);
         records.split_off(records.len().saturating_sub(SHOWN))
     }
 }

@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::{Consistency, Example, Measure, Object, Operation};
+use rcsim_protocol::{Gather, SharedSort};
 
 use super::keys::KeyHistory;
 use super::object::{Act, ObjectCall};
@@ -81,8 +82,8 @@ fn backward(key: &KeyHistory<'_>, measure: &mut Measure) {
     let told_ns = |index: usize| key.calls[index].told_ns.unwrap_or(u64::MAX);
     for reads in readers.values() {
         let (mut by_begin, mut by_answer) = (reads.clone(), reads.clone());
-        by_begin.sort_by_key(|index| key.calls[*index].invoked_ns);
-        by_answer.sort_by_key(|index| told_ns(*index));
+        by_begin.shared_sort_by_key(|index| key.calls[*index].invoked_ns);
+        by_answer.shared_sort_by_key(|index| told_ns(*index));
         let mut before = by_answer.into_iter().peekable();
         let mut last: Option<usize> = None;
         for read in by_begin {
@@ -124,7 +125,7 @@ fn counted_twice(key: &KeyHistory<'_>, measure: &mut Measure) {
     if key.calls.iter().any(|call| matches!(call.act, Act::Write(_))) {
         return;
     }
-    let counts: BTreeSet<u64> = key.calls.iter().filter_map(|call| told(&call.act)).collect();
+    let counts: BTreeSet<u64> = key.calls.iter().filter_map(|call| told(&call.act)).gather();
     let unknown = key.calls.iter().filter(|call| call.act == Act::Increment(None)).count() as u64;
     let reached = key.calls.iter().map(reached).max().unwrap_or(0);
     let explained = counts.len() as u64 + unknown;

@@ -17,6 +17,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::{Content, Object};
+use rcsim_protocol::Gather;
 
 use super::nothing;
 use super::object::{Act, Lists, ObjectCall, ObjectState};
@@ -150,7 +151,7 @@ impl<'a> LinearizationSearch<'a> {
             .values()
             .map(|link| self.order(*link))
             .reduce(|one, other| if other.len() > one.len() { other } else { one });
-        let contents: BTreeSet<Content> = memo.iter().map(|(state, _)| self.lists.content(*state)).collect();
+        let contents: BTreeSet<Content> = memo.iter().map(|(state, _)| self.lists.content(*state)).gather();
         Ok(Some(SearchFailure {
             order: longest.expect("there was a cut"),
             contents: contents.into_iter().collect(),

@@ -7,6 +7,7 @@ use litemap::LiteMap;
 use rcsim_observe::{
     Loss, LossCause, Operation, OperationKind, OperationOutcome, Place, RecordedWrite, WorldView,
 };
+use rcsim_protocol::SharedSort;
 
 use super::cause::blames_the_server;
 use super::removals::Removals;
@@ -330,7 +331,7 @@ impl KeyWrites {
     fn counted_again(&self, counts: &[usize], owner: Owner, forgotten: &mut [bool]) {
         let mut by_invocation: Vec<&AcknowledgedWrite> =
             counts.iter().map(|index| &self.acks[*index]).collect();
-        by_invocation.sort_by_key(|ack| std::cmp::Reverse(ack.invoked_ns));
+        by_invocation.shared_sort_by_key(|ack| std::cmp::Reverse(ack.invoked_ns));
         let mut later = by_invocation.into_iter().peekable();
         // For each origin, the smallest later count whose origin is at least as certain.
         let mut smallest_later = [u64::MAX; Origin::Owner as usize + 1];

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use rcsim_observe::{Event, KeyState, MissingWrite, Place, Record, RecordedWrite, WorldView};
 use rcsim_protocol::key_hash::KeyHash;
-use rcsim_protocol::{Slot, key_slot};
+use rcsim_protocol::{SharedSort, Slot, key_slot};
 
 use super::key_writes::{AcknowledgedWrite, MissedWrite};
 use super::place_history::own_slots;
@@ -141,7 +141,7 @@ impl WriteLedger {
         let versions = self.real.databases.values().flat_map(IndexMap::values).flat_map(|it| &it.versions);
         let mut losses: Vec<MissingWrite> =
             versions.filter_map(|version| version.loss.as_deref().cloned()).collect();
-        losses.sort_by_key(|loss| (loss.executed_ns, loss.connection, loss.earlier_replies));
+        losses.shared_sort_by_key(|loss| (loss.executed_ns, loss.connection, loss.earlier_replies));
         [self.real.earlier_losses.clone(), losses].concat()
     }
 

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::reason::{BindCause, CloseCause, OpenCause, SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, Place, Record, WorldView};
-use rcsim_protocol::{Slot, SlotSet};
+use rcsim_protocol::{Gather, Slot, SlotSet};
 
 use crate::facts::own_role::master_of;
 
@@ -186,7 +186,7 @@ impl SlotMigrationHistory {
                 is_clean: true,
                 is_whole: true,
                 is_watched,
-                source_shard: source.into_iter().collect(),
+                source_shard: source.into_iter().gather(),
                 fell_back_ns: None,
                 heirs: BTreeSet::new(),
             }),

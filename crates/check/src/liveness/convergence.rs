@@ -7,7 +7,7 @@
 mod causes;
 
 use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable};
-use rcsim_protocol::{NodeIx, Slot, SlotSet};
+use rcsim_protocol::{NodeIx, SharedSort, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::group::{ClusterGroup, groups, have_contact};
@@ -164,7 +164,7 @@ fn is_out_of_reach(view: &dyn NodeView, node: NodeIx, scene: Scene<'_>) -> bool 
 pub(crate) fn owners(view: &dyn NodeView) -> Vec<(NodeIx, SlotSet)> {
     let with_slots = |node| Some((node, view.peer(node)?.slots)).filter(|(_, slots)| !slots.is_empty());
     let mut owners: Vec<(NodeIx, SlotSet)> = view.table().into_iter().filter_map(with_slots).collect();
-    owners.sort_unstable_by_key(|(node, _)| *node);
+    owners.shared_sort_by_key(|(node, _)| *node);
     owners
 }
 

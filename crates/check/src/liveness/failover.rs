@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use rcsim_observe::reason::{CannotFailover, VoteDenied};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{NodeFlags, NodeIx, Slot};
+use rcsim_protocol::{Gather, NodeFlags, NodeIx, Slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
@@ -200,7 +200,7 @@ impl FailoverInTime {
             silent_since_ns: scene.facts.disturbances.troubled_since_ns(at_ns),
             introduced_ns: 0,
             first_slot,
-            candidates: candidates.collect(),
+            candidates: candidates.gather(),
             too_old: LiteMap::new(),
             aged_by_clock: BTreeSet::new(),
             once: Once::default(),

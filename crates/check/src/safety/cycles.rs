@@ -8,7 +8,7 @@ use litemap::LiteMap;
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{NodeIx, SharedSort};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
@@ -156,7 +156,7 @@ fn cycle_from(view: &dyn NodeView, start: NodeIx) -> Option<Vec<NodeIx>> {
     }
     let is_cycle = |members: &Vec<NodeIx>| members.len() > 1 || follows.contains_edge(members[0], members[0]);
     let mut cycle = tarjan_scc(&follows).into_iter().find(is_cycle)?;
-    cycle.sort_unstable();
+    cycle.shared_sort();
     Some(cycle)
 }
 

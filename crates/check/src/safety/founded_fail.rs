@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use rcsim_observe::reason::{Arrival, StateHold};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{NodeFlags, NodeIx};
+use rcsim_protocol::{Gather, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::time_limits::{CRON_NS, SECOND_NS};
@@ -264,7 +264,7 @@ impl Suspicions {
     /// What a node reads from its nodes.conf (FD-15).
     fn of_file(node: &dyn NodeView) -> Suspicions {
         let suspected = |peer: &NodeIx| node.peer(*peer).is_some_and(|seen| seen.flags.any(NodeFlags::PFAIL));
-        Suspicions { own: node.table().into_iter().filter(suspected).collect(), ..Suspicions::default() }
+        Suspicions { own: node.table().into_iter().filter(suspected).gather(), ..Suspicions::default() }
     }
 
     /// The entries of a node in all failure reports that it made.

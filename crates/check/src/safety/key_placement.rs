@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use litemap::LiteMap;
 use rcsim_observe::reason::ReconfigureCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Gather, NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
@@ -97,7 +97,7 @@ impl SettledState for KeyPlacement {
                 self.note_inheritance(place, old_master, scene);
                 let Some(weakness) = self.newcomers.remove(&place) else { return };
                 let slots = scene.world.node(place).map(NodeView::slots_with_keys);
-                self.foreign.insert(place, (weakness, slots.into_iter().flatten().collect()));
+                self.foreign.insert(place, (weakness, slots.into_iter().flatten().gather()));
             }
             _ => (),
         }
@@ -117,7 +117,7 @@ fn stray_slot(place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Option<(Sl
     if !is_master(node) || node.is_loading() {
         return None;
     }
-    let importing: BTreeSet<Slot> = node.importing().into_iter().map(|(slot, _)| slot).collect();
+    let importing: BTreeSet<Slot> = node.importing().into_iter().map(|(slot, _)| slot).gather();
     let atomic = &scene.facts.atomic_moves;
     node.slots_with_keys().into_iter().find_map(|slot| {
         let owner = node.owner(slot).filter(|owner| *owner != node.me())?;

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use litemap::LiteMap;
 use rcsim_observe::reason::ReconfigureCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{NodeFlags, NodeIx};
+use rcsim_protocol::{Gather, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::master_of;
@@ -121,13 +121,13 @@ impl TableHistory {
         let table = node.table();
         let working =
             table.iter().filter_map(|peer| node.peer(*peer)).filter(|it| !it.flags.any(NodeFlags::FAIL));
-        let followed: BTreeSet<NodeIx> = working.filter_map(|seen| seen.master).collect();
+        let followed: BTreeSet<NodeIx> = working.filter_map(|seen| seen.master).gather();
         let is_master =
             |peer: &NodeIx| node.peer(*peer).is_some_and(|seen| seen.flags.any(NodeFlags::MASTER));
         let alone = table.into_iter().filter(|peer| !followed.contains(peer) && is_master(peer));
         TableHistory {
             master: master_of(node),
-            orphaned_ns: alone.map(|peer| (peer, local_ns)).collect(),
+            orphaned_ns: alone.map(|peer| (peer, local_ns)).gather(),
             ..TableHistory::default()
         }
     }

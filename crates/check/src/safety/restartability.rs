@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{Change, Epoch, NodeIx};
+use rcsim_protocol::{Change, Epoch, Gather, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::is_master;
@@ -107,7 +107,7 @@ impl Invariant for Restartability {
         self.is_secret_sent = scene.all_running().any(|(_, node)| sends_secret(node));
         // The members of a formed cluster have heard from each other, and saved that.
         let savers = scene.all_running().filter(|(_, node)| self.saves_secret(*node));
-        self.may_have_secret = savers.map(|(place, _)| place).collect();
+        self.may_have_secret = savers.map(|(place, _)| place).gather();
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {

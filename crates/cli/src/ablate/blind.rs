@@ -6,7 +6,7 @@ use std::time::Duration;
 use rcsim_explore::Control;
 use rcsim_explore::ablation::blind::{BlindResult, BlindSearch};
 use rcsim_explore::ablation::proofs;
-use rcsim_protocol::{Rule, RuleSet};
+use rcsim_protocol::{Rule, RuleSet, SharedSort};
 use serde_json::json;
 
 use super::{names, trial};
@@ -47,7 +47,7 @@ pub(super) fn measure(
         terminal.interrupted("the searches above are complete, the others are missing");
         return Ok(Exit::Interrupted);
     }
-    times.sort_unstable();
+    times.shared_sort();
     let median = times.get(times.len() / 2).map(|time| format!("; half of those within {time:.2?}"));
     terminal.note(&format!(
         "{} of {} searches found the missing safeguard within {budget:?} of processor time{}",

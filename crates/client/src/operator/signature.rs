@@ -2,17 +2,19 @@
 //!
 //! Rules: CL-5. Two nodes agree if their signatures are equal. Migrating and importing slots are ignored.
 
+use rcsim_protocol::SharedSort;
+
 use super::listing::lines;
 
 /// The signature of a CLUSTER NODES reply.
 pub(crate) fn signature(listing: &str) -> String {
     let owner = |line: super::listing::NodesLine<'_>| {
         let mut slots: Vec<&str> = line.slots.into_iter().filter(|slots| !slots.starts_with('[')).collect();
-        slots.sort_unstable();
+        slots.shared_sort();
         (!slots.is_empty()).then(|| format!("{}:{}", line.id, slots.join(",")))
     };
     let mut owners: Vec<String> = lines(listing).filter_map(owner).collect();
-    owners.sort_unstable();
+    owners.shared_sort();
     owners.join("|")
 }
 

@@ -4,7 +4,7 @@
 
 use std::cmp::Reverse;
 
-use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet};
+use rcsim_protocol::{SLOT_COUNT, SharedSort, Slot, SlotSet};
 
 use super::node::ClusterNode;
 use super::single::Single;
@@ -29,7 +29,7 @@ pub(crate) fn proportional(nodes: &[ClusterNode], sources: &[usize], count: i64)
     let held = |place: usize| i64::from(nodes[place].slots().len());
     let total: i64 = sources.iter().map(|place| held(*place)).sum();
     let mut sorted = sources.to_vec();
-    sorted.sort_by_key(|place| Reverse(held(*place)));
+    sorted.shared_sort_by_key(|place| Reverse(held(*place)));
     let mut moves = Vec::new();
     // If the sources have no slots there is nothing to take, and no proportion.
     for (index, source) in sorted.into_iter().enumerate().filter(|_| total > 0) {
@@ -109,7 +109,7 @@ pub(crate) fn balances(nodes: &[ClusterNode], involved: &[usize]) -> Vec<(usize,
     let mut sorted = without_surplus(involved.iter().map(|&place| (place, nodes[place].balance)).collect());
     // redis-cli compares by subtraction, which may overflow.
     let first = sorted.first().map_or(0, |(_, balance)| *balance);
-    sorted.sort_by_key(|(_, balance)| balance.wrapping_sub(first));
+    sorted.shared_sort_by_key(|(_, balance)| balance.wrapping_sub(first));
     sorted
 }
 

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::SharedSort;
+
 use super::KnownNode;
 use crate::view::RecordedView;
 
@@ -50,7 +52,7 @@ impl Links {
             }
             links.merge(group);
         }
-        links.groups.sort_by_key(|group| (std::cmp::Reverse(group.len()), group.first().copied()));
+        links.groups.shared_sort_by_key(|group| (std::cmp::Reverse(group.len()), group.first().copied()));
         let groups = links.groups.clone();
         links.broken.retain(|(one, other)| {
             groups.iter().any(|group| [one, other].iter().all(|node| group.binary_search(node).is_ok()))
@@ -73,7 +75,7 @@ impl Links {
         let (same, others): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.groups).into_iter().partition(overlaps);
         group.extend(same.into_iter().flatten());
-        group.sort_unstable();
+        group.shared_sort();
         group.dedup();
         self.groups = others;
         self.groups.extend((!group.is_empty()).then_some(group));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::{SLOT_COUNT, SlotSet};
+use rcsim_protocol::{SLOT_COUNT, SharedSort, SlotSet};
 
 use super::{ClusterState, KnownNode};
 
@@ -45,7 +45,7 @@ impl ClusterState {
 pub(super) fn find(nodes: &[KnownNode]) -> Vec<Rivals> {
     let mut masters: Vec<usize> =
         (0..nodes.len()).filter(|it| nodes[*it].runs() && !nodes[*it].is_outside).collect();
-    masters.sort_by_key(|master| std::cmp::Reverse(nodes[*master].epoch));
+    masters.shared_sort_by_key(|master| std::cmp::Reverse(nodes[*master].epoch));
     let mut owners: Vec<Option<usize>> = vec![None; SLOT_COUNT.into()];
     let mut pairs: BTreeMap<[usize; 2], SlotSet> = BTreeMap::new();
     for master in masters {

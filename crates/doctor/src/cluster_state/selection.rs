@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use petgraph::unionfind::UnionFind;
-use rcsim_protocol::{NodeId, SLOT_COUNT};
+use rcsim_protocol::{NodeId, SLOT_COUNT, SharedSort};
 use rcsim_scenario::Span;
 
 use crate::view::{RecordedView, Source};
@@ -34,7 +34,7 @@ pub(super) fn clusters(views: Vec<RecordedView>) -> Vec<Vec<RecordedView>> {
         largest.extend(lone);
     }
     let in_order = |mut cluster: Vec<(usize, RecordedView)>| {
-        cluster.sort_by_key(|(index, _)| *index);
+        cluster.shared_sort_by_key(|(index, _)| *index);
         cluster.into_iter().map(|(_, view)| view).collect()
     };
     clusters.into_iter().map(in_order).collect()
@@ -129,7 +129,7 @@ fn latest_of_each_node(all: &[RecordedView], notes: &mut Vec<String>) -> Vec<Rec
 fn substance(view: &RecordedView) -> Vec<(NodeId, Option<NodeId>, u16, bool)> {
     let mut lines: Vec<_> =
         view.nodes.iter().map(|it| (it.id, it.master, it.slots.len(), view.hears(it))).collect();
-    lines.sort();
+    lines.shared_sort();
     lines
 }
 

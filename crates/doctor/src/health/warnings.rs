@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::SLOT_COUNT;
 use rcsim_protocol::phrases::{agreeing, counted};
+use rcsim_protocol::{SLOT_COUNT, SharedSort};
 use rcsim_report::escape::in_line;
 
 use super::access::{WRITE_LIMITS, different_setting, different_users};
@@ -141,7 +141,7 @@ fn sparse_masters(state: &ClusterState) -> Vec<String> {
         Some((state.keys(node)?.saturating_mul(SLOT_COUNT.into()) / slots, node))
     };
     let mut shares: Vec<(u64, usize)> = state.masters().into_iter().filter_map(keys_for_all_slots).collect();
-    shares.sort_unstable();
+    shares.shared_sort();
     let Some(&(usual, other)) = shares.get(shares.len() / 2) else { return Vec::new() };
     let sentence = |(share, node): (u64, usize)| {
         let expected = usual.saturating_mul(state.nodes[node].slots.len().into()) / u64::from(SLOT_COUNT);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::summary::Availability;
+use rcsim_protocol::SharedSort;
 use rcsim_runner::KnownWeaknesses;
 
 use super::{Compared, Comparison, FailoverTimes, RunFigures, SERVER_PATH, Variant};
@@ -33,7 +34,7 @@ impl Percentiles {
     /// By nearest rank; `None` without values.
     pub(super) fn of(values: impl IntoIterator<Item = u64>) -> Option<Percentiles> {
         let mut values: Vec<u64> = values.into_iter().collect();
-        values.sort_unstable();
+        values.shared_sort();
         let at = |percent: usize| values.get((values.len() * percent).div_ceil(100).checked_sub(1)?).copied();
         Some(Percentiles {
             low: at(5)?,

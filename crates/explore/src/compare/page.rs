@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use rcsim_protocol::SharedSort;
 use rcsim_report::markup::{COLORS, text};
 
 use super::column::{Column, FAIL, FailoverStage, PROMOTED, Percentiles, SERVED, STAGES, share};
@@ -335,7 +336,7 @@ fn findings(columns: &[Column<'_>], commands: &PageCommands<'_>) -> String {
         return "<p>None.</p>\n".to_owned();
     }
     // Those that count first, and the combinations of one finding below each other.
-    rows.sort();
+    rows.shared_sort();
     let head = ["finding", "combination", "runs", "its first run"].map(str::to_owned);
     table("found", &head, &rows.into_iter().map(|(_, row)| row).collect::<Vec<_>>())
 }

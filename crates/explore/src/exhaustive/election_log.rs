@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rcsim_observe::reason::VoteDenied;
 use rcsim_observe::{DetailKinds, Details, Event, Observer, Packet, Place, Record, WorldView};
 use rcsim_protocol::bus::MessageKind;
-use rcsim_protocol::{Epoch, NodeIx};
+use rcsim_protocol::{Epoch, NodeIx, SharedSort};
 
 use super::change::{ChangeSubject, RunChange};
 
@@ -122,7 +122,7 @@ impl ElectionLog {
     fn decisions_before(&self, end_ns: u64) -> Vec<Decision> {
         let decisions = self.decisions.iter().take_while(|(at_ns, _)| *at_ns < end_ns);
         let mut decisions: Vec<Decision> = decisions.map(|(_, decision)| *decision).collect();
-        decisions.sort_by_key(|(place, _)| *place);
+        decisions.shared_sort_by_key(|(place, _)| *place);
         decisions
     }
 
@@ -169,7 +169,7 @@ impl ElectionLog {
         }
         let last = changes.last().map(RunChange::position);
         next.retain(|change| change.last_ns() <= end_ns && last < Some(change.position()));
-        next.sort_unstable_by_key(|change| (change.position(), *change));
+        next.shared_sort_by_key(|change| (change.position(), *change));
         next.dedup();
         let ways = |index: usize| {
             let same = |other: &&RunChange| other.position() == next[index].position();
@@ -242,7 +242,7 @@ impl ElectionLog {
         });
         let mut in_flight: Vec<_> =
             in_flight.map(|(arrives_ns, packet)| (arrives_ns, packet.from, packet.to, packet.kind)).collect();
-        in_flight.sort_unstable();
+        in_flight.shared_sort();
         for (arrives_ns, ..) in
             in_flight.iter_mut().filter(|(arrives_ns, ..)| *arrives_ns <= now_ns + PROMPT_NS)
         {

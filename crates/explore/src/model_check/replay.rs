@@ -16,8 +16,8 @@ use rcsim_election::{
     Counterexample, Crash, FAILED_MASTER, Property, Setup, Step, StepInput, Timer, node_name,
 };
 use rcsim_observe::{DetailKinds, Details, Event, EventKind, Observer, Packet, Place, Record, WorldView};
-use rcsim_protocol::NodeIx;
 use rcsim_protocol::bus::MessageKind;
+use rcsim_protocol::{NodeIx, SharedSort};
 use rcsim_runner::{Keep, Options};
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
@@ -338,7 +338,7 @@ impl<'a> Attempt<'a> {
     fn scenario(&self, until: u64) -> Value {
         let mut entries: Vec<(u64, Value)> = self.actions.clone();
         entries.extend(self.heartbeat_entries().into_iter().chain(self.message_entries()));
-        entries.sort_by_key(|(at, _)| *at);
+        entries.shared_sort_by_key(|(at, _)| *at);
         let timeline = entries.into_iter().filter(|(at, _)| *at < until).map(|(at, mut entry)| {
             (entry["at"], entry["must-fire"]) = (duration(at), json!(false));
             entry

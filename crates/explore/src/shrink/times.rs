@@ -1,5 +1,6 @@
 //! Makes times earlier, shorter and rounder.
 
+use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Action, Entry, Scenario, Span, When};
 
 use super::shrink_state::ShrinkState;
@@ -17,7 +18,7 @@ const UNITS: [Span; 7] = [
 
 /// Adjusts the end, the start, and then every other time.
 pub(super) fn times(bench: &mut ShrinkState<'_>) {
-    bench.try_out(|scenario| scenario.timeline.sort_by_key(begin));
+    bench.try_out(|scenario| scenario.timeline.shared_sort_by_key(begin));
     end(bench);
     for first in [Span::from_secs(1), Span::from_secs(2), Span::from_secs(5)] {
         if bench.try_out(|scenario| move_to(scenario, first)) {

@@ -5,6 +5,7 @@
 //! wherever there is something to see: a suspicion, a failure, an election, a new master, and the end of all that.
 
 use rcsim_observe::{ActionSubject, Aspect, Event, EventKind, Place, Process, Record, Summary};
+use rcsim_protocol::SharedSort;
 use rcsim_runner::{Lesson, LessonStop, NoStop, lesson};
 use rcsim_scenario::{Entry, LessonStep, Moment, Scenario, Span};
 
@@ -196,7 +197,7 @@ fn told(run: &Summary, records: &[Record]) -> Vec<(Option<Place>, EventKind)> {
         .filter(|record| is_told(record, run))
         .map(|record| (record.place, record.event.kind()))
         .collect();
-    told.sort_unstable();
+    told.shared_sort();
     told
 }
 

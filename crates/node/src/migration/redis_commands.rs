@@ -4,7 +4,7 @@
 //! unassigned slots and for open slots.
 
 use rcsim_observe::reason::SlotMark;
-use rcsim_protocol::{Command, NodeId, NodeIx, Reply, Slot, SlotSet};
+use rcsim_protocol::{Command, NodeId, NodeIx, Reply, SharedSort, Slot, SlotSet};
 
 use super::{AskedSlots, Job, JobEnd, MigrationParts, SlotMigrations};
 use crate::cluster::Cluster;
@@ -61,7 +61,7 @@ impl SlotMigrations {
         let parse_range =
             |index| Ok((parse_slot_argument(command, index)?, parse_slot_argument(command, index + 1)?));
         let mut ranges = (3..command.len()).step_by(2).map(parse_range).collect::<Result<Vec<_>, Reply>>()?;
-        ranges.sort_by_key(|(first, _)| *first);
+        ranges.shared_sort_by_key(|(first, _)| *first);
         let mut slots = SlotSet::empty();
         for (first, last) in ranges {
             if first > last {

@@ -3,7 +3,7 @@
 //! Counters are incremented as events happen, and formatted only by INFO. Rules: CM-27.
 
 use litemap::LiteMap;
-use rcsim_protocol::{Command, Reply, RespVersion};
+use rcsim_protocol::{Command, Reply, RespVersion, SharedSort};
 
 use super::latency::Durations;
 
@@ -99,7 +99,7 @@ impl Stats {
     /// The counters of all commands seen so far, sorted by name.
     pub(crate) fn calls(&self) -> Vec<(&'static str, Calls)> {
         let mut calls = self.calls.clone();
-        calls.sort_by_key(|(name, _)| *name);
+        calls.shared_sort_by_key(|(name, _)| *name);
         calls
     }
 

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Entry, Span, When};
 
 use super::random_action::{RandomAction, random_action};
@@ -64,7 +65,7 @@ impl Timeline {
             }
             over_ms = over_ms.max(at_ms + random_action.length_ms);
         }
-        acts.sort_by_key(|(at_ms, _)| *at_ms);
+        acts.shared_sort_by_key(|(at_ms, _)| *at_ms);
         let entry = |(index, (at_ms, action)): (usize, (u64, rcsim_scenario::Action))| Entry {
             id: format!("{}-{}", action.kind().word(), index + 1),
             when: When::At(Span::from_millis(at_ms)),

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use rcsim_observe::{ActionKind, Event, Harm, Loss, LossCause, Place};
 use rcsim_protocol::phrases::with_commas;
-use rcsim_protocol::{Slot, key_slot};
+use rcsim_protocol::{SharedSort, Slot, key_slot};
 
 use crate::causality::fault_between;
 use crate::losses::{advice, described, remedy_in_words, waited};
@@ -33,9 +33,9 @@ pub(super) fn of<'a>(run: RecordedRun<'_>, losses: impl Iterator<Item = &'a Loss
         groups.entry((loss.cause, loss.acknowledged_by, loss.owner)).or_default().push(loss)
     });
     let mut groups: Vec<Vec<&Loss>> = groups.into_values().collect();
-    groups.sort_by_key(|losses| std::cmp::Reverse(losses.len()));
+    groups.shared_sort_by_key(|losses| std::cmp::Reverse(losses.len()));
     let others = groups.split_off(groups.len().min(GROUPS_EXPLAINED));
-    groups.sort_by_key(|losses| (losses[0].cause, losses[0].acknowledged_ns));
+    groups.shared_sort_by_key(|losses| (losses[0].cause, losses[0].acknowledged_ns));
     let mut evidence = LossEvidence::default();
     let mut remedies: Vec<String> = Vec::new();
     for losses in &groups {

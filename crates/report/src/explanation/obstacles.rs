@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::reason::{CannotFailover, ManualFailoverKind};
 use rcsim_observe::{Event, Names, Place};
+use rcsim_protocol::SharedSort;
 
 use super::event_sequences::{broken_off, down, last_step_towards};
 use super::{refusal, text};
@@ -68,7 +69,9 @@ impl Obstacles {
         };
         let mut replicas: Vec<Place> = places.iter().copied().filter(had_reason).collect();
         // The replicas of masters that are still down come first.
-        replicas.sort_by_key(|place| masters[place.index()].and_then(|it| down(run, it, until_ns)).is_none());
+        replicas.shared_sort_by_key(|place| {
+            masters[place.index()].and_then(|it| down(run, it, until_ns)).is_none()
+        });
         let mut obstacles = Obstacles::of(run, &replicas, until_ns);
         for place in places.iter().filter(|place| !masters.contains(&Some(**place))) {
             let has_slots = run.states.at(*place, until_ns).is_some_and(|state| state.has_slots);

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::Record;
 use rcsim_observe::reason::VoteDenied;
+use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{agreeing, enumerated};
 
 use super::{Explanation, refusal};
@@ -133,7 +134,7 @@ fn gap(hidden: usize, more: [&str; 2]) -> Option<String> {
 /// The last reasons that prevented an event, as remarks.
 pub(super) fn decided(run: RecordedRun<'_>, against: &[usize]) -> Vec<String> {
     let mut told: Vec<Record> = against.iter().map(|refusal| run.records[*refusal].clone()).collect();
-    told.sort_by_key(|record| (record.at_ns / SECOND_NS, record.place));
+    told.shared_sort_by_key(|record| (record.at_ns / SECOND_NS, record.place));
     let lines = folded(run, &told);
     let last = lines.len().saturating_sub(DECISIVE_SHOWN);
     lines[last..].iter().map(|(_, line)| format!("cause: {}", remark(run, line))).collect()

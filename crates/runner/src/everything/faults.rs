@@ -1,5 +1,6 @@
 //! Episodes in which a process, a link, a clock or a disk fails.
 
+use rcsim_protocol::SharedSort;
 use rcsim_protocol::bus::MessageKind::{AuthAck, AuthRequest, Fail, Update};
 use rcsim_scenario::Traffic::{Bus, Replication};
 use rcsim_scenario::{Action, Address, DiskContents, FsyncFault, Ppm, Shift, Target};
@@ -82,7 +83,7 @@ pub(super) fn isolation(script: &mut Script<'_, '_>) {
 /// Several nodes are cut off together, or two nodes lose only each other.
 pub(super) fn split(script: &mut Script<'_, '_>) {
     let mut group: Vec<String> = (0..script.dice.between(2, 4)).map(|_| script.member()).collect();
-    group.sort();
+    group.shared_sort();
     group.dedup();
     let length_ms = script.length_ms();
     let fault = match &group[..] {

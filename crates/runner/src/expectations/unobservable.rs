@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::{EventKind, Fact, Observable, Place};
+use rcsim_protocol::Gather;
 use rcsim_scenario::{Awaited, Count, EventFilter, Expectation, State, Target, When};
 
 use super::RunEnd;
@@ -35,7 +36,7 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
 /// The first timeline entry that never acted although its trigger may have come unseen: its id, and the reason.
 pub(super) fn stalled_entry(end: &RunEnd<'_>) -> Option<(String, String)> {
     let started = end.faults.iter().filter(|ledger| !ledger.started_ns.is_empty());
-    let acted: BTreeSet<&str> = started.map(|ledger| ledger.id.as_str()).collect();
+    let acted: BTreeSet<&str> = started.map(|ledger| ledger.id.as_str()).gather();
     let mut waiting = end.world.scenario().timeline.iter().filter(|entry| !acted.contains(entry.id.as_str()));
     waiting.find_map(|entry| Some((entry.id.clone(), obstacle_to_trigger(&entry.when, end)?)))
 }

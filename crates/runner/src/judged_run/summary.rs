@@ -7,6 +7,7 @@ use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::summary::{Summary, Verdict};
 use rcsim_observe::{Operation, Record};
+use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Scenario};
 use rcsim_world::World;
 
@@ -107,7 +108,7 @@ impl Collected {
             }
             verdict = missed.iter().map(|missed| missed.verdict).fold(verdict, Verdict::max);
             findings.extend(missed.into_iter().map(|missed| missed.finding));
-            findings.sort_by_key(|finding| finding.at_ns);
+            findings.shared_sort_by_key(|finding| finding.at_ns);
         }
 
         let summary = Summary {

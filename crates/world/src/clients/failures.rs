@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use rcsim_client::{FailureReason, Unanswered};
 use rcsim_observe::{ClientFailure, ClientFailureKind, Place};
+use rcsim_protocol::SharedSort;
 
 use crate::event::ClientIx;
 use crate::io::Io;
@@ -67,7 +68,7 @@ impl ClientFailures {
 
     /// The groups, sorted by the time of their first failure.
     pub(super) fn into_sorted_groups(mut self) -> Vec<ClientFailure> {
-        self.groups.sort_by_key(|group| group.first_ns);
+        self.groups.shared_sort_by_key(|group| group.first_ns);
         self.groups
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::Gather;
 use rcsim_scenario::Entry;
 
 /// The IDs of all timeline entries, and a generator of further ones.
@@ -14,7 +15,7 @@ pub(crate) struct EntryIds {
 
 impl EntryIds {
     pub(super) fn new(planned: &[Entry]) -> EntryIds {
-        EntryIds { taken: planned.iter().map(|entry| entry.id.clone()).collect(), numbers: BTreeMap::new() }
+        EntryIds { taken: planned.iter().map(|entry| entry.id.clone()).gather(), numbers: BTreeMap::new() }
     }
 
     /// Returns the next ID for an action that no entry has taken, such as `crash-2`.

@@ -9,7 +9,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use litemap::LiteMap;
 use rcsim_devices::{ConnId, HostIx};
 use rcsim_observe::Place;
-use rcsim_protocol::Settings;
+use rcsim_protocol::{Gather, Settings};
 use rcsim_scenario::{PublishedPort, Scenario};
 
 /// The two ports on which a node listens.
@@ -54,7 +54,7 @@ pub(crate) struct Addresses {
 
 impl Addresses {
     pub(super) fn new(scenario: &Scenario) -> Addresses {
-        let reserved = scenario.cluster.nodes.iter().filter_map(|node| node.address).collect();
+        let reserved = scenario.cluster.nodes.iter().filter_map(|node| node.address).gather();
         Addresses { reserved, are_sequential: true, ..Addresses::default() }
     }
 

@@ -1,6 +1,6 @@
 //! The scenarios that cannot run with the chosen binaries.
 
-use rcsim_protocol::{Settings, Version};
+use rcsim_protocol::{Settings, SharedSort, Version};
 use rcsim_scenario::{Action, Scenario};
 
 use super::configuration::settings_of_node;
@@ -21,7 +21,7 @@ pub(super) fn check_all_binaries_are_used(servers: &Servers, scenario: &Scenario
     }
     let mut versions: Vec<Version> = nodes.iter().map(|node| initial_version(scenario, node)).collect();
     versions.extend(upgrade_versions(scenario));
-    versions.sort_unstable();
+    versions.shared_sort();
     versions.dedup();
     if let Some((unused, _)) = servers.for_versions.iter().find(|(version, _)| !versions.contains(version)) {
         let versions = versions.iter().map(|version| version.name()).collect::<Vec<_>>().join(", ");

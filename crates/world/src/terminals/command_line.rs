@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::Gather;
 use rcsim_scenario::{Argument, CommandLine};
 
 use crate::io::{Io, host_of};
@@ -21,7 +22,7 @@ impl NodeAccess {
             let access = NodeAccess { port: cx.io.addresses.ports(place).client, password };
             (cx.io.directory.name(host_of(place)).to_owned(), access)
         };
-        cx.io.directory.places().map(access).collect()
+        cx.io.directory.places().map(access).gather()
     }
 }
 

@@ -6,7 +6,7 @@ use litemap::LiteMap;
 use rcsim_devices::HostIx;
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{Event, Place};
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{Gather, NodeIx};
 use rcsim_scenario::{Awaited, END_OF, Entry, EventFilter, Scenario, Target, When, followed_id};
 
 use crate::event::{Schedule, WorldEvent};
@@ -72,7 +72,7 @@ impl Triggers {
     pub(crate) fn add_entries(&mut self, first: usize, timeline: &[Entry]) {
         let added = || timeline.iter().enumerate().skip(first);
         let indexes: BTreeMap<&str, usize> =
-            added().rev().map(|(index, entry)| (entry.id.as_str(), index)).collect();
+            added().rev().map(|(index, entry)| (entry.id.as_str(), index)).gather();
         for (entry, when) in added().map(|(index, entry)| (index as u32, &entry.when)) {
             if let Some((filter, remaining)) = when.event() {
                 let waiters = self.event_waiters.entry(filter.name.clone()).or_default();

@@ -6,7 +6,7 @@
 use rcsim_devices::HostIx;
 use rcsim_engine::Stream;
 use rcsim_observe::Place;
-use rcsim_protocol::{Slot, key_slot};
+use rcsim_protocol::{SharedSort, Slot, key_slot};
 use rcsim_scenario::{Action, SlotRef, TARGETS_OF, Target};
 
 use super::Members;
@@ -154,7 +154,7 @@ impl Members<'_> {
         let mut masters = self.live_masters();
         run.random_stream(self.io()).shuffle(&mut masters);
         masters.truncate(count(masters.len()));
-        masters.sort_unstable();
+        masters.shared_sort();
         masters
     }
 }
@@ -168,7 +168,7 @@ fn to_slot(slot: &SlotRef) -> Option<Slot> {
 
 fn sorted_and_distinct(hosts: impl Iterator<Item = HostIx>) -> Vec<HostIx> {
     let mut hosts: Vec<HostIx> = hosts.collect();
-    hosts.sort_unstable();
+    hosts.shared_sort();
     hosts.dedup();
     hosts
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::{Change, Epoch, NodeIx, Version};
+use rcsim_protocol::{Change, Epoch, Gather, NodeIx, Version};
 
 use crate::known;
 
@@ -55,7 +55,7 @@ impl VoteRequests {
         if all().any(|((candidate, epoch), _)| !is_mine(*candidate) && meets(*epoch)) {
             return Some(known::SHARDS_COLLIDE);
         }
-        let candidates: BTreeSet<NodeIx> = mine.iter().map(|((candidate, _), _)| *candidate).collect();
+        let candidates: BTreeSet<NodeIx> = mine.iter().map(|((candidate, _), _)| *candidate).gather();
         let ranks_differ = mine.iter().all(|(_, request)| request.version.has(Change::SmallerIdBreaksTies));
         (candidates.len() > 1).then_some(if ranks_differ {
             known::RANK_ONLY_DELAYS

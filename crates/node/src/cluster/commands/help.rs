@@ -1,6 +1,6 @@
 //! CLUSTER HELP, with the subcommands of each version in its order.
 
-use rcsim_protocol::Change;
+use rcsim_protocol::{Change, SharedSort};
 
 use crate::cluster::Cluster;
 use crate::text::arguments::ReplyResult;
@@ -163,7 +163,7 @@ impl Cluster {
         let known = ENTRIES.iter().filter(|(change, _)| change.is_none_or(|change| version.has(change)));
         let mut entries: Vec<&[&str]> = known.map(|(_, lines)| *lines).collect();
         if !version.has(Change::TextsAreRevised) {
-            entries.sort_by_key(|lines| {
+            entries.shared_sort_by_key(|lines| {
                 FIRST_ORDER.split(' ').position(|name| lines[0].split(' ').next() == Some(name))
             });
         }

@@ -2,7 +2,7 @@
 //!
 //! Rules: CM-6, CM-9, CM-11.
 
-use rcsim_protocol::{Change, Command, NodeFlags, NodeIx, Registry, Reply};
+use rcsim_protocol::{Change, Command, NodeFlags, NodeIx, Registry, Reply, SharedSort};
 
 use crate::cluster::Cluster;
 use crate::cluster::link::Link;
@@ -32,7 +32,7 @@ impl Cluster {
     pub(super) fn list_replicas(&self, master: NodeIx, registry: &Registry) -> Vec<NodeIx> {
         let mut replicas = self.view.peer(master).details().replicas.clone();
         if self.has(Change::ReplicasAreSorted) {
-            replicas.sort_by_key(|replica| registry.id(*replica));
+            replicas.shared_sort_by_key(|replica| registry.id(*replica));
         }
         replicas
     }

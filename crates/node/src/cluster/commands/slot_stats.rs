@@ -3,7 +3,7 @@
 //! Rules: DV-30. The replies were compared with Valkey 8.1.1 and 9.1.2. For Redis only the keys are counted: replies lack
 //! the other metrics, and sorting by them is refused.
 
-use rcsim_protocol::{Change, Command, Reply, SLOT_COUNT, Slot};
+use rcsim_protocol::{Change, Command, Reply, SLOT_COUNT, SharedSort, Slot};
 
 use crate::cluster::{Cluster, DataView};
 use crate::text::arguments::{
@@ -70,8 +70,8 @@ impl Cluster {
             let options = parse_list_options(command)?;
             let mut slots: Vec<Slot> = Slot::all().filter(is_mine).collect();
             match options.ascending {
-                Some(true) => slots.sort_by_cached_key(count),
-                _ => slots.sort_by_cached_key(|slot| std::cmp::Reverse(count(slot))),
+                Some(true) => slots.shared_sort_by_key(count),
+                _ => slots.shared_sort_by_key(|slot| std::cmp::Reverse(count(slot))),
             }
             slots.truncate(options.limit.unwrap_or(usize::MAX));
             slots

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rcsim_protocol::{NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Gather, NodeIx, Slot, SlotSet};
 
 /// A contiguous range of slots with the same owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -126,7 +126,7 @@ impl SlotTable {
             self.assigned += owner.map_or(0, |_| run.len());
             self.assigned -= run.owner.map_or(0, |_| run.len());
         }
-        runs.iter().filter_map(|run| run.owner).collect()
+        runs.iter().filter_map(|run| run.owner).gather()
     }
 }
 

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::Change;
+use rcsim_protocol::{Change, Gather};
 
 use super::selector::Selector;
 use crate::command_table::flags::Flags;
@@ -61,7 +61,7 @@ impl Selector {
         let commands: Vec<(&str, Vec<&str>)> =
             self.all_commands().map(|command| (command.name, command.flags.groups().collect())).collect();
         let categories: Vec<&'static str> = Flags::all_groups().collect();
-        let mut left: BTreeSet<usize> = (0..categories.len()).collect();
+        let mut left: BTreeSet<usize> = (0..categories.len()).gather();
         let mut found = Vec::new();
         loop {
             let fit = |place: &usize| {

@@ -29,7 +29,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
 use rcsim_observe::reason::ReplicaDropped;
-use rcsim_protocol::{Command, Reply, RespVersion};
+use rcsim_protocol::{Command, Reply, RespVersion, SharedSort};
 
 use crate::context::Context;
 use crate::data::Data;
@@ -113,7 +113,7 @@ impl Clients {
     /// All connections, in the order in which they were opened.
     pub(crate) fn sessions(&self) -> impl Iterator<Item = (ConnectionId, &Session)> {
         let mut all: Vec<_> = self.sessions.iter().map(|(id, session)| (*id, session)).collect();
-        all.sort_by_key(|(_, session)| session.id);
+        all.shared_sort_by_key(|(_, session)| session.id);
         all.into_iter()
     }
 

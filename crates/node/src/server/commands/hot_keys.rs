@@ -4,7 +4,7 @@
 
 use std::cmp::Reverse;
 
-use rcsim_protocol::{Command, Reply, Slot, SlotSet};
+use rcsim_protocol::{Command, Reply, SharedSort, Slot, SlotSet};
 
 use crate::cluster::Cluster;
 use crate::server::Server;
@@ -115,7 +115,7 @@ fn format_ranges(slots: &SlotSet) -> Reply {
 fn format_top_keys(session: &HotKeys, metric: fn(&Cost) -> u64) -> Reply {
     let mut keys: Vec<_> = session.by_key.iter().map(|(key, cost)| (key, metric(cost))).collect();
     keys.retain(|(_, cost)| *cost > 0);
-    keys.sort_by_key(|(_, cost)| Reverse(*cost));
+    keys.shared_sort_by_key(|(_, cost)| Reverse(*cost));
     let top = keys.into_iter().take(session.options.count);
     Reply::Array(top.flat_map(|(key, cost)| [Reply::bulk(key), Reply::Integer(cost.cast_signed())]).collect())
 }

@@ -2,7 +2,7 @@
 
 use rcsim_observe::reason::StateCause;
 use rcsim_observe::{Event, Names, Place};
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{NodeIx, SharedSort};
 
 use super::attempt::Attempt;
 use super::{Obstacles, Replica, down, fault_between};
@@ -184,6 +184,6 @@ fn flag_subject(event: &Event) -> Option<NodeIx> {
 
 fn nodes(nodes: &[NodeIx], names: &Names) -> String {
     let mut nodes = nodes.to_vec();
-    nodes.sort_by_key(|node| names.nodes.get(node.index()).and_then(|(_, place)| *place));
+    nodes.shared_sort_by_key(|node| names.nodes.get(node.index()).and_then(|(_, place)| *place));
     shortened_list(nodes.iter().map(|node| names.node(*node)).collect())
 }

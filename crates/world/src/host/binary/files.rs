@@ -9,6 +9,7 @@ use litemap::LiteMap;
 use rcsim_binary::{DATA_DIRECTORY, FileAnswer, FileError, FileId, FileRequest, OpenMode};
 use rcsim_devices::{self as devices, Disk, FsyncAnswer};
 use rcsim_engine::Nanos;
+use rcsim_protocol::Gather;
 
 use crate::host::Machine;
 use crate::servers::CONFIG_FILE;
@@ -234,7 +235,7 @@ impl Files {
         };
         let prefix = format!("{}/", directory.trim_end_matches('/'));
         let paths = disk_of(directory, machine).names().map(in_data).chain(self.directories.iter().cloned());
-        paths.filter_map(|path| Some(path.strip_prefix(&prefix)?.split('/').next()?.to_owned())).collect()
+        paths.filter_map(|path| Some(path.strip_prefix(&prefix)?.split('/').next()?.to_owned())).gather()
     }
 
     fn list(&self, path: &str, machine: &Machine) -> Result<Vec<String>, FileError> {
