@@ -1,10 +1,13 @@
 //! Losses that the input shows, but that the simulation of a repair cannot: it has neither the real nodes' memory limits
 //! nor their real keys.
 
+use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::{agreeing, counted};
+
 use crate::cluster_state::{ClusterState, Status};
 use crate::health::{Memory, may_have_only_copy};
 use crate::step::Step;
-use crate::words::{agreeing, counted, slots_text};
+use crate::words::slots_text;
 
 /// A sentence for each way in which these steps may lose keys.
 pub(crate) fn hazards(state: &ClusterState, steps: &[Step]) -> Vec<String> {
@@ -26,7 +29,7 @@ pub(crate) fn hazards(state: &ClusterState, steps: &[Step]) -> Vec<String> {
             _ => {}
         }
     }
-    sentences.sort();
+    sentences.shared_sort();
     sentences.dedup();
     sentences
 }
@@ -45,7 +48,7 @@ pub(crate) fn nodes_to_back_up(state: &ClusterState, steps: &[Step]) -> Vec<usiz
         nodes.extend(pairs.iter().map(|(node, _)| *node).filter(has_own_keys));
     }
     nodes.retain(|node| state.keys(*node) != Some(0));
-    nodes.sort_unstable();
+    nodes.shared_sort();
     nodes.dedup();
     nodes
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::SlotSet;
+use rcsim_protocol::phrases::{agreeing, counted};
+use rcsim_protocol::{SharedSort, SlotSet};
 
 use crate::case::{Case, is_far_behind};
 use crate::cluster_state::ClusterState;
@@ -10,7 +11,7 @@ use crate::end_state::Fate;
 use crate::keys::{Data, Sample};
 use crate::overlap::Overlap;
 use crate::trial::Outcome;
-use crate::words::{agreeing, counted, joined, slots_text};
+use crate::words::{joined, slots_text};
 
 /// The weight of a loss, the lightest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,7 +67,7 @@ pub(crate) fn losses(samples: &[Sample], trials: &[(&Case, Outcome)]) -> Vec<Los
     let whole = losses.iter().filter(|loss| loss.data == Data::Shard && loss.is_certain);
     let whole = whole.fold(SlotSet::empty(), |all, loss| all.union(&loss.slots));
     losses.retain(|loss| !matches!(loss.data, Data::LastWrites(_)) || !loss.slots.without(&whole).is_empty());
-    losses.sort_by_key(|loss| matches!(loss.data, Data::LastWrites(_)));
+    losses.shared_sort_by_key(|loss| matches!(loss.data, Data::LastWrites(_)));
     losses
 }
 

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::SharedSort;
 use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
 use rcsim_report::{Interest, Paint, Style};
@@ -11,7 +12,7 @@ use crate::binary_record::BinaryRecord;
 use crate::coverage::Runs;
 use crate::outcome::{RunConclusion, Weight};
 use crate::signature::Signature;
-use crate::sweep::{SweepStop, Swept};
+use crate::sweep::{Method, SweepStop, Swept};
 use crate::sweep_definition::SweepDefinition;
 use crate::tally::FindingGroup;
 
@@ -75,9 +76,10 @@ impl SweepReport<'_> {
             }
         };
         let shard = self.description.shard.map(|shard| format!(" (shard {shard})")).unwrap_or_default();
+        let unit = if self.description.method == Method::Guided { "guided plans" } else { "seeds" };
         let rows = [
             ("scenario", self.description.scenario.name.clone()),
-            ("seeds", format!("{} to {}{shard}, {how_far}", seeds.first(), seeds.last())),
+            (unit, format!("{} to {}{shard}, {how_far}", seeds.first(), seeds.last())),
             (
                 "virtual time",
                 format!("{} s, {} events", self.swept.tally.sim_ns / 1_000_000_000, self.swept.tally.events),
@@ -100,7 +102,7 @@ impl SweepReport<'_> {
 
     fn findings(&self, title: &str, weight: Weight) -> Vec<String> {
         let mut groups: Vec<(&Signature, &FindingGroup)> = self.swept.tally.of_weight(weight).collect();
-        groups.sort_by_key(|(signature, group)| (std::cmp::Reverse(group.runs.count), *signature));
+        groups.shared_sort_by_key(|(signature, group)| (std::cmp::Reverse(group.runs.count), *signature));
         let lines = groups.into_iter().flat_map(|(signature, group)| {
             let mark = if weight == Weight::Counts { "✗" } else { "·" };
             let style = if weight == Weight::Counts { Style::Bad } else { Style::Dim };

@@ -54,7 +54,7 @@ pub use encoding::{BYTE_ORDER_MARK, NotText, decode, without_mark};
 pub use gather::Gather;
 pub use limits::{limited_duration, read_limited};
 pub use model::*;
-pub use read::Vocabulary;
+pub use read::{Vocabulary, parse_target, restart_after};
 pub use reference::reference;
 pub use rules::{UnknownRule, unknown as unknown_rule};
 pub use schema::{schema, schema_text};

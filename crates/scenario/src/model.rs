@@ -43,7 +43,8 @@ pub use probe::{LivenessProbe, ProbeCheck};
 pub use quantity::{Bandwidth, Ppm, Rate, Ratio, Shift, Span};
 pub use quantity_text::QuantityError;
 pub use reference::{END_OF, RestartChange, TARGETS_OF, followed_id};
-pub(crate) use rollout::{ROLLOUT, Readiness, ReadyState, Rollout, RolloutAddress, RolloutOrder};
+pub(crate) use rollout::ROLLOUT;
+pub use rollout::{Readiness, ReadinessProbe, ReadyState, Rollout, RolloutAddress, RolloutOrder};
 pub(crate) use script::shell_quoted;
 pub use script::{LATE_LOOKUP, NODE_VARIABLE, SERVERS, Script, ScriptError};
 pub use server_call::{

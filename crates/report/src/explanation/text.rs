@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::Record;
 use rcsim_observe::reason::VoteDenied;
+use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::{agreeing, enumerated};
 
 use super::{Explanation, refusal};
 use crate::escape::in_line;
@@ -132,7 +134,7 @@ fn gap(hidden: usize, more: [&str; 2]) -> Option<String> {
 /// The last reasons that prevented an event, as remarks.
 pub(super) fn decided(run: RecordedRun<'_>, against: &[usize]) -> Vec<String> {
     let mut told: Vec<Record> = against.iter().map(|refusal| run.records[*refusal].clone()).collect();
-    told.sort_by_key(|record| (record.at_ns / SECOND_NS, record.place));
+    told.shared_sort_by_key(|record| (record.at_ns / SECOND_NS, record.place));
     let lines = folded(run, &told);
     let last = lines.len().saturating_sub(DECISIVE_SHOWN);
     lines[last..].iter().map(|(_, line)| format!("cause: {}", remark(run, line))).collect()
@@ -174,12 +176,11 @@ fn folded(run: RecordedRun<'_>, records: &[Record]) -> Vec<(u8, StoryLine)> {
 
 /// Appends the causes to a line: `because of steps 1, 2 and 5`.
 fn add_causes(line: &mut StoryLine, causes: &[usize]) {
+    if causes.is_empty() {
+        return;
+    }
     let numbers: Vec<String> = causes.iter().map(|cause| (cause + 1).to_string()).collect();
-    let told = match numbers.as_slice() {
-        [] => return,
-        [one] => format!("step {one}"),
-        [before @ .., last] => format!("steps {} and {last}", before.join(", ")),
-    };
+    let told = format!("{} {}", agreeing(numbers.len(), "step", "steps"), enumerated(&numbers, "and"));
     let why = &mut line.sentence.why;
     *why = if why.is_empty() { format!("because of {told}") } else { format!("{why}; because of {told}") };
 }
