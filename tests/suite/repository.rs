@@ -1,4 +1,4 @@
-//! The repository as a tree of files.
+//! The repository as a tree of files, and a check that Cargo finds every test in it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -49,4 +49,41 @@ fn collect(folder: &Path, ending: &str, found: &mut Vec<PathBuf>) {
             found.push(path);
         }
     }
+}
+
+/// The manifests switch off what would only cost build time. This must not skip a test silently.
+#[test]
+fn no_manifest_hides_a_test() {
+    let mut hidden = Vec::new();
+    for manifest in files("crates", "Cargo.toml") {
+        let (folder, text) = (manifest.trim_end_matches("/Cargo.toml"), read(&manifest));
+        let is_off = |key: &str| text.contains(&format!("\n{key} = false\n"));
+        for path in files(&format!("{folder}/src"), ".rs") {
+            let source = read(&path);
+            if is_off("test") && source.contains("#[test]") {
+                hidden.push(format!("{path} has a test, but {manifest} says `test = false`"));
+            }
+            if is_off("doctest") && has_doc_example(&source) {
+                hidden.push(format!("{path} has a doc example, but {manifest} says `doctest = false`"));
+            }
+        }
+        if is_off("autotests") {
+            let (tests, library) = (format!("{folder}/tests/"), read(&format!("{folder}/src/lib.rs")));
+            for path in files(&tests, ".rs") {
+                let module = path[tests.len()..].split(['/', '.']).next().unwrap_or_default();
+                if !library.contains(&format!("    mod {module};")) {
+                    hidden.push(format!("{path} is not in `mod suite` of {folder}/src/lib.rs"));
+                }
+            }
+        }
+    }
+    assert!(hidden.is_empty(), "{hidden:#?}");
+}
+
+/// Whether a doc comment has a fenced block that is not marked as `text`, or includes a file.
+fn has_doc_example(source: &str) -> bool {
+    let comments = source.lines().map(str::trim_start);
+    let comments = comments.filter_map(|line| line.strip_prefix("///").or(line.strip_prefix("//!")));
+    let fences = comments.filter_map(|comment| comment.trim_start().strip_prefix("```"));
+    fences.step_by(2).any(|language| language != "text") || source.contains("doc = include_str!")
 }

@@ -30,3 +30,12 @@ pub use network::{
     RuleId, Sent, TcpAction, TcpEvent, What,
 };
 pub use reachability::Reachability;
+
+// The tests of the public interface share the binary of the unit tests.
+#[cfg(test)]
+extern crate self as rcsim_devices;
+#[cfg(test)]
+#[path = "../tests"]
+mod suite {
+    mod devices;
+}

@@ -31,3 +31,12 @@ pub use limits::{RunLimits, StopReason};
 pub use queue::EventQueue;
 pub use streams::{Oracle, Stream, Streams};
 pub use time::{Nanos, Span};
+
+// The tests of the public interface share the binary of the unit tests.
+#[cfg(test)]
+extern crate self as rcsim_engine;
+#[cfg(test)]
+#[path = "../tests"]
+mod suite {
+    mod coffee_bar;
+}

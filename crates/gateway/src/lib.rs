@@ -63,3 +63,14 @@ pub use error::{GatewayError, OrderError};
 pub use gateway::Gateway;
 pub use lost_writes::LostWrite;
 pub use pace::Pace;
+
+// The tests of the public interface share the binary of the unit tests.
+#[cfg(test)]
+extern crate self as rcsim_gateway;
+#[cfg(test)]
+#[path = "../tests"]
+mod suite {
+    mod clients;
+    mod order_failover;
+    mod redis_rs;
+}

@@ -72,3 +72,16 @@ pub use observed::Observed;
 pub use prefetch::{prefetch_fields, prefetch_value};
 pub use server::ConfigFileAccess;
 pub use server::scripts::StackStore;
+
+// The tests of the public interface share the binary of the unit tests.
+#[cfg(test)]
+extern crate self as rcsim_node;
+#[cfg(test)]
+#[path = "../tests"]
+mod suite {
+    #[path = "../../../tests/golden/decompressed.rs"]
+    mod decompressed;
+    mod formats;
+    mod parts;
+    mod start_and_commands;
+}

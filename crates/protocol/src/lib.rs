@@ -56,3 +56,12 @@ pub use slot::{SLOT_COUNT, Slot, key_slot};
 pub use slot_set::SlotSet;
 pub use span::Span;
 pub use version::{Behaviour, Change, ServerFamily, Version};
+
+// The tests of the public interface share the binary of the unit tests.
+#[cfg(test)]
+extern crate self as rcsim_protocol;
+#[cfg(test)]
+#[path = "../tests"]
+mod suite {
+    mod real_settings;
+}

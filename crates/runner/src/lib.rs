@@ -70,3 +70,12 @@ pub fn vocabulary() -> rcsim_scenario::Vocabulary<'static> {
         real_servers: false,
     }
 }
+
+// The tests of the public interface share the binary of the unit tests.
+#[cfg(test)]
+extern crate self as rcsim_runner;
+#[cfg(test)]
+#[path = "../tests"]
+mod suite {
+    mod containers;
+}

@@ -55,3 +55,12 @@ pub use tools::redis_trib::REDIS_TRIB_VARIABLE;
 pub fn is_known(command: &str) -> bool {
     command_table::find(command).is_some() || command_table::REFUSED_WHEN_CALLED.contains(&command)
 }
+
+// The tests of the public interface share the binary of the unit tests.
+#[cfg(test)]
+extern crate self as rcsim_shell;
+#[cfg(test)]
+#[path = "../tests"]
+mod suite {
+    mod real_shells;
+}

@@ -50,3 +50,13 @@ pub use servers::{RunningBinary, ServerError, Servers, closest_version};
 pub use terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle};
 pub use view::{BinariesView, holds};
 pub use world::{World, start, start_at, start_with_servers};
+
+// The tests of the public interface share the binary of the unit tests.
+#[cfg(test)]
+extern crate self as rcsim_world;
+#[cfg(test)]
+#[path = "../tests"]
+mod suite {
+    mod binary_host;
+    mod parts;
+}

@@ -1,6 +1,6 @@
 //! Tests of connections: handshake, order, blocked paths, half-open ends, resets and rules.
 
-use crate::lab::{NetworkActions, NetworkBench, PORT, lab};
+use super::lab::{NetworkActions, NetworkBench, PORT, lab};
 use rcsim_devices::{ConnId, Degradation, End, Ended, HostIx, MessageClass, Sent, What};
 use rcsim_engine::{DurationSampler, Engine, Nanos, Span};
 

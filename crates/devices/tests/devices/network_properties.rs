@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::lab::{NetworkActions, NetworkBench, PORT, lab};
+use super::lab::{NetworkActions, NetworkBench, PORT, lab};
 use proptest::prelude::*;
 use rcsim_devices::{ConnId, Degradation, End, Ended, HostIx, RuleId, Sent, What};
 use rcsim_engine::{DurationSampler, Engine, Span};

@@ -2,6 +2,7 @@
 
 mod clocks;
 mod missing_logs;
+mod nights;
 mod recoveries;
 mod several_logs;
 mod sync_loops;

@@ -5,7 +5,7 @@ use rcsim_node::keyspace::{Bytes, DatabaseId, Functions, ListValue, Value};
 use rcsim_node::rdb::{Aux, Loaded, LoadedKey, RdbFault, RecordRef, dump, encoded_len, load, restore, save};
 use rcsim_protocol::Version;
 
-use super::decompressed::decompressed;
+use crate::suite::decompressed::decompressed;
 
 const PAYLOADS: &str = include_str!("data/payloads.txt");
 const DATA: &[u8] = include_bytes!("data/data.rdb");

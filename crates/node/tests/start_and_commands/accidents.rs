@@ -10,7 +10,7 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::{Body, GossipEntry, Header, Heartbeat, Message};
 use rcsim_protocol::{AddressIx, Card, Epoch, NodeFlags, NodeIx, Offset, Reply, Settings, Slot, SlotSet};
 
-use crate::support::{Bench, IDS};
+use super::support::{Bench, IDS};
 
 const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 

@@ -2,6 +2,7 @@
 //! wait for an element.
 
 use proptest::prelude::*;
+use proptest::test_runner::FileFailurePersistence::Direct;
 use rcsim_node::{ClientOutput, DiskStep, Effect, Files};
 use rcsim_protocol::{Allowance, Command, Reply, RespVersion, Settings};
 
@@ -262,6 +263,8 @@ fn building() -> impl Strategy<Value = Vec<Vec<String>>> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_failure_persistence(Direct("tests/proptest-regressions/collections.txt")))]
+
     /// A snapshot, an append-only file of commands, and DUMP with RESTORE give back what was there.
     #[test]
     fn every_type_survives_files_and_travel(commands in building()) {

@@ -3,7 +3,7 @@
 use rcsim_protocol::{Reply, Settings, Version};
 
 use super::following::{from_master, stream};
-use crate::support::{Bench, IDS};
+use super::support::{Bench, IDS};
 
 /// A member of a formed cluster with four databases. The slots of the keys `b` and `bar` belong to member 0.
 fn member(index: usize) -> Bench {

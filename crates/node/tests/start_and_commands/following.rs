@@ -8,7 +8,7 @@ use rcsim_node::{DiskStep, Effect, Input, MasterInput};
 use rcsim_protocol::{Command, Offset, ReplicationId, Reply};
 
 use super::replication::{REPLICA, is_named, sends_stream};
-use crate::support::Bench;
+use super::support::Bench;
 
 fn snapshot(streamed: bool, offset: i64) -> Arc<Snapshot> {
     let mut keyspace = rcsim_node::keyspace::Keyspace::default();

@@ -9,11 +9,11 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{Command, Offset, ReplicationId, Reply, RespVersion, Settings, Version};
 
 use super::data::{attach_replica, master, master_as, stream};
-use super::decompressed::decompressed;
 use super::following::{from_master, in_transfer, loading};
 use super::recorded::{replies, without_descriptions};
 use super::snapshots::snapshot_of;
 use super::support::Bench;
+use crate::suite::decompressed::decompressed;
 
 /// Commands about functions with the replies of a server.
 const CAPTURED: &str = include_str!("../data/functions-7.0.15.txt");

@@ -7,7 +7,7 @@ use rcsim_node::{BusInput, ClientInput, ClientOutput, ConnectionId, DiskStep, Ef
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{Command, Version};
 
-use crate::support::{Bench, IDS};
+use super::support::{Bench, IDS};
 
 const REPLICA: ConnectionId = ConnectionId(9);
 

@@ -8,9 +8,9 @@ use rcsim_observe::Event;
 use rcsim_protocol::bus::{Body, Extensions, Header, Heartbeat, Message};
 use rcsim_protocol::{Epoch, NodeFlags, NodeId, Reply, Slot, SlotSet, Version};
 
+use super::commands::plain_header;
 use super::following::{from_master, stream};
-use crate::commands::plain_header;
-use crate::support::{Bench, IDS, LOCALHOST};
+use super::support::{Bench, IDS, LOCALHOST};
 
 /// A PING of a member, with these claims.
 fn ping(node: &mut Bench, from: usize, master: Option<usize>, epoch: u64, slots: SlotSet) {

@@ -4,8 +4,8 @@ use rcsim_node::nodes_conf::{CorruptConfig, Damage};
 use rcsim_node::{BootError, Files};
 use rcsim_protocol::{Settings, Version};
 
-use crate::files::{disk, settings};
-use crate::support::{Bench, IDS};
+use super::files::{disk, settings};
+use super::support::{Bench, IDS};
 
 /// Starts a replica, whose nodes.conf has this field in the line of its master.
 fn start_with_field(version: Version, field: &str) -> Result<Bench, BootError> {

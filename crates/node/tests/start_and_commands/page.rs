@@ -219,7 +219,7 @@ fn page() -> String {
 
 #[test]
 fn the_page_of_commands_says_what_there_is() {
-    crate::golden_file::assert_golden(PAGE, &(page() + &info(&mut Bench::formed(0))));
+    super::golden_file::assert_golden(PAGE, &(page() + &info(&mut Bench::formed(0))));
 }
 
 #[test]

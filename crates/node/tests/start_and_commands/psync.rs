@@ -3,7 +3,7 @@
 use rcsim_node::{ClientInput, ClientOutput, ConnectionId, Effect, Input, MasterInput};
 use rcsim_protocol::{Command, ReplicationId, Reply};
 
-use crate::support::Bench;
+use super::support::Bench;
 
 const OWN: ReplicationId = ReplicationId([7; 5]);
 

@@ -4,7 +4,7 @@ use rcsim_node::replication::{Feed, SOCKET_ROOM};
 use rcsim_node::{ClientInput, ClientOutput, ConnectionId, DiskStep, Effect, Input, Work};
 use rcsim_protocol::{Command, Reply};
 
-use crate::support::{Bench, IDS};
+use super::support::{Bench, IDS};
 
 pub(super) const REPLICA: ConnectionId = ConnectionId(9);
 

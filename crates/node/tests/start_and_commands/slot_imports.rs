@@ -7,7 +7,7 @@ use rcsim_node::{ClientInput, DiskStep, Input, rdb};
 use rcsim_protocol::{Command, Reply, RespVersion, Version};
 
 use super::following::{begin_transfer, bulk, from_master, loading, stream};
-use crate::support::{Bench, IDS};
+use super::support::{Bench, IDS};
 
 const JOB: &str = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
 

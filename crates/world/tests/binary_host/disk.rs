@@ -4,7 +4,7 @@ use rcsim_binary::{FileAnswer, FileError, FileId, FileRequest, Input, OpenMode, 
 use rcsim_observe::{Place, Process, WorldView};
 use rcsim_world::DiskTrap;
 
-use crate::scripted_binary::{MS, Script, ScriptedBinary, finish, run, start};
+use super::scripted_binary::{MS, Script, ScriptedBinary, finish, run, start};
 
 const N1: Place = Place(0);
 const DONE: Result<FileAnswer, FileError> = Ok(FileAnswer::Done);

@@ -3,7 +3,7 @@
 use rcsim_binary::{Input, Output, SocketError, SocketId};
 use rcsim_protocol::bus::MessageKind;
 
-use crate::scripted_binary::{MS, ScriptedBinary, finish, listen, run, start};
+use super::scripted_binary::{MS, ScriptedBinary, finish, listen, run, start};
 
 const OPENED: SocketId = SocketId::Opened(1);
 const ACCEPTED: SocketId = SocketId::Accepted(1);

@@ -4,7 +4,7 @@ use rcsim_binary::{Exit, Input, Output, RequestId, SocketId};
 use rcsim_observe::{Place, Process, WorldView};
 use rcsim_protocol::Reply;
 
-use crate::scripted_binary::{MS, Script, ScriptedBinary, finish, listen, run, start};
+use super::scripted_binary::{MS, Script, ScriptedBinary, finish, listen, run, start};
 
 /// A script that only wakes up at these times.
 fn wake_at(times_ms: &[u64]) -> Script {

@@ -4,7 +4,7 @@ use rcsim_binary::{Input, Output, SocketId};
 use rcsim_observe::{Event, Place, Process, WorldView};
 use rcsim_world::World;
 
-use crate::scripted_binary::{MS, ScriptedBinary, listen, run};
+use super::scripted_binary::{MS, ScriptedBinary, listen, run};
 
 const CLIENT: SocketId = SocketId::Accepted(1);
 const PING_BY_PROGRAM: &str = r#"{ "at": "1s", "as": "t1", "cli": "-h n1 PING" }"#;

@@ -9,8 +9,6 @@ mod commands;
 mod data;
 mod databases;
 mod declared;
-#[path = "../../../../tests/golden/decompressed.rs"]
-mod decompressed;
 mod eviction;
 mod expiring_fields;
 mod files;

@@ -1,5 +1,3 @@
 //! The formats of the data on disk, against bytes that Redis 7.0.15 itself wrote or judged (`data/README.md`).
 
-#[path = "../../../../tests/golden/decompressed.rs"]
-mod decompressed;
 mod rdb;
