@@ -21,6 +21,8 @@ use rcsim_observe::{Names, NodeView, Place};
 use rcsim_protocol::bus::{Body, Header, Message};
 use rcsim_protocol::{AddressIx, Command, NodeAddress, NodeId, NodeIx, Registry, Reply};
 
+use crate::random::Random;
+
 /// A realistic Unix time (CK-6).
 const START_MS: i64 = 1_795_348_832_000;
 /// The operator's connection to each node.
@@ -52,7 +54,7 @@ pub(crate) struct Party {
     /// The same, as gossip tells it.
     pub(crate) place: AddressIx,
     node: Option<Node>,
-    dice: TestChance,
+    dice: Random,
 }
 
 /// The bench.
@@ -78,19 +80,13 @@ pub(crate) struct NodeBench {
     pub(crate) streams: bool,
 }
 
-/// Chance for tests (SplitMix64).
-struct TestChance(u64);
-
-impl Chance for TestChance {
+impl Chance for Random {
     fn below(&mut self, bound: u32) -> u32 {
-        (self.bits() % u64::from(bound)) as u32
+        self.index(bound as usize) as u32
     }
 
     fn bits(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^ mixed >> 31
+        self.next_u64()
     }
 }
 

@@ -78,6 +78,8 @@ mod operator;
 mod outline;
 mod outside;
 mod properties;
+#[path = "../support/random.rs"]
+mod random;
 mod real_servers;
 mod recorded;
 mod recorded_state;

@@ -8,7 +8,7 @@ use rcsim_protocol::bus::Header;
 use rcsim_protocol::{Epoch, NodeAddress, NodeFlags, NodeId, Offset, ReplicationId, Settings, SlotSet};
 
 use super::telling::slots;
-use super::{Mood, NodeBench, PORT, Party, REPLICAS, TestChance};
+use super::{Mood, NodeBench, PORT, Party, REPLICAS, Random};
 
 impl NodeBench {
     /// A cluster that has stood for long: masters n1 … with slots as redis-cli splits them, then their replicas.
@@ -87,7 +87,7 @@ impl NodeBench {
             extensions: false,
             is_short: false,
         };
-        let (place, dice) = (self.registry.address(address), TestChance(u64::from(number)));
+        let (place, dice) = (self.registry.address(address), Random(u64::from(number)));
         let name = name.to_owned();
         self.parties.push(Party { name, mood: Mood::Answers, header, address, place, node: None, dice });
         self.parties.len() - 1

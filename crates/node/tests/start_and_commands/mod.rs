@@ -35,6 +35,8 @@ mod order;
 mod page;
 mod psync;
 mod pubsub;
+#[path = "../../../../tests/support/random.rs"]
+mod random;
 mod recorded;
 mod replication;
 mod script_isolation;

@@ -16,6 +16,8 @@ use rcsim_protocol::{
     Reply, Settings, Slot, SlotSet, Version,
 };
 
+use super::random::Random;
+
 /// A realistic Unix time (CK-6).
 pub(crate) const START_MS: i64 = 1_795_348_832_000;
 pub(crate) const CLIENT: ConnectionId = ConnectionId(1);
@@ -31,19 +33,13 @@ pub(crate) const IDS: [&str; 6] = [
     "c2372e77f2c177ac5d732e8c55bdc4431b228761",
 ];
 
-/// Chance for tests (SplitMix64).
-pub(crate) struct Dice(pub(crate) u64);
-
-impl Chance for Dice {
+impl Chance for Random {
     fn below(&mut self, bound: u32) -> u32 {
-        (self.bits() % u64::from(bound)) as u32
+        self.index(bound as usize) as u32
     }
 
     fn bits(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^ mixed >> 31
+        self.next_u64()
     }
 }
 
@@ -51,7 +47,7 @@ impl Chance for Dice {
 pub(crate) struct Bench {
     pub(crate) node: Node,
     pub(crate) registry: Registry,
-    pub(crate) dice: Dice,
+    pub(crate) dice: Random,
     pub(crate) now_ms: i64,
     /// The effects of the last input.
     pub(crate) effects: Vec<Effect>,
@@ -97,7 +93,7 @@ impl Bench {
             behaviour: Behaviour::default(),
         };
         let mut bench =
-            Bench::build_at(START_MS + ms, Dice(1), Registry::new(), |out| Node::boot(boot, out))?;
+            Bench::build_at(START_MS + ms, Random(1), Registry::new(), |out| Node::boot(boot, out))?;
         bench.finish_loading();
         Ok(bench)
     }
@@ -116,7 +112,7 @@ impl Bench {
     ) -> Result<Bench, BootError> {
         let (config, behaviour) = (config.map(Vec::from), Behaviour { version, ..Behaviour::default() });
         let boot = Boot { key_clock_ms: None, settings, port: 6379, cport: 16379, config, files, behaviour };
-        Bench::build(Dice(1), Registry::new(), |out| Node::boot(boot, out))
+        Bench::build(Random(1), Registry::new(), |out| Node::boot(boot, out))
     }
 
     /// A process that starts with these files and still loads them.
@@ -131,7 +127,7 @@ impl Bench {
             files,
             behaviour: Behaviour::default(),
         };
-        Bench::build(Dice(1), Registry::new(), |out| Node::boot(boot, out)).expect("a good file")
+        Bench::build(Random(1), Registry::new(), |out| Node::boot(boot, out)).expect("a good file")
     }
 
     /// If the node loads its data, that is done; keeps the effects of its start.
@@ -181,7 +177,7 @@ impl Bench {
         let formed = Formed { process, me: me.id, table: members.clone().into(), current_epoch: Epoch(6) };
         let (me, master) = (me.id, me.master);
         let Ok(mut bench): Result<Bench, Infallible> =
-            Bench::build(Dice(2), registry, |out| Ok(Node::formed(formed, out)));
+            Bench::build(Random(2), registry, |out| Ok(Node::formed(formed, out)));
         for member in &members {
             let other = member.id != me;
             let mut link = |inbound| {
@@ -197,7 +193,7 @@ impl Bench {
     }
 
     fn build<E>(
-        dice: Dice,
+        dice: Random,
         registry: Registry,
         make: impl FnOnce(&mut Context<'_>) -> Result<Node, E>,
     ) -> Result<Bench, E> {
@@ -206,7 +202,7 @@ impl Bench {
 
     fn build_at<E>(
         now_ms: i64,
-        mut dice: Dice,
+        mut dice: Random,
         mut registry: Registry,
         make: impl FnOnce(&mut Context<'_>) -> Result<Node, E>,
     ) -> Result<Bench, E> {

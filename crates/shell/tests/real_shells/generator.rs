@@ -4,24 +4,14 @@ use std::collections::BTreeMap;
 
 use rcsim_shell::Dialect;
 
+use super::random::Random;
+
 /// Beyond this depth a rule takes its first alternative, so that every script ends.
 const DEEPEST: u32 = 7;
 
 pub(crate) struct Grammar<'t> {
     rules: BTreeMap<&'t str, Vec<&'t str>>,
     dialect: Dialect,
-}
-
-/// The state of SplitMix64.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, count: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((mixed ^ (mixed >> 31)) % count as u64) as usize
-    }
 }
 
 impl<'t> Grammar<'t> {
@@ -43,10 +33,10 @@ impl<'t> Grammar<'t> {
     fn draw(&self, rule: &str, depth: u32, random: &mut Random) -> String {
         let alternatives = self.rules.get(rule).unwrap_or_else(|| panic!("the grammar has no rule {rule}"));
         let mut rest = loop {
-            let drawn = alternatives[if depth > DEEPEST { 0 } else { random.below(alternatives.len()) }];
+            let drawn = alternatives[if depth > DEEPEST { 0 } else { random.index(alternatives.len()) }];
             // Syntax of bash ends most scripts of the other shells, so they get it less often.
             match drawn.strip_prefix('§') {
-                Some(_) if self.dialect != Dialect::Bash && random.below(6) > 0 => (),
+                Some(_) if self.dialect != Dialect::Bash && random.index(6) > 0 => (),
                 stripped => break stripped.unwrap_or(drawn),
             }
         };

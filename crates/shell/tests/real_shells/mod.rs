@@ -10,6 +10,8 @@
 #![cfg(unix)]
 
 mod generator;
+#[path = "../../../../tests/support/random.rs"]
+mod random;
 
 use std::future::{Future, ready};
 use std::net::IpAddr;
