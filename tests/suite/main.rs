@@ -80,6 +80,8 @@ mod outside;
 mod properties;
 #[path = "../support/random.rs"]
 mod random;
+#[path = "../support/real_server.rs"]
+mod real_server;
 mod real_servers;
 mod recorded;
 mod recorded_state;

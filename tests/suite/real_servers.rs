@@ -2,16 +2,14 @@
 //!
 //! `RCSIM_REAL_SERVER` names another server program than `redis-server`.
 
-use std::fs;
-use std::net::TcpListener;
-use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::process::Command;
 use std::thread::sleep;
 use std::time::Duration;
 
 use rcsim_gateway::{BackgroundGateway, Gateway, Pace, default_cluster};
 use rcsim_protocol::Version;
+
+use crate::real_server::{RealServer, free_ports};
 
 const NODE_TIMEOUT: &str = "2000";
 /// For a test in which a process stands still: its links would be renewed after this time.
@@ -20,46 +18,9 @@ const LONG_NODE_TIMEOUT: &str = "600000";
 const PAUSE: Duration = Duration::from_millis(50);
 const LOOKS: u32 = 1_000;
 
-/// A process of a real server, which ends with the test.
-struct ServerProcess {
-    process: Child,
-    port: u16,
-    folder: PathBuf,
-}
-
-impl ServerProcess {
-    fn start(folder: PathBuf, node_timeout: &str) -> ServerProcess {
-        fs::create_dir_all(&folder).expect("there is room for its files");
-        let (program, port) = (program(), free_port());
-        let settings = [
-            ("--bind", "127.0.0.1"),
-            ("--port", &port.to_string()),
-            ("--cluster-enabled", "yes"),
-            ("--cluster-node-timeout", node_timeout),
-            ("--save", ""),
-            ("--dir", &folder.to_string_lossy()),
-        ];
-        let settings = settings.iter().flat_map(|(name, value)| [*name, *value]);
-        let started = Command::new(&program).args(settings).stdout(Stdio::null()).spawn();
-        let process = started.unwrap_or_else(|error| panic!("{program} does not start: {error}"));
-        let server = ServerProcess { process, port, folder };
-        wait_until("the server answers", || ask(port, "PING") == "PONG");
-        server
-    }
-}
-
-impl Drop for ServerProcess {
-    fn drop(&mut self) {
-        // It may have been killed by the test.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-        let _ = fs::remove_dir_all(&self.folder);
-    }
-}
-
-/// The folder of a real server.
-fn folder(name: &str) -> PathBuf {
-    std::env::temp_dir().join(format!("rcsim-real-servers-{}", std::process::id())).join(name)
+fn start_server(node_timeout: &str) -> RealServer {
+    let server = RealServer::node(program(), free_ports(1), &["--cluster-node-timeout", node_timeout]);
+    server.unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Three simulated masters that real servers can meet.
@@ -87,15 +48,6 @@ fn version_of(program: &str) -> Version {
     let names = Version::ALL.iter().map(|(version, name, _)| (*version, name.trim_start_matches(family)));
     let known = names.filter(|(_, name)| name.strip_prefix('-').is_some_and(|name| number.starts_with(name)));
     known.map(|(version, _)| version).next().unwrap_or_else(|| panic!("there is no profile for {text}"))
-}
-
-/// A port that is free together with that of its cluster bus. No two callers get the same one.
-fn free_port() -> u16 {
-    static NEXT: AtomicU16 = AtomicU16::new(20_000);
-    let mut ports = std::iter::repeat_with(|| NEXT.fetch_add(1, Ordering::Relaxed)).take(2_000);
-    let is_free =
-        |port: &u16| [*port, port + 10_000].iter().all(|it| TcpListener::bind(("127.0.0.1", *it)).is_ok());
-    ports.find(is_free).expect("some port is free")
 }
 
 fn ask(port: u16, command: &str) -> String {
@@ -137,8 +89,7 @@ fn order(cluster: &BackgroundGateway, order: &str) {
 fn real_and_simulated_masters_fail_and_are_replaced_by_each_other() {
     let cluster = three_masters(&[("cluster-node-timeout", NODE_TIMEOUT)]);
     let simulated: Vec<u16> = cluster.addresses().iter().map(|address| address.port()).collect();
-    let start = |index: usize| ServerProcess::start(folder(&index.to_string()), NODE_TIMEOUT);
-    let mut real: Vec<ServerProcess> = (0..3).map(start).collect();
+    let mut real: Vec<RealServer> = (0..3).map(|_| start_server(NODE_TIMEOUT)).collect();
     for (server, master) in real.iter().zip(&simulated) {
         assert_eq!(ask(server.port, &format!("CLUSTER MEET 127.0.0.1 {master}")), "OK");
     }
@@ -195,7 +146,7 @@ fn real_and_simulated_servers_lk_9_a_link_is_dropped_when_a_stopped_server_leave
     let limit = ("cluster-link-sendbuf-limit", "1mb");
     let cluster = three_masters(&[("cluster-node-timeout", LONG_NODE_TIMEOUT), limit]);
     let master = cluster.addresses()[0].port();
-    let server = ServerProcess::start(folder("stopped"), LONG_NODE_TIMEOUT);
+    let server = start_server(LONG_NODE_TIMEOUT);
     assert_eq!(ask(server.port, &format!("CLUSTER MEET 127.0.0.1 {master}")), "OK");
     wait_until("they know each other", || ask(server.port, "CLUSTER INFO").contains("cluster_known_nodes:4"));
     let signal = |name: &str| {

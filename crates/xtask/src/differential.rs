@@ -22,6 +22,8 @@ mod decompressed;
 mod forms;
 mod nature;
 mod real;
+#[path = "../../../tests/support/real_server.rs"]
+mod real_server;
 mod settings;
 mod simulated;
 mod stream;
@@ -35,7 +37,8 @@ use rcsim_engine::Streams;
 use rcsim_protocol::{Command, Reply, Version};
 
 use commands::{CONNECTIONS, Sequence, Topic};
-use real::{RedisClient, RedisServer, ServerProgram};
+use real::{RedisClient, ServerProgram};
+use real_server::RealServer;
 use simulated::Simulated;
 use stream::Propagated;
 
@@ -101,8 +104,8 @@ pub(crate) fn differential(arguments: &DifferentialArguments) -> Result<(), Stri
     let seeds = arguments.seeds;
     let mut differences: BTreeMap<String, u64> = BTreeMap::new();
     let mut compared = 0;
-    let server = RedisServer::start(&program)?;
-    let mut control = server.connect()?;
+    let server = real::start_master(&program)?;
+    let mut control = RedisClient::connect(server.port)?;
     let defaults = settings::of_server(&mut control)?;
     for seed in arguments.seed..arguments.seed + seeds {
         let mut sides = CommandSides::new(&server, program.version)?;
@@ -178,8 +181,8 @@ struct CommandSides {
 }
 
 impl CommandSides {
-    fn new(server: &RedisServer, version: Version) -> Result<CommandSides, String> {
-        let mut control = server.connect()?;
+    fn new(server: &RealServer, version: Version) -> Result<CommandSides, String> {
+        let mut control = RedisClient::connect(server.port)?;
         for command in ["FLUSHALL", "FUNCTION FLUSH", "SCRIPT FLUSH", "ACL LOG RESET", "CONFIG RESETSTAT"] {
             control.ask(&Command::new(command.split(' ')))?;
         }
@@ -191,7 +194,7 @@ impl CommandSides {
             }
         }
         let mut simulated = Simulated::new(version, control.now_ms()? - HEAD_START_MS);
-        let real = (0..CONNECTIONS).map(|_| server.connect()).collect::<Result<_, _>>()?;
+        let real = (0..CONNECTIONS).map(|_| RedisClient::connect(server.port)).collect::<Result<_, _>>()?;
         (0..CONNECTIONS).for_each(|connection| simulated.open(connection));
         let replica = Propagated::begin(server, &mut control, &mut simulated)?;
         Ok(CommandSides {

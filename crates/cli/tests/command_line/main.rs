@@ -41,6 +41,9 @@ mod model_checking;
 #[cfg(unix)]
 mod pages;
 #[cfg(unix)]
+#[path = "../../../../tests/support/real_server.rs"]
+mod real_server;
+#[cfg(unix)]
 mod real_servers;
 #[cfg(target_os = "linux")]
 mod runaways;

@@ -1,7 +1,6 @@
 //! Tests of `rcsim serve --bus` with a process of redis-server: the example of the documentation, orders and scenarios.
 
 use std::fs::{self, File};
-use std::net::TcpListener;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -10,6 +9,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::binary::{run_text, scratch};
+use crate::real_server::free_ports;
 
 /// Six nodes, the port for orders and the real server.
 const PORTS: u16 = 8;
@@ -56,15 +56,6 @@ impl Drop for ShellJob {
     }
 }
 
-/// The first of [`PORTS`] ports that are free together with their bus ports, among the hundred from `from` on.
-fn free_ports(from: u16) -> u16 {
-    let is_free =
-        |port: u16| [port, port + 10_000].iter().all(|it| TcpListener::bind(("127.0.0.1", *it)).is_ok());
-    (from..from + 100 - PORTS)
-        .find(|first| (*first..first + PORTS).all(is_free))
-        .expect("some ports are free")
-}
-
 fn ask(port: u16, command: &str) -> String {
     let output = Command::new("redis-cli").args(["-p", &port.to_string()]).args(command.split(' ')).output();
     String::from_utf8_lossy(&output.expect("redis-cli is there").stdout).trim_end().to_owned()
@@ -101,7 +92,7 @@ fn real_and_simulated_servers_do_what_the_first_example_says() {
     let page = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/real-servers.md"));
     let page = page.expect("the page is there");
     let block = page.split("```").nth(1).and_then(|block| block.strip_prefix("text\n")).expect("an example");
-    let first = free_ports(21_200);
+    let first = free_ports(PORTS);
     let (orders, real) = (first + 6, first + 7);
     let mut script = block.replace("--bus", "--bus --port 7000");
     for (documented, port) in [("7000", first), ("7006", orders), ("8000", real)] {
@@ -139,7 +130,7 @@ struct MixedCluster {
 
 impl MixedCluster {
     fn start() -> MixedCluster {
-        let n1 = free_ports(21_300);
+        let n1 = free_ports(PORTS);
         let (real, name) = (n1 + 7, format!("real-{}", n1 + 7));
         let timeline = json!([
             { "id": "early", "at": "0s", "partition": [[name], ["*"]], "for": "1ms" },

@@ -4,6 +4,8 @@
 #![cfg(unix)]
 
 mod generator;
+#[path = "../../../../tests/support/real_server.rs"]
+mod real_server;
 mod server;
 
 use std::collections::BTreeSet;

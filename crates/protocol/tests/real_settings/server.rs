@@ -3,14 +3,13 @@
 use std::fs;
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
-use std::path::PathBuf;
-use std::process::{self, Child, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::Duration;
+use std::process;
 
 use rcsim_protocol::resp::ReplyDecoder;
 use rcsim_protocol::settings::{Release, Releases};
 use rcsim_protocol::{Command, Reply};
+
+use super::real_server::{Folder, RealServer};
 
 /// The executable of a server.
 pub(crate) struct Program {
@@ -42,8 +41,8 @@ impl Program {
     /// The first of these lines that the server cannot parse, with its index and the reason. The server does not start,
     /// because a line with an open quote follows.
     pub(crate) fn first_refusal(&self, lines: &[String]) -> Option<(usize, String)> {
-        let folder = Folder::with_config(&format!("{}\n\"\n", lines.join("\n")));
-        let output = self.command(&folder).output().expect("the server is installed");
+        let (mut command, _folder) = self.command(&format!("{}\n\"\n", lines.join("\n")));
+        let output = command.output().expect("the server is installed");
         let text = String::from_utf8_lossy(&output.stderr);
         let number =
             text.split_once("at line ").and_then(|(_, rest)| rest.lines().next()?.parse::<usize>().ok());
@@ -53,33 +52,26 @@ impl Program {
 
     /// Starts the server with this configuration; `None` if it ends.
     pub(crate) fn start(&self, config: &str) -> Option<Server> {
-        let folder = Folder::with_config(&format!("{config}\nport 0\nunixsocket socket\n"));
-        let child = self.command(&folder).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
-        let mut process = Process(child.expect("the server is installed"));
-        for _ in 0..6000 {
-            if let Ok(socket) = UnixStream::connect(folder.0.join("socket")) {
-                let mut server = Server { _process: process, _folder: folder, socket };
-                return server.try_ask(&["PING"]).map(|_| server);
-            }
-            if process.0.try_wait().expect("it is a child").is_some() {
-                return None;
-            }
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        panic!("{} neither starts nor ends", self.path);
+        let (command, folder) = self.command(&format!("{config}\nport 0\nunixsocket socket\n"));
+        let mut process = RealServer::spawn(command, folder);
+        let socket = process.wait_for(|folder| UnixStream::connect(folder.join("socket")).ok())?;
+        let mut server = Server { _process: process, socket };
+        server.try_ask(&["PING"]).map(|_| server)
     }
 
-    fn command(&self, folder: &Folder) -> process::Command {
-        let mut command = process::Command::new(&self.path);
-        command.arg(folder.0.join("redis.conf")).current_dir(&folder.0);
-        command
+    /// The command that runs the server in a new folder with this redis.conf.
+    fn command(&self, config: &str) -> (process::Command, Folder) {
+        let (mut command, folder) = (process::Command::new(&self.path), Folder::create());
+        let file = folder.0.join("redis.conf");
+        fs::write(&file, config).expect("a temporary file");
+        command.arg(file).current_dir(&folder.0);
+        (command, folder)
     }
 }
 
 /// A running server, which ends when this is dropped.
 pub(crate) struct Server {
-    _process: Process,
-    _folder: Folder,
+    _process: RealServer,
     socket: UnixStream,
 }
 
@@ -117,34 +109,4 @@ pub(crate) fn texts(reply: Reply) -> Vec<String> {
         other => panic!("expected a string, found {other}"),
     };
     elements.into_iter().map(text).collect()
-}
-
-struct Process(Child);
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        // It may have ended by itself.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-struct Folder(PathBuf);
-
-impl Folder {
-    fn with_config(text: &str) -> Folder {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let name = format!("rcsim-settings-{}-{}", process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-        let folder = Folder(std::env::temp_dir().join(name));
-        fs::create_dir_all(&folder.0).expect("a temporary folder");
-        fs::write(folder.0.join("redis.conf"), text).expect("a temporary file");
-        folder
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        // A folder that stays behind does no harm.
-        let _ = fs::remove_dir_all(&self.0);
-    }
 }

@@ -1,17 +1,16 @@
 //! A real server on 127.0.0.1, and connections to it.
-//!
-//! Dropping the server ends its process and removes its folder.
 
-use std::fs;
 use std::io::{ErrorKind, Read, Write};
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, TcpStream};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command as Process, Stdio};
+use std::process::Command as Process;
 use std::thread;
 use std::time::Duration;
 
 use rcsim_protocol::resp::ReplyDecoder;
 use rcsim_protocol::{Command, Reply, Version};
+
+use super::real_server::{BUS_OFFSET, RealServer, free_ports};
 
 /// How servers that can be compared begin to tell their version, and the profile of the simulated node for each.
 const PROFILES: &[(&str, Version)] = &[
@@ -23,8 +22,6 @@ const PROFILES: &[(&str, Version)] = &[
     ("Valkey server v=9.0.", Version::Valkey90),
     ("Valkey server v=9.1.", Version::Valkey91),
 ];
-/// The name of the cluster's configuration file.
-const NODES_CONF: &str = "nodes.conf";
 /// The error of a closed connection.
 const END: &str = "came the end";
 /// How long a reply may take.
@@ -55,79 +52,23 @@ impl ServerProgram {
     }
 }
 
-/// A running server.
-pub(super) struct RedisServer {
-    child: Child,
-    folder: PathBuf,
-    pub(super) port: u16,
-}
-
-impl RedisServer {
-    /// A master with all slots.
-    pub(super) fn start(program: &ServerProgram) -> Result<RedisServer, String> {
-        let databases = ["--cluster-databases", &super::DATABASES.to_string()];
-        let has_databases = program.version.has(rcsim_protocol::Change::DatabasesAreCounted);
-        let server = RedisServer::launch(program, None, if has_databases { &databases } else { &[] })?;
-        server.form()?;
-        Ok(server)
+/// Starts a master, gives it all slots, and waits until it serves them.
+pub(super) fn start_master(program: &ServerProgram) -> Result<RealServer, String> {
+    let port = free_ports(1);
+    let (bus_port, databases) = ((port + BUS_OFFSET).to_string(), super::DATABASES.to_string());
+    let mut options = vec!["--appendonly", "no", "--repl-diskless-sync-delay", "0"];
+    options.extend(["--enable-debug-command", "yes", "--cluster-port", &bus_port]);
+    if program.version.has(rcsim_protocol::Change::DatabasesAreCounted) {
+        options.extend(["--cluster-databases", &databases]);
     }
-
-    /// A server with this nodes.conf, if any, and these options.
-    pub(super) fn launch(
-        program: &ServerProgram,
-        nodes_conf: Option<&str>,
-        options: &[&str],
-    ) -> Result<RedisServer, String> {
-        let ports = [free_port()?, free_port()?];
-        let folder = std::env::temp_dir().join(format!("rcsim-differential-{}", ports[0]));
-        fs::create_dir_all(&folder).map_err(|error| format!("cannot make {}: {error}", folder.display()))?;
-        if let Some(text) = nodes_conf {
-            let written = fs::write(folder.join(NODES_CONF), text);
-            written.map_err(|error| format!("cannot write in {}: {error}", folder.display()))?;
-        }
-        let mut process = Process::new(&program.path);
-        process.args(["--bind", "127.0.0.1", "--cluster-enabled", "yes", "--save", "", "--appendonly", "no"]);
-        process.args([
-            "--repl-diskless-sync-delay",
-            "0",
-            "--enable-debug-command",
-            "yes",
-            "--port",
-            &ports[0].to_string(),
-        ]);
-        process.args(["--cluster-port", &ports[1].to_string()]).arg("--dir").arg(&folder).args(options);
-        process.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        let child = process.spawn().map_err(|error| format!("the server cannot be started: {error}"))?;
-        Ok(RedisServer { child, folder, port: ports[0] })
-    }
-
-    /// Gives it all slots, and waits until it serves them.
-    fn form(&self) -> Result<(), String> {
-        let mut client = self.connect_patiently()?;
-        client.ask(&Command::new(["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]))?;
-        patiently(|| match client.ask(&Command::new(["GET", "a"]))? {
-            Reply::Error(text) => Err(format!("the server does not serve: {text}")),
-            _ => Ok(()),
-        })
-    }
-
-    pub(super) fn connect(&self) -> Result<RedisClient, String> {
-        RedisClient::connect(self.port)
-    }
-
-    /// A connection to a server that may still be starting.
-    pub(super) fn connect_patiently(&self) -> Result<RedisClient, String> {
-        patiently(|| self.connect())
-    }
-}
-
-impl Drop for RedisServer {
-    fn drop(&mut self) {
-        // An error means that it has already ended.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-        let _ = fs::remove_dir_all(&self.folder);
-    }
+    let server = RealServer::node(&program.path, port, &options)?;
+    let mut client = RedisClient::connect(port)?;
+    client.ask(&Command::new(["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]))?;
+    patiently(|| match client.ask(&Command::new(["GET", "a"]))? {
+        Reply::Error(text) => Err(format!("the server does not serve: {text}")),
+        _ => Ok(()),
+    })?;
+    Ok(server)
 }
 
 /// Tries for some seconds.
@@ -139,11 +80,6 @@ fn patiently<T>(mut attempt: impl FnMut() -> Result<T, String>) -> Result<T, Str
         thread::sleep(Duration::from_millis(100));
     }
     attempt()
-}
-
-fn free_port() -> Result<u16, String> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
-    listener.map(|address| address.port()).map_err(|error| format!("no free port: {error}"))
 }
 
 /// A connection to the server.

@@ -5,7 +5,8 @@ use rcsim_protocol::Command;
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits};
 
 use super::nature;
-use super::real::{RedisClient, RedisServer};
+use super::real::RedisClient;
+use super::real_server::RealServer;
 use super::simulated::Simulated;
 
 /// The connection of the replica to the node.
@@ -24,13 +25,13 @@ pub(super) struct Propagated {
 impl Propagated {
     /// Connects to both sides as a replica.
     pub(super) fn begin(
-        server: &RedisServer,
+        server: &RealServer,
         control: &mut RedisClient,
         simulated: &mut Simulated,
     ) -> Result<Propagated, String> {
         let greeting = ["REPLCONF listening-port 1", "REPLCONF capa eof capa psync2"].map(words);
         let (synchronise, acknowledge) = (words("PSYNC ? -1"), words("REPLCONF ACK 0"));
-        let mut real = server.connect()?;
+        let mut real = RedisClient::connect(server.port)?;
         for command in &greeting {
             real.ask(command)?;
         }
