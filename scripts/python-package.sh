@@ -29,10 +29,8 @@ mypy ../../scripts/client-suites
 mypy ../../scripts/build_site.py
 mypy ../../scripts/redis-suite
 mypy ../../scripts/bugs-of-binaries.py
-mypy ../../scripts/doctor_trial.py
 mypy ../../scripts/reader_cost.py
 mypy ../../scripts/planted-bugs.py
-mypy ../../scripts/vary-false-alarms.py
 
 rm -f "$root"/target/wheels/rcsim-*
 maturin build --profile "$profile" --locked --out "$root/target/wheels"

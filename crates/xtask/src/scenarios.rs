@@ -32,6 +32,9 @@ pub(crate) struct ScenariosArguments {
     /// The seeds with which a binary may show the model's result
     #[arg(long, default_value_t = 40)]
     seeds: u64,
+    /// Repeat each scenario's first run with the binaries, and fail if the fingerprint changes
+    #[arg(long)]
+    twice: bool,
     /// The number of runs at the same time; by default the number of processors
     #[arg(long)]
     jobs: Option<u16>,
@@ -61,6 +64,7 @@ enum Comparison {
     Equal,
     EqualOverSeeds,
     Differs(String),
+    NotDeterministic,
     NotCompared(String),
 }
 
@@ -75,10 +79,11 @@ pub(crate) fn scenarios(arguments: &ScenariosArguments) -> Result<(), String> {
         |name: &String| arguments.names.is_empty() || arguments.names.iter().any(|it| name.contains(it));
     let chosen: Vec<_> = committed_scenarios()?.into_iter().filter(|(name, _)| is_wanted(name)).collect();
     let results = map_on_threads(arguments.jobs, &chosen, |(name, scenario)| {
-        let comparison = compare(scenario, &binaries, arguments.seeds);
+        let comparison = compare(scenario, &binaries, arguments);
         let listed = differences::find(&Case::Scenario(name));
         let problem = match (&comparison, listed) {
             (Comparison::Differs(details), None) => Some(format!("differs:\n{details}")),
+            (Comparison::NotDeterministic, _) => Some("gives two different runs for one seed".to_owned()),
             (Comparison::Equal | Comparison::EqualOverSeeds, Some(_)) => Some(differences::STALE.to_owned()),
             _ => None,
         };
@@ -95,7 +100,9 @@ pub(crate) fn scenarios(arguments: &ScenariosArguments) -> Result<(), String> {
             Err("no scenario was compared".to_owned())
         }
         0 => Ok(()),
-        count => Err(format!("{count} scenarios disagree with the list of differences")),
+        count => {
+            Err(format!("{count} scenarios disagree with the list of differences, or are not deterministic"))
+        }
     }
 }
 
@@ -105,6 +112,7 @@ impl Comparison {
             Comparison::Equal => "are equal with their own seed",
             Comparison::EqualOverSeeds => "are equal over several seeds",
             Comparison::Differs(_) => "differ",
+            Comparison::NotDeterministic => "are not deterministic",
             Comparison::NotCompared(reason) => reason,
         }
     }
@@ -127,7 +135,11 @@ pub(crate) fn committed_scenarios() -> Result<BTreeMap<String, Scenario>, String
     Ok(scenarios)
 }
 
-fn compare(scenario: &Scenario, binaries: &BTreeMap<Version, Arc<dyn Binary>>, seeds: u64) -> Comparison {
+fn compare(
+    scenario: &Scenario,
+    binaries: &BTreeMap<Version, Arc<dyn Binary>>,
+    arguments: &ScenariosArguments,
+) -> Comparison {
     if !scenario.cluster.is_faithful() {
         return Comparison::NotCompared("switch a safeguard off, which only the model can".to_owned());
     }
@@ -150,13 +162,17 @@ fn compare(scenario: &Scenario, binaries: &BTreeMap<Version, Arc<dyn Binary>>, s
         Ok(binary) => (run_model(0), binary),
         Err(error) => return Comparison::Differs(format!("  the binary cannot run it: {error}")),
     };
+    if arguments.twice && !run_binary(0).is_ok_and(|again| again.fingerprint == binary.fingerprint) {
+        return Comparison::NotDeterministic;
+    }
     let (of_model, of_binary) = (Outcome::of(&model), Outcome::of(&binary));
     if of_model == of_binary {
         return Comparison::Equal;
     }
     let model_shows_it = (1..MODEL_SEEDS).any(|offset| Outcome::of(&run_model(offset)) == of_binary);
     if model_shows_it
-        && (1..seeds).any(|offset| run_binary(offset).is_ok_and(|run| Outcome::of(&run) == of_model))
+        && (1..arguments.seeds)
+            .any(|offset| run_binary(offset).is_ok_and(|run| Outcome::of(&run) == of_model))
     {
         return Comparison::EqualOverSeeds;
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rcsim::binaries::Servers;
 use rcsim_doctor::{ClusterState, Input};
 use rcsim_engine::{Stream, Streams};
-use rcsim_protocol::{SlotSet, key_slot};
+use rcsim_protocol::{SLOT_COUNT, SlotSet, key_slot};
 use serde_json::json;
 
 use super::advice::{self, Instruction, Repair};
@@ -23,8 +23,11 @@ const COLLECTED: u32 = 2;
 pub(super) enum Score {
     NoRepairOffered,
     NoConditionHolds,
-    NothingLost,
-    LostAsAnnounced,
+    /// The repair lost no keys, or only announced ones.
+    Followed {
+        lost_keys: bool,
+        all_slots_served: bool,
+    },
     LostUnannounced,
     /// Doctor had the collected state, and found no fault, although a master refused a write.
     CalledWell,
@@ -79,7 +82,10 @@ pub(super) fn judge(servers: &Servers, seed: u64) -> Result<Score, String> {
     let lost: Keys = before.difference(&operator.keys_that_are_not_lost()).cloned().collect();
     operator.patient.cluster.check_servers().map_err(|error| format!("seed {seed}: {error}"))?;
     if lost.iter().all(|key| announced.contains(key_slot(key.as_bytes()))) {
-        return Ok(if lost.is_empty() { Score::NothingLost } else { Score::LostAsAnnounced });
+        return Ok(Score::Followed {
+            lost_keys: !lost.is_empty(),
+            all_slots_served: operator.all_slots_served(),
+        });
     }
     operator.keep_report(seed, &format!("repair {} lost {lost:?}", repair.title))?;
     Ok(Score::LostUnannounced)
@@ -219,6 +225,17 @@ impl Operator {
         found
     }
 
+    /// Whether every slot has a running master that considers the cluster up.
+    fn all_slots_served(&mut self) -> bool {
+        let mut served = SlotSet::empty();
+        for node in self.patient.cluster.nodes() {
+            if node.role == "master" && self.patient.ask(&node.name, "CLUSTER INFO").contains("state:ok") {
+                served = served.union(&node.slots);
+            }
+        }
+        served.len() == SLOT_COUNT
+    }
+
     fn follow(&mut self, repair: &Repair) {
         let steps = repair.instructions.iter().skip_while(|instruction| !instruction.text.starts_with("1. "));
         let mut blocks = Vec::new();
@@ -280,17 +297,19 @@ fn started_nodes(instruction: &Instruction) -> &str {
 
 pub(super) fn summarise(scores: &[Score]) -> Result<(), String> {
     let count = |score: Score| scores.iter().filter(|it| **it == score).count();
-    for (score, text) in [
-        (Score::NoRepairOffered, "doctor offered no repair"),
-        (Score::NoConditionHolds, "the conditions of no repair held"),
-        (Score::NothingLost, "the repair lost no key"),
-        (Score::LostAsAnnounced, "the repair lost keys, as announced"),
-        (Score::LostUnannounced, "the repair lost keys that it had not announced"),
-        (Score::DiagnosisOnly, "only the diagnosis could be judged, and it was not wrong"),
-        (Score::CalledWell, "doctor found no fault, but a master refused a write"),
-        (Score::FalseAlarm, "doctor said that a master refuses writes, but it accepted one"),
+    let followed = |lost_keys, all_slots_served| count(Score::Followed { lost_keys, all_slots_served });
+    for (number, text) in [
+        (count(Score::NoRepairOffered), "doctor offered no repair"),
+        (count(Score::NoConditionHolds), "the conditions of no repair held"),
+        (followed(false, true) + followed(false, false), "the repair lost no key"),
+        (followed(true, true) + followed(true, false), "the repair lost keys, as announced"),
+        (followed(false, true) + followed(true, true), "after one of these repairs, all slots were served"),
+        (count(Score::LostUnannounced), "the repair lost keys that it had not announced"),
+        (count(Score::DiagnosisOnly), "only the diagnosis could be judged, and it was not wrong"),
+        (count(Score::CalledWell), "doctor found no fault, but a master refused a write"),
+        (count(Score::FalseAlarm), "doctor said that a master refuses writes, but it accepted one"),
     ] {
-        println!("{:>5} of {}: {text}", count(score), scores.len());
+        println!("{number:>5} of {}: {text}", scores.len());
     }
     match [Score::LostUnannounced, Score::CalledWell, Score::FalseAlarm].map(count).iter().sum::<usize>() {
         0 => Ok(()),
