@@ -78,6 +78,10 @@ mod operator;
 mod outline;
 mod outside;
 mod properties;
+#[path = "../support/random.rs"]
+mod random;
+#[path = "../support/real_server.rs"]
+mod real_server;
 mod real_servers;
 mod recorded;
 mod recorded_state;

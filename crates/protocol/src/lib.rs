@@ -65,3 +65,12 @@ pub use slot_set::SlotSet;
 pub use sort::{Gather, SharedSort};
 pub use span::Span;
 pub use version::{Behaviour, Change, ServerFamily, Version};
+
+// The tests of the public interface share the binary of the unit tests.
+#[cfg(test)]
+extern crate self as rcsim_protocol;
+#[cfg(test)]
+#[path = "../tests"]
+mod suite {
+    mod real_settings;
+}

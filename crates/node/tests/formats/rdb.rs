@@ -7,7 +7,7 @@ use rcsim_formats::rdb::{
 use rcsim_formats::value::{Bytes, DatabaseId, Functions, ListValue, Value};
 use rcsim_protocol::Version;
 
-use super::decompressed::decompressed;
+use crate::suite::decompressed::decompressed;
 
 const PAYLOADS: &str = include_str!("data/payloads.txt");
 const DATA: &[u8] = include_bytes!("data/data.rdb");

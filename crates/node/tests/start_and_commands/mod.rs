@@ -9,8 +9,6 @@ mod commands;
 mod data;
 mod databases;
 mod declared;
-#[path = "../../../../tests/golden/decompressed.rs"]
-mod decompressed;
 mod eviction;
 mod expiring_fields;
 mod files;
@@ -37,6 +35,8 @@ mod order;
 mod page;
 mod psync;
 mod pubsub;
+#[path = "../../../../tests/support/random.rs"]
+mod random;
 mod recorded;
 mod replication;
 mod script_isolation;
