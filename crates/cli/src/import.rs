@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use rcsim_protocol::SharedSort;
 use rcsim_import::compose::{IgnoredKey, Imported};
 use rcsim_import::fuzzer::{import_fuzzer, is_fuzzer_file};
 use rcsim_report::escape::in_line;
@@ -108,7 +109,7 @@ fn list(ignored: &[IgnoredKey]) -> String {
     }
     let of_file = |file: &str| {
         let mut here: Vec<&IgnoredKey> = ignored.iter().filter(|ignored| ignored.file == file).collect();
-        here.sort_by_key(|ignored| ignored.line);
+        here.shared_sort_by_key(|ignored| ignored.line);
         let named: Vec<String> =
             here.iter().map(|ignored| format!("{} (line {})", ignored.what, ignored.line)).collect();
         format!("  {}\n", in_line(&format!("{file}: {}", named.join(", "))))

@@ -11,7 +11,7 @@ mod stray_keys;
 use std::collections::BTreeMap;
 
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{Change, Epoch, NodeFlags, NodeId, SLOT_COUNT, Settings, Slot, SlotSet, Version};
+use rcsim_protocol::{SharedSort, Change, Epoch, NodeFlags, NodeId, SLOT_COUNT, Settings, Slot, SlotSet, Version};
 use rcsim_scenario::Span;
 
 use crate::input::{Input, ServerInfo, Silence};
@@ -387,7 +387,7 @@ fn open_slots<'a>(nodes: &[KnownNode], views: impl Iterator<Item = &'a RecordedV
             open.extend(marks.iter().map(|&(slot, peer)| OpenSlot { node, slot, is_source, peer }));
         }
     }
-    open.sort_by_key(|mark| (mark.slot, !mark.is_source, mark.node));
+    open.shared_sort_by_key(|mark| (mark.slot, !mark.is_source, mark.node));
     open.dedup_by_key(|mark| (mark.slot, mark.is_source, mark.node));
     open
 }

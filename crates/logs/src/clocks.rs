@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::id::LoggedId;
 use rcsim_formats::logs::log::Log;
 use rcsim_formats::logs::said::{LogStatement, Takeover};
@@ -170,7 +171,7 @@ fn join_groups(
 /// The first of these logs whose clock most of them share. `logs` must not be empty.
 fn usual_log(logs: &[usize], clocks: &[LogClock]) -> usize {
     let mut leads: Vec<i64> = logs.iter().map(|index| clocks[*index].ahead_ms).collect();
-    leads.sort_unstable();
+    leads.shared_sort();
     let up_to = |limit_ms: i64| leads.partition_point(|lead_ms| *lead_ms <= limit_ms);
     let sharing = |ahead_ms: i64| up_to(ahead_ms + CLOSE_MS) - up_to(ahead_ms - CLOSE_MS - 1);
     logs.iter()
@@ -240,7 +241,7 @@ fn difference(first: &SharedMoments, second: &SharedMoments) -> Option<LogClock>
             pairs.extend(times.iter().map(|time| (other - time, *what, *time)));
         }
     }
-    pairs.sort_unstable();
+    pairs.shared_sort();
     let (mut best, mut is_spread) = (LogClock::default(), false);
     for (start, (from_ms, ..)) in pairs.iter().enumerate() {
         let close = &pairs[start..];
@@ -299,7 +300,7 @@ fn zone_between(first: &SharedMoments, second: &SharedMoments) -> Option<LogCloc
 /// Makes the clock of most logs the common one, so that the answer names the few that differ.
 fn follow_majority(clocks: &mut [LogClock]) {
     let mut leads: Vec<i64> = clocks.iter().map(|clock| clock.ahead_ms).collect();
-    leads.sort_unstable();
+    leads.shared_sort();
     let Some(&median_ms) = leads.get(leads.len() / 2) else { return };
     let is_common = |ahead_ms: i64| (ahead_ms - median_ms).abs() <= CLOSE_MS;
     if median_ms != 0 && 2 * leads.iter().filter(|ahead_ms| is_common(**ahead_ms)).count() > leads.len() {

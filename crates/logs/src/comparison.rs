@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::SharedSort;
 use rcsim_observe::{Event, Summary};
 use rcsim_report::table::{Align, table};
 use rcsim_scenario::LogMoment;
@@ -59,7 +60,7 @@ pub fn compare(log: &[LogMoment], run: &Summary) -> Vec<Pair> {
             pairs.push(Pair { event, node, about, log_ms, run_ms });
         }
     }
-    pairs.sort_by_key(|pair| (pair.log_ms.or(pair.run_ms), pair.event.clone()));
+    pairs.shared_sort_by_key(|pair| (pair.log_ms.or(pair.run_ms), pair.event.clone()));
     pairs
 }
 

@@ -1,5 +1,7 @@
 //! All faults that the logs of a night tell of, in order.
 
+use rcsim_protocol::SharedSort;
+
 use crate::fault::{Certainty, Fault, FaultKind};
 use crate::isolation::{isolations, rejoin_delay_ms};
 use crate::night::Night;
@@ -68,7 +70,7 @@ impl NightExplanation {
         }
         doubt_excerpts(night, &mut faults);
         doubt_clocks(night, &mut faults);
-        faults.sort_by_key(|fault| (fault.at_ms, fault.kind, fault.nodes.clone()));
+        faults.shared_sort_by_key(|fault| (fault.at_ms, fault.kind, fault.nodes.clone()));
         let events = stated::events(night, &faults);
         let open_questions = doubts::open_questions(night, &events, &faults, &loops);
         let is_timeout_known = inferred.is_some();

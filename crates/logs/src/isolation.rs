@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::id::LoggedId;
 use rcsim_formats::logs::said::LogStatement;
 
@@ -31,7 +32,7 @@ pub(crate) struct Isolation {
 pub(crate) fn isolations(night: &Night) -> Vec<Isolation> {
     let members = night.members.iter().enumerate();
     let mut isolations: Vec<Isolation> = members.flat_map(|(node, member)| of_member(node, member)).collect();
-    isolations.sort_unstable();
+    isolations.shared_sort();
     isolations
 }
 
@@ -135,6 +136,6 @@ pub(crate) fn rejoin_delay_ms(night: &Night, isolations: &[Isolation]) -> Option
             Some(until_ms - back.min()?).filter(|delay_ms| (400..=4_800).contains(delay_ms))
         })
         .collect();
-    delays.sort_unstable();
+    delays.shared_sort();
     delays.get(delays.len() / 2).copied()
 }

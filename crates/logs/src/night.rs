@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use member::NightMember;
 
+use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::id::LoggedId;
 use rcsim_formats::logs::line::LoggedRole;
 use rcsim_formats::logs::log::{Log, TimedStatement};
@@ -193,7 +194,7 @@ impl Night {
                 }
             }
         }
-        self.broken_connections.sort_unstable();
+        self.broken_connections.shared_sort();
     }
 
     fn note_addresses(&mut self) {
@@ -302,7 +303,7 @@ impl Night {
                 Some((member.master_address(moment.at_ms)?.to_owned(), only))
             });
             let mut refusals: Vec<(String, Option<usize>)> = refusals.collect();
-            refusals.sort_by_key(|(_, failed)| failed.is_none());
+            refusals.shared_sort_by_key(|(_, failed)| failed.is_none());
             for (address, failed) in refusals {
                 if self.at_address(&address).is_some() || !address.contains(':') {
                     continue;
@@ -380,7 +381,7 @@ impl Night {
                 }
             }
         }
-        masters.sort_unstable();
+        masters.shared_sort();
         masters.dedup_by_key(|following| (following.replica, following.master));
         self.masters = masters;
     }

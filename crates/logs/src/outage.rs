@@ -1,5 +1,6 @@
 //! The times in which the others held a node for failed.
 
+use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::said::LogStatement;
 
 use crate::fault::Fault;
@@ -75,7 +76,7 @@ pub(crate) fn outages(night: &Night) -> Vec<NodeOutage> {
             changes.extend(night.member(id).map(|subject| (moment.at_ms, subject, change)));
         }
     }
-    changes.sort_unstable();
+    changes.shared_sort();
     let mut suspected: Vec<Option<i64>> = vec![None; night.members.len()];
     for (at_ms, subject, change) in changes {
         let last = outages.iter_mut().rfind(|outage| outage.subject == subject);

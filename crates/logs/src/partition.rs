@@ -1,5 +1,6 @@
 //! Partitions: nodes that ran, and had lost the majority of the masters.
 
+use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::said::LogStatement;
 use rcsim_formats::logs::time::clock;
 
@@ -48,7 +49,7 @@ pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], tim
             });
         }
     }
-    losses.sort_by_key(|loss| (loss.since_ms, loss.node));
+    losses.shared_sort_by_key(|loss| (loss.since_ms, loss.node));
     let mut groups: Vec<Vec<LostMajority>> = Vec::new();
     for loss in losses {
         // All nodes notice a partition before it is over for one of them.
@@ -231,7 +232,7 @@ fn of_losses(
     timeout_ms: i64,
 ) -> Fault {
     let middle = |mut times: Vec<i64>| {
-        times.sort_unstable();
+        times.shared_sort();
         times.get(times.len() / 2).copied()
     };
     let since_ms = losses[0].since_ms;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_formats::logs::said::{LogStatement, Takeover, Trouble};
 use rcsim_formats::logs::time::{clock, written};
-use rcsim_protocol::{ServerFamily, Version};
+use rcsim_protocol::{SharedSort, ServerFamily, Version};
 use rcsim_scenario::{
     Action, Address, Argument, DiskContents, Entry, FsyncFault, LogMoment, NodeOverride, Scenario, Span,
     Target, When,
@@ -179,7 +179,7 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
     let replicas: Vec<usize> = all().filter(|member| !masters.contains(member)).collect();
     masters.truncate(MOST_MASTERS);
     let name = |member: &usize| night.members[*member].name.clone();
-    masters.sort_by_key(|member| natural(&night.members[*member].name));
+    masters.shared_sort_by_key(|member| natural(&night.members[*member].name));
     let mut names: Vec<String> = masters.iter().map(name).collect();
     let mut unseen = 0;
     let mut stranger = |assumed: &mut Vec<String>, what: String| {
@@ -353,7 +353,7 @@ fn moments(night: &Night, from_ms: i64) -> Vec<LogEvent> {
             }
         }
     }
-    events.sort_unstable();
+    events.shared_sort();
     // All nodes see the same FAIL and the same state, one after the other.
     let mut seen: BTreeMap<(&str, Option<usize>), i64> = BTreeMap::new();
     events.retain(|(at_ms, event, node, about)| {

@@ -1,5 +1,6 @@
 //! The answer as text: the nodes, what the logs state, what is inferred from them, and what they leave open.
 
+use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::time::{clock, day, written};
 use rcsim_report::table::{Align, table};
 
@@ -31,7 +32,7 @@ pub fn report(night: &Night, explanation: &NightExplanation, assumed: &[String])
         |faults: &[&Fault]| -> Vec<Entry> { faults.iter().map(|fault| of_fault(night, fault)).collect() };
     let mut stated = of_faults(&said);
     stated.extend(explanation.events.iter().map(|event| of_event(night, event)));
-    stated.sort_by_key(|(at_ms, _)| *at_ms);
+    stated.shared_sort_by_key(|(at_ms, _)| *at_ms);
     text += &part(night, "what the logs state", &stated);
     text += &part(night, "what rcsim infers from them", &of_faults(&inferred));
     let has_unknown = night

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::said::LogStatement;
 
 use crate::fault::{Fault, is_dead};
@@ -41,7 +42,7 @@ pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], tim
 
     let mut order = lost.clone();
     let count = |node: &usize| lost.iter().filter(|other| is_apart(*node, **other)).count();
-    order.sort_by_key(|node| (!is_master(node), usize::MAX - count(node), *node));
+    order.shared_sort_by_key(|node| (!is_master(node), usize::MAX - count(node), *node));
     let (mut sides, mut is_open): (Vec<Vec<usize>>, bool) = (Vec::new(), false);
     for node in order {
         let weight = |side: &Vec<usize>| -> u32 {
@@ -82,8 +83,8 @@ pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], tim
             is_open = true;
         }
     }
-    sides.iter_mut().for_each(|side| side.sort_unstable());
-    sides.sort_by_key(|side| (side.len(), side.clone()));
+    sides.iter_mut().for_each(|side| side.shared_sort());
+    sides.shared_sort_by_key(|side| (side.len(), side.clone()));
     Sides { sides, main, is_open }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::id::LoggedId;
 use rcsim_formats::logs::log::TimedStatement;
 use rcsim_formats::logs::notice::{Effect, Notice};
@@ -93,7 +94,7 @@ pub(crate) fn events(night: &Night, faults: &[Fault]) -> Vec<StatedEvent> {
             );
         }
     }
-    all.sort_by_key(|event| event.at_ms);
+    all.shared_sort_by_key(|event| event.at_ms);
     let mut events: Vec<StatedEvent> = Vec::new();
     let mut latest: BTreeMap<(String, Option<usize>), usize> = BTreeMap::new();
     // The index of each node's last event. Joining must not move a later event of the node in front of it.

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::said::LogStatement;
 
 use crate::night::NightMember;
@@ -34,8 +35,8 @@ pub(crate) fn addresses(members: &[NightMember]) -> Vec<(usize, String)> {
             }
         }
     }
-    sent.sort_unstable();
-    received.sort_unstable();
+    sent.shared_sort();
+    received.shared_sort();
     let (mut pairs, mut unanswered) = (Vec::new(), Vec::new());
     for &request in &sent {
         match sole_end(&received, request.0) {

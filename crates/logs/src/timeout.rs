@@ -1,5 +1,7 @@
 //! The node timeout: no log has it, but a node that died was marked as failed some time later, which depends on it.
 
+use rcsim_protocol::SharedSort;
+
 use crate::fault::{Fault, FaultKind};
 use crate::isolation::{Isolation, TO_MINORITY, lost_others_ms};
 use crate::night::Night;
@@ -41,7 +43,7 @@ pub(crate) fn inferred(faults: &[Fault], outages: &[NodeOutage], isolations: &[I
             None => until_fail_ms * 100 / TO_FAIL,
         });
     }
-    guesses.sort_unstable();
+    guesses.shared_sort();
     let guess = *guesses.get(guesses.len() / 2)?;
     // Most clusters have one of two values, and FAIL comes after one to two node timeouts.
     let common = [DEFAULT_MS, 5_000].into_iter().find(|common| (*common..common * 8 / 5).contains(&most_ms));
@@ -57,7 +59,7 @@ pub(crate) fn assumed(night: &Night, outages: &[NodeOutage], isolations: &[Isola
         .iter()
         .filter_map(|outage| Some((outage.failed_ms - outage.suspected_ms?) * 100 / (TO_FAIL - TO_PFAIL)))
         .collect();
-    gaps.sort_unstable();
+    gaps.shared_sort();
     let gap = gaps.get(gaps.len() / 2).copied();
     let silences = outages.iter().filter_map(|outage| {
         let member = &night.members[outage.subject];

@@ -27,7 +27,6 @@ mod cli_call;
 pub mod code;
 mod diagnostic;
 mod encoding;
-mod gather;
 mod json;
 mod keys;
 mod limits;
@@ -51,7 +50,6 @@ pub use cli_call::{CliCall, PretendedCluster, host_and_port, is_local};
 pub use code::{CODES, Code, explain};
 pub use diagnostic::{Colour, Diagnostic, Diagnostics, Severity};
 pub use encoding::{BYTE_ORDER_MARK, NotText, decode, without_mark};
-pub use gather::Gather;
 pub use limits::{limited_duration, read_limited};
 pub use model::*;
 pub use read::{Vocabulary, parse_target, restart_after};
@@ -65,6 +63,7 @@ pub use suggest::{alternatives, nearest};
 pub use typed::{Addition, action_aliases, action_word, typed_entry};
 pub use words::{is_host_name, is_name};
 
+use rcsim_protocol::SharedSort;
 use table::{SCENARIO, ValueKind};
 
 /// Reads a scenario. `name` is the name of the file, for diagnostics.
@@ -110,7 +109,7 @@ pub fn check(
         // The reader skips values that have a diagnostic, so it needs all of them.
         (!diagnostics.is_full()).then(|| read::scenario(&root, vocabulary, &mut diagnostics))?
     });
-    diagnostics.sort();
+    diagnostics.shared_sort();
     let scenario = scenario.filter(|_| !diagnostics.has_errors());
     debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a scenario was refused without a word");
     (scenario, diagnostics)

@@ -6,11 +6,10 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::EventKind;
-use rcsim_protocol::Settings;
+use rcsim_protocol::{Gather, Settings};
 use rcsim_protocol::bus::MessageKind;
 use rcsim_protocol::rule::Rule as ProtocolRule;
 
-use crate::gather::Gather;
 use crate::json::Json;
 use crate::model::Traffic;
 use crate::table::{Key, KeyRule, Need, ObjectSpec, Quantity, TablePart, Union, ValueKind, parts};

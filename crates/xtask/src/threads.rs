@@ -1,5 +1,7 @@
 //! Runs independent work on several threads.
 
+use rcsim_protocol::SharedSort;
+
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -24,6 +26,6 @@ pub(crate) fn map_on_threads<I: Sync, T: Send>(
         }
     });
     let mut done = done.into_inner().expect("no thread panicked");
-    done.sort_by_key(|(index, _)| *index);
+    done.shared_sort_by_key(|(index, _)| *index);
     done.into_iter().map(|(_, result)| result).collect()
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{Epoch, NodeFlags, NodeId, Slot, SlotSet};
+use rcsim_protocol::{SharedSort, Epoch, NodeFlags, NodeId, Slot, SlotSet};
 use rcsim_scenario::Span;
 
 use super::{KnownNode, Status};
@@ -269,7 +269,7 @@ fn name(nodes: &mut [KnownNode]) {
     let first = |node: &KnownNode| node.slots.iter().next().map(|slot| slot.number());
     let masters: BTreeMap<NodeId, u16> =
         nodes.iter().filter_map(|node| Some((node.id, first(node)?))).collect();
-    nodes.sort_by_key(|node| {
+    nodes.shared_sort_by_key(|node| {
         let slot = masters.get(&node.id).copied();
         let of_master = node.master.and_then(|master| masters.get(&master).copied());
         (node.is_outside, slot.is_none(), slot, of_master.is_none(), of_master, node.id)

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{Epoch, NodeFlags, ServerFamily, Slot, Version};
+use rcsim_protocol::{SharedSort, Epoch, NodeFlags, ServerFamily, Slot, Version};
 
 use super::text::Line;
 
@@ -202,7 +202,7 @@ fn settings(texts: &[&str]) -> Vec<(String, String)> {
     };
     let mut found: Vec<(String, String)> =
         texts.windows(2).map(|pair| (last_word(pair[0]), last_word(pair[1]))).filter(is_valid).collect();
-    found.sort();
+    found.shared_sort();
     found.dedup_by(|one, other| one.0 == other.0);
     found
 }

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::SharedSort;
+
 use super::id::LoggedId;
 use super::line::{LogLine, LoggedRole};
 use super::notice::Effect;
@@ -249,7 +251,7 @@ impl Log {
 
     /// Orders it by time, and drops lines that were given twice.
     pub fn sort(&mut self) {
-        self.moments.sort_by_key(|moment| moment.at_ms);
+        self.moments.shared_sort_by_key(|moment| moment.at_ms);
         let mut kept: Vec<TimedStatement> = Vec::new();
         for moment in std::mem::take(&mut self.moments) {
             let same_time = kept.iter().rev().take_while(|other| other.at_ms == moment.at_ms);
@@ -258,9 +260,9 @@ impl Log {
             }
         }
         self.moments = kept;
-        self.activity.sort_unstable();
-        self.recoveries.sort_unstable();
-        self.roles.sort_by_key(|(at_ms, _)| *at_ms);
+        self.activity.shared_sort();
+        self.recoveries.shared_sort();
+        self.roles.shared_sort_by_key(|(at_ms, _)| *at_ms);
         self.roles.dedup_by_key(|(_, role)| *role);
     }
 }

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::{ABSENT_VARIABLE, CliCall, Gather};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{ABSENT_VARIABLE, CliCall};
 use rcsim_shell::Ending;
 
 use super::Import;

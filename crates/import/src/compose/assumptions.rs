@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use rcsim_scenario::{Gather, TextRange, code};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{TextRange, code};
 
 use super::container::{Container, Project};
 use super::health::Health;

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
+use rcsim_protocol::Gather;
 use rcsim_scenario::{
-    Action, Cluster, ConfigFile, Entry, Gather, NodeOverride, Scenario, Script, Span, When, code,
+    Action, Cluster, ConfigFile, Entry, NodeOverride, Scenario, Script, Span, When, code,
     is_host_name,
 };
 

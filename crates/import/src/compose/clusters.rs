@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::{Gather, code};
+use rcsim_protocol::{SharedSort, Gather};
+use rcsim_scenario::{code};
 
 use super::Import;
 use super::container::{Container, Project};
@@ -16,7 +17,7 @@ fn merged(sets: impl IntoIterator<Item = BTreeSet<usize>>) -> Vec<BTreeSet<usize
         set.extend(touched.into_iter().flatten());
         groups.push(set);
     }
-    groups.sort();
+    groups.shared_sort();
     groups
 }
 
@@ -120,7 +121,7 @@ impl Project<'_> {
         if groups.is_empty() && apart.iter().any(|group| group.len() == 1) {
             return vec![apart.into_iter().flatten().gather()];
         }
-        groups.sort_by_key(|group| self.position_of(group));
+        groups.shared_sort_by_key(|group| self.position_of(group));
         groups.extend(apart);
         groups
     }

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::{Field, Gather, TextRange, TreeNode, code};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{Field, TextRange, TreeNode, code};
 
 use super::file::texts;
 use super::{Import, merge, paths, plain};

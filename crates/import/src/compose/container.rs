@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use rcsim_protocol::SharedSort;
 use rcsim_scenario::{CliCall, ServerCall, code, is_name};
 
 use super::conf::{Configured, ServerStart, configure};
@@ -65,7 +66,7 @@ pub(super) fn project<'f>(file: &'f File, import: &mut Import<'_>) -> Option<Pro
         import.hold_errors(service);
     }
     // Servers get the first free addresses.
-    starts.sort_by_key(|(.., start)| start.servers.is_empty());
+    starts.shared_sort_by_key(|(.., start)| start.servers.is_empty());
     let members: Vec<(&Service, u32)> =
         starts.iter().map(|(service, number, _)| (*service, *number)).collect();
     let (namespaces, indices) =
@@ -121,7 +122,7 @@ fn prepares_files(service: &Service, waiting: &[&Service]) -> bool {
 fn play_scripts(containers: &mut [Container<'_>], file: &File, host_lines: &str, import: &mut Import<'_>) {
     let depths = schedule::depths(file);
     let mut order: Vec<&mut Container<'_>> = containers.iter_mut().collect();
-    order.sort_by_key(|container| depths[&*container.service.name]);
+    order.shared_sort_by_key(|container| depths[&*container.service.name]);
     // Files, and folders without a text, by their paths in the volumes.
     let mut shared: Vec<(String, Option<String>)> = Vec::new();
     for container in order {

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::{Gather, absolute, code};
+use rcsim_protocol::{SharedSort, Gather};
+use rcsim_scenario::{absolute, code};
 
 use super::mounts::{self, Mount};
 use super::rehearsal::{Stage, StageNetwork, rehearse};
@@ -227,7 +228,7 @@ fn matching(source: &str, context: &str, import: &Import<'_>) -> Vec<String> {
         .and_then(|path| import.surroundings.list(&path));
     let mut names = listed.unwrap_or_default();
     names.retain(|name| name.starts_with(before) && name.ends_with(after));
-    names.sort_unstable();
+    names.shared_sort();
     names.iter().map(|name| format!("{folder}/{name}")).collect()
 }
 

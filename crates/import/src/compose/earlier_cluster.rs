@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use rcsim_protocol::nodes_conf::{self, SavedNode};
-use rcsim_protocol::{NodeFlags, NodeId};
-use rcsim_scenario::{Gather, absolute, code};
+use rcsim_protocol::{Gather, NodeFlags, NodeId};
+use rcsim_scenario::{absolute, code};
 
 use super::container::{Container, ContainerServer, Project};
 use super::creation::{self, NodeCommands};

@@ -1,6 +1,7 @@
 //! The environment variables of a service: `env_file`, then `environment`, which takes precedence.
 
-use rcsim_scenario::{Gather, TreeNode, code};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{TreeNode, code};
 
 use super::env_file::{self, EnvFile, Values};
 use super::interpolate::Lookup;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::{Gather, TextRange, TreeData, TreeNode, code};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{TextRange, TreeData, TreeNode, code};
 
 use super::merge::{Resets, merge, remove_mounts_of_base, remove_replaced};
 use super::paths::{self, Base};

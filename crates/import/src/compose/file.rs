@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::{Field, Gather, TextRange, TreeData, TreeNode, code, is_free, nearest};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{Field, TextRange, TreeData, TreeNode, code, is_free, nearest};
 
 use super::interpolate::Lookup;
 use super::network::ComposeNetwork;

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::{CANNOT_CONTINUE, Gather, Script, TextRange, TreeNode, code};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{CANNOT_CONTINUE, Script, TextRange, TreeNode, code};
 use rcsim_shell::Dialect;
 
 use super::container::Project;

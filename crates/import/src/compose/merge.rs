@@ -6,7 +6,8 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::{Field, Gather, TreeData, TreeNode, code, is_free};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{Field, TreeData, TreeNode, code, is_free};
 
 use super::tree::{child, children, field, in_place_of};
 use super::{Import, paths, plain};

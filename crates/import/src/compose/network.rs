@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
-use rcsim_scenario::{Gather, TextRange, TreeData, TreeNode, code};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{TextRange, TreeData, TreeNode, code};
 
 use super::file::{File, judge};
 use super::service::Service;

@@ -4,7 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::{Gather, code};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{code};
 
 use super::container::Project;
 use super::service::Service;

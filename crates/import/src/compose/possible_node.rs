@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use rcsim_protocol::SharedSort;
 use rcsim_scenario::{TextRange, code};
 
 use super::Import;
@@ -89,7 +90,7 @@ fn folder_of_sources(image: &str, import: &Import<'_>) -> Option<String> {
     let name = image.rsplit('/').next()?.split([':', '@']).next()?;
     let mut others = import.surroundings.list(".").unwrap_or_default();
     others.retain(|folder| mentions_server(folder));
-    others.sort_unstable();
+    others.shared_sort();
     let has_sources = |folder: &String| {
         let read = |file: &str| import.surroundings.read(&format!("{folder}/{file}"));
         read("Dockerfile").or_else(|_| read("dockerfile")).is_ok_and(|text| mentions_server(&text))

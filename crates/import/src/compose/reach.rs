@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use rcsim_scenario::{CliCall, Gather, PublishedPort, code, host_and_port, is_local};
+use rcsim_protocol::{SharedSort, Gather};
+use rcsim_scenario::{CliCall, PublishedPort, code, host_and_port, is_local};
 
 use super::container::{Container, ContainerServer, Project};
 use super::host_network::LOCALHOST;
@@ -73,7 +74,7 @@ impl Project<'_> {
         machines: &BTreeSet<IpAddr>,
         mut ports: Vec<u16>,
     ) -> Vec<(usize, PublishedPort)> {
-        ports.sort_unstable();
+        ports.shared_sort();
         ports.dedup();
         let mut all = Vec::new();
         for &address in machines {

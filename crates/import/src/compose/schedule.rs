@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::{AWAIT_PROGRAM, ActionKind, BEFORE_7_0, Gather, Script, TOOL_VARIABLE, code};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{AWAIT_PROGRAM, ActionKind, BEFORE_7_0, Script, TOOL_VARIABLE, code};
 
 use super::container::{Container, Project};
 use super::file::File;

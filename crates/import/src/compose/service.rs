@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::{Field, Gather, TextRange, TreeData, TreeNode, code};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{Field, TextRange, TreeData, TreeNode, code};
 
 use super::environment::{self, Environment};
 use super::file::{Declared, judge, texts};

@@ -4,10 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::Gather;
 use rcsim_protocol::version::ServerFamily;
 use rcsim_shell::{Dialect, Folder};
 
-use rcsim_scenario::Gather;
 
 use super::Surroundings;
 use super::image::{self, ImageKind};

@@ -1,6 +1,6 @@
 //! The cluster that a file deploys.
 
-use rcsim_protocol::{SLOT_COUNT, Version};
+use rcsim_protocol::{SharedSort, SLOT_COUNT, Version};
 use rcsim_scenario::{
     Cluster, MemberRole, NodeOverride, SlotRange, SlotRef, Target, TreeNode, code, nearest,
 };
@@ -160,7 +160,7 @@ pub(super) fn read(
     });
     let names: Vec<String> = deployment.shards.iter().flatten().cloned().collect();
     let mut versions: Vec<Version> = names.iter().map(|name| deployment.version_of(name)).collect();
-    versions.sort_unstable();
+    versions.shared_sort();
     versions.dedup();
     let settings = of.and_then(|of| of.get("server_config"));
     deployment.cluster.settings = server_config::of_all(settings, &versions, import);

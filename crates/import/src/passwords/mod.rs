@@ -11,7 +11,8 @@ mod uses;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use rcsim_scenario::{Diagnostics, Gather};
+use rcsim_protocol::Gather;
+use rcsim_scenario::{Diagnostics};
 
 use self::scan::scan;
 

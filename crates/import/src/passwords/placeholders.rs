@@ -6,7 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_scenario::{Action, Gather, Scenario, Script};
+use rcsim_protocol::{SharedSort, Gather};
+use rcsim_scenario::{Action, Scenario, Script};
 use sha2::{Digest, Sha256};
 
 use super::uses::Uses;
@@ -134,7 +135,7 @@ impl<'s> Texts<'s> {
         }
         let mut seen = BTreeSet::new();
         all.passwords.retain(|password| seen.insert(password.clone()));
-        all.passwords.sort_by_key(|password| std::cmp::Reverse(password.len()));
+        all.passwords.shared_sort_by_key(|password| std::cmp::Reverse(password.len()));
         all.passwords
     }
 

@@ -5,6 +5,8 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use rcsim_protocol::SharedSort;
+
 use super::{is_password_setting, percent_decoded};
 
 /// Programs whose option `-a` is no password.
@@ -39,7 +41,7 @@ pub(crate) fn scan(text: &str, variables: &mut BTreeSet<String>) -> Vec<Found> {
         scanner.found.clear();
         scanner.words();
     }
-    scanner.found.sort_by_key(|found| found.at.start);
+    scanner.found.shared_sort_by_key(|found| found.at.start);
     scanner.found
 }
 

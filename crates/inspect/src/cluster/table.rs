@@ -3,7 +3,7 @@
 use litemap::LiteMap;
 use rcsim_observe::reason::SlotMark;
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{AddressIx, Epoch, NodeAddress, NodeFlags, NodeHost, NodeIx, Registry, Slot, SlotSet};
+use rcsim_protocol::{SharedSort, AddressIx, Epoch, NodeAddress, NodeFlags, NodeHost, NodeIx, Registry, Slot, SlotSet};
 
 /// The flags of a node that is suspected or has failed.
 pub(super) const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
@@ -71,7 +71,7 @@ impl NodeTable {
                 .extend(entry.slots.runs().into_iter().map(|(first, last)| (first, last, entry.node)));
             table.entries.insert(entry.node, entry);
         }
-        table.ranges.sort_unstable();
+        table.ranges.shared_sort();
         Some(table)
     }
 

@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::net::IpAddr;
 
-use rcsim_protocol::{RuleSet, SLOT_COUNT, Version};
+use rcsim_protocol::{Gather, RuleSet, SLOT_COUNT, Version};
 
 use super::{LivenessProbe, Ppm, RestartChange, Shift, Span, Zones};
-use crate::gather::Gather;
 use crate::keys::{completed, object, optional, required, with_default, words};
 use crate::table::{KeyRule, NAME, ValueKind};
 

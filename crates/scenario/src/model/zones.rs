@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::Gather;
+
 use super::{Cluster, MemberRole};
-use crate::gather::Gather;
 use crate::json::Json;
 use crate::keys::KeyValue;
 use crate::read::Reading;

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::{SharedSort, Gather};
 use rcsim_observe::Harm;
 
 use super::target::names_help;
 use super::{Placed, Reading};
 use crate::code;
 use crate::diagnostic::Diagnostic;
-use crate::gather::Gather;
 use crate::keys::KeyValue;
 use crate::model::{ActionKind, Cluster, Member, MemberRole, NodeOverride, SlotRange, Span};
 use crate::source::{Field, TreeNode};
@@ -223,7 +223,7 @@ impl Reading<'_> {
                 owned.extend(ranges.into_iter().map(|range| (range, member.name.clone())));
             }
         }
-        owned.sort();
+        owned.shared_sort();
         let overlapping = owned.windows(2).find(|pair| pair[1].0.first <= pair[0].0.last);
         let Some([(first, owner), (second, other)]) = overlapping else { return };
         let named = |node: &&TreeNode| {

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_protocol::Gather;
+
 use super::{Bound, Reading};
 use crate::code;
-use crate::gather::Gather;
 use crate::json::Json;
 use crate::keys::KeyValue;
 use crate::model::{EXPECT, Expectation};

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::SharedSort;
+
 use super::Reading;
 use super::restart::members;
 use crate::code;
@@ -76,7 +78,7 @@ impl Rollout {
             let is_last = self.order != RolloutOrder::Ordinal && matches!(member.role, MemberRole::Master(_));
             ranks.insert(&*member.name, (is_last, std::cmp::Reverse(index)));
         }
-        nodes.sort_by_key(|name| ranks.get(name.as_str()).copied());
+        nodes.shared_sort_by_key(|name| ranks.get(name.as_str()).copied());
     }
 }
 

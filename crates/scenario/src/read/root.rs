@@ -1,9 +1,10 @@
 //! The whole scenario.
 
+use rcsim_protocol::Gather;
+
 use super::{Reading, Vocabulary, did_you_mean};
 use crate::code;
 use crate::diagnostic::Diagnostics;
-use crate::gather::Gather;
 use crate::keys::KeyValue;
 use crate::model::{Cluster, Scenario};
 use crate::source::TreeNode;

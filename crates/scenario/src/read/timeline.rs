@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::Gather;
+
 use super::restart::restart_id;
 use super::rollout::{done_id, terminal_name};
 use super::{CurrentEntry, Placed, Reading, did_you_mean};
 use crate::code;
-use crate::gather::Gather;
 use crate::json::Json;
 use crate::keys::{KeyValue, default};
 use crate::model::{

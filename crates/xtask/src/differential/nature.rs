@@ -5,7 +5,7 @@
 
 use rcsim_formats::rdb;
 use rcsim_formats::value::{Bytes, HashValue, Value};
-use rcsim_protocol::{Command, Reply, Version};
+use rcsim_protocol::{SharedSort, Command, Reply, Version};
 
 use super::decompressed::decompressed;
 
@@ -313,7 +313,7 @@ fn without_name(reply: &Reply) -> Vec<Reply> {
 fn sorted(reply: &Reply) -> Vec<String> {
     let mut parts = Vec::new();
     collect(reply, &mut parts);
-    parts.sort();
+    parts.shared_sort();
     parts
 }
 

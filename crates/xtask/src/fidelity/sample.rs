@@ -1,5 +1,7 @@
 //! Samples of numbers and how two of them compare.
 
+use rcsim_protocol::SharedSort;
+
 /// Numbers in ascending order.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Sample(Vec<f64>);
@@ -7,7 +9,7 @@ pub(crate) struct Sample(Vec<f64>);
 impl Sample {
     /// A sample of these numbers.
     pub(crate) fn new(mut values: Vec<f64>) -> Sample {
-        values.sort_by(f64::total_cmp);
+        values.shared_sort_by(f64::total_cmp);
         Sample(values)
     }
 

@@ -7,7 +7,7 @@ use rcsim_binary::SocketId;
 use rcsim_node::view::View;
 use rcsim_node::{Chance, IdPurpose, LinkId};
 use rcsim_protocol::bus::Message;
-use rcsim_protocol::{NodeFlags, NodeId, NodeIx, Registry};
+use rcsim_protocol::{SharedSort, NodeFlags, NodeId, NodeIx, Registry};
 
 use super::transcript::{State, Transcript, Turn};
 
@@ -53,11 +53,11 @@ impl CronGuess {
             let mut rows: Vec<_> =
                 turn.state.iter().flat_map(State::rows).filter(|row| row[4] == now).collect();
             // The node with the latest PONG is the least likely to have been due.
-            rows.sort_by(|one, other| other[5].cmp(one[5]));
+            rows.shared_sort_by(|one, other| other[5].cmp(one[5]));
             guesses.extend(rows.iter().map(|row| CronGuess { at_ms, pinged: row[0].parse().ok() }));
             guesses.push(CronGuess { at_ms, pinged: None });
         }
-        guesses.sort_by_key(|guess| guess.pinged.is_none());
+        guesses.shared_sort_by_key(|guess| guess.pinged.is_none());
         guesses
     }
 }
@@ -206,6 +206,6 @@ impl Chance for Choices<'_> {
     }
 
     fn order_nodes(&mut self, nodes: &mut [NodeIx]) {
-        nodes.sort_by_key(|node| self.order.iter().position(|other| other == node));
+        nodes.shared_sort_by_key(|node| self.order.iter().position(|other| other == node));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::{Change, Version};
+use rcsim_protocol::{SharedSort, Change, Version};
 
 use super::{EntryId, StreamValue, id_bytes};
 use crate::value::Bytes;
@@ -61,7 +61,7 @@ impl ConsumerGroup {
     pub fn pending_since(&self, latest_ms: i64) -> Vec<(EntryId, &PendingEntry)> {
         let old = self.pending.iter().filter(|(_, delivery)| delivery.delivered_ms <= latest_ms);
         let mut old: Vec<_> = old.map(|(id, delivery)| (*id, delivery)).collect();
-        old.sort_by_key(|(_, delivery)| (delivery.delivered_ms, delivery.number));
+        old.shared_sort_by_key(|(_, delivery)| (delivery.delivered_ms, delivery.number));
         old
     }
 

@@ -3,7 +3,7 @@
 //! As with keys, only a master deletes them, and replayed commands see no field as expired. Redis and Valkey delete them
 //! in the cron. Redis also deletes an expired field that a command touches; Valkey only hides it.
 
-use rcsim_protocol::{Change, Command};
+use rcsim_protocol::{SharedSort, Change, Command};
 
 use super::KeyContext;
 use crate::data::keyspace::{Bytes, KeyChange};
@@ -45,7 +45,7 @@ pub(super) fn notify_overwritten_expired_fields<'a>(
         Vec::new()
     };
     if !expired.is_empty() {
-        expired.sort_unstable();
+        expired.shared_sort();
         expired.dedup();
         cx.keyspace.note(KeyChange::Fields("hexpired"), key);
     }

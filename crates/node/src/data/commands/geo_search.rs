@@ -1,6 +1,6 @@
 //! GEOSEARCH and the older GEORADIUS: finding the members within a circle, a rectangle or a polygon.
 
-use rcsim_protocol::{Change, Command, Reply};
+use rcsim_protocol::{SharedSort, Change, Command, Reply};
 
 use super::KeyContext;
 use super::access::as_collection;
@@ -161,8 +161,8 @@ fn run_geo_search(
     let mut found = set.map(|set| find_members_in_shape(set, middle, &shape, most)).unwrap_or_default();
     let by_distance = |one: &Found, other: &Found| one.meters.total_cmp(&other.meters);
     match options.order {
-        Some(DistanceOrder::NearestFirst) => found.sort_by(by_distance),
-        Some(DistanceOrder::FarthestFirst) => found.sort_by(|one, other| by_distance(other, one)),
+        Some(DistanceOrder::NearestFirst) => found.shared_sort_by(by_distance),
+        Some(DistanceOrder::FarthestFirst) => found.shared_sort_by(|one, other| by_distance(other, one)),
         None => {}
     }
     if options.count > 0 {

@@ -1,6 +1,8 @@
 //! Geohashes: the bits of longitude and latitude, interleaved. Positions with the same leading bits lie in the same cell
 //! of the map, so a range of scores finds nearby members.
 
+use rcsim_protocol::SharedSort;
+
 use std::f64::consts::PI;
 
 /// The number of geohash bits per coordinate.
@@ -175,7 +177,7 @@ impl Cell {
         for column in (west..=east).map(|column| column.rem_euclid(1 << steps) as u32) {
             cells.extend((south..=north).map(|row| Cell { column, row: row as u32, steps }));
         }
-        cells.sort_by_key(|cell| cell.bits());
+        cells.shared_sort_by_key(|cell| cell.bits());
         cells.dedup();
         cells
     }

@@ -1,6 +1,6 @@
 //! Intersection, union and difference of sets: SINTER, SUNION, SDIFF and their STORE forms.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{SharedSort, Command, Reply};
 
 use super::KeyContext;
 use super::counted_keys::{counted_keys, parse_limit};
@@ -103,7 +103,7 @@ fn combine(sets: &[Option<&SetValue>], how: Combination, limits: SetLimits) -> S
         Combination::Intersection => {
             let sets: Option<Vec<&SetValue>> = sets.iter().copied().collect();
             let mut sets = sets.unwrap_or_default();
-            sets.sort_by_key(|set| set.len());
+            sets.shared_sort_by_key(|set| set.len());
             let Some((smallest, others)) = sets.split_first() else { return result };
             let is_everywhere = |member: &&Bytes| others.iter().all(|set| set.contains(member));
             smallest.iter().filter(is_everywhere).for_each(|member| add(member));

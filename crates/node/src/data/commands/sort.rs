@@ -5,7 +5,7 @@
 
 use std::cmp::Ordering;
 
-use rcsim_protocol::{Change, Command, Reply, key_slot};
+use rcsim_protocol::{SharedSort, Change, Command, Reply, key_slot};
 
 use super::KeyContext;
 use super::scan::pattern_slot;
@@ -168,7 +168,7 @@ fn sort_by_weight(
     let mut weighed: Vec<(Option<Bytes>, Bytes)> = elements.into_iter().map(weigh).collect();
     let directed = |order: Ordering| if options.descends { order.reverse() } else { order };
     if options.by_text {
-        weighed.sort_by(|(one, _), (other, _)| directed(one.cmp(other)));
+        weighed.shared_sort_by(|(one, _), (other, _)| directed(one.cmp(other)));
         return Ok(weighed.into_iter().map(|(_, element)| element).collect());
     }
     let accepts_empty = !cx.behaviour.has(Change::EmptyWeightsAreRefused);
@@ -176,7 +176,7 @@ fn sort_by_weight(
         Ok((weight.map_or(Ok(0.0), |weight| parse_weight(&weight, accepts_empty))?, element))
     };
     let mut numbers = weighed.into_iter().map(parse).collect::<Result<Vec<(f64, Bytes)>, Reply>>()?;
-    numbers.sort_by(|one, other| directed(one.partial_cmp(other).unwrap_or(Ordering::Equal)));
+    numbers.shared_sort_by(|one, other| directed(one.partial_cmp(other).unwrap_or(Ordering::Equal)));
     Ok(numbers.into_iter().map(|(_, element)| element).collect())
 }
 

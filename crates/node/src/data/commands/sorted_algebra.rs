@@ -1,6 +1,6 @@
 //! ZINTER, ZUNION, ZDIFF and their STORE forms. Plain sets may be inputs too; their members have the score 1.
 
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::{SharedSort, Command, Reply};
 
 use super::KeyContext;
 use super::counted_keys::parse_limit;
@@ -220,7 +220,7 @@ fn combine(sources: &[Option<WeightedSet<'_>>], how: Combination, aggregate: Agg
     let is_complete = sources.iter().all(Option::is_some);
     let mut sources: Vec<WeightedSet<'_>> = sources.iter().flatten().copied().collect();
     // Floating-point sums depend on the order, so add the smallest set first, as Redis does.
-    sources.sort_by_key(|source| source.len());
+    sources.shared_sort_by_key(|source| source.len());
     if how == Combination::Union {
         for (member, score) in sources.iter().flat_map(|set| set.members()) {
             let score = result.score(&member).map_or(score, |before| aggregate.of(before, score));

@@ -2,7 +2,7 @@
 //!
 //! Rules: DV-130. A real Redis master sends it to its replicas and its AOF after an atomic slot migration.
 
-use rcsim_protocol::{Command, Reply, Slot, SlotSet};
+use rcsim_protocol::{SharedSort, Command, Reply, Slot, SlotSet};
 
 use super::KeyContext;
 use crate::text::arguments::{ReplyResult, parse_slot_argument, required_integer};
@@ -66,7 +66,7 @@ fn parse_slots(command: &Command) -> Result<SlotSet, Reply> {
 
 /// Sorts ranges and joins those that touch. This precedes the checks, so Redis takes `1 6 7 3` for the slots 1 to 3.
 fn join_adjacent(mut ranges: Vec<(Slot, Slot)>) -> Vec<(Slot, Slot)> {
-    ranges.sort_by_key(|(first, _)| *first);
+    ranges.shared_sort_by_key(|(first, _)| *first);
     ranges.dedup_by(|next, kept| {
         let touches = kept.1.index() + 1 == next.0.index();
         if touches {

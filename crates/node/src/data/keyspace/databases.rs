@@ -6,7 +6,7 @@
 
 use std::mem::{replace, swap, take};
 
-use rcsim_protocol::Slot;
+use rcsim_protocol::{SharedSort, Slot};
 
 use super::{DatabaseId, Keyspace};
 
@@ -96,7 +96,7 @@ impl Keyspace {
         let in_range = self.databases().flat_map(|database| database.by_slot.range(first..=last));
         let mut slots: Vec<Slot> = in_range.map(|(slot, _)| *slot).collect();
         if !self.others.is_empty() {
-            slots.sort_unstable();
+            slots.shared_sort();
             slots.dedup();
         }
         slots
