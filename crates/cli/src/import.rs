@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use rcsim_protocol::SharedSort;
 use rcsim_import::compose::{IgnoredKey, Imported};
 use rcsim_import::fuzzer::{import_fuzzer, is_fuzzer_file};
+use rcsim_protocol::SharedSort;
 use rcsim_report::escape::in_line;
 use rcsim_scenario::Diagnostics;
 

@@ -11,7 +11,9 @@ mod stray_keys;
 use std::collections::BTreeMap;
 
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{SharedSort, Change, Epoch, NodeFlags, NodeId, SLOT_COUNT, Settings, Slot, SlotSet, Version};
+use rcsim_protocol::{
+    Change, Epoch, NodeFlags, NodeId, SLOT_COUNT, Settings, SharedSort, Slot, SlotSet, Version,
+};
 use rcsim_scenario::Span;
 
 use crate::input::{Input, ServerInfo, Silence};

@@ -7,8 +7,8 @@ mod number;
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::Gather;
 use granit_parser::{Event, Parser, ScalarStyle, ScanError, Span};
+use rcsim_protocol::Gather;
 use rcsim_scenario::{Diagnostics, Field, TextRange, TreeData, TreeNode, code, escape};
 
 /// Maximum number of values, counting each copy that an anchor, an alias or `extends` makes.

@@ -4,11 +4,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::id::LoggedId;
 use rcsim_formats::logs::log::Log;
 use rcsim_formats::logs::said::{LogStatement, Takeover};
 use rcsim_formats::logs::time::ZONE_MS;
+use rcsim_protocol::SharedSort;
 
 use crate::identity::OwnIds;
 

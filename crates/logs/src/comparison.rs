@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::SharedSort;
 use rcsim_observe::{Event, Summary};
+use rcsim_protocol::SharedSort;
 use rcsim_report::table::{Align, table};
 use rcsim_scenario::LogMoment;
 use serde_json::{Value, json};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::id::LoggedId;
 use rcsim_formats::logs::said::LogStatement;
+use rcsim_protocol::SharedSort;
 
 use crate::night::{Night, NightMember};
 

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use member::NightMember;
 
-use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::id::LoggedId;
 use rcsim_formats::logs::line::LoggedRole;
 use rcsim_formats::logs::log::{Log, TimedStatement};
@@ -15,6 +14,7 @@ use rcsim_formats::logs::said::LogStatement;
 use rcsim_formats::logs::speaker::without_rotation;
 use rcsim_formats::logs::time::{has_year, shift_into_year};
 use rcsim_formats::logs::unique_names::UniqueNames;
+use rcsim_protocol::SharedSort;
 
 use crate::clocks;
 use crate::identity::{OwnIds, owners};

@@ -1,7 +1,7 @@
 //! The times in which the others held a node for failed.
 
-use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::said::LogStatement;
+use rcsim_protocol::SharedSort;
 
 use crate::fault::Fault;
 use crate::night::Night;

@@ -1,8 +1,8 @@
 //! Partitions: nodes that ran, and had lost the majority of the masters.
 
-use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::said::LogStatement;
 use rcsim_formats::logs::time::clock;
+use rcsim_protocol::SharedSort;
 
 use crate::fault::{Certainty, Fault, FaultKind, is_dead, list};
 use crate::isolation::{Isolation, TO_MINORITY, isolations};

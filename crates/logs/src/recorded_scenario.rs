@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_formats::logs::said::{LogStatement, Takeover, Trouble};
 use rcsim_formats::logs::time::{clock, written};
-use rcsim_protocol::{SharedSort, ServerFamily, Version};
+use rcsim_protocol::{ServerFamily, SharedSort, Version};
 use rcsim_scenario::{
     Action, Address, Argument, DiskContents, Entry, FsyncFault, LogMoment, NodeOverride, Scenario, Span,
     Target, When,

@@ -1,7 +1,7 @@
 //! The answer as text: the nodes, what the logs state, what is inferred from them, and what they leave open.
 
-use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::time::{clock, day, written};
+use rcsim_protocol::SharedSort;
 use rcsim_report::table::{Align, table};
 
 use crate::fault::{Certainty, Fault, FaultKind};

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::id::LoggedId;
 use rcsim_formats::logs::log::TimedStatement;
 use rcsim_formats::logs::notice::{Effect, Notice};
 use rcsim_formats::logs::said::{IdOrigin, LogStatement};
 use rcsim_formats::logs::time::clock;
+use rcsim_protocol::SharedSort;
 
 use crate::fault::{Fault, FaultKind, Outcome, list};
 use crate::night::{Night, NightMember};

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::SharedSort;
 use rcsim_formats::logs::said::LogStatement;
+use rcsim_protocol::SharedSort;
 
 use crate::night::NightMember;
 

@@ -52,6 +52,7 @@
 mod added_entries;
 #[cfg(feature = "binaries")]
 pub mod binaries;
+mod boxed_run;
 mod builder;
 mod error;
 mod external_clients;

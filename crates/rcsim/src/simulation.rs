@@ -9,6 +9,7 @@ use rcsim_protocol::Reply;
 use rcsim_runner::JudgedRun;
 use rcsim_scenario::{Action, Argument, Scenario, Span, State, Target};
 
+use crate::boxed_run::BoxedRun;
 use crate::{Builder, Error, ForkError, failure};
 
 /// Reply timeout of [`Simulation::command`].
@@ -24,7 +25,7 @@ const REPLY_LIMIT: Span = Span::from_secs(1);
 /// same faults.
 #[derive(Clone)]
 pub struct Simulation {
-    pub(crate) run: JudgedRun,
+    pub(crate) run: BoxedRun,
     pub(crate) names: Vec<String>,
     /// The number of connections that external clients have opened.
     pub(crate) connections: u32,
@@ -59,7 +60,7 @@ impl Simulation {
 
     pub(crate) fn from_run(run: JudgedRun, server_options: Vec<String>) -> Simulation {
         let names = run.world().scenario().node_names();
-        Simulation { names, run, connections: 0, reports_panics: true, server_options }
+        Simulation { names, run: BoxedRun::new(run), connections: 0, reports_panics: true, server_options }
     }
 
     /// A copy that continues independently from the same state.

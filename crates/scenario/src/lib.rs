@@ -63,7 +63,6 @@ pub use suggest::{alternatives, nearest};
 pub use typed::{Addition, action_aliases, action_word, typed_entry};
 pub use words::{is_host_name, is_name};
 
-use rcsim_protocol::SharedSort;
 use table::{SCENARIO, ValueKind};
 
 /// Reads a scenario. `name` is the name of the file, for diagnostics.
@@ -109,7 +108,7 @@ pub fn check(
         // The reader skips values that have a diagnostic, so it needs all of them.
         (!diagnostics.is_full()).then(|| read::scenario(&root, vocabulary, &mut diagnostics))?
     });
-    diagnostics.shared_sort();
+    diagnostics.sort();
     let scenario = scenario.filter(|_| !diagnostics.has_errors());
     debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a scenario was refused without a word");
     (scenario, diagnostics)

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::EventKind;
-use rcsim_protocol::{Gather, Settings};
 use rcsim_protocol::bus::MessageKind;
 use rcsim_protocol::rule::Rule as ProtocolRule;
+use rcsim_protocol::{Gather, Settings};
 
 use crate::json::Json;
 use crate::model::Traffic;

@@ -45,6 +45,8 @@ mod uri;
 
 pub use self::environment::CliEnvironment;
 
+use std::pin::Pin;
+
 use rcsim_protocol::version::ServerFamily;
 
 use self::arguments::{CliMode, ImmediateExit, Invocation, Subcommand, first_address, parse};
@@ -71,14 +73,14 @@ pub fn redis_cli_at_terminal(arguments: &[String], typed: &[String]) -> Program 
 }
 
 /// Runs redis-cli as a step of another program, with this environment and this text on its standard input. Returns its
-/// exit status.
-pub async fn redis_cli_piped(
+/// exit status. The future is boxed, because otherwise the caller's crate would compile all of redis-cli again.
+pub fn redis_cli_piped<'a>(
     shell: &Shell,
-    arguments: &[String],
-    environment: &CliEnvironment,
+    arguments: &'a [String],
+    environment: &'a CliEnvironment,
     input: &str,
-) -> i32 {
-    run(arguments, environment, CliTerminal::piped(shell.clone(), input)).await
+) -> Pin<Box<dyn Future<Output = i32> + Send + 'a>> {
+    Box::pin(run(arguments, environment, CliTerminal::piped(shell.clone(), input)))
 }
 
 /// The first option among these arguments that the simulated redis-cli does not have.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{SharedSort, Epoch, NodeFlags, NodeId, Slot, SlotSet};
+use rcsim_protocol::{Epoch, NodeFlags, NodeId, SharedSort, Slot, SlotSet};
 use rcsim_scenario::Span;
 
 use super::{KnownNode, Status};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{SharedSort, Epoch, NodeFlags, ServerFamily, Slot, Version};
+use rcsim_protocol::{Epoch, NodeFlags, ServerFamily, SharedSort, Slot, Version};
 
 use super::text::Line;
 

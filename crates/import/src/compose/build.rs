@@ -5,8 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use rcsim_protocol::Gather;
 use rcsim_scenario::{
-    Action, Cluster, ConfigFile, Entry, NodeOverride, Scenario, Script, Span, When, code,
-    is_host_name,
+    Action, Cluster, ConfigFile, Entry, NodeOverride, Scenario, Script, Span, When, code, is_host_name,
 };
 
 use super::container::{Container, ContainerServer, Project, project};

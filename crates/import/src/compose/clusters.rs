@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::{SharedSort, Gather};
-use rcsim_scenario::{code};
+use rcsim_protocol::{Gather, SharedSort};
+use rcsim_scenario::code;
 
 use super::Import;
 use super::container::{Container, Project};

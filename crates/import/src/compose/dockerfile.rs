@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::{SharedSort, Gather};
+use rcsim_protocol::{Gather, SharedSort};
 use rcsim_scenario::{absolute, code};
 
 use super::mounts::{self, Mount};

@@ -77,7 +77,6 @@ mod variables;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::SharedSort;
 use rcsim_scenario::{
     Code, Diagnostic, Diagnostics, Scenario, SourceText, TextRange, TreeNode, code, without_mark,
 };
@@ -246,7 +245,7 @@ impl ComposeProject {
         import.refuse_guesses();
         let mut expanded = import.variables.assignments();
         expanded.extend(root.iter().map(tree::flattened));
-        import.diagnostics.shared_sort();
+        import.diagnostics.sort();
         variables::report(&mut import);
         for (place, cause) in std::mem::take(&mut import.possible_causes) {
             import.diagnostics.add_note(place, &cause);

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_protocol::Gather;
-use rcsim_scenario::{code};
+use rcsim_scenario::code;
 
 use super::container::Project;
 use super::service::Service;

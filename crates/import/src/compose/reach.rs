@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use rcsim_protocol::{SharedSort, Gather};
+use rcsim_protocol::{Gather, SharedSort};
 use rcsim_scenario::{CliCall, PublishedPort, code, host_and_port, is_local};
 
 use super::container::{Container, ContainerServer, Project};

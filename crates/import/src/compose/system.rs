@@ -8,7 +8,6 @@ use rcsim_protocol::Gather;
 use rcsim_protocol::version::ServerFamily;
 use rcsim_shell::{Dialect, Folder};
 
-
 use super::Surroundings;
 use super::image::{self, ImageKind};
 use super::mounts::{self, Mount, MountedFile};

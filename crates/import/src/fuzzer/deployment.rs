@@ -1,6 +1,6 @@
 //! The cluster that a file deploys.
 
-use rcsim_protocol::{SharedSort, SLOT_COUNT, Version};
+use rcsim_protocol::{SLOT_COUNT, SharedSort, Version};
 use rcsim_scenario::{
     Cluster, MemberRole, NodeOverride, SlotRange, SlotRef, Target, TreeNode, code, nearest,
 };

@@ -25,7 +25,6 @@ mod server_config;
 mod upgrade;
 mod waves;
 
-use rcsim_protocol::SharedSort;
 use rcsim_scenario::{
     ClientSpec, Code, Diagnostic, Diagnostics, Rate, Scenario, SourceText, Span, TextRange, TreeNode, code,
     without_mark,
@@ -72,7 +71,7 @@ pub fn import_fuzzer(text: &str, name: &str) -> (Option<Imported>, Diagnostics) 
     let scenario = yaml::read(text, 0, &mut import.diagnostics).and_then(|root| scenario(&root, &mut import));
     let FuzzerImport { mut diagnostics, ignored, notes } = import;
     crate::passwords::hide(&mut diagnostics, &[]);
-    diagnostics.shared_sort();
+    diagnostics.sort();
     let scenario = scenario.filter(|_| !diagnostics.has_errors());
     debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a file was refused without a word");
     (

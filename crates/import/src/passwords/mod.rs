@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use rcsim_protocol::Gather;
-use rcsim_scenario::{Diagnostics};
+use rcsim_scenario::Diagnostics;
 
 use self::scan::scan;
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::{SharedSort, Gather};
+use rcsim_protocol::{Gather, SharedSort};
 use rcsim_scenario::{Action, Scenario, Script};
 use sha2::{Digest, Sha256};
 

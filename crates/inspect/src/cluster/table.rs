@@ -3,7 +3,9 @@
 use litemap::LiteMap;
 use rcsim_observe::reason::SlotMark;
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{SharedSort, AddressIx, Epoch, NodeAddress, NodeFlags, NodeHost, NodeIx, Registry, Slot, SlotSet};
+use rcsim_protocol::{
+    AddressIx, Epoch, NodeAddress, NodeFlags, NodeHost, NodeIx, Registry, SharedSort, Slot, SlotSet,
+};
 
 /// The flags of a node that is suspected or has failed.
 pub(super) const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::{SharedSort, Gather};
 use rcsim_observe::Harm;
+use rcsim_protocol::{Gather, SharedSort};
 
 use super::target::names_help;
 use super::{Placed, Reading};

@@ -45,8 +45,10 @@ pub fn start_with_servers(
         return Ok(start_at(scenario, seed, unix_ms));
     }
     let scenario = &*crate::servers::without_optional_migrations(scenario, servers);
-    let empty = create_hosts(Io::new(scenario, seed, Binaries::new(servers, scenario)?), unix_ms);
-    let mut models = empty.clone();
+    let binaries = Binaries::new(servers, scenario)?;
+    // Cloning one empty world would compile the code that clones all parts of a world in this crate too.
+    let empty = || create_hosts(Io::new(scenario, seed, binaries.clone()), unix_ms);
+    let mut models = empty();
     setup::start_long_running_models(&mut cluster_of(&mut models));
     let engine = match WarmUp::plan(&models.world().hosts, &models.world().io) {
         Some(plan) => warm_up(&empty, &plan)?,
@@ -89,10 +91,12 @@ fn start_scenario(mut engine: Engine<World>, scenario: &Scenario) -> Engine<Worl
 
 /// Boots the cluster before time 0. Clocks must show the right time at 0, so the duration is chosen first, and a warm-up
 /// that was too short is repeated. A cluster that does not stay as it is boots at time 0, where its changes are judged.
-fn warm_up(empty: &Engine<World>, plan: &WarmUp) -> Result<Engine<World>, ServerError> {
-    let mut durations = plan.durations(&empty.world().hosts, &empty.world().io).into_iter().peekable();
+fn warm_up(empty: &dyn Fn() -> Engine<World>, plan: &WarmUp) -> Result<Engine<World>, ServerError> {
+    let unstarted = empty();
+    let mut durations =
+        plan.durations(&unstarted.world().hosts, &unstarted.world().io).into_iter().peekable();
     while let Some(duration) = durations.next() {
-        let mut engine = run_before_time_zero(empty.clone(), plan, duration)?;
+        let mut engine = run_before_time_zero(empty(), plan, duration)?;
         let world = engine.parts().0;
         match plan.check_readiness(&world.hosts, &world.io) {
             Readiness::Ready => return Ok(engine),
@@ -106,7 +110,7 @@ fn warm_up(empty: &Engine<World>, plan: &WarmUp) -> Result<Engine<World>, Server
                 return Ok(engine);
             }
             Readiness::Disturbed(change) => {
-                let mut engine = empty.clone();
+                let mut engine = empty();
                 plan.begin(Span::ZERO, &mut cluster_of(&mut engine));
                 let note = format!("The servers start at time 0 instead of before it, because {change}.");
                 engine.parts().0.io.binaries.add_note(note);

@@ -5,7 +5,7 @@
 
 use rcsim_formats::rdb;
 use rcsim_formats::value::{Bytes, HashValue, Value};
-use rcsim_protocol::{SharedSort, Command, Reply, Version};
+use rcsim_protocol::{Command, Reply, SharedSort, Version};
 
 use super::decompressed::decompressed;
 

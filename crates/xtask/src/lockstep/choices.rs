@@ -7,7 +7,7 @@ use rcsim_binary::SocketId;
 use rcsim_node::view::View;
 use rcsim_node::{Chance, IdPurpose, LinkId};
 use rcsim_protocol::bus::Message;
-use rcsim_protocol::{SharedSort, NodeFlags, NodeId, NodeIx, Registry};
+use rcsim_protocol::{NodeFlags, NodeId, NodeIx, Registry, SharedSort};
 
 use super::transcript::{State, Transcript, Turn};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::{SharedSort, Change, Version};
+use rcsim_protocol::{Change, SharedSort, Version};
 
 use super::{EntryId, StreamValue, id_bytes};
 use crate::value::Bytes;

@@ -3,7 +3,7 @@
 //! As with keys, only a master deletes them, and replayed commands see no field as expired. Redis and Valkey delete them
 //! in the cron. Redis also deletes an expired field that a command touches; Valkey only hides it.
 
-use rcsim_protocol::{SharedSort, Change, Command};
+use rcsim_protocol::{Change, Command, SharedSort};
 
 use super::KeyContext;
 use crate::data::keyspace::{Bytes, KeyChange};

@@ -1,6 +1,6 @@
 //! GEOSEARCH and the older GEORADIUS: finding the members within a circle, a rectangle or a polygon.
 
-use rcsim_protocol::{SharedSort, Change, Command, Reply};
+use rcsim_protocol::{Change, Command, Reply, SharedSort};
 
 use super::KeyContext;
 use super::access::as_collection;

@@ -1,6 +1,6 @@
 //! Intersection, union and difference of sets: SINTER, SUNION, SDIFF and their STORE forms.
 
-use rcsim_protocol::{SharedSort, Command, Reply};
+use rcsim_protocol::{Command, Reply, SharedSort};
 
 use super::KeyContext;
 use super::counted_keys::{counted_keys, parse_limit};

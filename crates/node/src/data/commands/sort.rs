@@ -5,7 +5,7 @@
 
 use std::cmp::Ordering;
 
-use rcsim_protocol::{SharedSort, Change, Command, Reply, key_slot};
+use rcsim_protocol::{Change, Command, Reply, SharedSort, key_slot};
 
 use super::KeyContext;
 use super::scan::pattern_slot;

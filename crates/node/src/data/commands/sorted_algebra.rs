@@ -1,6 +1,6 @@
 //! ZINTER, ZUNION, ZDIFF and their STORE forms. Plain sets may be inputs too; their members have the score 1.
 
-use rcsim_protocol::{SharedSort, Command, Reply};
+use rcsim_protocol::{Command, Reply, SharedSort};
 
 use super::KeyContext;
 use super::counted_keys::parse_limit;

@@ -2,7 +2,7 @@
 //!
 //! Rules: DV-130. A real Redis master sends it to its replicas and its AOF after an atomic slot migration.
 
-use rcsim_protocol::{SharedSort, Command, Reply, Slot, SlotSet};
+use rcsim_protocol::{Command, Reply, SharedSort, Slot, SlotSet};
 
 use super::KeyContext;
 use crate::text::arguments::{ReplyResult, parse_slot_argument, required_integer};
