@@ -11,6 +11,7 @@
 //! | `binaries` | do real server binaries run in virtual time, under the same faults and judges? |
 //! | `conformance` | do replies have the texts and shapes of real servers? |
 //! | `gateway` | the real redis-cli on simulated nodes |
+//! | `redis_rs` | a real client library on simulated nodes |
 //! | `golden` | does a cluster answer command by command as real nodes did in transcripts? |
 //! | `operator` | does redis-cli print, and do, in the simulation what it does with real nodes? |
 //! | `crash_walk` | does a node recover from a crash at each of its disk operations? |
@@ -85,6 +86,8 @@ mod real_server;
 mod real_servers;
 mod recorded;
 mod recorded_state;
+#[cfg(feature = "redis-rs")]
+mod redis_rs;
 #[path = "../compatibility/surface/mod.rs"]
 mod released_api;
 mod releases;

@@ -71,6 +71,4 @@ extern crate self as rcsim_gateway;
 #[path = "../tests"]
 mod suite {
     mod clients;
-    mod order_failover;
-    mod redis_rs;
 }

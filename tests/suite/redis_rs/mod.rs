@@ -1,5 +1,7 @@
 //! A real client library, redis-rs, on a simulated cluster that runs in the background.
 
+mod order_failover;
+
 use rcsim_gateway::Gateway;
 use rcsim_observe::Verdict;
 use redis::cluster::ClusterClient;
