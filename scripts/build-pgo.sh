@@ -21,12 +21,12 @@ if ! command -v "$profdata" >/dev/null; then
 fi
 
 folder=$PWD/target/pgo
-built=$folder/$host/tuned/rcsim
+built=$folder/$host/dist/rcsim
 rm -rf "$folder"
 
 # With --target the flag does not reach build scripts.
 build() {
-  CARGO_ENCODED_RUSTFLAGS=$1 cargo build --profile tuned --target "$host" --target-dir "$folder" -p rcsim-cli
+  CARGO_ENCODED_RUSTFLAGS=$1 cargo build --profile dist --target "$host" --target-dir "$folder" -p rcsim-cli
 }
 
 build "-Cprofile-generate=$folder/counts"

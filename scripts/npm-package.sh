@@ -2,10 +2,9 @@
 # Builds the npm package, and tries it as its users do: installed from the packed file into an empty project, with each
 # runner and real clients. The package is then in target/npm.
 #
-# RCSIM_PROFILE names the Cargo profile (default: release).
+# RCSIM_PROFILE names the Cargo profile (default: release). RCSIM_BINARY names a binary to pack instead of building one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-unset RCSIM_BINARY
 
 export npm_config_audit=false npm_config_fund=false npm_config_loglevel=error
 
@@ -18,6 +17,8 @@ mkdir -p "$packed"
   npm run check
   npm pack --pack-destination "$packed"
 )
+# The tests must find the binary in the package.
+unset RCSIM_BINARY
 
 # The package and the lab's page lint their own folders. These are all other JavaScript files of the repository.
 git ls-files -z --cached --others --exclude-standard '*.'{js,mjs,cjs,ts,mts,cts} ':!packages/npm' ':!crates/lab/page' |

@@ -5,7 +5,7 @@
 #   scripts/python-package.sh -k time   the words go to pytest
 #
 # RCSIM_PROFILE names the Cargo profile (default: release).
-# SDIST_RUST names a folder with another cargo and rustc, which then check the source distribution.
+# SDIST_RUST names a folder with another cargo and rustc, which then build the wheel.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -33,20 +33,23 @@ mypy ../../scripts/reader_cost.py
 mypy ../../scripts/planted-bugs.py
 
 rm -f "$root"/target/wheels/rcsim-*
-maturin build --profile "$profile" --locked --out "$root/target/wheels"
 # It repeats cargo's advice on publishing for each crate.
 maturin sdist --out "$root/target/wheels" >"$place/sdist.txt" 2>&1 || { cat "$place/sdist.txt"; exit 1; }
 
 cp -r tests "$place/tests"
 cp "$root"/tests/compatibility/test_*.py "$place/tests"
 cd "$place"
+
+# The wheel is built from the source distribution, which can lack a file that the repository has. Its lock file has more
+# packages than it needs, which --locked refuses. Cargo would take the crates of the checkout for these, so they are built
+# elsewhere, and touched: all files have one old date.
+tar -xzf "$root"/target/wheels/rcsim-*.tar.gz
+(
+  cd rcsim-*/
+  find . -name '*.rs' -exec touch {} +
+  PATH="${SDIST_RUST:+$SDIST_RUST:}$PATH" CARGO_TARGET_DIR="$root/target/sdist" \
+    maturin build --quiet --profile "$profile" --out "$root/target/wheels"
+)
+
 user/bin/pip install --quiet "$(echo "$root"/target/wheels/rcsim-*.whl)[pytest,hypothesis]" pytest-xdist redis valkey
 user/bin/pytest tests "$@"
-
-# A source distribution can lack a file that the repository has. Its lock file has more packages than it needs, which
-# --locked refuses. Cargo would take the crates of the checkout for these, so they are built elsewhere, and touched: all files
-# have one old date.
-tar -xzf "$root"/target/wheels/rcsim-*.tar.gz
-cd rcsim-*/
-find . -name '*.rs' -exec touch {} +
-PATH="${SDIST_RUST:+$SDIST_RUST:}$PATH" CARGO_TARGET_DIR="$root/target/sdist" cargo check --quiet --profile "$profile"

@@ -18,7 +18,7 @@ pub(crate) struct LabBuildArguments {
     /// The file to write; without it target/lab.html
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Optimise less: it is built in less time, and simulates more slowly
+    /// Do not optimise: it is built in less time, and simulates more slowly
     #[arg(long)]
     quick: bool,
 }
@@ -46,7 +46,6 @@ pub(crate) fn lab(arguments: &LabBuildArguments) -> Result<(), String> {
 
 /// Builds `crates/lab-wasm`.
 fn simulator(target_folder: &Path, quick: bool) -> Result<Vec<u8>, String> {
-    let profile = if quick { "wasm-quick" } else { "wasm" };
     let mut cargo = crate::cargo();
     cargo.current_dir(crate::root()).args([
         "build",
@@ -56,13 +55,16 @@ fn simulator(target_folder: &Path, quick: bool) -> Result<Vec<u8>, String> {
         "--target",
         TARGET,
     ]);
-    cargo.args(["--profile", profile]).arg("--target-dir").arg(target_folder);
+    cargo.args(["--profile", "wasm"]).arg("--target-dir").arg(target_folder);
+    if quick {
+        cargo.args(["--config", "profile.wasm.opt-level=0"]);
+    }
     Compiler::find()?.prepare(&mut cargo);
     let status = cargo.status().map_err(|error| format!("cannot start cargo: {error}"))?;
     if !status.success() {
         return Err(format!("the simulator was not built: cargo ended with {status}"));
     }
-    let built = target_folder.join(TARGET).join(profile).join("rcsim_lab_wasm.wasm");
+    let built = target_folder.join(TARGET).join("wasm/rcsim_lab_wasm.wasm");
     fs::read(&built).map_err(|error| format!("cannot read {}: {error}", built.display()))
 }
 

@@ -1,5 +1,7 @@
 //! Splits a pasted text into lines, and removes what terminals, JSON and Markdown have added.
 
+use std::borrow::Cow;
+
 use anstream::adapter::strip_str;
 use rcsim_protocol::{NodeId, Slot, SlotSet};
 
@@ -75,11 +77,7 @@ pub(super) fn lines(text: &str, most: usize) -> Option<Vec<Line>> {
     let text = strip_str(text).to_string().replace("\r\r\n", "\n").replace("\r\n", "\n").replace('\r', "\n");
     let mut lines = Vec::new();
     for (index, line) in text.lines().enumerate() {
-        let line = ESCAPES.iter().fold(line.to_owned(), |line, (escape, plain)| line.replace(escape, plain));
-        // A reply that redis-cli or JSON has quoted has its line ends as `\n`.
-        let line = ["\\r\\n", "\\n", "<br>", "<br/>", "<br />"]
-            .iter()
-            .fold(line, |line, end| line.replace(end, "\n"));
+        let line = unescaped(line);
         let part = |text: &str| Line { number: index + 1, text: text.to_owned(), is_used: false };
         lines.extend(line.split('\n').take(most + 1).map(part));
         if lines.len() > most {
@@ -87,6 +85,16 @@ pub(super) fn lines(text: &str, most: usize) -> Option<Vec<Line>> {
         }
     }
     Some(lines)
+}
+
+fn unescaped(line: &str) -> Cow<'_, str> {
+    if line.is_ascii() && !['&', '\\', '<'].into_iter().any(|mark| line.contains(mark)) {
+        return Cow::Borrowed(line);
+    }
+    let line = ESCAPES.iter().fold(line.to_owned(), |line, (escape, plain)| line.replace(escape, plain));
+    // A reply that redis-cli or JSON has quoted has its line ends as `\n`.
+    let ends = ["\\r\\n", "\\n", "<br>", "<br/>", "<br />"];
+    Cow::Owned(ends.iter().fold(line, |line, end| line.replace(end, "\n")))
 }
 
 /// The node id that a word is.
