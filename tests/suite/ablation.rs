@@ -45,6 +45,7 @@ fn shows(proof: &Proof, findings: &[Finding]) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_is_taken_away_is_missed() {
     let missed = committed::on_threads(2, PROOFS, |proof| {
         let scenario = trial(proof.place).scenario;

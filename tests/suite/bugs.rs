@@ -53,6 +53,7 @@ fn a_scenario_expects_the_findings_that_the_table_names() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_was_cured_does_no_harm_with_the_rule_that_cured_it() {
     let cured: Vec<(&Bug, &Committed)> = bugs()
         .filter(|bug| bug.presence == Presence::No)

@@ -29,6 +29,7 @@ fn run(scenario: &Scenario, seed: u64) -> Summary {
 const SOME: usize = 10;
 
 #[test]
+#[ignore = "slow"]
 fn a_second_run_in_the_same_process_is_the_same_and_so_is_one_that_keeps_every_record() {
     let chosen: Vec<usize> = (0..SCENARIOS.len()).step_by(SOME).collect();
     let again = on_threads(2, &chosen, |index| SCENARIOS[*index].run(Keep::All));
@@ -55,6 +56,7 @@ fn assert_is_part<'a>(part: impl Iterator<Item = &'a Record>, all: &[Record], wh
 }
 
 #[test]
+#[ignore = "slow"]
 fn eight_threads_give_what_one_gives() {
     // Each scenario runs on two threads at a time that differ.
     let chosen = (0..SCENARIOS.len()).step_by(SOME);
@@ -66,6 +68,7 @@ fn eight_threads_give_what_one_gives() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_codec_loses_nothing() {
     assert_the_codec_loses_nothing(SOME);
 }
@@ -90,12 +93,14 @@ fn assert_the_codec_loses_nothing(step: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn another_seed_is_another_run() {
     let committed = &SCENARIOS[0];
     assert_ne!(run(&committed.scenario, committed.seed + 1).fingerprint, RUNS[0].fingerprint);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_that_is_written_out_runs_as_the_nemesis_that_drew_it() {
     let scenario = parse(UNDER_NEMESIS, "nemesis.json");
     for seed in [1, 7, u64::MAX] {

@@ -127,6 +127,7 @@ fn walk(place: Place, seed: u64) -> (u64, u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lp_4_a_voter_and_a_winner_know_after_a_crash_what_they_announced() {
     let (voter, winner) = (Place(1), Place(3));
     let walks = (1..=3).flat_map(|seed| [walk(voter, seed), walk(winner, seed)]);

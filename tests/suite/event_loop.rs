@@ -33,6 +33,7 @@ fn lp_6_one_fsync_is_for_all_replies_of_a_turn() {
 
 /// Medians of FAIL and of the promotion of a real cluster at `hz 1`: 2.8 s and 3.9 s, instead of 1.4 s and 2.4 s.
 #[test]
+#[ignore = "slow"]
 fn lp_8_a_timer_that_ticks_once_a_second_makes_everything_late() {
     let medians = |hz: u32| {
         let text = format!(

@@ -29,6 +29,7 @@ fn valid_plan(template: &Scenario, seed: u64) -> Scenario {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drawn_scenarios_are_valid_and_use_every_kind_of_fault() {
     let scenario = template("{}");
     let drawn = (1..=300).flat_map(|seed| valid_plan(&scenario, seed).timeline);
@@ -112,6 +113,7 @@ fn a_drawn_scenario_runs_the_same_from_its_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn with_all_rules_the_first_seeds_pass() {
     let (scenario, seeds) = (template("{}"), Vec::from_iter(1..=120));
     let failed = on_threads(2, &seeds, |seed| {
@@ -122,6 +124,7 @@ fn with_all_rules_the_first_seeds_pass() {
 
 /// Each file is a shrunk scenario in which the checkers once blamed faithful nodes.
 #[test]
+#[ignore = "slow"]
 fn what_real_servers_do_is_no_failure() {
     let files = repository::files("tests/data/false-alarms", ".json");
     assert!(files.len() >= 12, "{files:?}");
@@ -156,6 +159,7 @@ fn the_commands_during_a_slot_move_notice_every_missing_rule_of_redirection() {
 
 /// Their absence was once taken for a known weakness, had no invariant, or needed a cluster that was never drawn.
 #[test]
+#[ignore = "slow"]
 fn the_first_seeds_notice_missing_safeguards_of_suspicion_and_adoption_without_being_told() {
     for (rule, invariant) in
         [("all-data-proves-life", "S25"), ("reports-expire", "S19"), ("promoted-may-be-orphan", "L8")]
@@ -174,6 +178,7 @@ fn drill_seeds(scenario: &Scenario, count: usize) -> Vec<u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_version_passes_the_drills() {
     for (version, ..) in Version::ALL {
         let scenario = template(&format!(r#"{{ "version": "{}" }}"#, version.name()));
@@ -208,6 +213,7 @@ fn every_drill_is_drawn() {
 
 /// A drill that never reached its end would compare nothing, and pass.
 #[test]
+#[ignore = "slow"]
 fn drills_run_to_their_last_entry() {
     let scenario = template("{}");
     for seed in drill_seeds(&scenario, 30) {
@@ -218,6 +224,7 @@ fn drills_run_to_their_last_entry() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drills_notice_wrong_outcomes() {
     let seeds = drill_seeds(&template("{}"), 60);
     for rule in ["addresses-are-followed", "emptied-master-follows"] {

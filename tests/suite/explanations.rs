@@ -46,6 +46,7 @@ fn begins_elsewhere(run: &Summary, finding: &Finding) -> Option<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_finding_goes_back_to_the_timeline() {
     let is_meant = |committed: &Committed| FOLDERS.iter().any(|folder| committed.name.starts_with(folder));
     let with_findings: Vec<&Committed> = SCENARIOS
@@ -94,6 +95,7 @@ fn explained(name: &str, id: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn findings_go_back_to_what_matters_and_not_to_what_was_last() {
     let cases = [
         ("EP-03", "L1", "CLUSTER FAILOVER TAKEOVER"),

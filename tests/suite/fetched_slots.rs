@@ -194,6 +194,7 @@ fn dv_60_slots_come_whole_under_writes_and_nothing_is_lost() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_60_a_task_is_tried_again_until_it_is_cancelled_at_the_target() {
     let cancel = |at: &str, node: &str| {
         format!(

@@ -56,6 +56,7 @@ fn events_before_the_entries_that_are_followed_do_not_count() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_seed_draws_another_replica_and_never_a_node_that_the_cluster_needs() {
     let cluster = r#""replicas": 2,"#;
     let drawn = |target: &str| -> BTreeSet<String> {

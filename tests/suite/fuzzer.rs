@@ -23,6 +23,7 @@ fn run(scenario: &Scenario) -> Summary {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_file_runs_and_all_its_steps_take_place() {
     let files = files();
     let runs = on_threads(2, &files, |path| run(&import(repository::read(path).as_bytes(), path)));

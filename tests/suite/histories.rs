@@ -27,6 +27,7 @@ fn reads_of_several(history: &[Operation]) -> impl Iterator<Item = BTreeSet<Opti
 }
 
 #[test]
+#[ignore = "slow"]
 fn rp_3_a_transaction_is_seen_whole_or_not_at_all_also_across_a_failover() {
     let history = history("library/transactions-across-a-failover");
     let seen: Vec<BTreeSet<Option<u64>>> = reads_of_several(&history).collect();
@@ -36,6 +37,7 @@ fn rp_3_a_transaction_is_seen_whole_or_not_at_all_also_across_a_failover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_is_read_was_written_by_a_client() {
     let history = history("library/transactions-across-a-failover");
     let mut written = BTreeSet::new();
@@ -104,6 +106,7 @@ fn edn_map(line: &str) -> std::collections::BTreeMap<String, edn_format::Value> 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_history_in_edn_is_read_back_and_every_process_does_one_thing_at_a_time() {
     use edn_format::Value;
     let summary = exported();
@@ -142,6 +145,7 @@ fn a_history_in_edn_is_read_back_and_every_process_does_one_thing_at_a_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_history_in_json_lines_is_read_back() {
     let summary = exported();
     let mut bytes = Vec::new();

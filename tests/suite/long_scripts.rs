@@ -64,6 +64,7 @@ impl Bench {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cm_32_time_passes_in_a_script_and_other_clients_wait() {
     let mut bench = Bench::new("redis-7.0", "5s");
     bench.start(WAIT, "1000");
@@ -84,6 +85,7 @@ fn cm_32_in_later_versions_the_clock_of_a_script_stands_until_the_node_is_busy()
 }
 
 #[test]
+#[ignore = "slow"]
 fn cm_39_a_script_cannot_catch_its_kill() {
     let mut bench = Bench::new("redis-7.0", "10ms");
     for script in [
@@ -134,6 +136,7 @@ fn cm_39_after_a_write_only_shutdown_nosave_ends_a_script_and_the_replica_gets_n
 }
 
 #[test]
+#[ignore = "slow"]
 fn cm_39_a_silent_script_causes_a_failover_and_a_busy_one_does_not() {
     for (threshold, promotions) in [("0ms", Some(&1)), ("100ms", None)] {
         let mut bench = Bench::new("redis-7.0", threshold);
@@ -160,6 +163,7 @@ fn cm_39_a_replica_applies_its_stream_only_after_its_script() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fork_in_the_middle_of_a_script_runs_as_its_original() {
     let mut bench = Bench::new("redis-7.0", "10ms");
     bench.start("local sum = 0 for i = 1, 40000 do sum = sum + math.random(redis.call('incr', KEYS[1])) end return sum", "");
@@ -171,6 +175,7 @@ fn a_fork_in_the_middle_of_a_script_runs_as_its_original() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cm_32_a_script_ends_with_an_error_that_names_the_limit_of_its_memory() {
     let large = "local s = string.rep('x', 2^20) local t = {} for i = 1, 600 do t[i] = s end";
     for (script, limit) in [

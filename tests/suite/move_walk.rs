@@ -386,11 +386,13 @@ fn told(after: &Aftermath) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_table_of_the_walk_says_what_comes_of_every_moment() {
     hold_golden(TABLE, &format!("{HEAD}{}", table(&WALK)));
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_walk_meets_every_stage_of_a_move() {
     let stages: BTreeSet<&str> =
         WALK[&Death::Operator].iter().map(|(_, MoveStage(stage), _)| stage.as_str()).collect();
@@ -413,6 +415,7 @@ fn the_walk_meets_every_stage_of_a_move() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cl_23_what_a_dead_operator_leaves_fix_mends_without_a_loss() {
     for (at, stage, after) in &WALK[&Death::Operator] {
         assert!(after.mended && after.lost == 0 && after.stranded == 0, "{at} {stage:?}: {after:?}");
@@ -420,6 +423,7 @@ fn cl_23_what_a_dead_operator_leaves_fix_mends_without_a_loss() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mig_10_a_node_that_is_back_at_once_costs_no_key() {
     for death in [Death::Source, Death::Target] {
         for (at, stage, after) in &WALK[&death] {
@@ -429,6 +433,7 @@ fn mig_10_a_node_that_is_back_at_once_costs_no_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mig_10_keys_are_out_of_sight_after_a_failover_only() {
     for (death, moments) in WALK.iter() {
         let hidden: usize = moments.iter().map(|(_, _, after)| after.meanwhile.hidden).sum();

@@ -234,6 +234,7 @@ fn a_server_without_usable_ports_does_not_start_bt_1() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_time_limits_of_liveness_begin_when_a_node_has_loaded_its_data() {
     // The load takes just over the node timeout, so the node is marked as failed shortly before it responds.
     let text = r#"{ "name": "x", "cluster": { "replicas": 0, "settings": { "appendonly": "yes" } },

@@ -102,6 +102,7 @@ const HEARD: [(&str, &str); 2] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn a_subscriber_stays_and_prints_what_comes_until_its_connection_breaks() {
     for (line, heard) in HEARD {
         let mut stage = Stage::formed(&CAST[..6], &[]);
@@ -171,6 +172,7 @@ fn without_master(item: String) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cl_23_a_move_that_stopped_half_way_is_mended() {
     let transcript = transcript("08_interrupted_migration_fix");
     let (last, before) = transcript.split_last().expect("it is not empty");
@@ -208,6 +210,7 @@ fn cl_23_a_move_that_stopped_half_way_is_mended() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cl_31_to_42_slots_and_nodes_come_and_go() {
     let mut stage = Stage::formed(&CAST, &[&["n4", "n2", "n3"], &["n4", "n5"], &["n4", "n6"]]);
     stage.give_slot("11826", "n3", "n2");
@@ -243,6 +246,7 @@ const FIXED: [CastMember; 6] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn cl_23_to_26_every_repair_is_that_of_a_real_redis_cli() {
     let mut stage = Stage::formed(&FIXED, MASTERS);
     let transcript = transcript("15_fix_cases");

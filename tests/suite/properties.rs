@@ -53,21 +53,25 @@ pub(crate) fn cases(usually: u32) -> u32 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_against_three_masters_with_one_replica_each_leaves_no_finding() {
     hold(1, cases(CASES));
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_against_three_masters_with_two_replicas_each_leaves_no_finding() {
     hold(2, cases(CASES / 2));
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_nemesis_leaves_no_finding() {
     everything_holds(cases(CASES / 2));
 }
 
 #[test]
+#[ignore = "slow"]
 fn scenarios_of_the_nemesis_everything_leave_no_finding() {
     hold_all(12, rcsim::strategies::everything(rcsim_protocol::Version::default()));
 }

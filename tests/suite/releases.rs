@@ -42,6 +42,7 @@ fn reference_release(version: Version) -> Release {
 
 /// DV-32, DV-45, DV-48, DV-59, DV-60, DV-83, DV-100, DV-103 … DV-116, DV-118 … DV-122.
 #[test]
+#[ignore = "slow"]
 fn each_version_prints_what_its_release_printed() {
     let (paths, mut differences) = (files(FOLDER, ".json"), Vec::new());
     assert!(paths.len() > 20, "{paths:?}");

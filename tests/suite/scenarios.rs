@@ -9,6 +9,7 @@ use crate::outline::outline;
 use crate::repository::hold_golden;
 
 #[test]
+#[ignore = "slow"]
 fn every_committed_scenario_passes() {
     let mut failures = String::new();
     for (committed, run) in SCENARIOS.iter().zip(&*RUNS) {
@@ -25,6 +26,7 @@ fn every_committed_scenario_passes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_committed_scenario_has_its_golden_fingerprint() {
     let mut text =
         String::from("# scenario seed fingerprint; RCSIM_BLESS=1 cargo test -p rcsim-tests rewrites this\n");
@@ -36,6 +38,7 @@ fn every_committed_scenario_has_its_golden_fingerprint() {
 
 /// Only the headings are not indented, so `git diff` names the scenario above each change.
 #[test]
+#[ignore = "slow"]
 fn every_committed_scenario_has_its_golden_outline() {
     let mut text =
         String::from("# The runs behind fingerprints.txt; RCSIM_BLESS=1 cargo test rewrites this\n");

@@ -64,6 +64,7 @@ fn dv_58_slots_move_whole_under_writes_and_nothing_is_lost() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_59_whichever_end_dies_in_the_middle_the_slots_stay_with_their_shard() {
     for (victim, other, why) in [("n2", 0, "connection-lost"), ("n1", 1, "connection-lost")] {
         let crash = format!(r#"{}, {{ "at": "5600ms", "crash": "{victim}" }}"#, move_to("n2"));

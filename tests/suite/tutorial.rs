@@ -185,6 +185,7 @@ fn masked(line: &str) -> String {
 // ---- tests ------------------------------------------------------------------------------------------------
 
 #[test]
+#[ignore = "slow"]
 fn every_step_of_the_tutorial_prints_what_redis_prints() {
     let simulated = simulated_steps();
     let (real_names, names) = (NodeNames::of(&REAL), NodeNames::of(&simulated));

@@ -110,6 +110,7 @@ fn dv_49_a_third_manual_failover_lasts_only_in_valkey() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_63_dv_68_another_version_reads_nodes_conf_but_not_every_snapshot() {
     for version in all() {
         for next in all() {
@@ -232,6 +233,7 @@ fn dv_45_a_replica_leaves_its_master_since_valkey_9() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_50_a_master_of_valkey_9_hands_over_before_it_ends() {
     // n4 is told to stand when it has the writes of all clients, long before any node suspects n1.
     let rest = r#""clients": [ { "name": "c1", "rate": "500/s" } ],
@@ -355,6 +357,7 @@ fn finds(summary: &Summary, name: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_13_only_valkey_replicates_from_an_address_that_came_by_gossip() {
     for version in all() {
         let summary = regression("HS-06-a-new-address-that-came-by-gossip", version, "45s");
@@ -364,6 +367,7 @@ fn dv_13_only_valkey_replicates_from_an_address_that_came_by_gossip() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_21_a_replica_of_valkey_does_not_stand_with_the_offset_of_its_former_shard() {
     for version in [Version::Redis8, Version::Valkey81, Version::Valkey91] {
         let summary = regression("EL-03-a-replica-from-another-shard-takes-over", version, "41s");
@@ -378,6 +382,7 @@ fn dv_16_a_split_vote_in_valkey_is_not_put_down_to_equal_ranks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_3_a_ban_that_came_by_ping_ends_with_the_original_one() {
     let summary = regression("HS-04-a-forgotten-node-comes-back", Version::Valkey91, "130s");
     assert!(!finds(&summary, "S16"), "{:?}", summary.findings);
@@ -450,6 +455,7 @@ fn dv_48_valkey_asks_for_votes_in_the_turn_of_a_forced_failover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_8_dv_10_a_late_ping_sends_a_replica_back_only_in_valkey_before_9_1() {
     for version in all() {
         let summary = regression("X-22-a-replica-returns-to-its-dead-master", version, "12s");

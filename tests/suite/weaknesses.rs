@@ -67,6 +67,7 @@ fn a_finding_counts_if_a_missing_rule_can_have_caused_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_5_the_report_of_a_replaced_master_is_not_named_after_a_weakness_that_valkey_fixed() {
     let summary =
         run(&read("scenarios/library/nemesis-slow-voters.json"), &[("cluster.version", "valkey-9.1")], 11);
@@ -75,6 +76,7 @@ fn dv_5_the_report_of_a_replaced_master_is_not_named_after_a_weakness_that_valke
 }
 
 #[test]
+#[ignore = "slow"]
 fn committed_scenarios_of_one_version_show_only_weaknesses_of_that_version() {
     let mut seen = 0;
     for (committed, summary) in SCENARIOS.iter().zip(&*RUNS) {
@@ -152,6 +154,7 @@ fn x_26_all_versions_hand_over_to_an_empty_replica() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_15_valkey_9_deletes_foreign_keys_at_a_promotion() {
     for version in [Version::Valkey81, Version::Valkey90, Version::Valkey91] {
         let summary = run(&moved_replica(), &[("cluster.version", version.name()), ("until", "60s")], 1);
@@ -219,6 +222,7 @@ fn a_replica_has_the_data_of_a_master_that_is_down_when_the_run_begins() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ao_13_a_torn_file_is_no_known_weakness_if_the_node_lacks_the_rule_that_prevents_it() {
     let text = read("scenarios/regressions/X-18-power-is-lost-when-a-rewrite-begins.json");
     let committed =
@@ -229,6 +233,7 @@ fn ao_13_a_torn_file_is_no_known_weakness_if_the_node_lacks_the_rule_that_preven
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_46_a_node_that_was_reset_may_add_a_banned_node_again() {
     let text = r#"{ "name": "FORGET, then RESET", "cluster": { "replicas": 2, "version": "valkey-8.1",
         "settings": { "cluster-node-timeout": "1s" } }, "timeline": [

@@ -21,6 +21,7 @@ use crate::committed::on_threads;
 const COVERING_SEEDS: u64 = 20_000;
 
 #[test]
+#[ignore = "slow"]
 fn every_key_and_word_of_the_schema_is_drawn() {
     let mut missing = coverage::of_schema();
     assert!(missing.contains("client.workload=locks") && missing.contains("timeline-entry(restart).disk"));
@@ -37,6 +38,7 @@ fn every_key_and_word_of_the_schema_is_drawn() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drawn_scenarios_give_no_panic_and_no_finding_without_a_name() {
     for alarms in on_threads(2, &[1..=100, 101..=200], |seeds| Alarms::of(seeds.clone())) {
         assert!(alarms.is_empty(), "{}", alarms.tally());

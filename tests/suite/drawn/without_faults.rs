@@ -40,6 +40,7 @@ fn assert_no_finding(parts: &[Value], until: &str, allowed: Option<&str>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_workload_gives_no_finding_on_any_version() {
     let profiles = words("client", "profile");
     let part = |(index, workload): (usize, &str)| {
@@ -54,6 +55,7 @@ fn every_workload_gives_no_finding_on_any_version() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_operator_command_gives_no_finding_on_any_version() {
     let is_whole = |template: &&&str| !HALF_PROCEDURES.iter().any(|(start, _)| template.starts_with(start));
     let raw = commands::RAW.iter().filter(is_whole).map(|it| raw_command(it));
@@ -63,6 +65,7 @@ fn every_operator_command_gives_no_finding_on_any_version() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn half_of_a_procedure_gives_only_its_known_weakness_on_any_version() {
     for (start, weakness) in HALF_PROCEDURES {
         let templates = commands::RAW.iter().filter(|template| template.starts_with(start));

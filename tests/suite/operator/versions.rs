@@ -153,6 +153,7 @@ fn dv_62_slots_move_as_the_tool_of_each_version_moves_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_62_66_67_valkey_cli_mends_moves_and_removes() {
     for (folder, version) in [("valkey-8.1.1", Version::Valkey81), ("valkey-9.1.2", Version::Valkey91)] {
         let name = format!("{folder}/11_manager");

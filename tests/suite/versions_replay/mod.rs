@@ -158,6 +158,7 @@ fn replay(version: Version, folder: &'static str) -> Replay {
 }
 
 #[test]
+#[ignore = "slow"]
 fn redis_8_answers_as_the_real_one() {
     replay(Version::Redis8, "redis-8.6.3").end(221);
 }

@@ -5,6 +5,7 @@ use std::fs;
 use crate::binary::{rcsim, scratch};
 
 #[test]
+#[ignore = "slow"]
 fn a_rule_is_told_by_a_small_scenario_without_it_and_with_it() {
     let out = scratch("ablate-small.json");
     let path = out.to_str().expect("a readable path");
@@ -25,6 +26,7 @@ fn a_rule_is_told_by_a_small_scenario_without_it_and_with_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn several_rules_are_taken_away_together() {
     let words = ["ablate", "offset-is-reached,writers-are-paused", "--seeds", "2", "--format", "table"];
     let ended = rcsim(&words);

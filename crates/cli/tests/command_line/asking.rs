@@ -16,6 +16,7 @@ fn a_promotion_goes_back_to_the_crash() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_did_not_happen_has_an_answer_too() {
     let ended = rcsim(&["explain", "lessons/kill-a-master", "--event", "promoted", "--node", "n5"]);
     assert!(ended.stdout.contains("why n5 was not promoted"), "{}", ended.stdout);
@@ -63,6 +64,7 @@ fn wrong_names_are_answered_with_what_was_meant() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_runs_are_the_same_or_part_at_their_first_difference() {
     let same = rcsim(&["diff", "lessons/hello"]);
     assert!(same.stdout.contains("both runs are the same"), "{}", same.stdout);

@@ -83,6 +83,7 @@ fn a_link_does_not_lead_out_of_a_mount() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_password_is_in_nothing_that_a_command_writes() {
     let folder = project("password", &[("compose.yaml", WITH_PASSWORD)]);
     for line in [

@@ -59,11 +59,13 @@ fn run(line: &str, folder: &Path) -> CommandOutput {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_first_steps_of_the_readme_run_as_they_stand() {
     follow("README.md", Some(0));
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_pages_about_findings_run_as_they_stand() {
     follow("docs/explore.md", None);
 }

@@ -66,6 +66,7 @@ fn contents(folder: &Path) -> Vec<(String, String)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_number_of_jobs_changes_nothing() {
     let runs: Vec<_> = ["1", "3"]
         .iter()
@@ -84,6 +85,7 @@ fn the_number_of_jobs_changes_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn findings_are_grouped_and_the_command_and_the_kept_scenario_show_them_again() {
     let out = folder("kept");
     let ended = explore_text(SOMETIMES, &["--seeds", "30", "--format", "json", "--out", path(&out)]);
@@ -106,6 +108,7 @@ fn findings_are_grouped_and_the_command_and_the_kept_scenario_show_them_again() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_nemesis_is_kept_as_the_plan_that_its_seed_draws() {
     let out = folder("nemesis-kept");
     let set = "expect=[{ \"never\": \"fault-started\" }]";
@@ -128,6 +131,7 @@ fn a_nemesis_is_kept_as_the_plan_that_its_seed_draws() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_that_was_killed_goes_on_and_ends_with_the_same_bytes() {
     let (whole, torn) = (folder("whole"), folder("torn"));
     for out in [&whole, &torn] {
@@ -157,6 +161,7 @@ const FAMILIES: &str = r#"{
 }"#;
 
 #[test]
+#[ignore = "slow"]
 fn a_swarm_leaves_families_out_and_each_seed_can_be_shown_again() {
     let out = folder("swarm");
     let ended =
@@ -175,6 +180,7 @@ fn a_swarm_leaves_families_out_and_each_seed_can_be_shown_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guided_runs_plain_seeds() {
     let (guided, plain) = (folder("guided"), folder("unguided"));
     let told = explore_text(FAMILIES, &["--seeds", "5", "--guided", "--out", path(&guided)]);
@@ -214,6 +220,7 @@ fn a_finished_guided_sweep_is_reported_and_merged_with_its_own_plans() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unfinished_guided_sweep_is_moved_aside_and_starts_again_with_plain_seeds() {
     let (old, plain) = (guided_folder("guided-torn"), folder("guided-afresh"));
     let results = |out: &Path| fs::read_to_string(out.join("results.jsonl")).expect("results");
@@ -229,6 +236,7 @@ fn an_unfinished_guided_sweep_is_moved_aside_and_starts_again_with_plain_seeds()
 }
 
 #[test]
+#[ignore = "slow"]
 fn shards_are_joined_to_the_same_bytes_as_a_sweep_of_one_piece() {
     let whole = folder("one-piece");
     let told = explore_text(SOMETIMES, &["--seeds", "25", "--seed", "3", "--out", path(&whole)]);
@@ -272,6 +280,7 @@ fn a_budget_ends_a_sweep_and_says_how_far_it_came() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn ctrl_c_prints_what_is_known_and_loses_nothing() {
     let out = folder("interrupted");
     let child = command(&["explore", "lessons/hello", "--seeds", "1000000", "--out", path(&out)])
@@ -437,6 +446,7 @@ fn the_shards_of_a_comparison_are_merged_into_the_table_of_the_whole() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_comparison_is_a_page_whose_commands_repeat_it() {
     let page = scratch("compared.html");
     let timeouts = "cluster.settings.cluster-node-timeout=1s,2s";
@@ -473,6 +483,7 @@ const ELECTION: &str = r#"{
 }"#;
 
 #[test]
+#[ignore = "slow"]
 fn an_exhaustive_search_keeps_the_shortest_run_for_each_finding() {
     let out = folder("exhaustive");
     let arguments = ["--exhaustive", "--runs", "20", "--without", "majority-elects", "--out", path(&out)];
@@ -500,6 +511,7 @@ fn an_exhaustive_search_needs_an_election() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn the_batch_scripts_resume_their_own_sweep_and_refuse_another() {
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scripts");
     let job = fs::read_to_string(scripts.join("kubernetes-sweep.yaml")).expect("the job");

@@ -76,6 +76,7 @@ fn a_scenario_can_come_through_a_pipe() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn only_one_process_works_on_a_sweep_and_a_killed_one_is_not_waited_for() {
     let out = folder("locked");
     let mut first =

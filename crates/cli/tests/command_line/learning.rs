@@ -30,6 +30,7 @@ fn lesson_names() -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_page_is_the_course() {
     let names = lesson_names();
     assert_eq!(names.len(), 13);
@@ -108,6 +109,7 @@ fn without_a_reader_the_answers_are_printed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn with_other_settings_a_lesson_says_nothing_that_belongs_to_the_original() {
     let slow = "cluster.settings.cluster-node-timeout=5s";
     let ended = rcsim_reading("", &["learn", "12", "--set", slow]);

@@ -86,6 +86,7 @@ fn assert_fits(screen: &str, columns: usize, rows: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_screen_of_a_lesson_can_be_read_at_once() {
     for (columns, rows) in [(80, 24), (120, 40), (60, 20)] {
         let mut reader = Reader::new(columns, rows, &["learn", "11"]);

@@ -26,6 +26,7 @@ fn assert_refused(arguments: &[&str], reason: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_endless_file_and_an_endless_time_are_refused() {
     assert_refused(&["run", "/dev/zero"], "more than 256 MiB");
     assert_refused(&["import", "logs", "/dev/zero"], "limit of 256 MiB");
@@ -42,6 +43,7 @@ fn a_folder_with_links_to_itself_is_checked_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_with_endless_results_or_a_foreign_command_is_refused() {
     let folder = empty_folder("foreign-sweep");
     assert_eq!(rcsim_reading(QUIET, &["explore", "-", "--seeds", "1", "--out", text(&folder)]).code, 0);

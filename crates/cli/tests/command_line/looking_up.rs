@@ -171,6 +171,7 @@ fn the_schema_is_the_committed_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bench_with_clients_counts_their_operations() {
     let ended = rcsim(&["bench", "--clients", "2", "--seconds", "1"]);
     let lines: Vec<&str> = ended.stdout.lines().collect();

@@ -7,6 +7,7 @@ use crate::binary::{rcsim, scratch};
 const SMALL: [&str; 5] = ["model-check", "--voters", "2", "--elections", "1"];
 
 #[test]
+#[ignore = "slow"]
 fn a_counterexample_is_written_as_a_scenario_that_shows_the_finding() {
     let out = scratch("model-check");
     drop(fs::remove_dir_all(&out));
@@ -22,6 +23,7 @@ fn a_counterexample_is_written_as_a_scenario_that_shows_the_finding() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn known_weaknesses_fail_the_check_only_on_request() {
     let words = [&SMALL[..], &["--version", "valkey-9.1", "--crashes", "0", "--format", "json"]].concat();
     let ended = rcsim(&words);

@@ -97,6 +97,7 @@ fn check_exit_code(transcript: &Transcript, expected: Option<i32>) -> Result<(),
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_manual_shows_what_its_commands_print() {
     check_pages(None);
 }

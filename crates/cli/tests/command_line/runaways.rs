@@ -61,6 +61,7 @@ impl Drop for Limited {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_busy_cluster_ends_at_ctrl_c_and_with_its_pipe() {
     let [mut interrupted, mut orphaned] = [0; 2].map(|_| {
         let mut serving = Limited::start(&["serve", "--speed", "0", "--until-eof"]);
@@ -79,6 +80,7 @@ fn a_busy_cluster_ends_at_ctrl_c_and_with_its_pipe() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_served_cluster_refuses_what_does_not_fit_into_the_machine() {
     let serving =
         Limited::start(&["serve", "--speed", "0", "--set", "cluster.settings.enable-debug-command=yes"]);

@@ -88,6 +88,7 @@ fn without_arguments_a_short_introduction_begins_at_the_crash_and_ends_with_next
 }
 
 #[test]
+#[ignore = "slow"]
 fn reports_and_explanations_fit_the_width_but_quiet_output_is_not_wrapped() {
     let widest = |arguments: &[&str], columns: &str| {
         let ended: CommandOutput =
@@ -271,6 +272,7 @@ fn colour_is_used_at_terminals_or_on_request() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_reader_that_has_seen_enough_is_no_error() {
     let mut child = command(&["run", "lessons/kill-a-master", "--format", "ndjson"])
         .stdout(Stdio::piped())

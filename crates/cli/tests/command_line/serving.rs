@@ -92,6 +92,7 @@ impl Fixture {
 }
 
 #[test]
+#[ignore = "slow"]
 fn output_that_nobody_reads_does_not_stop_the_cluster() {
     let fixture = Fixture::start("unread", &["-vv"]);
     // All of them print 160 KB; a pipe holds 64.

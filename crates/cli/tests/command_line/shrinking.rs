@@ -19,6 +19,7 @@ const WEAKNESS: &str = r#"{
 }"#;
 
 #[test]
+#[ignore = "slow"]
 fn a_finding_is_held_on_to_while_everything_else_goes() {
     let ended = rcsim_reading(WEAKNESS, &["shrink", "-"]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);

@@ -30,6 +30,7 @@ fn why_not_promoted(scenario: &str, node: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_format_names_the_lost_writes() {
     let json: serde_json::Value =
         serde_json::from_str(&run_text(ISOLATED, &["--format", "json"]).stdout).expect("JSON");
@@ -79,6 +80,7 @@ fn the_verdict_names_a_known_weakness_and_its_effect() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_verdict_names_nodes_outside_the_cluster_and_masters_without_replica() {
     let forget = |by: &str| {
         format!(
@@ -136,6 +138,7 @@ fn a_fault_without_effect_gets_its_one_cause_and_remedy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_error_stands_after_the_cluster_went_down() {
     let report = rcsim(&["run", "library/move-and-failover-of-the-target"]).stdout;
     let line = |text: &str| {

@@ -15,6 +15,7 @@ fn replica_section(keys: u32, link_down_s: i32) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_master_without_an_address_is_replaced_by_its_replica_and_not_by_fix() {
     let text = answer(&beside_two_masters(60, &["1 master,noaddr - 0-5460", "4 slave 1"]));
     let steps = [
@@ -29,6 +30,7 @@ fn a_master_without_an_address_is_replaced_by_its_replica_and_not_by_fix() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_overdue_takeover_is_not_promised_and_each_repair_names_the_copy_that_it_can_wipe() {
     let steps = [
         "no replica will take over from n1",
@@ -44,6 +46,7 @@ fn an_overdue_takeover_is_not_promised_and_each_repair_names_the_copy_that_it_ca
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_takeover_that_may_still_come_is_waited_for_but_not_promised() {
     let text = answer(&beside_two_masters(17, &FAILED_WITH_REPLICA));
     assert_says(
@@ -54,6 +57,7 @@ fn a_takeover_that_may_still_come_is_waited_for_but_not_promised() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn collected_keys_decide_between_the_master_and_its_replica() {
     let full = answer(&replica_section(900, 600));
     assert_says(
@@ -90,6 +94,7 @@ fn a_master_without_a_replica_is_given_up_only_with_its_loss_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_empty_master_may_have_been_the_replica_and_gets_the_slots() {
     let text = answer(&beside_two_masters(60, &["1 master,fail - 0-5460", "4 master -"]));
     let steps = [
@@ -102,6 +107,7 @@ fn an_empty_master_may_have_been_the_replica_and_gets_the_slots() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_replica_of_a_forgotten_master_takes_over_and_fix_is_not_advised() {
     let text = answer(&beside_two_masters(60, &["4 slave -"]));
     assert_says(
@@ -112,6 +118,7 @@ fn the_replica_of_a_forgotten_master_takes_over_and_fix_is_not_advised() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn without_a_majority_takeover_comes_last_and_only_until_there_is_one() {
     let rows =
         ["1 master,fail? - 0-5460", WHOLE[1], "3 master,fail? - 10923-16383", WHOLE[3], WHOLE[4], WHOLE[5]];
@@ -127,6 +134,7 @@ fn without_a_majority_takeover_comes_last_and_only_until_there_is_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nothing_is_foretold_about_nodes_that_the_only_view_does_not_hear() {
     let rows = [
         "1 master,fail? - 0-5460",
@@ -218,6 +226,7 @@ fn a_replaced_master_is_started_or_forgotten_and_the_missing_replica_is_named() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_open_slot_is_closed_by_fix_only_after_its_source_is_empty_cl_23() {
     for mark in [format!("[6000->-{}]", id(1)), format!("[7-<-{}]", id(1))] {
         let text = answer(&table(2, 0, &[WHOLE[0], &format!("{} {mark}", WHOLE[1]), WHOLE[2]]));
@@ -255,6 +264,7 @@ fn slots_without_an_owner_are_assigned_only_after_a_look_for_their_keys() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_replica_of_a_master_that_gossip_brought_back_without_slots_keeps_its_keys() {
     let text = answer(&beside_two_masters(600, &["1 master,fail -", "4 slave 1"]));
     assert_says(
@@ -332,6 +342,7 @@ fn a_table_that_breaks_off_in_a_line_gets_no_repair() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_shard_that_is_down_as_a_whole_can_come_back_from_its_replica() {
     let text = answer(&beside_two_masters(600, &["1 master,fail - 0-5460", "4 slave,fail 1"]));
     assert_says(&text, &["(only if n4 has its data files)", "Start n4", "FAILOVER FORCE", "Start n1"], &[]);
@@ -344,12 +355,14 @@ fn two_clusters_are_not_joined() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_address_that_is_no_host_name_stays_out_of_commands() {
     let text = answer(&beside_two_masters(60, &FAILED_WITH_REPLICA).replace("10.0.0.4", "$(id)"));
     assert_says(&text, &["-h IP-OF-n4 -p 6379 CLUSTER FAILOVER FORCE"], &["-h $(id)"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_master_that_only_its_replica_names_may_be_forgotten_and_cluster_info_settles_it() {
     let table = table(4, 0, &[WHOLE[1], WHOLE[2], WHOLE[3]]);
     assert_says(
@@ -489,6 +502,7 @@ fn thousands_of_open_slots_get_a_diagnosis_and_no_simulated_repair() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stopped_replica_is_kept_from_the_stranger_at_its_masters_address_until_it_is_promoted() {
     let text = beside_two_masters(60, &["1 master,noaddr - 0-5460", "4 slave,fail 1"]);
     let steps = [

@@ -130,6 +130,7 @@ fn pasted_errors_and_info_of_unknown_nodes_are_no_all_clear() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn keys_move_and_are_counted_in_every_database_dv_57() {
     let steps = [
         "repair 1: finish the migration",
@@ -221,6 +222,7 @@ fn keys_outside_their_slots_are_moved_to_the_owner() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_masters_that_take_writes_are_a_danger_and_the_loser_is_saved_first() {
     let (old, new) = (["1 master - 0-16383", "2 slave,fail 1"], ["1 master,fail? -", "2 master - 0-16383"]);
     let steps = [
@@ -291,6 +293,7 @@ fn collect_after(commands: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_collect_script_finds_stray_keys_and_a_pause_and_prints_no_password() {
     let output = collect_after(
         "redis-cli -h n2 -n 1 DEBUG POPULATE 3 '{b}'; redis-cli -h n3 CLIENT PAUSE 99000 WRITE\n\

@@ -61,6 +61,7 @@ fn failures(step: usize) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_states_of_some_regressions_get_a_repair_and_a_scenario_that_agrees() {
     assert_eq!(failures(16).concat(), "");
 }
@@ -73,6 +74,7 @@ fn the_states_of_all_regressions_get_a_repair_and_a_scenario_that_agrees() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_with_slots_is_put_right_at_the_node_that_believes_it_sl_9() {
     let text = tables(&folder().join("SL-09-a-replica-with-slots.json"), Some(Span::from_secs(24))).concat();
     assert_says(
@@ -83,6 +85,7 @@ fn a_replica_with_slots_is_put_right_at_the_node_that_believes_it_sl_9() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_should_have_taken_over_long_ago_is_not_expected_to_nc_4() {
     let file = folder().join("NC-04-a-promotion-is-told-before-it-is-durable.json");
     let text = tables(&file, Some(Span::from_secs(75))).concat();

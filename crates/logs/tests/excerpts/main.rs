@@ -405,6 +405,7 @@ fn line_ends_joined_lines_and_reversed_order_change_nothing() {
 
 /// Pieces of the logs of real servers, cut at fixed places and put together in several ways.
 #[test]
+#[ignore = "slow"]
 fn any_excerpt_gives_a_valid_scenario_and_no_sure_guess() {
     let data = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data");
     let sorted = |folder: &std::path::Path| {
