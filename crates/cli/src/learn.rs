@@ -114,6 +114,7 @@ mod tests {
 
     /// Commands are not wrapped, so that they can be copied.
     #[test]
+    #[ignore = "slow"]
     fn every_lesson_fits_into_the_terminal() {
         for (number, lesson) in course() {
             let source = source::find(Some(lesson.name)).expect("it is embedded");

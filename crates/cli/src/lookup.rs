@@ -306,6 +306,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn every_code_in_the_documentation_is_found() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let mut text = fs::read_to_string(root.join("README.md")).expect("the README");

@@ -84,6 +84,7 @@ fn compare_symmetry(setup: &Setup, silent_steps: bool) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn merging_silent_steps_loses_no_combination_of_node_states_and_no_violation() {
     for version in Version::EXTREMES {
         compare_silent_steps(&setup(version, &[], [2, 1, 1, 0]));

@@ -75,12 +75,3 @@ pub use threads::cores;
 
 /// The version of rcsim, which is stored with the results.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
-
-// The tests of the public interface share the binary of the unit tests.
-#[cfg(test)]
-extern crate self as rcsim_explore;
-#[cfg(test)]
-#[path = "../tests"]
-mod suite {
-    mod model_check;
-}

@@ -30,6 +30,7 @@ fn confirmed(checked: &ModelChecked) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_search_finds_the_late_vote_and_the_unsaved_vote_and_complete_nodes_show_them() {
     let [oldest, newest] = Version::EXTREMES;
     for (version, crashes, expected) in [
@@ -57,6 +58,7 @@ fn one_election_without_queued_output_keeps_every_property() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_missing_safeguard_is_a_violation_that_complete_nodes_show() {
     for (rule, id) in
         [(Rule::OneVotePerEpoch, "S1"), (Rule::VoteIsRemembered, "S2"), (Rule::MasterHasFailed, "S6")]

@@ -141,14 +141,3 @@ pub fn verdict_line(summary: &rcsim_observe::Summary) -> String {
 #[cfg(all(doctest, feature = "proptest"))]
 #[doc = include_str!("../../../README.md")]
 struct Readme;
-
-// The tests of the public interface share the binary of the unit tests.
-#[cfg(test)]
-extern crate self as rcsim;
-#[cfg(test)]
-#[path = "../tests"]
-mod suite {
-    mod steering;
-    #[cfg(feature = "proptest")]
-    mod strategies;
-}

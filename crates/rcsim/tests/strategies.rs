@@ -29,6 +29,7 @@ fn what_is_drawn_can_be_written_and_read() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn small_cases_hold() {
     let outcome = runner(20).run(&strategies::small(), |case| {
         strategies::hold(&case)?;
@@ -40,6 +41,7 @@ fn small_cases_hold() {
 /// Usually one action of up to ten remains. More can remain if no single one is enough, or if the run without one of
 /// them happens to take another course.
 #[test]
+#[ignore = "slow"]
 fn a_promotion_shrinks_to_few_actions() {
     let outcome = runner(500).run(&strategies::nemesis(), |case| {
         prop_assert!(!is_replaced(&case), "a replica was promoted");

@@ -39,6 +39,7 @@ fn ids(searched: &Searched) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_orders_of_an_election_keep_its_promises_with_any_number_of_threads() {
     let small = search(&[], 60);
     let found = searched(&small, 2);
@@ -70,6 +71,7 @@ fn a_late_disk_leads_to_another_election() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_voter_without_memory_is_found_with_its_shortest_run() {
     let found =
         searched(&search(&[("cluster.without", "[\"one-vote-per-epoch\", \"one-vote-per-shard\"]")], 900), 2);

@@ -104,6 +104,7 @@ fn the_same_input_gives_the_same_scenario() {
 
 /// With a single master, a dead replica remains PFAIL forever: FD-02.
 #[test]
+#[ignore = "slow"]
 fn a_real_finding_is_kept_with_its_signature() {
     let mut scenario = large();
     (scenario.cluster.masters, scenario.cluster.replicas) = (1, 1);

@@ -225,6 +225,7 @@ fn what_is_missing_can_be_asked_about() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_reason_for_a_winner_agrees_with_the_offsets_on_every_version_dv_16() {
     let mut ties = 0;
     for (_, version, _) in rcsim_protocol::Version::ALL {

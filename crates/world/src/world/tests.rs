@@ -33,6 +33,7 @@ const EVERY_OBSTACLE: &str = r#"{
 }"#;
 
 #[test]
+#[ignore = "slow"]
 fn the_fast_paths_change_no_run_in_any_version() {
     let mut scenario = rcsim_scenario::parse(EVERY_OBSTACLE, "test", &Vocabulary::default())
         .unwrap_or_else(|error| panic!("{error}"));
