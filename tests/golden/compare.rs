@@ -1,5 +1,5 @@
 //! Golden files: committed text that a test generates. The tests of every crate include this file, so that
-//! `RCSIM_BLESS=1 cargo test` renews all of them.
+//! With `RCSIM_BLESS=1`, `cargo test` and `cargo slow-test` renew them.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -28,7 +28,7 @@ pub(crate) fn assert_golden(path: impl AsRef<Path>, actual: &str) {
         },
     };
     panic!(
-        "{} is out of date:\n{difference}If that is intended, run `RCSIM_BLESS=1 cargo test` and review the diff.",
+        "{} is out of date:\n{difference}If that is intended, run this test with RCSIM_BLESS=1 and review the diff.",
         path.display()
     );
 }

@@ -25,7 +25,7 @@ fn run(scenario: &Scenario, seed: u64) -> Summary {
     rcsim_runner::run(scenario, &Options::seeded(seed))
 }
 
-/// `cargo test` tries each tenth scenario. `.ci/run` runs all of them twice, and with the codec.
+/// Each tenth scenario is tried. The long form of `.ci/run` runs all of them twice, and with the codec.
 const SOME: usize = 10;
 
 #[test]

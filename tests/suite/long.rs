@@ -1,5 +1,5 @@
-//! What takes minutes: `cargo test --release -p rcsim-tests -- --ignored`. RCSIM_SEEDS sets how many seeds of each
-//! nemesis and of a manual failover under load are tried, PROPTEST_CASES how many generated plans.
+//! What takes minutes: `cargo test --profile ci -p rcsim-tests -- --ignored long::`. RCSIM_SEEDS sets how many seeds of
+//! each nemesis and of a manual failover under load are tried, PROPTEST_CASES how many generated plans.
 
 use rcsim_observe::{Finding, Summary, Verdict};
 use rcsim_runner::Options;

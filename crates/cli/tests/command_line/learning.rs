@@ -16,7 +16,7 @@ questions, go back, ask why something happened, and break the cluster yourself.
 
 The lessons are ordinary [scenarios](../scenarios/course) with the key [`lesson`](scenario-reference.md#lesson-step).
 
-<!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-cli learning -->
+<!-- Written by a test: RCSIM_BLESS=1 cargo slow-test learning -->
 
 ";
 
