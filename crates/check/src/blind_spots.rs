@@ -2,8 +2,9 @@
 //!
 //! A blind spot lasts for the rest of the run, even after its process has ended: the checkers have missed events.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use rcsim_observe::{BlindSpot, EventKind, Observable, Place, Record, WorldView};
 
 /// The blind spots of all binaries so far.
@@ -11,7 +12,7 @@ use rcsim_observe::{BlindSpot, EventKind, Observable, Place, Record, WorldView};
 pub struct BlindSpots {
     /// The places at which a binary has run.
     binaries: BTreeSet<Place>,
-    spots: BTreeMap<BlindSpot, BTreeSet<Place>>,
+    spots: LiteMap<BlindSpot, BTreeSet<Place>>,
     /// The time and the kind of the latest record, if one of its fields is a guess.
     guessed: Option<(u64, EventKind)>,
 }

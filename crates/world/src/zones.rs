@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use litemap::LiteMap;
 use rcsim_devices::{Degradation, HostIx};
 use rcsim_engine::Span;
 use rcsim_observe::{Event, NodeView, Place};
@@ -23,7 +24,7 @@ const CHECK_INTERVAL: Span = Span::from_millis(500);
 pub(crate) struct Zones {
     /// The zone of each node, indexed by `Place`.
     zone_of_node: Vec<Option<Arc<str>>>,
-    at_risk: BTreeMap<Arc<str>, Risk>,
+    at_risk: LiteMap<Arc<str>, Risk>,
 }
 
 /// The share of one zone in the cluster.
@@ -44,7 +45,7 @@ impl Zones {
             return Zones::default();
         }
         let zone_of_node = zones.into_iter().map(|zone| zone.map(Arc::from)).collect();
-        let zones = Zones { zone_of_node, at_risk: BTreeMap::new() };
+        let zones = Zones { zone_of_node, at_risk: LiteMap::new() };
         zones.set_latency(cx.io);
         cx.schedule.after(Span::ZERO, WorldEvent::CheckZones);
         zones
@@ -69,7 +70,7 @@ impl Zones {
         self.at_risk = at_risk;
     }
 
-    fn find_risks(&self, view: &dyn NodeView, io: &Io) -> BTreeMap<Arc<str>, Risk> {
+    fn find_risks(&self, view: &dyn NodeView, io: &Io) -> LiteMap<Arc<str>, Risk> {
         let zone_of = |node: NodeIx| self.zone(io.node_ids.place_of(node)?);
         let mut masters = Vec::new();
         let mut replica_zones: BTreeMap<NodeIx, BTreeSet<Option<&Arc<str>>>> = BTreeMap::new();
@@ -81,7 +82,7 @@ impl Zones {
             }
         }
         masters.shared_sort();
-        let mut risks: BTreeMap<Arc<str>, Risk> = BTreeMap::new();
+        let mut risks: LiteMap<Arc<str>, Risk> = LiteMap::new();
         for (master, zone) in masters.iter().filter_map(|master| Some((*master, zone_of(*master)?))) {
             let risk = risks.entry(Arc::clone(zone)).or_default();
             (risk.masters, risk.all_masters) = (risk.masters + 1, masters.len() as u32);

@@ -19,7 +19,7 @@ pub(crate) struct AtomicMoves {
     /// The slots that migrations have taken from each node.
     exported: LiteMap<NodeIx, SlotSet>,
     /// The slots that a source has granted to a target, whose claim it accepts at any epoch (DV-58).
-    granted: BTreeMap<(NodeIx, NodeIx), SlotSet>,
+    granted: LiteMap<(NodeIx, NodeIx), SlotSet>,
     /// The source and the target of each slot's last migration, unless a command has assigned the slot since.
     last: BTreeMap<Slot, (NodeIx, NodeIx)>,
     /// Those of these slots that a Valkey source has granted, and that the target has lost to a claim of that source.

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::{Event, Place, WorldView};
-use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Epoch, NodeFlags, NodeIx, SharedSort, Slot, SlotSet};
 
 use super::slot_bitmap::SlotBitmap;
 
@@ -112,7 +112,7 @@ impl Claims {
     /// The places that own at least one slot that no other node claims with a greater epoch.
     pub(crate) fn true_owners(&self) -> Vec<Place> {
         let mut claims: Vec<(Place, &Claim)> = self.owning().collect();
-        claims.sort_by_key(|(place, claim)| (std::cmp::Reverse(claim.epoch), *place));
+        claims.shared_sort_by_key(|(place, claim)| (std::cmp::Reverse(claim.epoch), *place));
         let mut taken = SlotBitmap::default();
         let mut owners = Vec::new();
         for same_epoch in claims.chunk_by(|(_, a), (_, b)| a.epoch == b.epoch) {
@@ -121,7 +121,7 @@ impl Claims {
             );
             same_epoch.iter().for_each(|(_, claim)| taken.unite(&claim.bits));
         }
-        owners.sort_unstable();
+        owners.shared_sort();
         owners
     }
 

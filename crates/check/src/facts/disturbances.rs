@@ -135,7 +135,7 @@ impl Disturbances {
 
     fn observe_decision(&mut self, record: &Record) {
         match record.event {
-            Event::Promoted { .. } => self.promoted.extend(record.place.map(|place| (place, record.at_ns))),
+            Event::Promoted { .. } => _ = record.place.map(|at| self.promoted.insert(at, record.at_ns)),
             Event::Reconfigured { .. }
             | Event::ConfigEpochChanged { .. }
             | Event::NodeAdded { .. }

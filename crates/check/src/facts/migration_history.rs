@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use litemap::LiteMap;
 use rcsim_observe::reason::{BindCause, CloseCause, Departure, OpenCause, PromotionCause, SlotMark};
 use rcsim_observe::{Event, Record, WorldView};
-use rcsim_protocol::{Change, NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Change, Gather, NodeIx, Slot, SlotSet};
 
 use super::claims::Claims;
 use super::slot_bitmap::SlotBitmap;
@@ -294,7 +294,7 @@ impl MigrationHistory {
 
     /// A node and all nodes that it replaced, directly or indirectly.
     pub(crate) fn lineage(&self, node: NodeIx) -> BTreeSet<NodeIx> {
-        let mut lineage = BTreeSet::from([node]);
+        let mut lineage: BTreeSet<NodeIx> = std::iter::once(node).gather();
         let mut unasked = vec![node];
         while let Some(node) = unasked.pop() {
             let before = self.ancestors.get(&node).into_iter().flatten();

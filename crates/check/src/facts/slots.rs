@@ -35,7 +35,7 @@ pub(crate) struct Slots {
     /// Those of them that the former owner's higher epoch took back, and that no node has claimed since.
     fallen_back: SlotBitmap,
     /// The config epochs that each node has taken, and whether it took them without an election.
-    epochs: BTreeMap<(NodeIx, Epoch), bool>,
+    epochs: LiteMap<(NodeIx, Epoch), bool>,
 }
 
 impl Slots {
@@ -81,13 +81,13 @@ impl Slots {
             // The new epoch wins against every other claim.
             Event::ConfigEpochChanged { cause, epoch } => {
                 let is_unelected = matches!(cause, EpochCause::Bump | EpochCause::Collision);
-                self.epochs.extend(me.map(|me| ((me, *epoch), is_unelected)));
+                me.and_then(|me| self.epochs.insert((me, *epoch), is_unelected));
                 // A former owner that has given a slot up never claims it at the new epoch.
                 let claim = record.place.and_then(|place| claims.of(place));
                 let claims_it = |slot: Slot| claim.is_some_and(|claim| claim.slots.contains(slot));
                 self.taken_from.retain(|slot, (_, former)| Some(*former) != me || claims_it(*slot));
                 me.and_then(|me| self.assigned.remove(&me));
-                self.new_epoch_ns.extend(me.map(|me| (me, record.at_ns)));
+                me.and_then(|me| self.new_epoch_ns.insert(me, record.at_ns));
             }
             _ => (),
         }

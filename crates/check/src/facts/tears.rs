@@ -56,7 +56,7 @@ impl Tears {
         // The node saves what it has read, so the damage outlasts further starts.
         let earlier = self.by_place.remove(&place).filter(|tear| tear.node == node.me());
         let Some((before, cause)) = before.filter(|(before, _)| before.node == node.me()) else {
-            return self.by_place.extend(earlier.map(|tear| (place, tear)));
+            return earlier.into_iter().for_each(|tear| _ = self.by_place.insert(place, tear));
         };
         let mut forgotten = before.bits.clone();
         earlier.into_iter().for_each(|tear| forgotten.unite(&tear.forgotten));
@@ -72,12 +72,12 @@ impl Tears {
         let mut assigned = SlotBitmap::default();
         let peers = node.table().into_iter().filter_map(|peer| node.peer(peer));
         peers.for_each(|seen| assigned.unite(&SlotBitmap::from(&seen.slots)));
-        let unclaimed = |(_, claim): (Place, &Claim)| {
-            let mut slots = SlotBitmap::from(&node.peer(claim.node)?.slots);
+        let mut misassigned = LiteMap::new();
+        for (claim, seen) in claims.owning().filter_map(|(_, claim)| Some((claim, node.peer(claim.node)?))) {
+            let mut slots = SlotBitmap::from(&seen.slots);
             slots.subtract(&claim.bits);
-            Some((claim.node, slots))
-        };
-        let misassigned = claims.owning().filter_map(unclaimed).collect();
+            misassigned.insert(claim.node, slots);
+        }
         self.by_place
             .insert(place, Tear { node: node.me(), cause, forgotten, assigned, misassigned, wrong_owners });
     }

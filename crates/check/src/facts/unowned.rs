@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use rcsim_observe::reason::{BindCause, Departure};
 use rcsim_observe::{Event, Place, Record};
 use rcsim_protocol::{NodeIx, Slot, SlotSet};
@@ -24,9 +25,9 @@ pub(crate) enum UnassignReason {
 pub(crate) struct Unowned {
     why: BTreeMap<(Place, NodeIx), (u64, UnassignReason)>,
     /// For each view, the slots that it has unassigned for a reason and not assigned since.
-    slots: BTreeMap<(Place, UnassignReason), SlotSet>,
+    slots: LiteMap<(Place, UnassignReason), SlotSet>,
     /// For each view and reason, when the view last assigned slots, in ns, and its unassigned slots before that instant.
-    before: BTreeMap<(Place, UnassignReason), (u64, SlotSet)>,
+    before: LiteMap<(Place, UnassignReason), (u64, SlotSet)>,
 }
 
 impl Unowned {

@@ -16,8 +16,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use rcsim_observe::{Content, Object};
-use rcsim_protocol::Gather;
+use rcsim_protocol::{Gather, SharedSort};
 
 use super::nothing;
 use super::object::{Act, Lists, ObjectCall, ObjectState};
@@ -74,7 +75,7 @@ struct LinearizationSearch<'a> {
     /// The calls in progress, by their bit in the configuration.
     places: Vec<Option<u32>>,
     /// The bit of each call in progress.
-    place_of: BTreeMap<u32, usize>,
+    place_of: LiteMap<u32, usize>,
     /// For each call without a reply, the previous identical one.
     identical: BTreeMap<u32, u32>,
     steps: u64,
@@ -86,10 +87,10 @@ impl<'a> LinearizationSearch<'a> {
         LinearizationSearch {
             calls,
             lists: Lists::default(),
-            configurations: BTreeMap::from([((nothing(object), 0), 0)]),
+            configurations: std::iter::once(((nothing(object), 0), 0)).gather(),
             links: Vec::new(),
             places: Vec::new(),
-            place_of: BTreeMap::new(),
+            place_of: LiteMap::new(),
             identical: identical(calls),
             steps: 0,
             budget,
@@ -266,7 +267,7 @@ fn moments(calls: &[ObjectCall]) -> Vec<(u64, MomentKind, u32)> {
 fn identical(calls: &[ObjectCall]) -> BTreeMap<u32, u32> {
     let mut open: Vec<u32> =
         (0..calls.len() as u32).filter(|call| calls[*call as usize].told_ns.is_none()).collect();
-    open.sort_by_key(|call| (calls[*call as usize].invoked_ns, *call));
+    open.shared_sort_by_key(|call| (calls[*call as usize].invoked_ns, *call));
     let mut identical = BTreeMap::new();
     for (index, call) in open.iter().enumerate() {
         let same = |other: &&u32| calls[**other as usize].act == calls[*call as usize].act;

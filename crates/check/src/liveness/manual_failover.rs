@@ -161,7 +161,7 @@ impl ManualFailoverEnds {
         self.requests.insert(master, (place, at_ns, rival_ns));
         let Some((home, view)) = scene.find_running(master) else { return };
         let slot = view.peer(master).and_then(|itself| itself.slots.iter().next());
-        self.serving.extend(slot.filter(|slot| view.accepts_write(*slot)).map(|slot| (home, slot)));
+        slot.filter(|slot| view.accepts_write(*slot)).and_then(|slot| self.serving.insert(home, slot));
     }
 
     /// Checks that a master which has given up a manual failover accepts writes again (MF-3).

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use rcsim_observe::reason::{Arrival, Departure};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx};
@@ -66,7 +67,7 @@ pub(crate) struct Membership {
     /// Pairs in which a node added the node at the address of a MEET's sender, and when it got that MEET, in ns.
     met_by: BTreeMap<(Place, NodeIx), u64>,
     /// The nodes with which each place has completed a handshake since its last fsync of nodes.conf.
-    unsynced: BTreeMap<Place, Vec<NodeIx>>,
+    unsynced: LiteMap<Place, Vec<NodeIx>>,
     /// Places at which a CLUSTER MEET timed out, or ended with the process.
     gave_up: BTreeSet<Place>,
     /// Pairs in which one node forgot the other, with the time, and whether it was by a reset.

@@ -33,7 +33,7 @@ impl DroppedKeys {
             }
             Event::AofRewritten { .. } => {
                 let left = self.in_file.remove(&place).filter(|left| !left.has_seen_rewrite);
-                self.in_file.extend(left.map(|left| (place, Leftovers { has_seen_rewrite: true, ..left })));
+                left.and_then(|it| self.in_file.insert(place, Leftovers { has_seen_rewrite: true, ..it }));
             }
             _ => SilentDeletion::of(record, world).into_iter().for_each(|it| self.note_deletion(place, it)),
         }

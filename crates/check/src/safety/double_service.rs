@@ -224,26 +224,22 @@ impl DoubleService {
             let own = usize::from(owners.contains(&place));
             (own + owners.iter().filter(contact).count()) * 2 <= owners.len()
         };
-        let masters: Vec<Place> = scene.facts.claims.owning().map(|(place, _)| place).collect();
-        let now: LiteMap<Place, u64> = masters
-            .into_iter()
-            .filter(|place| alive(place) && isolated(*place))
-            .map(|place| (place, self.isolated.get(&place).copied().unwrap_or(scene.now_ns)))
-            .collect();
-        self.isolated = now;
+        let before = std::mem::take(&mut self.isolated);
+        for (place, _) in scene.facts.claims.owning().filter(|(place, _)| alive(place) && isolated(*place)) {
+            self.isolated.insert(place, before.get(&place).copied().unwrap_or(scene.now_ns));
+        }
     }
 
     /// Finds the isolated masters that also have no contact to a majority of the masters in their own table.
     fn find_outnumbered(&mut self, scene: Scene<'_>) {
-        let since_ns = |place: &Place| self.outnumbered.get(place).copied().unwrap_or(scene.now_ns);
-        let outnumbered = self.isolated.keys().filter(|place| !has_own_majority(**place, scene, |_| true));
-        let now: LiteMap<Place, u64> = outnumbered.map(|place| (*place, since_ns(place))).collect();
-        let reinforced = self
-            .outnumbered
-            .keys()
-            .filter(|place| self.isolated.contains_key(place) && !now.contains_key(place));
-        self.reinforced_ns.extend(reinforced.map(|place| (*place, scene.now_ns)));
-        self.outnumbered = now;
+        let before = std::mem::take(&mut self.outnumbered);
+        for place in self.isolated.keys() {
+            if !has_own_majority(*place, scene, |_| true) {
+                self.outnumbered.insert(*place, before.get(place).copied().unwrap_or(scene.now_ns));
+            } else if before.contains_key(place) {
+                self.reinforced_ns.insert(*place, scene.now_ns);
+            }
+        }
     }
 
     /// Starts, continues and ends conflicts.

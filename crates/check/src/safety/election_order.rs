@@ -73,7 +73,7 @@ impl Invariant for ElectionOrder {
         match record.event {
             Event::ElectionScheduled { offset, .. } => {
                 self.schedules.remove(&place);
-                self.schedules.extend(Schedule::new(place, node, offset, scene).map(|it| (place, it)));
+                Schedule::new(place, node, offset, scene).and_then(|it| self.schedules.insert(place, it));
             }
             Event::ElectionStarted { manual: false, .. } => {
                 if let Some((sibling, text)) = self.overtaken_sibling(place, node, scene) {

@@ -102,8 +102,10 @@ impl Invariant for Epochs {
     }
 
     fn begin(&mut self, scene: Scene<'_>) {
-        self.highest.extend(scene.all_running().map(|(_, node)| (node.me(), node.config_epoch())));
-        self.votes.extend(scene.all_running().map(|(place, node)| (place, node.last_vote_epoch())));
+        for (place, node) in scene.all_running() {
+            self.highest.insert(node.me(), node.config_epoch());
+            self.votes.insert(place, node.last_vote_epoch());
+        }
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {

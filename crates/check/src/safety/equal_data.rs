@@ -94,7 +94,7 @@ impl Invariant for EqualData {
             }
             Event::KeyArrived { .. } => {
                 let replicas = refusals(record, scene.world).into_iter().map(|refusal| refusal.replica);
-                self.strayed.extend(replicas.map(|replica| (replica, known::REFUSED_KEYS)));
+                replicas.for_each(|replica| _ = self.strayed.insert(replica, known::REFUSED_KEYS));
             }
             // The old data was deleted when the first byte of the new data arrived.
             Event::SyncAborted { received, .. } if received > 0 && loads_directly(place, scene) => {

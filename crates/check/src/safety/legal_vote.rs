@@ -61,7 +61,7 @@ pub(crate) struct LegalVote {
     reassigned: BTreeMap<(Place, Slot), bool>,
     /// The slots whose claim may have overtaken an older packet of their owner, at each place. That packet sets the flag, and
     /// later packets that repeat the claim do not clear it (W-SL-01).
-    overtaking: BTreeMap<Place, SlotSet>,
+    overtaking: LiteMap<Place, SlotSet>,
     /// The links that were opened within the last ping interval: the time in ns, and the two nodes.
     new_links: VecDeque<(u64, [NodeIx; 2])>,
 }

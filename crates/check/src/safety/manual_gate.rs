@@ -89,7 +89,7 @@ impl Invariant for ManualGate {
             record.event
             && scene.facts.servers.has(place, known::STALE_PAUSE)
         {
-            self.promoted_at.extend(scene.world.node(place).map(|node| (place, node.offset())));
+            scene.world.node(place).and_then(|node| self.promoted_at.insert(place, node.offset()));
         }
         let has = |change| scene.world.node(place).is_some_and(|node| node.version().has(change));
         match record.event {
@@ -106,7 +106,7 @@ impl Invariant for ManualGate {
             Event::ManualFailoverRequested { .. } => _ = self.asked.remove(&place),
             Event::ManualFailoverPaused { .. } => {
                 self.gave_up.remove(&place);
-                self.paused_at.extend(scene.world.node(place).map(|node| (place, node.offset())));
+                scene.world.node(place).and_then(|node| self.paused_at.insert(place, node.offset()));
             }
             Event::ManualFailoverTimedOut => self.note_give_up(place, scene),
             // A restart or a demotion ends the pause, but not the failover that a replica is still in.
@@ -142,7 +142,7 @@ impl Invariant for ManualGate {
 impl ManualGate {
     fn note_give_up(&mut self, master: Place, scene: Scene<'_>) {
         self.gave_up.insert(master);
-        self.given_up_ns.extend(self.paused_at.get(&master).map(|offset| ((master, *offset), scene.now_ns)));
+        self.paused_at.get(&master).and_then(|at| self.given_up_ns.insert((master, *at), scene.now_ns));
         for (_, asked) in self.asked.iter_mut().filter(|(_, asked)| asked.announced.is_some()) {
             asked.is_outdated |= asked.master.and_then(|node| scene.world.place_of(node)) == Some(master);
         }

@@ -99,11 +99,11 @@ impl Invariant for Restartability {
     }
 
     fn begin(&mut self, scene: Scene<'_>) {
-        self.first_ids = scene.all_running().map(|(place, node)| (place, node.me())).collect();
+        scene.all_running().for_each(|(place, node)| _ = self.first_ids.insert(place, node.me()));
         // The members of a formed cluster have had their IDs on disk for long.
         let members = scene.all_running().filter(|(_, node)| node.table().len() > 1);
         let promise = |node: &dyn NodeView| Promise { ids: vec![node.me()], ..Promise::default() };
-        self.promises = members.map(|(place, node)| (place, promise(node))).collect();
+        members.for_each(|(place, node)| _ = self.promises.insert(place, promise(node)));
         self.is_secret_sent = scene.all_running().any(|(_, node)| sends_secret(node));
         // The members of a formed cluster have heard from each other, and saved that.
         let savers = scene.all_running().filter(|(_, node)| self.saves_secret(*node));

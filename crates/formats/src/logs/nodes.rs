@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::Gather;
+
 use super::id::LoggedId;
 use super::line::LoggedRole;
 use super::log::{Log, TimedStatement};
@@ -67,7 +69,7 @@ pub(crate) fn logs(file: &str, mut segments: Vec<Segment>) -> Vec<Log> {
     }
     let twins = |node: &Node| -> BTreeSet<String> {
         let others = by_speaker.get(&*node.segment.speaker).into_iter().flatten().copied();
-        others.filter(|(other, _)| node.may_be(other)).map(|(_, name)| name.clone()).collect()
+        others.filter(|(other, _)| node.may_be(other)).map(|(_, name)| name.clone()).gather()
     };
     let twins: Vec<BTreeSet<String>> = nodes.iter().map(twins).collect();
     let named = nodes.into_iter().zip(names).zip(twins).map(|((node, name), may_be)| {
@@ -105,14 +107,14 @@ impl Node {
             LogStatement::Identity(id, origin) if *id != LoggedId::UNKNOWN => Some((*id, *origin)),
             _ => None,
         });
-        let ids = identities.clone().map(|(id, _)| id).collect();
+        let ids = identities.clone().map(|(id, _)| id).gather();
         let loaded = identities.clone().find(|(_, origin)| *origin == IdOrigin::Loaded).map(|(id, _)| id);
         let port =
             said().find_map(|said| if let LogStatement::Port(port) = said { Some(*port) } else { None });
         let is_unused = loaded.is_none() && said().all(LogStatement::is_of_start);
         let is_second_process = said().any(|said| said.has_effect(Effect::SecondProcess));
         segment.log.is_mixed = contradicts_itself(&segment.log) && segment.pid < SHARED_PIDS;
-        let pids = BTreeSet::from([segment.pid]);
+        let pids = std::iter::once(segment.pid).gather();
         Node { segment, pids, ids, loaded, port, is_unused, is_second_process }
     }
 

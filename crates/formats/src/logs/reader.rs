@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::{self, BufReader, Read};
 
+use rcsim_protocol::Gather;
 use thiserror::Error;
 
 use super::line::{LogLine, unwrapped};
@@ -133,7 +134,7 @@ fn read_logs(name: &str, source: &mut dyn Read, window: Window) -> Result<Vec<Lo
 /// [`LogError::TooManyNodes`]
 pub fn check_node_count(logs: &[Log]) -> Result<(), LogError> {
     let moments = logs.iter().flat_map(|log| &log.moments);
-    let named: BTreeSet<_> = moments.flat_map(|moment| moment.said.others()).collect();
+    let named: BTreeSet<_> = moments.flat_map(|moment| moment.said.others()).gather();
     if logs.len().max(named.len()) > MOST_NODES { Err(LogError::TooManyNodes) } else { Ok(()) }
 }
 

@@ -1,7 +1,7 @@
 //! Converts a value to the plain form in which the checkers compare memory and disk contents.
 
 use rcsim_observe::{StoredEntryId, StoredGroup, StoredStream, StoredValue};
-use rcsim_protocol::Version;
+use rcsim_protocol::{Gather, Version};
 
 use super::{EntryId, StreamValue, Value};
 use crate::numbers::float_text;
@@ -30,14 +30,14 @@ fn stored_stream(stream: &StreamValue) -> StoredStream {
     let id = |id: EntryId| -> StoredEntryId { (id.ms, id.seq) };
     let entries = stream.range(EntryId::MIN, EntryId::MAX);
     let groups = stream.groups().iter().map(|(name, group)| {
-        let pending = group.pending().keys().map(|entry| id(*entry)).collect();
+        let pending = group.pending().keys().map(|entry| id(*entry)).gather();
         (name.to_vec(), StoredGroup { last_id: id(group.last_id), pending })
     });
     StoredStream {
         entries: entries
             .map(|entry| (id(entry.id), entry.fields.iter().map(|part| part.to_vec()).collect()))
             .collect(),
-        groups: groups.collect(),
+        groups: groups.gather(),
     }
 }
 

@@ -1,7 +1,6 @@
 //! Turns the file requests of a server and their answers into facts about its data files.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_binary::{FileAnswer, FileError, FileId, FileRequest, RequestId, Task};
 use rcsim_protocol::Settings;
 
@@ -68,11 +67,11 @@ enum Request {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Files {
-    requests: BTreeMap<RequestId, Request>,
+    requests: LiteMap<RequestId, Request>,
     /// The path of each open file, with the number of bytes written to it.
-    open: BTreeMap<FileId, (String, u64)>,
+    open: LiteMap<FileId, (String, u64)>,
     /// The number of bytes that were written to closed files.
-    sizes: BTreeMap<String, u64>,
+    sizes: LiteMap<String, u64>,
 }
 
 impl Files {
@@ -92,7 +91,8 @@ impl Files {
                 None
             }
             FileRequest::Close { file } => {
-                self.sizes.extend(self.open.remove(file).filter(|(_, written)| *written > 0));
+                let written = self.open.remove(file).filter(|(_, written)| *written > 0);
+                written.and_then(|(path, size)| self.sizes.insert(path, size));
                 None
             }
             FileRequest::Unlink { path } => {
@@ -104,7 +104,7 @@ impl Files {
             | FileRequest::RemoveDirectory { .. }
             | FileRequest::List { .. } => None,
         };
-        self.requests.extend(request.map(|request| (id, request)));
+        request.and_then(|request| self.requests.insert(id, request));
     }
 
     pub(super) fn answer(

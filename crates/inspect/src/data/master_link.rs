@@ -3,8 +3,7 @@
 //! The main connection is the one that the server opens with PING. Redis 8 and Valkey may receive the snapshot on a second
 //! connection. A partial resync is complete when the server has read `+CONTINUE`; the end of a full sync is seen in INFO.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_binary::SocketId;
 use rcsim_formats::logs::message;
 use rcsim_observe::Event;
@@ -38,7 +37,7 @@ const LOGGED_CAUSES: [(&str, ReplicationDown); 11] = [
 pub(super) struct MasterLink {
     main: Option<MainConnection>,
     /// The connections that were opened during a full sync; one of them may carry the snapshot.
-    others: BTreeMap<SocketId, Download>,
+    others: LiteMap<SocketId, Download>,
     /// The link has come up since the last call of `take_came_up`.
     has_come_up: bool,
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use litemap::LiteMap;
 use rcsim_binary::SocketId;
 use rcsim_observe::Event;
 use rcsim_observe::reason::MigrateStage;
@@ -17,7 +18,7 @@ const FIRST_OPTION: usize = 6;
 pub(super) struct MigrateCommands {
     /// The MIGRATE commands that have arrived and are unanswered, in order.
     unanswered: Vec<Migrate>,
-    targets: BTreeMap<SocketId, Target>,
+    targets: LiteMap<SocketId, Target>,
     /// The keys that the running command has sent. The server runs one MIGRATE at a time.
     keys: BTreeMap<Vec<u8>, Outcome>,
     /// A connection to a target has failed or ended while a command was unanswered.
@@ -96,11 +97,8 @@ impl MigrateCommands {
     }
 
     pub(super) fn close(&mut self, socket: SocketId, cx: &mut Context<'_>) {
-        if self
-            .targets
-            .remove(&socket)
-            .is_some_and(|target| target.unread_bytes > 0 || !target.unanswered.is_empty())
-        {
+        let target = self.targets.remove(&socket);
+        if target.is_some_and(|target| target.unread_bytes > 0 || !target.unanswered.is_empty()) {
             self.report_keys(cx);
         }
         self.unanswered.retain(|migrate| migrate.client != socket);

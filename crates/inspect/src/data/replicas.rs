@@ -1,7 +1,6 @@
 //! A master's connections to its replicas: the client connections on which PSYNC or SYNC has arrived.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_binary::SocketId;
 use rcsim_formats::logs::message;
 use rcsim_observe::Event;
@@ -22,7 +21,7 @@ const LOGGED_CAUSES: [(&str, ReplicaDropped); 5] = [
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Replicas {
-    connections: BTreeMap<SocketId, Replica>,
+    connections: LiteMap<SocketId, Replica>,
     /// The logged reasons for which the server is about to close connections.
     logged_causes: Vec<ReplicaDropped>,
     /// The offset of a snapshot that the server has just announced.

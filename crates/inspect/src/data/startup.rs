@@ -1,7 +1,6 @@
 //! The load of the append-only file or the RDB file when a server starts.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_binary::{BinaryProcess, Wait};
 use rcsim_formats::logs::message;
 use rcsim_observe::Event;
@@ -34,7 +33,7 @@ const LOGGED_DAMAGE: [(&str, DamageCause); 14] = [
 #[derive(Clone, Debug, Default)]
 pub(super) struct Startup {
     /// The sizes of the data files that the server has measured.
-    sizes: BTreeMap<String, u64>,
+    sizes: LiteMap<String, u64>,
     /// The kind of the first data file from which the server has read.
     source: Option<DataSource>,
     /// The number of bytes that the server has cut from the append-only file.

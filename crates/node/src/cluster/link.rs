@@ -149,7 +149,9 @@ impl Cluster {
         let links = &mut self.links;
         if links.get(link).is_some() {
             links.unsent.remove(&link.slot);
-            links.unsent.extend((bytes > 0).then_some((link.slot, u32::try_from(bytes).unwrap_or(u32::MAX))));
+            if bytes > 0 {
+                links.unsent.insert(link.slot, u32::try_from(bytes).unwrap_or(u32::MAX));
+            }
         }
     }
 

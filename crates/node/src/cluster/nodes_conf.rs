@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
 
 use rcsim_protocol::nodes_conf::{CorruptConfig, Damage, SavedConfig, parse};
-use rcsim_protocol::{Behaviour, Change, Epoch, NodeFlags, NodeIx, Registry, Rule, Slot};
+use rcsim_protocol::{Behaviour, Change, Epoch, Gather, NodeFlags, NodeIx, Registry, Rule, Slot};
 
 pub use formed::{FormedFile, FormedLines};
 
@@ -201,7 +201,7 @@ impl NodesConfLine<'_> {
     /// Writes the migrating and importing slots in ascending order. A slot in both states is shown as migrating (NC-3).
     fn open_slots(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (migrating, importing) = (&self.cluster.slots.migrating, &self.cluster.slots.importing);
-        let open: BTreeSet<&Slot> = migrating.keys().chain(importing.keys()).collect();
+        let open: BTreeSet<&Slot> = migrating.keys().chain(importing.keys()).gather();
         open.into_iter().try_for_each(|slot| match (migrating.get(slot), importing.get(slot)) {
             (Some(target), _) => write!(f, " [{slot}->-{}]", self.registry.id(*target)),
             (None, Some(source)) => write!(f, " [{slot}-<-{}]", self.registry.id(*source)),

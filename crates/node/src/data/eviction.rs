@@ -132,7 +132,8 @@ impl Data {
         let mut below = |bound| cx.chance.below(bound);
         let mut databases = self.keyspace.database_ids();
         if matches!(policy, AllkeysRandom | VolatileRandom) {
-            databases.sort_by_key(|database| *database < self.eviction.next_database);
+            let passed = databases.partition_point(|database| *database < self.eviction.next_database);
+            databases.rotate_left(passed);
             return databases.into_iter().find_map(|database| {
                 self.select(database);
                 self.eviction.next_database = DatabaseId(database.0 + 1);

@@ -19,7 +19,7 @@ use indexmap::{IndexMap, IndexSet};
 pub use rcsim_formats::value::*;
 use rcsim_observe::KeyState;
 use rcsim_protocol::key_hash::KeyHash;
-use rcsim_protocol::{Slot, key_slot};
+use rcsim_protocol::{Gather, Slot, key_slot};
 
 pub(crate) use self::draw::{Among, sample_distinct_indexes};
 pub(crate) use self::journal::KeyChange;
@@ -315,7 +315,7 @@ impl Keyspace {
         let selected = self.id;
         let mut databases = take(&mut other.others);
         databases.insert(other.id, other);
-        let ids: BTreeSet<_> = self.database_ids().into_iter().chain(databases.keys().copied()).collect();
+        let ids: BTreeSet<_> = self.database_ids().into_iter().chain(databases.keys().copied()).gather();
         for id in ids {
             self.select(id);
             self.replace_keys(databases.remove(&id).unwrap_or_default());

@@ -5,7 +5,7 @@ use rcsim_devices::{Disk, DiskFault, DiskFaultId, PowerLoss, WallClock};
 use rcsim_engine::{Nanos, Span, Stream, Streams};
 use rcsim_node::{Chance, ConnectionId, Files};
 use rcsim_observe::{CrashReport, Process};
-use rcsim_protocol::{Behaviour, Reply, Settings};
+use rcsim_protocol::{Behaviour, Gather, Reply, Settings};
 use rcsim_scenario::DiskContents;
 
 use super::config_volume::ConfigVolume;
@@ -256,7 +256,7 @@ impl Machine {
     /// Copies all files from the disk, as a starting process would read them.
     pub(crate) fn read_all_files(&self) -> Files {
         let names = self.disk.names();
-        names.filter_map(|name| Some((name.to_owned(), self.disk.read(name)?.to_vec()))).collect()
+        names.filter_map(|name| Some((name.to_owned(), self.disk.read(name)?.to_vec()))).gather()
     }
 
     /// Puts a nodes.conf on the disk, already synced.

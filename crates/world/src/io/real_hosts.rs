@@ -103,7 +103,9 @@ impl RealHosts {
 
     pub(crate) fn set_unread_bytes(&mut self, conn: ConnId, bytes: u64) {
         self.unread_bytes.remove(&conn);
-        self.unread_bytes.extend((bytes > 0).then_some((conn, bytes)));
+        if bytes > 0 {
+            self.unread_bytes.insert(conn, bytes);
+        }
     }
 }
 

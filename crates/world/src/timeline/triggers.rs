@@ -25,9 +25,9 @@ pub(crate) struct Triggers {
     /// The entries that must come after other entries and have not been scheduled yet, by timeline index.
     followers: BTreeMap<u32, Follower>,
     /// For each entry that has not run yet, the entries that must come after it, in ascending order.
-    followers_by_predecessor: BTreeMap<usize, Vec<u32>>,
+    followers_by_predecessor: LiteMap<usize, Vec<u32>>,
     /// The same for the entries that must come after the end of an entry.
-    followers_by_ending: BTreeMap<usize, Vec<u32>>,
+    followers_by_ending: LiteMap<usize, Vec<u32>>,
     /// The `stop` entries whose end others wait for, each with the nodes whose process has not exited yet.
     stopping: Vec<(usize, Vec<Place>)>,
 }

@@ -1,7 +1,6 @@
 //! Tracks slots that a Redis target imported while it had too few replicas to accept writes: the evidence for W-X-36.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_observe::reason::{SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, Loss, NodeView, Place, Process, Record, WorldView};
 use rcsim_protocol::{SlotSet, key_slot};
@@ -15,9 +14,9 @@ pub(super) struct RefusedImports {
     /// The target and the slots of each such import.
     imports: Vec<(Place, SlotSet)>,
     /// The slots of each target's import in flight. A Redis node runs one import at a time (DV-60).
-    in_flight: BTreeMap<Place, SlotSet>,
+    in_flight: LiteMap<Place, SlotSet>,
     /// When each node was last paused, in ns.
-    paused_ns: BTreeMap<Place, u64>,
+    paused_ns: LiteMap<Place, u64>,
 }
 
 impl RefusedImports {
@@ -59,7 +58,7 @@ impl RefusedImports {
 }
 
 /// Whether a master that has the weakness is connected to fewer good replicas than `min-replicas-to-write`.
-fn refuses_writes(target: Place, paused_ns: &BTreeMap<Place, u64>, world: &dyn WorldView) -> bool {
+fn refuses_writes(target: Place, paused_ns: &LiteMap<Place, u64>, world: &dyn WorldView) -> bool {
     let Some(node) = world.node(target).filter(|node| master_of(*node).is_none()) else { return false };
     let lacks_replicas =
         node.lacks_good_replicas().unwrap_or_else(|| seems_to_lack_replicas(target, node, paused_ns, world));
@@ -70,7 +69,7 @@ fn refuses_writes(target: Place, paused_ns: &BTreeMap<Place, u64>, world: &dyn W
 fn seems_to_lack_replicas(
     target: Place,
     node: &dyn NodeView,
-    paused_ns: &BTreeMap<Place, u64>,
+    paused_ns: &LiteMap<Place, u64>,
     world: &dyn WorldView,
 ) -> bool {
     // The last ACK of a paused replica may be a second older than its pause (RP-14, RP-23).

@@ -18,7 +18,7 @@ pub(super) struct LinkAges {
 impl LinkAges {
     pub(super) fn begin(&mut self, scene: Scene<'_>) {
         let linked = scene.all_running().filter(|(_, node)| node.replication_up());
-        self.up_ns = linked.map(|(place, _)| (place, scene.local_ns(place))).collect();
+        linked.for_each(|(place, _)| _ = self.up_ns.insert(place, scene.local_ns(place)));
     }
 
     pub(super) fn observe(&mut self, place: Place, event: &Event, scene: Scene<'_>) {

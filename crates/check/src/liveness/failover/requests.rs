@@ -1,8 +1,9 @@
 //! Tracks vote requests and those that were refused because the voter had already voted: the evidence for W-EL-06,
 //! W-EL-07 and W-X-21.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use rcsim_protocol::{Change, Epoch, Gather, NodeIx, Version};
 
 use crate::known;
@@ -16,7 +17,7 @@ struct VoteRequest {
 
 /// The vote requests, by candidate and epoch.
 #[derive(Clone, Default)]
-pub(super) struct VoteRequests(BTreeMap<(NodeIx, Epoch), VoteRequest>);
+pub(super) struct VoteRequests(LiteMap<(NodeIx, Epoch), VoteRequest>);
 
 impl VoteRequests {
     pub(super) fn note(&mut self, candidate: NodeIx, epoch: Epoch, at_ns: u64, version: Version) {
@@ -25,8 +26,7 @@ impl VoteRequests {
 
     /// Notes that a voter refused the candidate's last request because it had already voted.
     pub(super) fn note_refusal(&mut self, candidate: NodeIx) {
-        let of_candidate = (candidate, Epoch::ZERO)..=(candidate, Epoch(u64::MAX));
-        if let Some((_, last)) = self.0.range_mut(of_candidate).next_back() {
+        if let Some((_, last)) = self.0.iter_mut().rfind(|((node, _), _)| *node == candidate) {
             last.outvoted = true;
         }
     }

@@ -39,13 +39,13 @@ impl SavedViews {
             // A server binary may have read packets before it shows its start.
             Event::ConfigSaved { .. } => {
                 let node = node.filter(|node| !node.is_binary());
-                self.views.extend(node.map(|node| (place, SavedView::of(place, node, scene))))
+                node.and_then(|node| self.views.insert(place, SavedView::of(place, node, scene)));
             }
             Event::Paused => self.drop_incomplete(place, scene),
             Event::Crashed => {
                 self.drop_incomplete(place, scene);
                 self.left_behind.remove(&place);
-                self.left_behind.extend(self.views.remove(&place).map(|saved| (place, saved)));
+                self.views.remove(&place).and_then(|saved| self.left_behind.insert(place, saved));
             }
             Event::PoweredOff | Event::Exited { .. } => {
                 self.views.remove(&place);

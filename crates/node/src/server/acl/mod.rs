@@ -55,12 +55,8 @@ impl Acl {
     /// # Errors
     /// The invalid `user` line, and the reason.
     pub(crate) fn new(settings: &Settings, version: Version) -> Result<Acl, String> {
-        let mut acl = Acl {
-            users: LiteMap::from_iter([(DEFAULT.into(), User::default_user(&settings.requirepass, version))]),
-            is_open: true,
-            version,
-            log: AclLog::default(),
-        };
+        let mut acl = Acl { users: LiteMap::new(), is_open: true, version, log: AclLog::default() };
+        acl.users.insert(DEFAULT.into(), User::default_user(&settings.requirepass, version));
         for line in &settings.user.0 {
             let mut words = line.split_ascii_whitespace();
             let name = words.next().unwrap_or_default();

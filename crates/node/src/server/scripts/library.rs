@@ -56,7 +56,7 @@ pub(super) fn read(text: &[u8], version: Version) -> Result<(Compiled, LiteMap<S
     let registrations = Registrations::default();
     let loaded = interpreter.lua.scope(|scope| load(&interpreter, &compiled, scope, &registrations));
     let functions = loaded.map_err(failed)??.into_iter().map(|(name, (registered, _))| (name, registered));
-    Ok((compiled, functions.collect()))
+    Ok((compiled, LiteMap::from_sorted_store_unchecked(functions.collect())))
 }
 
 /// Calls a function of an already compiled library.

@@ -2,9 +2,9 @@
 //!
 //! Rules: CM-38, DV-95.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use litemap::LiteMap;
 use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::Class;
@@ -46,7 +46,7 @@ enum Condition {
 #[derive(Debug)]
 pub(super) struct ClientFilter {
     /// Each condition by the name of its option, so that a repeated option replaces the earlier one.
-    conditions: BTreeMap<String, Condition>,
+    conditions: LiteMap<String, Condition>,
     /// SKIPME: the calling client never matches.
     skips_caller: bool,
 }
@@ -68,10 +68,9 @@ fn is_negated(option: &str) -> bool {
 impl ClientFilter {
     /// The filter of the old form, `CLIENT KILL ip:port`.
     pub(super) fn for_address(remote: String) -> ClientFilter {
-        ClientFilter {
-            conditions: [("ADDR".to_owned(), Condition::Remote(remote))].into(),
-            skips_caller: false,
-        }
+        let mut conditions = LiteMap::new();
+        conditions.insert("ADDR".to_owned(), Condition::Remote(remote));
+        ClientFilter { conditions, skips_caller: false }
     }
 
     /// Whether the replication link to the master at `address` matches. That client has no user and no name, and its ID,
@@ -99,7 +98,7 @@ impl Server {
         command: &Command,
         skips_caller: bool,
     ) -> Result<ClientFilter, Reply> {
-        let mut filter = ClientFilter { conditions: BTreeMap::new(), skips_caller };
+        let mut filter = ClientFilter { conditions: LiteMap::new(), skips_caller };
         let mut index = 2;
         while index < command.len() {
             let (option, value) = (text(command, index).to_ascii_uppercase(), index + 1);
