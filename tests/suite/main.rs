@@ -86,7 +86,7 @@ mod real_server;
 mod real_servers;
 mod recorded;
 mod recorded_state;
-#[cfg(feature = "redis-rs")]
+#[cfg(feature = "slow-tests")]
 mod redis_rs;
 #[path = "../compatibility/surface/mod.rs"]
 mod released_api;

@@ -22,6 +22,7 @@
 mod ablating;
 mod asking;
 mod binary;
+#[cfg(feature = "slow-tests")]
 #[path = "../../../../tests/compatibility/command_line.rs"]
 mod compatibility;
 mod compose_projects;
