@@ -77,15 +77,6 @@ impl WallClock {
     pub fn error_ns(&self, now: Nanos) -> i64 {
         self.wall_ns(now).saturating_sub(Self::new(0).wall_ns(now))
     }
-
-    /// The virtual time that passes while this clock counts `local`: the true duration of a timer. A clock that
-    /// stands still never gets there ([`Span::MAX`]).
-    pub fn true_span(&self, local: Span) -> Span {
-        match MILLION + i128::from(self.drift_ppm) {
-            0 => Span::MAX,
-            rate => Span(u64::try_from(i128::from(local.0) * MILLION / rate).unwrap_or(u64::MAX)),
-        }
-    }
 }
 
 impl Default for WallClock {
@@ -126,13 +117,9 @@ mod tests {
     }
 
     #[test]
-    fn a_timer_set_by_a_fast_clock_is_short() {
+    fn the_slowest_clock_stands_still() {
         let mut clock = WallClock::default();
-        assert_eq!(clock.true_span(Span::from_secs(1)), Span::from_secs(1));
-        clock.set_drift(Nanos::ZERO, 250_000);
-        assert_eq!(clock.true_span(Span::from_secs(1)), Span::from_millis(800));
         clock.set_drift(Nanos::ZERO, i32::MIN);
         assert_eq!(clock.wall_ms(Nanos::from_secs(5)), WallClock::START_MS);
-        assert_eq!(clock.true_span(Span(1)), Span::MAX);
     }
 }

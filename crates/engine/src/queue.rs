@@ -162,11 +162,6 @@ impl<E> EventQueue<E> {
         self.len == 0
     }
 
-    /// The number of pushes so far, which is the next sequence number.
-    pub fn pushed(&self) -> u64 {
-        self.pushed
-    }
-
     /// All events with their times, in no particular order.
     pub fn pending(&self) -> impl Iterator<Item = (Nanos, u64, &E)> {
         self.slab

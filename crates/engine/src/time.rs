@@ -8,7 +8,6 @@ use std::ops::{Add, AddAssign, Sub};
 
 pub use rcsim_protocol::Span;
 
-const PER_MICRO: u64 = 1_000;
 const PER_MILLI: u64 = 1_000_000;
 const PER_SECOND: u64 = 1_000_000_000;
 
@@ -32,19 +31,9 @@ impl Nanos {
         Self(millis.saturating_mul(PER_MILLI))
     }
 
-    /// The time `micros` microseconds after the start.
-    pub const fn from_micros(micros: u64) -> Self {
-        Self(micros.saturating_mul(PER_MICRO))
-    }
-
     /// Whole milliseconds since the start, rounded down.
     pub const fn as_millis(self) -> u64 {
         self.0 / PER_MILLI
-    }
-
-    /// Whole microseconds since the start, rounded down.
-    pub const fn as_micros(self) -> u64 {
-        self.0 / PER_MICRO
     }
 
     /// The duration since `earlier`; zero if that is in the future.

@@ -26,9 +26,6 @@ struct Seen {
     states: BTreeSet<CoverageState>,
 }
 
-/// An event with its reason, and a state.
-pub type Situation = (String, CoverageState);
-
 impl rcsim_observe::Observer for Coverage {
     fn record(&mut self, record: &Record, view: &dyn WorldView) {
         self.observe(record, view);

@@ -28,5 +28,5 @@ pub use dump::{RestoreError, dump, dump_functions, restore, restore_functions};
 pub use error::{RdbError, RdbFault};
 pub use load::{Loaded, LoadedKey, load, load_any};
 pub use lzf::expand;
-pub use save::{RecordRef, encoded_len, save};
+pub use save::{RecordRef, save};
 pub use writer::RdbOptions;

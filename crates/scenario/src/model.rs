@@ -48,7 +48,7 @@ pub use rollout::{Readiness, ReadinessProbe, ReadyState, Rollout, RolloutAddress
 pub(crate) use script::shell_quoted;
 pub use script::{LATE_LOOKUP, NODE_VARIABLE, SERVERS, Script, ScriptError};
 pub use server_call::{
-    AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, ServerCall, StartingServers, TOOL_VARIABLE, absolute,
+    AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, ServerCall, StartingServers, TOOL_VARIABLE,
 };
 pub use target::{SlotRef, Target};
 pub use timeline::{Awaited, Entry, When};

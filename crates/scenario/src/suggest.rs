@@ -1,5 +1,7 @@
 //! "Did you mean": the known word that is nearest to a misspelt one.
 
+use rcsim_protocol::phrases::enumerated;
+
 /// Longer words get no suggestion, in bytes.
 const LONGEST_WORD: usize = 200;
 
@@ -30,16 +32,11 @@ fn nearest_of<'a>(word: &str, known: &mut dyn Iterator<Item = &'a str>) -> Optio
 
 /// The words in quotes, joined by commas and a last "or".
 pub fn alternatives<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
-    alternatives_of(&mut words.into_iter())
-}
-
-fn alternatives_of(words: &mut dyn Iterator<Item = &str>) -> String {
-    let quoted: Vec<String> = words.map(|word| format!("\"{word}\"")).collect();
-    match quoted.split_last() {
-        None => "nothing".to_owned(),
-        Some((last, [])) => last.clone(),
-        Some((last, rest)) => format!("{} or {last}", rest.join(", ")),
+    let mut quoted = Vec::new();
+    for word in words {
+        quoted.push(format!("\"{word}\""));
     }
+    if quoted.is_empty() { "nothing".to_owned() } else { enumerated(&quoted, "or") }
 }
 
 #[cfg(test)]

@@ -107,16 +107,7 @@ impl Interpreter {
     }
 
     pub(crate) fn absolute(&self, path: &str) -> String {
-        let start = if path.starts_with('/') { "" } else { self.folder.as_str() };
-        let mut parts: Vec<&str> = Vec::new();
-        for part in start.split('/').chain(path.split('/')) {
-            match part {
-                "" | "." => (),
-                ".." => _ = parts.pop(),
-                part => parts.push(part),
-            }
-        }
-        format!("/{}", parts.join("/"))
+        absolute(&self.folder, path)
     }
 
     /// The machine's knowledge of a folder, unless a script has removed the folder.
@@ -226,4 +217,18 @@ impl Interpreter {
         }
         Ok(names.into_iter().collect())
     }
+}
+
+/// The absolute path, without `.` and `..`, of a path that is named in this folder.
+pub fn absolute(folder: &str, path: &str) -> String {
+    let before = if path.starts_with('/') { "" } else { folder };
+    let mut parts = Vec::new();
+    for part in before.split('/').chain(path.split('/')) {
+        match part {
+            "" | "." => (),
+            ".." => _ = parts.pop(),
+            part => parts.push(part),
+        }
+    }
+    format!("/{}", parts.join("/"))
 }

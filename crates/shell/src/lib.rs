@@ -48,6 +48,7 @@ mod word_parser;
 mod tests;
 
 pub use calls::{OPEN_INPUT_VARIABLE, is_program_name};
+pub use files::absolute;
 pub use interpreter::Interpreter;
 pub use machine::{Call, DETACHED, Dialect, Ending, Folder, Machine, RunningCall, STAYS, Signal, Writer};
 pub use parser::{SyntaxError, parse};

@@ -1,5 +1,7 @@
 //! The URI after `redis-cli -u`: `redis://user:password@host:port/database`, where every part is optional.
 
+use rcsim_protocol::arguments::percent_decoded;
+
 use super::arguments::ConnectionOptions;
 use super::listing::{number_in, port_in};
 
@@ -24,16 +26,4 @@ pub(crate) fn apply(rest: &str, options: &mut ConnectionOptions) {
     if !database.is_empty() {
         options.database = number_in(database);
     }
-}
-
-fn percent_decoded(text: &str) -> String {
-    let mut parts = text.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        match part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(byte) => bytes.extend([byte].into_iter().chain(part[2..].bytes())),
-            None => bytes.extend([b'%'].into_iter().chain(part.bytes())),
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
 }

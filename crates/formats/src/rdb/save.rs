@@ -29,27 +29,11 @@ where
 {
     let mut writer = RdbWriter::new(aux.made_by, options);
     write_head(&mut writer, aux, functions);
-    write_records(&mut writer, records.into_iter(), |_| {});
+    write_records(&mut writer, records.into_iter());
     writer.byte(opcode::END);
     let sum = checksum(&writer.out);
     writer.out.extend(sum.to_le_bytes());
     writer.out
-}
-
-/// The exact size of the RDB file that [`save`] would write, computed without holding it in memory.
-pub fn encoded_len<'a, R>(aux: &Aux, functions: &Functions, records: R, options: impl Into<RdbOptions>) -> u64
-where
-    R: IntoIterator<Item = RecordRef<'a>>,
-    R::IntoIter: Clone,
-{
-    let mut writer = RdbWriter::new(aux.made_by, options);
-    write_head(&mut writer, aux, functions);
-    let mut length = 0;
-    write_records(&mut writer, records.into_iter(), |written| {
-        length += written.len();
-        written.clear();
-    });
-    (length + writer.out.len() + 1 + 8) as u64
 }
 
 /// Writes everything before the keys.
@@ -77,11 +61,7 @@ fn write_head(writer: &mut RdbWriter, aux: &Aux, functions: &Functions) {
 }
 
 /// Writes the keys, with SELECTDB before the first key of each database. `after_each` sees the output so far.
-fn write_records<'a>(
-    writer: &mut RdbWriter,
-    mut records: impl Iterator<Item = RecordRef<'a>> + Clone,
-    mut after_each: impl FnMut(&mut Vec<u8>),
-) {
+fn write_records<'a>(writer: &mut RdbWriter, mut records: impl Iterator<Item = RecordRef<'a>> + Clone) {
     let mut selected = None;
     while let Some(record) = records.next() {
         if selected.replace(record.database) != Some(record.database) {
@@ -98,7 +78,6 @@ fn write_records<'a>(
             writer.length(expiring);
         }
         write_record(writer, record);
-        after_each(&mut writer.out);
     }
 }
 

@@ -164,7 +164,7 @@ impl Project<'_> {
                     && mounts::host_folder(&start.mounts, path)
                         .is_some_and(|folder| !import.surroundings.exists(folder))
             };
-            if [rcsim_scenario::absolute(&data, log), data]
+            if [rcsim_shell::absolute(&data, log), data]
                 .iter()
                 .any(|path| is_closed(path) && is_missing(path))
             {

@@ -223,7 +223,7 @@ fn check_volumes(project: &Project<'_>, import: &mut Import<'_>) {
     for node in &project.nodes {
         let container = &project.containers[node.container];
         let folder = data_folder(node);
-        let file = rcsim_scenario::absolute(&folder, &node.configured.settings.cluster_config_file);
+        let file = rcsim_shell::absolute(&folder, &node.configured.settings.cluster_config_file);
         let kept = mounts::kept(&container.start.mounts, &file);
         let (volume, place) = match kept {
             Some((volume, place)) => (volume.to_owned(), place),

@@ -540,8 +540,8 @@ fn check_tls(configured: &mut Configured, at: ServerStart<'_>, import: &mut Impo
     }
     for name in ["tls-cert-file", "tls-key-file", "tls-ca-cert-file"] {
         let Some(place) = configured.origin.get(name) else { continue };
-        let folder = rcsim_scenario::absolute(&at.server.folder, &configured.settings.dir);
-        let path = &rcsim_scenario::absolute(&folder, &configured.settings.get(name).unwrap_or_default());
+        let folder = rcsim_shell::absolute(&at.server.folder, &configured.settings.dir);
+        let path = &rcsim_shell::absolute(&folder, &configured.settings.get(name).unwrap_or_default());
         if at.server.files.contains_key(path) || at.may_be_prepared(path) || at.may_be_in_image(path) {
             import.note("the TLS certificates are assumed to be there when the servers start".to_owned());
             continue;

@@ -347,7 +347,7 @@ fn check_restart(
     container: &Container<'_>,
     import: &mut Import<'_>,
 ) {
-    let folder = rcsim_scenario::absolute(&started.folder, &configured.settings.dir);
+    let folder = rcsim_shell::absolute(&started.folder, &configured.settings.dir);
     let is_same = match before {
         Some(node) => {
             configured.settings.cluster_enabled

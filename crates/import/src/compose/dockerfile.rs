@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use rcsim_protocol::{Gather, SharedSort};
-use rcsim_scenario::{absolute, code};
+use rcsim_scenario::code;
+use rcsim_shell::absolute;
 
 use super::mounts::{self, Mount};
 use super::rehearsal::{Stage, StageNetwork, rehearse};

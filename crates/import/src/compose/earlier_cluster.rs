@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use rcsim_protocol::nodes_conf::{self, SavedNode};
 use rcsim_protocol::{Gather, NodeFlags, NodeId};
-use rcsim_scenario::{absolute, code};
+use rcsim_scenario::code;
+use rcsim_shell::absolute;
 
 use super::container::{Container, ContainerServer, Project};
 use super::creation::{self, NodeCommands};

@@ -1,7 +1,7 @@
 //! The command of a container that is no ready-made cluster: a server, or a script.
 
-use rcsim_scenario::{SERVERS, absolute, code};
-use rcsim_shell::Dialect;
+use rcsim_scenario::{SERVERS, code};
+use rcsim_shell::{Dialect, absolute};
 
 use super::image::{ContainerStart, ImageKind, StartScript, is_before_redis_5, names_redis};
 use super::mounts::{self, MountedFile};

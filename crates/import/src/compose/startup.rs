@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use rcsim_protocol::Change;
-use rcsim_scenario::{CliCall, TextRange, absolute, code, host_and_port, is_local};
-use rcsim_shell::Folder;
+use rcsim_scenario::{CliCall, TextRange, code, host_and_port, is_local};
+use rcsim_shell::{Folder, absolute};
 
 use super::container::{Container, ContainerServer, Project};
 use super::image::{self, ImageKind};

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use rcsim_protocol::Gather;
+use rcsim_protocol::arguments::percent_decoded;
 use rcsim_scenario::Diagnostics;
 
 use self::scan::scan;
@@ -217,17 +218,4 @@ fn occurrence_at(text: &str, start: usize, password: &str) -> Option<Occurrence>
         };
     }
     Some(Occurrence { at: start..text.len() - rest.len(), quotes })
-}
-
-/// The text with the `%XX` of a URL decoded.
-pub(crate) fn percent_decoded(text: &str) -> String {
-    let mut parts = text.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        match part.get(..2).and_then(|code| u8::from_str_radix(code, 16).ok()) {
-            Some(byte) => bytes.extend([byte].iter().chain(&part.as_bytes()[2..])),
-            None => bytes.extend(b"%".iter().chain(part.as_bytes())),
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
 }

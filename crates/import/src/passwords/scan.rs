@@ -6,8 +6,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use rcsim_protocol::SharedSort;
+use rcsim_protocol::arguments::percent_decoded;
 
-use super::{is_password_setting, percent_decoded};
+use super::is_password_setting;
 
 /// Programs whose option `-a` is no password.
 const OTHER_PROGRAMS: [&str; 19] = [

@@ -1,9 +1,7 @@
 //! Snapshots and DUMP payloads.
 
 use proptest::prelude::*;
-use rcsim_formats::rdb::{
-    Aux, Loaded, LoadedKey, RdbFault, RecordRef, dump, encoded_len, load, restore, save,
-};
+use rcsim_formats::rdb::{Aux, Loaded, LoadedKey, RdbFault, RecordRef, dump, load, restore, save};
 use rcsim_formats::value::{Bytes, DatabaseId, Functions, ListValue, Value};
 use rcsim_protocol::Version;
 
@@ -97,11 +95,6 @@ fn what_a_server_saved_is_loaded_and_saved_again_to_the_same_decompressed_bytes(
         assert_eq!(loaded.length, file.len(), "{name}");
         let ours = save(&loaded.aux, &loaded.functions, refs(&loaded.records), true);
         assert!(decompressed(&ours) == decompressed(file), "{name}");
-        assert_eq!(
-            encoded_len(&loaded.aux, &loaded.functions, refs(&loaded.records), true),
-            ours.len() as u64,
-            "{name}"
-        );
     }
 }
 
@@ -202,7 +195,6 @@ proptest! {
         let aux = Aux { made_by: Version::Redis70, created_s: 1_700_000_000, used_memory: 1 << 20, aof_base: true, ..Aux::default() };
         let functions = Functions::default();
         let file = save(&aux, &functions, refs(&records), compression);
-        prop_assert_eq!(encoded_len(&aux, &functions, refs(&records), compression), file.len() as u64);
         let length = file.len();
         prop_assert_eq!(load(&file, None, Version::Redis70), Ok(Loaded { aux, functions, records, expired: Vec::new(), length }));
     }

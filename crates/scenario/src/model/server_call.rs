@@ -3,7 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 
 use rcsim_protocol::settings::file::lines_of_arguments;
-use rcsim_shell::Call;
+use rcsim_shell::{Call, absolute};
 
 use super::SERVERS;
 
@@ -166,18 +166,4 @@ impl StartingServers {
             call.write(&absolute(&server.folder, &server.nodes_file), &text);
         }
     }
-}
-
-/// The absolute path, without `.` and `..`, of a path that is named in this folder.
-pub fn absolute(folder: &str, path: &str) -> String {
-    let before = if path.starts_with('/') { "" } else { folder };
-    let mut parts = Vec::new();
-    for part in before.split('/').chain(path.split('/')) {
-        match part {
-            "" | "." => (),
-            ".." => _ = parts.pop(),
-            part => parts.push(part),
-        }
-    }
-    format!("/{}", parts.join("/"))
 }

@@ -9,6 +9,7 @@ use crate::command_table::key_places::{KeyPlaces, NONE, one_at};
 use crate::command_table::{Declaration, data};
 use crate::data::keyspace::{ConsumerGroup, EntryId, Producers, StreamValue};
 use crate::text::arguments::{ReplyResult, required_integer, subcommand_syntax_error, word};
+use crate::text::map_reply;
 use crate::text::wording::help;
 
 /// The subcommands of XINFO.
@@ -31,10 +32,6 @@ const HELP: &[&str] = &[
     "STREAM <key> [FULL [COUNT <count>]",
     "    Length, IDs, and the first and last entry. FULL lists entries and groups too.",
 ];
-
-fn map_reply(pairs: Vec<(&str, Reply)>) -> Reply {
-    Reply::Map(pairs.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
-}
 
 fn integer_reply(number: usize) -> Reply {
     Reply::Integer(number as i64)

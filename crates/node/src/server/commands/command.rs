@@ -13,6 +13,7 @@ use crate::command_table::key_places::{KeyBegin, KeyExtent, KeyPlaces, KeySpec, 
 use crate::command_table::{CommandTable, Declaration};
 use crate::server::Server;
 use crate::text::arguments::{ReplyResult, syntax_error, text};
+use crate::text::map_reply;
 use crate::text::pattern::matches;
 use crate::text::wording::help;
 
@@ -176,34 +177,34 @@ fn describe_key_specs(known: &Declaration) -> Vec<Reply> {
     let part = |(place, spec): (usize, KeySpec)| {
         let begin = match spec.begin {
             KeyBegin::Index(index) => {
-                vec![("type", text("index")), ("spec", map(vec![("index", number(index))]))]
+                vec![("type", text("index")), ("spec", map_reply(vec![("index", number(index))]))]
             }
             KeyBegin::Keyword(keyword, from) => {
-                let spec = map(vec![("keyword", text(keyword)), ("startfrom", number(from))]);
+                let spec = map_reply(vec![("keyword", text(keyword)), ("startfrom", number(from))]);
                 vec![("type", text("keyword")), ("spec", spec)]
             }
-            KeyBegin::Unknown => vec![("type", text("unknown")), ("spec", map(Vec::new()))],
+            KeyBegin::Unknown => vec![("type", text("unknown")), ("spec", map_reply(Vec::new()))],
         };
         let extent = match spec.extent {
             KeyExtent::Range { last, step, limit } => {
                 let range = [("lastkey", last), ("keystep", step), ("limit", limit)];
-                let range = map(range.map(|(name, value)| (name, number(value))).into());
+                let range = map_reply(range.map(|(name, value)| (name, number(value))).into());
                 vec![("type", text("range")), ("spec", range)]
             }
             KeyExtent::Counted { step } => {
                 let count = [("keynumidx", 0), ("firstkey", 1), ("keystep", step)];
-                let count = map(count.map(|(name, value)| (name, number(value))).into());
+                let count = map_reply(count.map(|(name, value)| (name, number(value))).into());
                 vec![("type", text("keynum")), ("spec", count)]
             }
-            KeyExtent::Unknown => vec![("type", text("unknown")), ("spec", map(Vec::new()))],
+            KeyExtent::Unknown => vec![("type", text("unknown")), ("spec", map_reply(Vec::new()))],
         };
         let note = NOTES.iter().find(|(name, of, _)| (*name, *of) == (known.name, place));
         // The note of HGETEX explains a flag that Valkey does not give it.
         let note = note.filter(|_| known.name != "hgetex" || spec.uses.contains("update"));
         let mut told: Vec<_> = note.map(|(.., note)| ("notes", text(note))).into_iter().collect();
         told.push(("flags", Reply::Set(spec.uses.split(' ').map(status_reply).collect())));
-        told.extend([("begin_search", map(begin)), ("find_keys", map(extent))]);
-        map(told)
+        told.extend([("begin_search", map_reply(begin)), ("find_keys", map_reply(extent))]);
+        map_reply(told)
     };
     known.keys.specs().enumerate().map(part).collect()
 }
@@ -230,10 +231,6 @@ const MAY_READ: &str = "A read-only script may read any key that it is given";
 const SETS_EXPIRY: &str = "Setting or removing an expiry counts as a write";
 const SORTED_BY: &str =
     "BY and GET build key names from the elements, so only running the command reveals them";
-
-fn map(pairs: Vec<(&'static str, Reply)>) -> Reply {
-    Reply::Map(pairs.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
-}
 
 fn number(number: i8) -> Reply {
     Reply::Integer(i64::from(number))

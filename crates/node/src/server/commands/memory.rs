@@ -10,6 +10,7 @@ use crate::data::Data;
 use crate::data::keyspace::Keyspace;
 use crate::server::Server;
 use crate::text::arguments::{ReplyResult, required_integer, word};
+use crate::text::map_reply;
 
 pub(crate) const HELP: &[&str] = &[
     "MEMORY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
@@ -70,7 +71,7 @@ impl Server {
         for (name, own_keys) in &databases {
             let main = (used - startup - dataset) * own_keys / keys;
             let overhead = [("overhead.hashtable.main", main), ("overhead.hashtable.expires", 0)];
-            fields.push((name, map(overhead.map(|(name, value)| (name, integer(value))).into())));
+            fields.push((name, map_reply(overhead.map(|(name, value)| (name, integer(value))).into())));
         }
         let later = |name| self.has(Change::MemoryStatsShowTables).then(|| (name, integer(0)));
         fields.extend(
@@ -99,10 +100,6 @@ impl Server {
             ("fragmentation", one()),
             ("fragmentation.bytes", integer(0)),
         ]);
-        Ok(map(fields))
+        Ok(map_reply(fields))
     }
-}
-
-fn map(fields: Vec<(&str, Reply)>) -> Reply {
-    Reply::Map(fields.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
 }

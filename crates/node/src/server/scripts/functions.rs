@@ -19,6 +19,7 @@ use crate::data::keyspace::{Bytes, Functions};
 use crate::input::ConnectionId;
 use crate::server::Server;
 use crate::text::arguments::{ReplyResult, argument_for_error, integer, word};
+use crate::text::map_reply;
 use crate::text::pattern::matches;
 
 /// The description and flags with which a function was registered.
@@ -161,7 +162,7 @@ impl Server {
             if with_code {
                 fields.push(("library_code", Reply::bulk(text)));
             }
-            map(fields)
+            map_reply(fields)
         });
         Ok(Reply::Array(described.collect()))
     }
@@ -173,9 +174,11 @@ impl Server {
         }
         let known = &self.scripts.functions;
         let count = |count: usize| Reply::Integer(count as i64);
-        let engine =
-            map(vec![("libraries_count", count(known.of.len())), ("functions_count", count(known.len()))]);
-        Ok(map(vec![("running_script", running), ("engines", map(vec![("LUA", engine)]))]))
+        let engine = map_reply(vec![
+            ("libraries_count", count(known.of.len())),
+            ("functions_count", count(known.len())),
+        ]);
+        Ok(map_reply(vec![("running_script", running), ("engines", map_reply(vec![("LUA", engine)]))]))
     }
 
     /// Looks up the function of FCALL or FCALL_RO. The function does not run yet.
@@ -197,9 +200,5 @@ impl Server {
 fn describe_function((name, function): (&String, &Registered)) -> Reply {
     let description = function.description.as_ref().map_or(Reply::Null, Reply::bulk);
     let flags = function.flags.flag_names().map(Reply::simple).collect();
-    map(vec![("name", Reply::bulk(name)), ("description", description), ("flags", Reply::Set(flags))])
-}
-
-fn map(fields: Vec<(&str, Reply)>) -> Reply {
-    Reply::Map(fields.into_iter().map(|(name, value)| (Reply::bulk(name), value)).collect())
+    map_reply(vec![("name", Reply::bulk(name)), ("description", description), ("flags", Reply::Set(flags))])
 }
