@@ -9,6 +9,7 @@ use rcsim_runner::Options;
 use rcsim_scenario::Span;
 
 use crate::repository::read;
+use crate::slot_migrations::told;
 
 /// The ids of the transcript, and their nodes here.
 const CAST: [(&str, &str); 6] = [
@@ -161,23 +162,10 @@ fn run(timeline: &str, until: &str) -> Summary {
               {timeline}
             ], "until": "{until}" }}"#
     );
-    let scenario = rcsim_scenario::parse(&text, "check", &rcsim_runner::vocabulary());
-    let summary =
-        rcsim_runner::run(&scenario.unwrap_or_else(|errors| panic!("{errors}")), &Options::seeded(3));
+    let summary = rcsim_runner::run(&crate::committed::parse(&text, "check"), &Options::seeded(3));
     let findings: Vec<_> = summary.findings.iter().map(|finding| (&finding.id, &finding.text)).collect();
     assert!(findings.is_empty(), "{findings:#?}");
     summary
-}
-
-/// The stages and failures that a place told, in order.
-fn told(summary: &Summary, place: u32) -> Vec<&'static str> {
-    let here = summary.records.iter().filter(|record| record.place.is_some_and(|it| it.0 == place));
-    let word = |event: &Event| match event {
-        Event::SlotMigration { stage, .. } => Some(stage.word()),
-        Event::SlotMigrationFailed { why, .. } => Some(why.word()),
-        _ => None,
-    };
-    here.filter_map(|record| word(&record.event)).collect()
 }
 
 const SOURCE: [&str; 5] = ["started", "streaming", "paused", "granted", "succeeded"];

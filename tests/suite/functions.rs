@@ -26,9 +26,7 @@ fn cm_33_functions_go_where_the_data_go() {
             "timeline": [ {} ], "until": "60s" }}"#,
         timeline.concat().trim_end_matches(',')
     );
-    let scenario = rcsim_scenario::parse(&text, "check", &rcsim_runner::vocabulary());
-    let scenario = scenario.unwrap_or_else(|errors| panic!("{errors}"));
-    let summary = rcsim_runner::run(&scenario, &Options::seeded(3));
+    let summary = rcsim_runner::run(&crate::committed::parse(&text, "check"), &Options::seeded(3));
     let findings: Vec<_> = summary.findings.iter().map(|finding| (&finding.id, &finding.text)).collect();
     assert!(findings.is_empty(), "{findings:#?}");
 }

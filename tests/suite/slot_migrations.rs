@@ -5,6 +5,8 @@
 use rcsim_observe::{Event, LossCause, Summary};
 use rcsim_runner::Options;
 
+use crate::versions::ask;
+
 /// Two masters with a replica each, and clients that write all the time, while `timeline` acts.
 fn run(timeline: &str, until: &str) -> Summary {
     let text = format!(
@@ -14,14 +16,7 @@ fn run(timeline: &str, until: &str) -> Summary {
             "clients": [ {{ "name": "c1", "keys": 2000, "rate": "1000/s" }} ],
             "timeline": [ {timeline} ], "until": "{until}" }}"#
     );
-    let scenario = rcsim_scenario::parse(&text, "check", &rcsim_runner::vocabulary());
-    rcsim_runner::run(&scenario.unwrap_or_else(|errors| panic!("{errors}")), &Options::seeded(3))
-}
-
-fn ask(at: &str, node: &str, argv: &str, reply: &str) -> String {
-    let words: Vec<String> = argv.split(' ').map(|word| format!("\"{word}\"")).collect();
-    let argv = words.join(", ");
-    format!(r#"{{ "at": "{at}", "command": {{ "node": "{node}", "argv": [{argv}] }}, "reply": {reply} }}"#)
+    rcsim_runner::run(&crate::committed::parse(&text, "check"), &Options::seeded(3))
 }
 
 fn move_to(target: &str) -> String {
@@ -30,7 +25,7 @@ fn move_to(target: &str) -> String {
 }
 
 /// The stages and failures that a place told, in order.
-fn told(summary: &Summary, place: u32) -> Vec<&'static str> {
+pub(crate) fn told(summary: &Summary, place: u32) -> Vec<&'static str> {
     let here = summary.records.iter().filter(|record| record.place.is_some_and(|it| it.0 == place));
     let word = |event: &Event| match event {
         Event::SlotMigration { stage, .. } => Some(stage.word()),

@@ -37,7 +37,7 @@ fn holds(version: Version, cluster: &str, rest: &str) -> bool {
     broken.is_empty()
 }
 
-fn all() -> impl Iterator<Item = Version> {
+pub(crate) fn all() -> impl Iterator<Item = Version> {
     Version::ALL.iter().map(|(version, ..)| *version)
 }
 
@@ -165,7 +165,7 @@ fn a_failover_takes_as_long_as_the_delays_of_the_version_say() {
 }
 
 /// One command that n1 gets, with its reply.
-fn ask(at: &str, node: &str, argv: &str, reply: &str) -> String {
+pub(crate) fn ask(at: &str, node: &str, argv: &str, reply: &str) -> String {
     let words: Vec<String> = argv.split(' ').map(|word| format!("\"{word}\"")).collect();
     let argv = words.join(", ");
     format!(r#"{{ "at": "{at}", "command": {{ "node": "{node}", "argv": [{argv}] }}, "reply": {reply} }}"#)

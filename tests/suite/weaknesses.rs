@@ -6,10 +6,7 @@ use rcsim_runner::{Keep, Options};
 
 use crate::committed::{RUNS, SCENARIOS};
 use crate::repository::read;
-
-fn versions() -> impl Iterator<Item = Version> {
-    Version::ALL.iter().map(|(version, ..)| *version)
-}
+use crate::versions;
 
 /// Runs a scenario with some of its values replaced.
 fn run(text: &str, set: &[(&str, &str)], seed: u64) -> Summary {
@@ -36,7 +33,7 @@ fn moved_replica() -> String {
 
 #[test]
 fn the_same_finding_has_the_name_of_its_version() {
-    for version in versions() {
+    for version in versions::all() {
         let expected = if version.family() == ServerFamily::Redis { "EL-03" } else { "X-25" };
         assert_eq!(names(&on(version, &moved_replica()), "S11"), [Some(expected)], "{version}");
     }
@@ -81,7 +78,7 @@ fn committed_scenarios_of_one_version_show_only_weaknesses_of_that_version() {
     let mut seen = 0;
     for (committed, summary) in SCENARIOS.iter().zip(&*RUNS) {
         let (version, text) = (committed.scenario.cluster.version, committed.scenario.to_json());
-        if versions().any(|other| other != version && text.contains(other.name())) {
+        if versions::all().any(|other| other != version && text.contains(other.name())) {
             continue;
         }
         for name in summary.findings.iter().filter_map(|finding| finding.known_as) {
@@ -106,7 +103,7 @@ fn dv_80_a_consumer_that_only_the_master_has_is_no_difference_in_the_data() {
         { "at": "2s", "command": { "node": "n1", "argv": ["XAUTOCLAIM", "b", "g", "sweeps", "0", "0"] } },
         { "at": "3s", "sh": "redis-cli -h n1 XINFO CONSUMERS b g | grep -c '^name$'", "as": "count" }
     ], "until": "5s" }"#;
-    for version in versions() {
+    for version in versions::all() {
         let summary = on(version, text);
         assert_eq!(summary.findings, [], "{version}");
         // As on real servers.
@@ -121,7 +118,7 @@ fn hs_5_the_gossip_of_a_meet_brings_no_strangers() {
         { "at": "1s", "command": { "node": "n2", "argv": ["CLUSTER", "MEET", "ip-of:e1", "6379"] } },
         { "at": "20s", "command": { "node": "e2", "argv": ["CLUSTER", "MEET", "ip-of:n3", "6379"] } }
     ], "until": "40s" }"#;
-    for version in versions() {
+    for version in versions::all() {
         assert_eq!(on(version, text).findings, [], "{version}");
     }
 }
@@ -143,7 +140,7 @@ fn wr_2_a_replica_that_lost_its_stream_asks_for_votes_at_offset_0() {
 #[test]
 fn x_26_all_versions_hand_over_to_an_empty_replica() {
     let text = read("scenarios/regressions/X-26-a-manual-failover-promotes-an-empty-replica.json");
-    for version in versions() {
+    for version in versions::all() {
         let summary = on(version, &text);
         assert_eq!(
             (names(&summary, "S20"), summary.verdict),

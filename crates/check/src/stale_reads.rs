@@ -151,21 +151,7 @@ mod tests {
     use rcsim_observe::{LossCause, Part, Place};
 
     use super::*;
-
-    fn operation(times: (u64, u64), kind: OperationKind, outcome: OperationOutcome) -> Operation {
-        Operation {
-            client: 0,
-            key: "k".into(),
-            kind,
-            invoked_ns: times.0,
-            ended_ns: times.1,
-            told_ns: times.1,
-            outcome,
-            answered_by: None,
-            replicas: None,
-            unanswered: false,
-        }
-    }
+    use crate::testing::operation;
 
     fn set(times: (u64, u64), number: u64) -> Operation {
         operation(times, OperationKind::Set(number), OperationOutcome::Written)

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_observe::reason::{BindCause, OpenCause, PromotionCause, SlotMark};
 use rcsim_observe::{
     BlindSpot, CrashReport, DataPoint, Event, EventKind, Fact, Finding, MovedSlots, NodeView, Observable,
-    Operation, PeerView, Place, Process, Record, StoredData, StoredValue, WorldView,
+    Operation, OperationKind, OperationOutcome, PeerView, Place, Process, Record, StoredData, StoredValue,
+    WorldView,
 };
 use rcsim_protocol::{
     AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, RuleSet, SLOT_COUNT, Settings, Slot, SlotSet,
@@ -567,4 +568,20 @@ pub(crate) fn moved(from: u32, to: u32, to_epoch: u64, abandoned: bool) -> Event
 pub(crate) fn role_seen(subject: u32, master: Option<u32>) -> Event {
     let (is_master, was_master) = (master.is_none(), master.is_some());
     Event::RoleSeen { node: node(subject), master: master.map(node), is_master, was_master }
+}
+
+/// An operation of the first client on the key `k`, invoked and ended at these times in ns.
+pub(crate) fn operation(times: (u64, u64), kind: OperationKind, outcome: OperationOutcome) -> Operation {
+    Operation {
+        client: 0,
+        key: "k".into(),
+        kind,
+        invoked_ns: times.0,
+        ended_ns: times.1,
+        told_ns: times.1,
+        outcome,
+        answered_by: None,
+        replicas: None,
+        unanswered: false,
+    }
 }

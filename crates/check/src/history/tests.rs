@@ -47,18 +47,7 @@ fn many_calls_without_an_answer_cost_little_where_they_are_alike() {
 }
 
 fn operation(client: u32, times: (u64, u64), kind: OperationKind, outcome: OperationOutcome) -> Operation {
-    Operation {
-        client,
-        key: "k".into(),
-        kind,
-        invoked_ns: times.0,
-        ended_ns: times.1,
-        told_ns: times.1,
-        outcome,
-        answered_by: None,
-        replicas: None,
-        unanswered: false,
-    }
+    Operation { client, ..crate::testing::operation(times, kind, outcome) }
 }
 
 fn incr(times: (u64, u64), told: i64) -> Operation {

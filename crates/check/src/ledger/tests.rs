@@ -7,7 +7,7 @@ use rcsim_observe::{Operation, OperationKind, OperationOutcome};
 use rcsim_protocol::Epoch;
 
 use super::*;
-use crate::testing::{FakeWorld, SECOND, moved_slots, node};
+use crate::testing::{FakeWorld, SECOND, moved_slots, node, operation};
 
 mod collections;
 mod disturbed;
@@ -35,17 +35,13 @@ impl LedgerBench {
     }
 
     fn acknowledge(&mut self, at_ns: u64, by: u32, kind: OperationKind, outcome: OperationOutcome) {
+        let unanswered = outcome == OperationOutcome::Unknown;
+        let plain = operation((at_ns, at_ns), kind, outcome);
         self.operations.push(Operation {
-            client: 0,
             key: KEY.into(),
-            kind,
-            invoked_ns: at_ns,
-            ended_ns: at_ns,
-            told_ns: at_ns,
-            outcome: outcome.clone(),
             answered_by: Some(Place(by)),
-            replicas: None,
-            unanswered: outcome == OperationOutcome::Unknown,
+            unanswered,
+            ..plain
         });
     }
 

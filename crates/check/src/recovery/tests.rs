@@ -7,7 +7,7 @@ use rcsim_observe::{OperationKind, OperationOutcome, Part, Process};
 use rcsim_protocol::Version;
 
 use super::*;
-use crate::testing::{FakeWorld, SECOND, node, promoted};
+use crate::testing::{FakeWorld, SECOND, node, operation, promoted};
 
 /// Three masters and three replicas with append-only files. The first master has acknowledged some writes.
 struct RecoveryBench {
@@ -41,18 +41,8 @@ impl RecoveryBench {
     }
 
     fn acknowledge(&mut self, at_ns: u64, kind: OperationKind, outcome: OperationOutcome) {
-        self.operations.push(Operation {
-            client: 0,
-            key: "a".into(),
-            kind,
-            invoked_ns: at_ns,
-            ended_ns: at_ns + 1,
-            told_ns: at_ns + 1,
-            outcome,
-            answered_by: Some(Place(0)),
-            replicas: None,
-            unanswered: false,
-        });
+        let plain = operation((at_ns, at_ns + 1), kind, outcome);
+        self.operations.push(Operation { key: "a".into(), answered_by: Some(Place(0)), ..plain });
     }
 
     fn append(&mut self, at_ns: u64, value: u64) {

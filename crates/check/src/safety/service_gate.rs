@@ -220,7 +220,7 @@ mod tests {
     use rcsim_observe::reason::DataSource;
 
     use super::*;
-    use crate::testing::{CheckBench, MS, SECOND, node};
+    use crate::testing::{CheckBench, MS, SECOND, node, operation};
 
     const MINORITY: Event = Event::StateFail { cause: StateCause::Minority { reachable: 1, needed: 2 } };
 
@@ -280,18 +280,9 @@ mod tests {
             bench.advance(SECOND);
             bench.event(0, MINORITY);
             bench.advance(SECOND);
-            let write = Operation {
-                client: 0,
-                key: "a".into(),
-                kind: OperationKind::Set(1),
-                invoked_ns: invoked_ms * MS,
-                ended_ns: 1002 * MS,
-                told_ns: 1002 * MS,
-                outcome: OperationOutcome::Written,
-                answered_by: Some(Place(0)),
-                replicas: None,
-                unanswered: false,
-            };
+            let set =
+                operation((invoked_ms * MS, 1002 * MS), OperationKind::Set(1), OperationOutcome::Written);
+            let write = Operation { key: "a".into(), answered_by: Some(Place(0)), ..set };
             bench.checks.observe_operations(&[write], &bench.world);
             bench.finish();
             assert_eq!(bench.broken("S22"), broken, "sent at {invoked_ms} ms");

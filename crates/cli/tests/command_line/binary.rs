@@ -1,7 +1,7 @@
 //! Runs the built binary.
 
 use std::io::{ErrorKind, Read, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use base64::Engine as _;
@@ -76,6 +76,20 @@ pub(crate) fn scratch(name: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name)
 }
 
+/// The same, with what an earlier test run left there removed.
+pub(crate) fn free_path(name: &str) -> PathBuf {
+    let path = scratch(name);
+    drop(std::fs::remove_dir_all(&path));
+    path
+}
+
+/// An empty folder at such a path.
+pub(crate) fn empty_folder(name: &str) -> PathBuf {
+    let path = free_path(name);
+    std::fs::create_dir_all(&path).expect("a scratch folder");
+    path
+}
+
 /// The run in a page that `--html` wrote.
 pub(crate) fn run_in(page: &str) -> serde_json::Value {
     data_in(page)["run"].clone()
@@ -88,4 +102,15 @@ pub(crate) fn data_in(page: &str) -> serde_json::Value {
     let mut text = String::new();
     flate2::read::DeflateDecoder::new(&*bytes).read_to_string(&mut text).expect("they are compressed text");
     serde_json::from_str(&text).expect("they are JSON")
+}
+
+/// A path as an argument.
+pub(crate) fn path(path: &Path) -> &str {
+    path.to_str().expect("a plain path")
+}
+
+/// Standard output, which must be one JSON object.
+pub(crate) fn object(ended: &CommandOutput) -> serde_json::Value {
+    serde_json::from_str(&ended.stdout)
+        .unwrap_or_else(|error| panic!("{error}\n{}\n{}", ended.stdout, ended.stderr))
 }

@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use crate::binary::{CommandOutput, command, run_in, scratch};
+use crate::binary::{CommandOutput, command, free_path, run_in};
 
 const MARKER: &str = "Marker7f3a";
 const WITH_PASSWORD: &str = "
@@ -25,8 +25,7 @@ services:
 
 /// A new folder with these files.
 fn project(name: &str, files: &[(&str, &str)]) -> PathBuf {
-    let folder = scratch(name);
-    let _ = fs::remove_dir_all(&folder);
+    let folder = free_path(name);
     fs::create_dir_all(folder.join("conf")).expect("the folder can be made");
     files
         .iter()

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use crate::binary::{CommandOutput, command, scratch};
+use crate::binary::{CommandOutput, command, empty_folder};
 
 /// Commands that wait for input or clients, or take long.
 const LEFT_OUT: [&str; 4] = ["rcsim serve", "rcsim bench", "rcsim ablate", "rcsim run docker-compose.yml"];
@@ -16,9 +16,7 @@ fn blocks(page: &str) -> Vec<(&str, &str)> {
 
 /// Runs all commands of a page. `keep` is the index of the JSON block that the page saves as `my.json`.
 fn follow(page: &str, keep: Option<usize>) {
-    let folder = scratch(&format!("follow-{}", page.replace(['/', '.'], "-")));
-    drop(fs::remove_dir_all(&folder));
-    fs::create_dir_all(&folder).expect("a scratch folder");
+    let folder = empty_folder(&format!("follow-{}", page.replace(['/', '.'], "-")));
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(page);
     let text = fs::read_to_string(path).expect("the page is there");
     let (mut followed, mut scenarios) = (0, 0);

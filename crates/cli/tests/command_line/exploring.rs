@@ -7,7 +7,9 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
-use crate::binary::{CommandOutput, command, rcsim, rcsim_reading, run_text, scratch};
+use crate::binary::{
+    CommandOutput, command, free_path, object, path, rcsim, rcsim_reading, run_text, scratch,
+};
 
 /// n4 is promoted in time only for some seeds.
 const SOMETIMES: &str = r#"{
@@ -29,24 +31,6 @@ const WEAKNESS: &str = r#"{
 fn explore_text(scenario: &str, arguments: &[&str]) -> CommandOutput {
     let arguments: Vec<&str> = ["explore", "-"].iter().chain(arguments).copied().collect();
     rcsim_reading(scenario, &arguments)
-}
-
-fn object(ended: &CommandOutput) -> Value {
-    serde_json::from_str(&ended.stdout)
-        .unwrap_or_else(|error| panic!("{error}\n{}\n{}", ended.stdout, ended.stderr))
-}
-
-/// A folder for one test, which does not exist yet.
-fn folder(name: &str) -> PathBuf {
-    let path = scratch(name);
-    if path.exists() {
-        fs::remove_dir_all(&path).expect("an old scratch folder");
-    }
-    path
-}
-
-fn path(path: &Path) -> &str {
-    path.to_str().expect("a plain path")
 }
 
 /// Every file in a folder with its contents.
@@ -71,7 +55,7 @@ fn the_number_of_jobs_changes_nothing() {
     let runs: Vec<_> = ["1", "3"]
         .iter()
         .map(|jobs| {
-            let out = folder(&format!("jobs-{jobs}"));
+            let out = free_path(&format!("jobs-{jobs}"));
             let arguments = ["--seeds", "30", "--jobs", jobs, "--format", "json", "--out", path(&out)];
             let ended = explore_text(SOMETIMES, &arguments);
             (ended.code, ended.stdout, contents(&out))
@@ -87,7 +71,7 @@ fn the_number_of_jobs_changes_nothing() {
 #[test]
 #[ignore = "slow"]
 fn findings_are_grouped_and_the_command_and_the_kept_scenario_show_them_again() {
-    let out = folder("kept");
+    let out = free_path("kept");
     let ended = explore_text(SOMETIMES, &["--seeds", "30", "--format", "json", "--out", path(&out)]);
     let value = object(&ended);
     let finding = &value["findings"][0];
@@ -110,7 +94,7 @@ fn findings_are_grouped_and_the_command_and_the_kept_scenario_show_them_again() 
 #[test]
 #[ignore = "slow"]
 fn a_nemesis_is_kept_as_the_plan_that_its_seed_draws() {
-    let out = folder("nemesis-kept");
+    let out = free_path("nemesis-kept");
     let set = "expect=[{ \"never\": \"fault-started\" }]";
     let ended = rcsim(&[
         "explore",
@@ -133,7 +117,7 @@ fn a_nemesis_is_kept_as_the_plan_that_its_seed_draws() {
 #[test]
 #[ignore = "slow"]
 fn a_sweep_that_was_killed_goes_on_and_ends_with_the_same_bytes() {
-    let (whole, torn) = (folder("whole"), folder("torn"));
+    let (whole, torn) = (free_path("whole"), free_path("torn"));
     for out in [&whole, &torn] {
         explore_text(SOMETIMES, &["--seeds", "20", "--out", path(out)]);
     }
@@ -163,7 +147,7 @@ const FAMILIES: &str = r#"{
 #[test]
 #[ignore = "slow"]
 fn a_swarm_leaves_families_out_and_each_seed_can_be_shown_again() {
-    let out = folder("swarm");
+    let out = free_path("swarm");
     let ended =
         explore_text(FAMILIES, &["--seeds", "20", "--swarm", "--format", "json", "--out", path(&out)]);
     let value = object(&ended);
@@ -182,7 +166,7 @@ fn a_swarm_leaves_families_out_and_each_seed_can_be_shown_again() {
 #[test]
 #[ignore = "slow"]
 fn guided_runs_plain_seeds() {
-    let (guided, plain) = (folder("guided"), folder("unguided"));
+    let (guided, plain) = (free_path("guided"), free_path("unguided"));
     let told = explore_text(FAMILIES, &["--seeds", "5", "--guided", "--out", path(&guided)]);
     assert!(told.stderr.contains("--guided is deprecated and runs plain seeds"), "{}", told.stderr);
     let expected = explore_text(FAMILIES, &["--seeds", "5", "--out", path(&plain)]);
@@ -196,7 +180,7 @@ fn guided_runs_plain_seeds() {
 /// were derived from it.
 fn guided_folder(name: &str) -> PathBuf {
     let stored = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/compatibility/0.2/guided-sweep");
-    let copy = folder(name);
+    let copy = free_path(name);
     fs::create_dir_all(copy.join("failures")).expect("a scratch folder");
     for (name, text) in contents(Path::new(stored)) {
         let text = text.replace("\"0.2.0\"", concat!("\"", env!("CARGO_PKG_VERSION"), "\""));
@@ -207,7 +191,7 @@ fn guided_folder(name: &str) -> PathBuf {
 
 #[test]
 fn a_finished_guided_sweep_is_reported_and_merged_with_its_own_plans() {
-    let (old, merged) = (guided_folder("guided-whole"), folder("guided-merged"));
+    let (old, merged) = (guided_folder("guided-whole"), free_path("guided-merged"));
     let plans = contents(&old.join("failures"));
     let resumed = rcsim(&["explore", "--resume", path(&old)]);
     let joined = rcsim(&["merge", path(&old), "--out", path(&merged)]);
@@ -222,7 +206,7 @@ fn a_finished_guided_sweep_is_reported_and_merged_with_its_own_plans() {
 #[test]
 #[ignore = "slow"]
 fn an_unfinished_guided_sweep_is_moved_aside_and_starts_again_with_plain_seeds() {
-    let (old, plain) = (guided_folder("guided-torn"), folder("guided-afresh"));
+    let (old, plain) = (guided_folder("guided-torn"), free_path("guided-afresh"));
     let results = |out: &Path| fs::read_to_string(out.join("results.jsonl")).expect("results");
     let (lines, plans) =
         (String::from_iter(results(&old).split_inclusive('\n').take(70)), contents(&old.join("failures")));
@@ -238,9 +222,9 @@ fn an_unfinished_guided_sweep_is_moved_aside_and_starts_again_with_plain_seeds()
 #[test]
 #[ignore = "slow"]
 fn shards_are_joined_to_the_same_bytes_as_a_sweep_of_one_piece() {
-    let whole = folder("one-piece");
+    let whole = free_path("one-piece");
     let told = explore_text(SOMETIMES, &["--seeds", "25", "--seed", "3", "--out", path(&whole)]);
-    let parts: Vec<PathBuf> = (1..=3).map(|number| folder(&format!("part-{number}"))).collect();
+    let parts: Vec<PathBuf> = (1..=3).map(|number| free_path(&format!("part-{number}"))).collect();
     for (index, part) in parts.iter().enumerate() {
         let shard = format!("{}/3", index + 1);
         let arguments =
@@ -248,7 +232,7 @@ fn shards_are_joined_to_the_same_bytes_as_a_sweep_of_one_piece() {
         let ended = explore_text(SOMETIMES, &arguments);
         assert!(ended.stdout.contains(&format!("(shard {shard}), all ")), "{}", ended.stdout);
     }
-    let joined = folder("joined");
+    let joined = free_path("joined");
     let ended = rcsim(&["merge", path(&parts[2]), path(&parts[0]), path(&parts[1]), "--out", path(&joined)]);
     assert_eq!(contents(&joined), contents(&whole));
     assert_eq!((ended.code, ended.stdout), (told.code, told.stdout));
@@ -256,7 +240,7 @@ fn shards_are_joined_to_the_same_bytes_as_a_sweep_of_one_piece() {
 
 #[test]
 fn parts_that_are_missing_are_told_and_can_be_made_later() {
-    let (whole, part, joined) = (folder("of-two"), folder("one-of-two"), folder("joined-of-two"));
+    let (whole, part, joined) = (free_path("of-two"), free_path("one-of-two"), free_path("joined-of-two"));
     explore_text(SOMETIMES, &["--seeds", "8", "--out", path(&whole)]);
     explore_text(SOMETIMES, &["--seeds", "8", "--shard", "2/2", "--out", path(&part)]);
     let ended = rcsim(&["merge", path(&part), "--out", path(&joined)]);
@@ -282,7 +266,7 @@ fn a_budget_ends_a_sweep_and_says_how_far_it_came() {
 #[test]
 #[ignore = "slow"]
 fn ctrl_c_prints_what_is_known_and_loses_nothing() {
-    let out = folder("interrupted");
+    let out = free_path("interrupted");
     let child = command(&["explore", "lessons/hello", "--seeds", "1000000", "--out", path(&out)])
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
@@ -342,7 +326,7 @@ fn what_cannot_be_swept_is_told() {
     told(rcsim(&["explore", "--exhaustive", "--runs", "1"]), "--exhaustive needs a scenario");
     told(rcsim(&["explore", "lessons/hello", "--shard", "5/4"]), "write a shard as NUMBER/TOTAL");
     told(rcsim(&["explore", "lessons/hello", "--seeds", "3", "--shard", "1/4"]), "not enough for 4 shards");
-    let (one, other, both) = (folder("of-one"), folder("of-other"), folder("of-both"));
+    let (one, other, both) = (free_path("of-one"), free_path("of-other"), free_path("of-both"));
     explore_text(WEAKNESS, &["--seeds", "2", "--shard", "1/2", "--out", path(&one)]);
     explore_text(SOMETIMES, &["--seeds", "2", "--shard", "2/2", "--out", path(&other)]);
     told(
@@ -350,7 +334,7 @@ fn what_cannot_be_swept_is_told() {
         "does not belong to the same sweep",
     );
     assert!(!both.exists(), "nothing is made of what does not belong together");
-    let out = folder("taken");
+    let out = free_path("taken");
     assert_eq!(explore_text(WEAKNESS, &["--seeds", "1", "--out", path(&out)]).code, 0);
     told(explore_text(WEAKNESS, &["--seeds", "1", "--out", path(&out)]), "there is a sweep in ");
     fs::write(out.join("results.jsonl"), "nonsense\n").expect("a damaged file");
@@ -363,7 +347,7 @@ fn what_cannot_be_swept_is_told() {
 
 #[test]
 fn a_sweep_of_another_version_runs_again_and_its_results_are_kept() {
-    let out = folder("of-another-version");
+    let out = free_path("of-another-version");
     assert_eq!(explore_text(WEAKNESS, &["--seeds", "2", "--out", path(&out)]).code, 0);
     let read = |name: &str| fs::read_to_string(out.join(name)).expect("a file of the sweep");
     let (description, results) = (read("sweep.json"), read("results.jsonl"));
@@ -485,7 +469,7 @@ const ELECTION: &str = r#"{
 #[test]
 #[ignore = "slow"]
 fn an_exhaustive_search_keeps_the_shortest_run_for_each_finding() {
-    let out = folder("exhaustive");
+    let out = free_path("exhaustive");
     let arguments = ["--exhaustive", "--runs", "20", "--without", "majority-elects", "--out", path(&out)];
     let ended = explore_text(ELECTION, &arguments);
     assert_eq!(ended.code, 1, "{}\n{}", ended.stdout, ended.stderr);
@@ -520,7 +504,7 @@ fn the_batch_scripts_resume_their_own_sweep_and_refuse_another() {
     let programs = Path::new(env!("CARGO_BIN_EXE_rcsim")).parent().expect("a folder");
     let search_path = format!("{}:{}", path(programs), std::env::var("PATH").unwrap_or_default());
     for (name, script) in [("pod", pod), ("task", task)] {
-        let volume = folder(&format!("volume-of-{name}"));
+        let volume = free_path(&format!("volume-of-{name}"));
         let run = |scenario: &str, seeds: &str, more: &str| -> CommandOutput {
             let mut shell = std::process::Command::new("sh");
             shell

@@ -1,29 +1,17 @@
 //! Tests of input and output files: pipes, new folders, and two processes in one sweep.
 
 use std::fs;
-use std::path::{Path, PathBuf};
 
-use crate::binary::{CommandOutput, rcsim, rcsim_reading, scratch};
+use crate::binary::{CommandOutput, free_path, path, rcsim, rcsim_reading, scratch};
 
 const QUIET: &str = r#"{ "name": "quiet", "until": "1s" }"#;
 
-fn text(path: &Path) -> &str {
-    path.to_str().expect("a plain path")
-}
-
-/// A folder that does not exist yet.
-fn folder(name: &str) -> PathBuf {
-    let path = scratch(name);
-    drop(fs::remove_dir_all(&path));
-    path
-}
-
 #[test]
 fn the_folder_of_a_result_is_made() {
-    let folder = folder("results");
+    let folder = free_path("results");
     let file = |name: &str| folder.join(format!("{name}/new/{name}"));
     let (trace, page, history) = (file("trace.ndjson"), file("run.html"), file("history.edn"));
-    let options = ["--trace", text(&trace), "--html", text(&page), "--history", text(&history)];
+    let options = ["--trace", path(&trace), "--html", path(&page), "--history", path(&history)];
     let ended = rcsim_reading(QUIET, &[&["run", "-"], options.as_slice()].concat());
     assert_eq!(ended.code, 0, "{}", ended.stderr);
     assert!([trace, page, history].iter().all(|path| path.is_file()));
@@ -36,16 +24,16 @@ fn what_cannot_be_written_is_told_before_the_work() {
     let inside = file.join("x.json");
     let long = r#"{ "name": "long", "until": "100h" }"#;
     for arguments in [
-        ["run", "-", "--trace", text(&inside)],
-        ["run", "-", "--html", text(&inside)],
-        ["shrink", "-", "--out", text(&inside)],
-        ["explore", "-", "--out", text(&inside)],
+        ["run", "-", "--trace", path(&inside)],
+        ["run", "-", "--html", path(&inside)],
+        ["shrink", "-", "--out", path(&inside)],
+        ["explore", "-", "--out", path(&inside)],
     ] {
         let ended = rcsim_reading(long, &arguments);
         assert_eq!((ended.code, ended.stdout.as_str()), (2, ""), "{arguments:?}");
-        assert!(ended.stderr.contains(text(&file)), "{arguments:?}: {}", ended.stderr);
+        assert!(ended.stderr.contains(path(&file)), "{arguments:?}: {}", ended.stderr);
     }
-    let pinned = rcsim_reading(long, &["pin", "-", "--name", "x", "--folder", text(&file)]);
+    let pinned = rcsim_reading(long, &["pin", "-", "--name", "x", "--folder", path(&file)]);
     assert!(pinned.code == 2 && pinned.stderr.contains("cannot write"), "{}", pinned.stderr);
 }
 
@@ -78,9 +66,9 @@ fn a_scenario_can_come_through_a_pipe() {
 #[test]
 #[ignore = "slow"]
 fn only_one_process_works_on_a_sweep_and_a_killed_one_is_not_waited_for() {
-    let out = folder("locked");
+    let out = free_path("locked");
     let mut first =
-        crate::binary::command(&["explore", "lessons/hello", "--seeds", "1000000", "--out", text(&out)])
+        crate::binary::command(&["explore", "lessons/hello", "--seeds", "1000000", "--out", path(&out)])
             .stdout(std::process::Stdio::null())
             .stderr(std::process::Stdio::null())
             .spawn()
@@ -89,16 +77,16 @@ fn only_one_process_works_on_a_sweep_and_a_killed_one_is_not_waited_for() {
     while results().lines().count() < 2 {
         std::thread::sleep(std::time::Duration::from_millis(20));
     }
-    let refused = rcsim(&["explore", "--resume", text(&out)]);
+    let refused = rcsim(&["explore", "--resume", path(&out)]);
     assert_eq!(refused.code, 2, "{}", refused.stdout);
     assert!(
-        refused.stderr.contains(&format!("another rcsim process is working on the sweep in {}", text(&out)))
+        refused.stderr.contains(&format!("another rcsim process is working on the sweep in {}", path(&out)))
     );
-    assert!(rcsim(&["explore", "lessons/hello", "--out", text(&out)]).stderr.contains("another rcsim"));
+    assert!(rcsim(&["explore", "lessons/hello", "--out", path(&out)]).stderr.contains("another rcsim"));
     first.kill().expect("it runs");
     first.wait().expect("it ends");
     let done = results().lines().count();
-    let resumed = rcsim(&["explore", "--resume", text(&out), "--budget", "1ms"]);
+    let resumed = rcsim(&["explore", "--resume", path(&out), "--budget", "1ms"]);
     assert_eq!(resumed.code, 6, "{}", resumed.stderr);
     assert!(results().lines().count() >= done, "nothing is lost");
 }

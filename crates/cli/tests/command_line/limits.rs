@@ -2,22 +2,10 @@
 
 use std::fs;
 use std::os::unix::fs::symlink;
-use std::path::{Path, PathBuf};
 
-use crate::binary::{rcsim, rcsim_reading, run_text, scratch};
+use crate::binary::{empty_folder, path, rcsim, rcsim_reading, run_text};
 
 const QUIET: &str = r#"{ "name": "quiet", "until": "1s" }"#;
-
-fn text(path: &Path) -> &str {
-    path.to_str().expect("a plain path")
-}
-
-fn empty_folder(name: &str) -> PathBuf {
-    let path = scratch(name);
-    drop(fs::remove_dir_all(&path));
-    fs::create_dir_all(&path).expect("a scratch folder");
-    path
-}
 
 #[track_caller]
 fn assert_refused(arguments: &[&str], reason: &str) {
@@ -38,7 +26,7 @@ fn a_folder_with_links_to_itself_is_checked_once() {
     let folder = empty_folder("circle");
     fs::write(folder.join("quiet.json"), QUIET).expect("a scratch file");
     ["a", "b"].iter().for_each(|name| symlink(".", folder.join(name)).expect("a link"));
-    let ended = rcsim(&["check", text(&folder)]);
+    let ended = rcsim(&["check", path(&folder)]);
     assert_eq!((ended.code, ended.stdout.lines().count()), (0, 1), "{ended:?}");
 }
 
@@ -46,8 +34,8 @@ fn a_folder_with_links_to_itself_is_checked_once() {
 #[ignore = "slow"]
 fn a_sweep_with_endless_results_or_a_foreign_command_is_refused() {
     let folder = empty_folder("foreign-sweep");
-    assert_eq!(rcsim_reading(QUIET, &["explore", "-", "--seeds", "1", "--out", text(&folder)]).code, 0);
-    let resume = ["explore", "--resume", text(&folder)];
+    assert_eq!(rcsim_reading(QUIET, &["explore", "-", "--seeds", "1", "--out", path(&folder)]).code, 0);
+    let resume = ["explore", "--resume", path(&folder)];
     fs::remove_file(folder.join("results.jsonl")).expect("the sweep has results");
     symlink("/dev/zero", folder.join("results.jsonl")).expect("a link");
     assert_refused(&resume, "limit of 256 MiB");
@@ -72,8 +60,8 @@ fn annotations_and_xml_have_no_raw_control_characters() {
 #[test]
 fn a_file_name_in_a_printed_command_is_quoted() {
     let out = empty_folder("quoted").join("$(id) night.json");
-    let ended = rcsim(&["import", "logs", "crates/logs/tests/data/crash/n1.log", "-o", text(&out)]);
-    assert!(ended.stderr.contains(&format!("`rcsim run '{}'`", text(&out))), "{ended:?}");
+    let ended = rcsim(&["import", "logs", "crates/logs/tests/data/crash/n1.log", "-o", path(&out)]);
+    assert!(ended.stderr.contains(&format!("`rcsim run '{}'`", path(&out))), "{ended:?}");
 }
 
 #[test]
@@ -81,7 +69,7 @@ fn orders_in_serve_get_free_ids_and_their_own_sentences() {
     let file = empty_folder("orders").join("x.json");
     let timeline = r#"[{ "at": "50s", "check": [{ "state": "slots-covered" }] }, { "at": "50s", "crash": "n1", "id": "crash-2" }]"#;
     fs::write(&file, format!(r#"{{ "name": "x", "timeline": {timeline} }}"#)).expect("a scratch file");
-    let serve = ["serve", text(&file), "--port", "0", "--speed", "0", "--until-eof"];
+    let serve = ["serve", path(&file), "--port", "0", "--speed", "0", "--until-eof"];
     let orders = "crash n4\ncrash n5\n";
     let told = rcsim_reading(orders, &serve).stdout;
     assert!(told.contains("n4  is killed") && told.contains("n5  is killed"), "{told}");

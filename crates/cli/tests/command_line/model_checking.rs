@@ -1,16 +1,13 @@
 //! Tests of `rcsim model-check`.
 
-use std::fs;
-
-use crate::binary::{rcsim, scratch};
+use crate::binary::{free_path, rcsim};
 
 const SMALL: [&str; 5] = ["model-check", "--voters", "2", "--elections", "1"];
 
 #[test]
 #[ignore = "slow"]
 fn a_counterexample_is_written_as_a_scenario_that_shows_the_finding() {
-    let out = scratch("model-check");
-    drop(fs::remove_dir_all(&out));
+    let out = free_path("model-check");
     let folder = out.to_str().expect("a readable path");
     let ended = rcsim(
         &[&SMALL[..], &["--without", "majority-elects", "--no-queued-output", "--out", folder]].concat(),

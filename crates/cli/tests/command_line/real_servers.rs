@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::binary::{run_text, scratch};
+use crate::binary::{empty_folder, run_text};
 use crate::real_server::free_ports;
 
 /// Six nodes, the port for orders and the real server.
@@ -22,9 +22,7 @@ struct ShellJob {
 
 impl ShellJob {
     fn start(name: &str, script: &str) -> ShellJob {
-        let folder = scratch(name);
-        drop(fs::remove_dir_all(&folder));
-        fs::create_dir_all(&folder).expect("a scratch folder");
+        let folder = empty_folder(name);
         let log = folder.join("log");
         let shell = Command::new("bash")
             .args(["-c", &format!("exec 2>&1\nrcsim() {{ \"$BINARY\" \"$@\"; }}\n{script}\nwait")])

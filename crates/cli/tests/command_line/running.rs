@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
-use crate::binary::{CommandOutput, command, rcsim, run_in, run_text, scratch};
+use crate::binary::{CommandOutput, command, object, rcsim, run_in, run_text, scratch};
 
 /// A failover within a few seconds, with clients.
 const CRASH: &str = r#"{
@@ -62,11 +62,6 @@ const FAILOVER_KEYS: [&str; 14] = [
 
 fn keys(object: &Value) -> Vec<&str> {
     object.as_object().expect("an object").keys().map(String::as_str).collect()
-}
-
-fn object(ended: &CommandOutput) -> Value {
-    serde_json::from_str(&ended.stdout)
-        .unwrap_or_else(|error| panic!("one object: {error}\n{}", ended.stdout))
 }
 
 fn fingerprint(ended: &CommandOutput) -> String {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use serde_json::Value;
 
-use crate::binary::{CommandOutput, command, scratch};
+use crate::binary::{CommandOutput, command, free_path};
 
 const FAILOVER: &str = r#"{
   "name": "a failover",
@@ -38,8 +38,7 @@ const SERVER: &str = "./a=b c/server";
 
 impl Workplace {
     fn new(name: &str) -> Workplace {
-        let folder = scratch(&format!("binary-{name}"));
-        drop(fs::remove_dir_all(&folder));
+        let folder = free_path(&format!("binary-{name}"));
         fs::create_dir_all(folder.join("a=b c")).expect("a scratch folder");
         let paths =
             std::env::var_os("RCSIM_BINARIES").expect("set RCSIM_BINARIES to the paths of server binaries");

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::binary::{command, rcsim, scratch};
+use crate::binary::{command, empty_folder, rcsim};
 
 fn assert_refused(arguments: &[&str], expected: &str) {
     let ended = rcsim(arguments);
@@ -51,9 +51,7 @@ fn a_scenario_cannot_name_a_binary() {
 
 #[test]
 fn a_sweep_of_a_binary_is_not_resumed_or_merged_with_the_model() {
-    let folder = scratch("sweep-of-a-binary");
-    drop(fs::remove_dir_all(&folder));
-    fs::create_dir_all(&folder).expect("a scratch folder");
+    let folder = empty_folder("sweep-of-a-binary");
     let run = |arguments: &[&str]| -> crate::binary::CommandOutput {
         command(arguments).current_dir(&folder).output().expect("the command starts").into()
     };

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::binary::{rcsim, rcsim_reading, scratch};
+use crate::binary::{empty_folder, rcsim, rcsim_reading};
 
 /// With a single master, a dead replica remains PFAIL forever (FD-02). The rest of the scenario is not needed for
 /// that.
@@ -56,9 +56,7 @@ fn the_runs_that_may_be_made_are_counted() {
 
 #[test]
 fn what_is_pinned_passes_as_long_as_it_shows_its_finding_and_is_never_overwritten() {
-    let folder = scratch("pinned");
-    drop(fs::remove_dir_all(&folder));
-    fs::create_dir_all(&folder).expect("a scratch folder");
+    let folder = empty_folder("pinned");
     let folder_text = folder.to_str().expect("a plain path");
     let pin =
         || rcsim_reading(WEAKNESS, &["pin", "-", "--name", "FD-02-one-master", "--folder", folder_text]);

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use crate::binary::{CommandOutput, command, rcsim, rcsim_reading, run_in, run_text, scratch};
+use crate::binary::{CommandOutput, command, empty_folder, rcsim, rcsim_reading, run_in, run_text, scratch};
 
 /// Clears the screen, returns to the start of the line, starts a new line, changes the text direction, rings the
 /// bell, and contains special characters of shells and browsers.
@@ -106,9 +106,7 @@ fn a_page_is_whole_whatever_the_names_in_it() {
 #[cfg(unix)]
 #[test]
 fn the_command_that_repeats_a_run_survives_a_shell() {
-    let folder = scratch("hostile names");
-    drop(fs::remove_dir_all(&folder));
-    fs::create_dir_all(&folder).expect("a scratch folder");
+    let folder = empty_folder("hostile names");
     let name = format!("{}.json", HOSTILE.replace('/', ""));
     fs::write(folder.join(&name), r#"{ "name": "x", "until": "1s" }"#).expect("a file with a strange name");
     let run = |shell: &str| -> CommandOutput {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use etherparse::{SlicedPacket, TransportSlice};
 use pcap_file::pcapng::{Block, PcapNgReader};
@@ -12,7 +12,7 @@ use rcsim_protocol::bus::{MessageKind, codec};
 use rcsim_trace::perfetto::schema::{Trace, TrackEvent};
 use serde_json::Value;
 
-use crate::binary::{CommandOutput, run_text, scratch};
+use crate::binary::{CommandOutput, path, run_text, scratch};
 
 /// A failover within a few seconds, with clients.
 const CRASH: &str = r#"{
@@ -23,14 +23,10 @@ const CRASH: &str = r#"{
   "until": "8s"
 }"#;
 
-fn text(path: &Path) -> &str {
-    path.to_str().expect("a plain path")
-}
-
 /// Runs the scenario with a trace in each of these files.
 fn traced(names: &[&str]) -> (CommandOutput, Vec<PathBuf>) {
     let files: Vec<PathBuf> = names.iter().map(|name| scratch(name)).collect();
-    let traces = files.iter().flat_map(|file| ["--trace", text(file)]);
+    let traces = files.iter().flat_map(|file| ["--trace", path(file)]);
     let ended = run_text(CRASH, &["--format", "json"].into_iter().chain(traces).collect::<Vec<_>>());
     (ended, files)
 }
@@ -117,7 +113,7 @@ fn a_capture_that_cannot_be_written_ends_the_run_with_an_error() {
     let file = scratch("full.pcapng");
     drop(fs::remove_file(&file));
     std::os::unix::fs::symlink("/dev/full", &file).expect("a link");
-    let ended = crate::binary::rcsim(&["run", "lessons/hello", "--trace", text(&file)]);
+    let ended = crate::binary::rcsim(&["run", "lessons/hello", "--trace", path(&file)]);
     assert_eq!((ended.code, ended.stdout.as_str()), (2, ""));
     assert!(ended.stderr.contains("cannot write"), "{}", ended.stderr);
     assert!(ended.stderr.contains("No space left"), "{}", ended.stderr);

@@ -199,16 +199,6 @@ fn what_redis_cli_reads_of_its_environment_is_part_of_its_script() {
 
 // ---- broken files -----------------------------------------------------------------------------------------
 
-pub(crate) fn broken() -> Vec<PathBuf> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compose");
-    let entries = fs::read_dir(folder).expect("the folder of broken files is there");
-    let paths = entries.map(|entry| entry.expect("a folder can be listed").path());
-    let mut files: Vec<PathBuf> =
-        paths.filter(|path| path.extension().is_some_and(|end| end == "yml")).collect();
-    files.sort();
-    files
-}
-
 /// The diagnostics for a file.
 pub(crate) fn answer(path: &Path) -> String {
     let (imported, diagnostics) = import(path);
@@ -218,7 +208,7 @@ pub(crate) fn answer(path: &Path) -> String {
 
 #[test]
 fn every_broken_compose_file_is_answered_with_its_diagnostics() {
-    for path in broken() {
+    for path in super::broken("compose", "yml") {
         super::golden_file::assert_golden(path.with_extension("txt"), &answer(&path));
     }
 }

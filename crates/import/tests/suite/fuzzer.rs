@@ -1,7 +1,7 @@
 //! Tests of scenario files of valkey-fuzzer: what they become, and the answers to invalid ones (`tests/fuzzer/*.yaml`).
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use rcsim_scenario::{Action, Colour, Scenario, Span, When};
 
@@ -115,16 +115,6 @@ fn files_are_recognised_by_the_keys_at_their_top() {
 
 // ---- broken files -----------------------------------------------------------------------------------------
 
-pub(crate) fn broken() -> Vec<PathBuf> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fuzzer");
-    let entries = fs::read_dir(folder).expect("the folder of broken files is there");
-    let paths = entries.map(|entry| entry.expect("a folder can be listed").path());
-    let mut files: Vec<PathBuf> =
-        paths.filter(|path| path.extension().is_some_and(|end| end == "yaml")).collect();
-    files.sort();
-    files
-}
-
 pub(crate) fn answer(path: &Path) -> String {
     let text = fs::read_to_string(path).expect("a broken file can be read");
     let name = path.file_name().and_then(|name| name.to_str()).expect("a file has a name");
@@ -135,7 +125,7 @@ pub(crate) fn answer(path: &Path) -> String {
 
 #[test]
 fn every_broken_file_is_answered_with_its_diagnostics() {
-    for path in broken() {
+    for path in super::broken("fuzzer", "yaml") {
         super::golden_file::assert_golden(path.with_extension("txt"), &answer(&path));
     }
 }

@@ -10,42 +10,20 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::{Body, GossipEntry, Header, Heartbeat, Message};
 use rcsim_protocol::{AddressIx, Card, Epoch, NodeFlags, NodeIx, Offset, Reply, Settings, Slot, SlotSet};
 
+use super::commands::plain_header;
 use super::support::{Bench, IDS};
 
 const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
-fn header(sender: NodeIx, epoch: u64, slots: SlotSet) -> Header {
-    Header {
-        sender,
-        address: AddressIx::BLANK,
-        current_epoch: Epoch(6),
-        config_epoch: Epoch(epoch),
-        offset: Offset(0),
-        slots,
-        master: None,
-        flags: NodeFlags::MASTER,
-        cluster_failed: false,
-        paused: false,
-        force_ack: false,
-        extensions: false,
-        is_short: false,
-    }
-}
-
 /// A message comes in on a new link.
-fn receive(node: &mut Bench, header: Header, body: Body) {
+fn receive(node: &mut Bench, sender: NodeIx, epoch: u64, slots: SlotSet, body: Body) {
+    let header =
+        Header { sender, config_epoch: Epoch(epoch), offset: Offset(0), slots, ..plain_header(node) };
     let link = node.node.accept_link(LOCALHOST, LOCALHOST, node.now_ms);
     node.input(Input::Bus(link, BusInput::Received(Arc::new(Message { header, body }))));
 }
 
-fn ended(node: &Bench) -> Option<ExitCause> {
-    node.effects.iter().find_map(|effect| match effect {
-        Effect::Exit(why) => Some(*why),
-        _ => None,
-    })
-}
-
-fn slots(first: u16, last: u16) -> SlotSet {
+pub(super) fn slots(first: u16, last: u16) -> SlotSet {
     SlotSet::range(Slot::new(first).expect("a slot"), Slot::new(last).expect("a slot"))
 }
 
@@ -60,7 +38,7 @@ fn gs_8_a_node_that_met_itself_takes_its_own_word_for_a_second_one() {
     let card = Card { node: suspect, address: AddressIx::BLANK, flags: NodeFlags::MASTER | NodeFlags::PFAIL };
     let entry = GossipEntry { card: node.registry.card(card), ping_sent: 0, pong_received: 0 };
     let heartbeat = Heartbeat { gossip: [entry].into_iter().collect(), hostname: None, extensions: None };
-    receive(&mut node, header(me, 1, slots(0, 5460)), Body::Meet(heartbeat));
+    receive(&mut node, me, 1, slots(0, 5460), Body::Meet(heartbeat));
     assert!(node.told(&Event::Fail { subject: suspect, reports: 1, own_vote: true, needed: 2 }));
     assert_eq!(node.ask(&format!("CLUSTER COUNT-FAILURE-REPORTS {}", IDS[1])), Reply::Integer(1));
 }
@@ -73,10 +51,10 @@ fn so_9_a_replica_without_a_master_dies_when_a_node_claims_free_slots() {
     );
     let mut node = Bench::boot(Settings::default(), Some(config.as_bytes())).expect("a good file");
     let claimant = node.member(1);
-    receive(&mut node, header(claimant, 2, slots(0, 5)), Body::Ping(Heartbeat::default()));
-    assert_eq!(ended(&node), None, "nothing new");
-    receive(&mut node, header(claimant, 2, slots(0, 9)), Body::Ping(Heartbeat::default()));
-    assert_eq!(ended(&node), Some(ExitCause::ReplicaWithoutMaster));
+    receive(&mut node, claimant, 2, slots(0, 5), Body::Ping(Heartbeat::default()));
+    assert_eq!(node.exit(), None, "nothing new");
+    receive(&mut node, claimant, 2, slots(0, 9), Body::Ping(Heartbeat::default()));
+    assert_eq!(node.exit(), Some(ExitCause::ReplicaWithoutMaster));
 }
 
 #[test]
@@ -85,7 +63,7 @@ fn cm_21_a_replica_that_was_given_slots_dies_of_replicate() {
     node.ask("CLUSTER DELSLOTS 0");
     assert_eq!(node.ask("CLUSTER ADDSLOTS 0"), Reply::ok());
     node.try_ask(&format!("CLUSTER REPLICATE {}", IDS[0]));
-    assert_eq!(ended(&node), Some(ExitCause::ReplicaWithSlots));
+    assert_eq!(node.exit(), Some(ExitCause::ReplicaWithSlots));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use rcsim_protocol::{NodeFlags, Settings, Slot};
 
 use super::support::{Bench, IDS, START_MS};
 
-fn settings(pairs: &[(&str, &str)]) -> Settings {
+pub(super) fn settings(pairs: &[(&str, &str)]) -> Settings {
     let mut settings = Settings::default();
     for (name, value) in pairs {
         settings.set(name, value).expect("a legal value");

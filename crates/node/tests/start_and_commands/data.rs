@@ -14,11 +14,7 @@ pub(super) fn master() -> Bench {
 /// The same of another version.
 pub(super) fn master_as(version: Version) -> Bench {
     let settings = Settings { enable_debug_command: Allowance::Local, ..Settings::default() };
-    let mut node = Bench::boot_as(version, settings);
-    node.ask("CLUSTER ADDSLOTSRANGE 0 16383");
-    node.tick_after(100);
-    node.tick_after(2100);
-    node
+    Bench::boot_as(version, settings).serving()
 }
 
 #[test]

@@ -17,10 +17,7 @@ const KEYS: i64 = 200;
 fn master(pairs: &[(&str, &str)]) -> Bench {
     let mut settings = Settings { save: Vec::new(), ..Settings::default() };
     pairs.iter().for_each(|(name, value)| settings.set(name, value).expect("a legal value"));
-    let mut node = Bench::boot(settings, None).expect("a new node");
-    node.ask("CLUSTER ADDSLOTSRANGE 0 16383");
-    node.tick_after(100);
-    node.tick_after(2_100);
+    let mut node = Bench::boot(settings, None).expect("a new node").serving();
     for index in 0..KEYS {
         node.tick_after(1_000);
         let life = if index % 2 == 1 { format!(" EX {}", 1_000_000 - 10 * index) } else { String::new() };

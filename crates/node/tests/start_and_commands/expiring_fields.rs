@@ -13,7 +13,7 @@ use super::support::Bench;
 const RECORDED: &str = include_str!("../data/fields-later.txt");
 const VERSIONS: [Version; 4] = [Version::Redis74, Version::Redis8, Version::Valkey90, Version::Valkey91];
 
-fn told(node: &mut Bench, command: &str) -> String {
+pub(super) fn told(node: &mut Bench, command: &str) -> String {
     node.ask(command).as_received(RespVersion::Resp2).to_string()
 }
 

@@ -10,11 +10,7 @@ use super::support::{Bench, IDS};
 const TWO_INCREMENTS: &str = "file b seq 1 type b\nfile i1 seq 1 type i\nfile i2 seq 2 type i\n";
 
 pub(super) fn settings(pairs: &[(&str, &str)]) -> Settings {
-    let mut settings = Settings::default();
-    for (name, value) in [("appendonly", "yes")].iter().chain(pairs) {
-        settings.set(name, value).expect("a legal value");
-    }
-    settings
+    super::boot::settings(&[&[("appendonly", "yes")], pairs].concat())
 }
 
 /// The bytes of these commands.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rcsim_node::keyspace::{DatabaseId, KeyEntry, Value};
+use rcsim_node::keyspace::{DatabaseId, KeyEntry, Keyspace, Value};
 use rcsim_node::replication::{BulkPiece, Feed, Snapshot, StreamChunk};
 use rcsim_node::{DiskStep, Effect, Input, MasterInput};
 use rcsim_protocol::{Command, Offset, ReplicationId, Reply};
@@ -11,28 +11,40 @@ use super::replication::{REPLICA, is_named, sends_stream};
 use super::support::Bench;
 
 fn snapshot(streamed: bool, offset: i64) -> Arc<Snapshot> {
-    let mut keyspace = rcsim_node::keyspace::Keyspace::default();
+    let mut keyspace = Keyspace::default();
     let value = Value::String(Arc::from(&b"new"[..]));
     keyspace.insert(b"bar", KeyEntry { value, expires_at_ms: None });
-    let id = ReplicationId([3; 5]);
-    Arc::new(Snapshot {
+    Arc::new(Snapshot { offset: Offset(offset), keys: 1, streamed, ..snapshot_with(keyspace) })
+}
+
+/// The streamed data set that [`in_transfer`] was promised, without a count of its keys.
+pub(super) fn snapshot_with(keyspace: Keyspace) -> Snapshot {
+    Snapshot {
         database: DatabaseId::FIRST,
         imports: Vec::new(),
         made_by: Default::default(),
         written_as: Default::default(),
-        id,
-        offset: Offset(offset),
+        id: ReplicationId([3; 5]),
+        offset: Offset(1000),
         keyspace,
         length: 1000,
-        keys: 1,
-        streamed,
+        keys: 0,
+        streamed: true,
         created_s: 0,
         open_slots: String::new(),
-    })
+    }
 }
 
 pub(super) fn from_master(bench: &mut Bench, feed: Feed) {
     bench.input(Input::Master(MasterInput::Feed(feed)));
+}
+
+/// The link to the master comes up; the master answers the handshake, and then says `more`.
+fn shake_hands(replica: &mut Bench, more: &[&str]) {
+    replica.input(Input::Master(MasterInput::Connected));
+    for reply in ["PONG", "OK", "OK"].iter().chain(more) {
+        replica.input(Input::Master(MasterInput::Reply(Reply::simple((*reply).to_owned()))));
+    }
 }
 
 /// A replica that lost its master and was promised a whole data set by it.
@@ -46,11 +58,8 @@ pub(super) fn in_transfer() -> Bench {
 /// The same, done to a replica.
 pub(super) fn begin_transfer(replica: &mut Bench) {
     replica.input(Input::Master(MasterInput::Closed));
-    replica.input(Input::Master(MasterInput::Connected));
     let id = ReplicationId([3; 5]);
-    for reply in ["PONG", "OK", "OK", &format!("FULLRESYNC {id} 1000")] {
-        replica.input(Input::Master(MasterInput::Reply(Reply::simple(reply.to_owned()))));
-    }
+    shake_hands(replica, &[&format!("FULLRESYNC {id} 1000")]);
 }
 
 pub(super) fn bulk(streamed: bool, bytes: u64, received: u64) -> Feed {
@@ -108,10 +117,7 @@ fn swapping(stream: &str) -> Bench {
     replica.ask("CONFIG SET repl-diskless-load swapdb");
     replica.ask("READONLY");
     replica.input(Input::Master(MasterInput::Closed));
-    replica.input(Input::Master(MasterInput::Connected));
-    for reply in ["PONG", "OK", "OK", &format!("FULLRESYNC {stream} 1000")] {
-        replica.input(Input::Master(MasterInput::Reply(Reply::simple(reply.to_owned()))));
-    }
+    shake_hands(&mut replica, &[&format!("FULLRESYNC {stream} 1000")]);
     from_master(&mut replica, bulk(true, 400, 400));
     replica
 }
@@ -147,10 +153,7 @@ fn cf_21_old_data_and_the_place_in_their_stream_outlive_a_loading_that_breaks() 
     let stream = Bench::formed(5).info("master_replid");
     let mut replica = swapping(&stream);
     replica.input(Input::Master(MasterInput::Closed));
-    replica.input(Input::Master(MasterInput::Connected));
-    for reply in ["PONG", "OK", "OK"] {
-        replica.input(Input::Master(MasterInput::Reply(Reply::simple(reply.to_owned()))));
-    }
+    shake_hands(&mut replica, &[]);
     assert_eq!(acks(&replica), [format!("PSYNC {stream} 281")]);
 }
 
@@ -205,10 +208,7 @@ fn rp_13_a_transfer_that_breaks_is_tried_again_at_once_from_the_old_place() {
     from_master(&mut replica, bulk(true, 400, 400));
     replica.input(Input::Master(MasterInput::Closed));
     assert!(replica.effects.iter().any(|it| matches!(it, Effect::ConnectMaster(_))));
-    replica.input(Input::Master(MasterInput::Connected));
-    for reply in ["PONG", "OK", "OK"] {
-        replica.input(Input::Master(MasterInput::Reply(Reply::simple(reply.to_owned()))));
-    }
+    shake_hands(&mut replica, &[]);
     assert!(acks(&replica)[0].ends_with(" 281"), "{:?}", acks(&replica));
 }
 
@@ -244,10 +244,7 @@ fn rp_4_half_a_transaction_is_forgotten_with_the_link_and_asked_for_again() {
     replica.ask("READONLY");
     from_master(&mut replica, stream(&["MULTI", "SET bar 1"]));
     replica.input(Input::Master(MasterInput::Closed));
-    replica.input(Input::Master(MasterInput::Connected));
-    for reply in ["PONG", "OK", "OK"] {
-        replica.input(Input::Master(MasterInput::Reply(Reply::simple(reply.to_owned()))));
-    }
+    shake_hands(&mut replica, &[]);
     assert!(acks(&replica)[0].ends_with(" 281"), "from before MULTI: {:?}", acks(&replica));
     replica.input(Input::Master(MasterInput::Reply(Reply::simple("CONTINUE"))));
     from_master(&mut replica, stream(&["SET bar 2"]));

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use rcsim_node::keyspace::{DatabaseId, Functions, Keyspace};
-use rcsim_node::replication::{BulkPiece, Feed, Snapshot, StreamChunk};
+use rcsim_node::keyspace::{Functions, Keyspace};
+use rcsim_node::replication::{BulkPiece, Feed, StreamChunk};
 use rcsim_node::{ClientInput, ConnectionId, DiskStep, Effect, Files, Input};
 use rcsim_observe::reason::ExitCause;
-use rcsim_protocol::{Command, Offset, ReplicationId, Reply, RespVersion, Settings, Version};
+use rcsim_protocol::{Command, Reply, RespVersion, Settings, Version};
 
 use super::data::{attach_replica, master, master_as, stream};
-use super::following::{from_master, in_transfer, loading};
+use super::following::{from_master, in_transfer, loading, snapshot_with};
 use super::recorded::{replies, without_descriptions};
 use super::snapshots::snapshot_of;
 use super::support::Bench;
@@ -88,20 +88,7 @@ fn cm_33_a_replica_has_the_libraries_of_its_master() {
     let mut functions = Functions::default();
     functions.add(Arc::from(SHOP.as_bytes()), false).expect("a good first line");
     keyspace.set_functions(functions);
-    let snapshot = Arc::new(Snapshot {
-        database: DatabaseId::FIRST,
-        imports: Vec::new(),
-        made_by: Version::default(),
-        written_as: Version::default(),
-        id: ReplicationId([3; 5]),
-        offset: Offset(1000),
-        keyspace,
-        length: 1000,
-        keys: 0,
-        streamed: true,
-        created_s: 0,
-        open_slots: String::new(),
-    });
+    let snapshot = Arc::new(snapshot_with(keyspace));
     let mut replica = in_transfer();
     from_master(&mut replica, Feed::Bulk(Arc::new(BulkPiece { snapshot, bytes: 1000, received: 1000 })));
     replica.serve_disk(None);

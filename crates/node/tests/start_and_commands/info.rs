@@ -1,19 +1,9 @@
 //! What a node tells of itself by INFO, and the limits of clients (CM-27).
 
 use rcsim_node::{ClientOutput, Effect};
-use rcsim_protocol::{Allowance, Settings};
 
+use super::data::master;
 use super::support::Bench;
-
-/// A master that serves all slots.
-fn master() -> Bench {
-    let settings = Settings { enable_debug_command: Allowance::Local, ..Settings::default() };
-    let mut node = Bench::boot(settings, None).expect("a new node");
-    node.ask("CLUSTER ADDSLOTSRANGE 0 16383");
-    node.tick_after(100);
-    node.tick_after(2100);
-    node
-}
 
 /// The value of a field.
 fn field(node: &mut Bench, section: &str, name: &str) -> String {

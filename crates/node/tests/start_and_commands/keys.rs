@@ -2,19 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::{Allowance, Command, Reply, Settings};
+use rcsim_protocol::{Command, Reply};
 
+use super::data::master;
 use super::support::Bench;
-
-/// A master that serves all slots.
-fn master() -> Bench {
-    let settings = Settings { enable_debug_command: Allowance::Local, ..Settings::default() };
-    let mut node = Bench::boot(settings, None).expect("a new node");
-    node.ask("CLUSTER ADDSLOTSRANGE 0 16383");
-    node.tick_after(100);
-    node.tick_after(2100);
-    node
-}
 
 fn check(node: &mut Bench, cases: &[(&str, &str)]) {
     for (command, reply) in cases {

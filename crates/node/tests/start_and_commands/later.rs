@@ -2,14 +2,12 @@
 
 use std::net::SocketAddr;
 
-use rcsim_node::replication::Feed;
-use rcsim_node::{BusInput, ClientInput, ClientOutput, ConnectionId, DiskStep, Effect, Input};
+use rcsim_node::{BusInput, ClientInput, DiskStep, Effect, Input};
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{Command, Version};
 
+use super::replication::{REPLICA, streamed};
 use super::support::{Bench, IDS};
-
-const REPLICA: ConnectionId = ConnectionId(9);
 
 /// The first master, with a replica that has everything.
 fn master(version: Version, of_replica: Version) -> Bench {
@@ -18,22 +16,6 @@ fn master(version: Version, of_replica: Version) -> Bench {
     master.node.boot_with_synced_replica(REPLICA, remote, 22175);
     master.node.set_replica_identity_at_boot(REPLICA, IDS[5].parse().expect("an id"), of_replica);
     master
-}
-
-/// The commands that the replica gets.
-fn streamed(bench: &Bench) -> Vec<String> {
-    let chunks = bench.effects.iter().filter_map(|effect| match effect {
-        Effect::Client(REPLICA, ClientOutput::Feed(Feed::Stream(chunk))) => Some(chunk),
-        _ => None,
-    });
-    chunks.flat_map(|chunk| &chunk.commands).map(Command::to_string).collect()
-}
-
-fn exit(bench: &Bench) -> Option<ExitCause> {
-    bench.effects.iter().find_map(|effect| match effect {
-        Effect::Exit(why) => Some(*why),
-        _ => None,
-    })
 }
 
 #[test]
@@ -64,7 +46,7 @@ fn dv_23_in_a_transaction_it_ends_the_process() {
     master.ask("MULTI");
     master.ask(&format!("CLUSTER SETSLOT 5 MIGRATING {}", IDS[1]));
     master.try_ask("EXEC");
-    assert_eq!(exit(&master), Some(ExitCause::WaitInTransaction));
+    assert_eq!(master.exit(), Some(ExitCause::WaitInTransaction));
 }
 
 #[test]
@@ -73,7 +55,7 @@ fn dv_50_a_leaving_master_names_its_successor_last() {
     for (replica, names) in [(Version::Valkey90, true), (Version::Valkey81, false)] {
         let mut master = master(Version::Valkey91, replica);
         master.try_ask("SHUTDOWN FAILOVER");
-        assert_eq!(exit(&master), Some(ExitCause::Shutdown));
+        assert_eq!(master.exit(), Some(ExitCause::Shutdown));
         assert_eq!(streamed(&master).last() == Some(&word), names, "{replica}");
     }
 }
@@ -86,7 +68,7 @@ fn dv_50_a_signal_does_what_the_setting_says() {
     assert_eq!(setting, "shutdown-on-sigterm=nosave failover ");
     master.node.terminate();
     master.tick_after(100);
-    assert_eq!(exit(&master), Some(ExitCause::Shutdown));
+    assert_eq!(master.exit(), Some(ExitCause::Shutdown));
     assert!(streamed(&master).iter().any(|command| command.starts_with("CLUSTER FAILOVER FORCE")));
 }
 

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use rcsim_node::{BusInput, Effect, Input};
 use rcsim_observe::Event;
 use rcsim_protocol::bus::{Body, Extensions, Header, Heartbeat, Message};
-use rcsim_protocol::{Epoch, NodeFlags, NodeId, Reply, Slot, SlotSet, Version};
+use rcsim_protocol::{Epoch, NodeFlags, NodeId, Reply, SlotSet, Version};
 
+use super::accidents::slots;
 use super::commands::plain_header;
 use super::following::{from_master, stream};
 use super::support::{Bench, IDS, LOCALHOST};
@@ -24,10 +25,6 @@ fn ping(node: &mut Bench, from: usize, master: Option<usize>, epoch: u64, slots:
         ..plain_header(node)
     };
     node.receive(from, Message { header, body: Body::Ping(Heartbeat::default()) });
-}
-
-fn slots(first: u16, last: u16) -> SlotSet {
-    SlotSet::range(Slot::new(first).expect("a slot"), Slot::new(last).expect("a slot"))
 }
 
 /// The line of CLUSTER NODES about a member: its flags, its master and its slots.

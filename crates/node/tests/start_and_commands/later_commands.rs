@@ -1,19 +1,16 @@
 //! The commands and options that later versions add (DV-90 to DV-97).
 
 use rcsim_node::DiskStep;
-use rcsim_protocol::{Command, Reply, RespVersion, Version};
+use rcsim_protocol::{Command, Reply, Version};
 
 use super::data::master_as;
+use super::expiring_fields::told;
 use super::following::{self, from_master};
 use super::recorded::assert_replies_stream_and_events;
 use super::support::Bench;
 
 /// An entry ID so far in the future that XADD with `*` only counts up its sequence number.
 const FUTURE: &str = "4102444800000";
-
-fn told(node: &mut Bench, command: &str) -> String {
-    node.ask(command).as_received(RespVersion::Resp2).to_string()
-}
 
 #[test]
 fn dv_91_dv_92_dv_93_dv_94_dv_95_replies_stream_and_events_are_those_of_the_servers() {

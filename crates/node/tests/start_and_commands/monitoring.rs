@@ -3,21 +3,12 @@
 use rcsim_protocol::{Allowance, Reply, Settings};
 
 use super::commands::error;
+use super::data::master;
 use super::support::Bench;
-
-/// A node on which DEBUG SLEEP makes commands slow.
-fn node() -> Bench {
-    let settings = Settings { enable_debug_command: Allowance::Local, ..Settings::default() };
-    let mut node = Bench::boot(settings, None).expect("a new node");
-    node.ask("CLUSTER ADDSLOTSRANGE 0 16383");
-    node.tick_after(100);
-    node.tick_after(2100);
-    node
-}
 
 #[test]
 fn the_slow_log_has_what_took_longer_than_the_setting_allows() {
-    let mut node = node();
+    let mut node = master();
     node.ask("SET a 1");
     node.ask("DEBUG SLEEP 0.0099");
     assert_eq!(node.ask("SLOWLOG LEN"), Reply::Integer(0), "the limit is 10 ms");
@@ -46,7 +37,7 @@ fn the_slow_log_has_what_took_longer_than_the_setting_allows() {
 
 #[test]
 fn the_latency_monitor_keeps_what_is_longer_than_its_threshold() {
-    let mut node = node();
+    let mut node = master();
     node.ask("DEBUG SLEEP 0.2");
     assert_eq!(node.ask("LATENCY LATEST"), Reply::Array(Vec::new()), "it is off");
     node.ask("CONFIG SET latency-monitor-threshold 50");
@@ -67,7 +58,7 @@ fn the_latency_monitor_keeps_what_is_longer_than_its_threshold() {
 
 #[test]
 fn info_and_histograms_tell_how_long_commands_took() {
-    let mut node = node();
+    let mut node = master();
     node.ask("CONFIG RESETSTAT");
     ["PING", "PING", "DEBUG SLEEP 0.1"].iter().for_each(|command| _ = node.ask(command));
     let histogram = node.ask("LATENCY HISTOGRAM ping debug nope").to_string();
@@ -83,7 +74,7 @@ fn info_and_histograms_tell_how_long_commands_took() {
 
 #[test]
 fn network_traffic_is_counted_in_bytes_of_the_protocol() {
-    let mut node = node();
+    let mut node = master();
     node.ask("CONFIG RESETSTAT");
     let (before, sent) = (node.info("total_net_input_bytes"), node.info("total_net_output_bytes"));
     let number = |text: String| text.parse::<u64>().expect("a number");
@@ -97,7 +88,7 @@ fn network_traffic_is_counted_in_bytes_of_the_protocol() {
 
 #[test]
 fn memory_grows_with_keys_and_its_peak_stays() {
-    let mut node = node();
+    let mut node = master();
     let usage = |node: &mut Bench, key: &str| node.ask(&format!("MEMORY USAGE {key}"));
     node.ask("SET a 1");
     node.ask(&format!("SET b {}", "x".repeat(1000)));
@@ -123,7 +114,7 @@ fn memory_grows_with_keys_and_its_peak_stays() {
 
 #[test]
 fn classes_of_key_events_are_shown_as_a_server_shows_them() {
-    let mut node = node();
+    let mut node = master();
     for (set, shown) in [
         ("KEA", "AKE"),
         ("Am", "Am"),
@@ -143,7 +134,7 @@ fn classes_of_key_events_are_shown_as_a_server_shows_them() {
 
 #[test]
 fn a_monitor_sees_what_runs_and_has_no_business_with_the_data() {
-    let mut node = node();
+    let mut node = master();
     let monitor = node.connect(2);
     assert_eq!(node.ask_as(monitor, "MONITOR"), Reply::ok());
     let seen = |node: &mut Bench, command: &str| {
@@ -164,7 +155,7 @@ fn a_monitor_sees_what_runs_and_has_no_business_with_the_data() {
 
 #[test]
 fn cf_39_modules_are_loaded_only_if_the_settings_allow_it_and_there_are_none() {
-    let mut node = node();
+    let mut node = master();
     assert_eq!(node.ask("MODULE LIST"), Reply::Array(Vec::new()));
     let refused = node.ask("MODULE LOAD /a.so").to_string();
     assert!(
@@ -184,7 +175,7 @@ fn cf_39_modules_are_loaded_only_if_the_settings_allow_it_and_there_are_none() {
 
 #[test]
 fn latency_doctor_and_graph_describe_the_samples() {
-    let mut node = node();
+    let mut node = master();
     assert!(node.ask("LATENCY DOCTOR").to_string().starts_with("The latency monitor is off."));
     assert_eq!(node.ask("LATENCY GRAPH command"), Reply::err("No samples available for event 'command'"));
     node.ask("CONFIG SET latency-monitor-threshold 10");
@@ -199,7 +190,7 @@ fn latency_doctor_and_graph_describe_the_samples() {
 
 #[test]
 fn lolwut_and_pfselftest_answer_as_on_a_server() {
-    let mut node = node();
+    let mut node = master();
     assert_eq!(node.ask("LOLWUT"), Reply::verbatim("Redis ver. 7.0.15\n"));
     assert_eq!(node.ask("LOLWUT VERSION x"), Reply::err("value is not an integer or out of range"));
     assert_eq!(node.ask("PFSELFTEST"), Reply::ok());

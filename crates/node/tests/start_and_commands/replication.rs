@@ -156,12 +156,8 @@ fn with_replica() -> Bench {
 }
 
 /// What a replica gets of the stream, command by command.
-fn streamed(bench: &Bench) -> Vec<String> {
-    let chunks = feeds(bench).into_iter().filter_map(|feed| match feed {
-        Feed::Stream(chunk) => Some(chunk),
-        _ => None,
-    });
-    chunks.flat_map(|chunk| chunk.commands.iter().map(Command::to_string).collect::<Vec<_>>()).collect()
+pub(super) fn streamed(bench: &Bench) -> Vec<String> {
+    super::data::stream(bench, REPLICA)
 }
 
 #[test]

@@ -82,11 +82,7 @@ fn cf_42_a_replica_may_go_on_without_its_disk() {
 fn master_with(version: Version, name: &str, value: &str) -> Bench {
     let mut settings = Settings::of(version);
     settings.set(name, value).expect("a legal value");
-    let mut node = Bench::boot_as(version, settings);
-    node.ask("CLUSTER ADDSLOTSRANGE 0 16383");
-    node.tick_after(100);
-    node.tick_after(2100);
-    node
+    Bench::boot_as(version, settings).serving()
 }
 
 #[test]

@@ -10,11 +10,7 @@ use super::support::{Bench, IDS, START_MS};
 /// A master that is alone and serves all slots, with a save point at 2 changes in 10 s.
 fn master() -> Bench {
     let settings = Settings { save: vec![(10, 2)], ..Settings::default() };
-    let mut node = Bench::boot(settings, None).expect("a new node");
-    node.ask("CLUSTER ADDSLOTSRANGE 0 16383");
-    node.tick_after(100);
-    node.tick_after(2_100);
-    node
+    Bench::boot(settings, None).expect("a new node").serving()
 }
 
 fn saving(node: &Bench) -> Option<&DiskRequest> {

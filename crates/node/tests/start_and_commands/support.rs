@@ -10,6 +10,7 @@ use rcsim_node::{
     LongRunning, Node,
 };
 use rcsim_observe::Event;
+use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::Message;
 use rcsim_protocol::{
     Allowance, Behaviour, Command, Epoch, NodeAddress, NodeId, NodeIx, Offset, Registry, ReplicationId,
@@ -117,17 +118,7 @@ impl Bench {
 
     /// A process that starts with these files and still loads them.
     pub(crate) fn boot_loading(settings: Settings, config: &str, files: Files) -> Bench {
-        let config = Some(config.as_bytes().to_vec());
-        let boot = Boot {
-            key_clock_ms: None,
-            settings,
-            port: 6379,
-            cport: 16379,
-            config,
-            files,
-            behaviour: Behaviour::default(),
-        };
-        Bench::build(Random(1), Registry::new(), |out| Node::boot(boot, out)).expect("a good file")
+        Bench::restart_as(Version::default(), settings, Some(config), files).expect("a good file")
     }
 
     /// If the node loads its data, that is done; keeps the effects of its start.
@@ -228,6 +219,22 @@ impl Bench {
     pub(crate) fn tick_after(&mut self, ms: i64) {
         self.now_ms += ms;
         self.input(Input::Cron);
+    }
+
+    /// Takes all slots, and waits until it serves them.
+    pub(crate) fn serving(mut self) -> Bench {
+        self.ask("CLUSTER ADDSLOTSRANGE 0 16383");
+        self.tick_after(100);
+        self.tick_after(2100);
+        self
+    }
+
+    /// Why the last input ended the process, if it did.
+    pub(crate) fn exit(&self) -> Option<ExitCause> {
+        self.effects.iter().find_map(|effect| match effect {
+            Effect::Exit(why) => Some(*why),
+            _ => None,
+        })
     }
 
     /// Lets time pass without the timer.

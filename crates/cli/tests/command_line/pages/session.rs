@@ -9,7 +9,7 @@ use regex_lite::Regex;
 
 use super::block::Block;
 use super::repository;
-use crate::binary::scratch;
+use crate::binary::free_path;
 
 /// Patterns for output that depends on the machine, and their replacements.
 const MACHINE_MASKS: [(&str, &str); 3] = [
@@ -37,8 +37,7 @@ pub(super) fn run(
     server: Option<&Path>,
 ) -> Vec<Result<Vec<Transcript>, String>> {
     let kind = if server.is_some() { "binary-page" } else { "page" };
-    let folder = scratch(&format!("{kind}-{}", page.replace(['/', '.'], "-")));
-    drop(fs::remove_dir_all(&folder));
+    let folder = free_path(&format!("{kind}-{}", page.replace(['/', '.'], "-")));
     let work = folder.join("work");
     fs::create_dir_all(&work).expect("a scratch folder");
     if let Some(server) = server {
