@@ -25,7 +25,7 @@ const fn arrows(
 /// From the bottom to the top. Beside the house stand `xtask`, which may use anything, and this package.
 const HOUSE: &[Arrows] = &[
     arrows("protocol", &[], &["crc16", "itoa", "smallvec", "thiserror"]),
-    arrows("shell", &["protocol"], &["regex-lite"]),
+    arrows("shell", &["protocol"], &["litemap", "regex-lite"]),
     arrows("engine", &["protocol"], &["rand", "rand_chacha", "thiserror", "xxhash-rust"]),
     arrows("observe", &["protocol"], &[]),
     arrows("devices", &["engine"], &["litemap", "petgraph", "prefetch-index", "thiserror"]),
@@ -66,7 +66,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "import",
         &["shell", "protocol", "scenario"],
-        &["granit-parser", "serde_json", "sha2", "shell-words"],
+        &["granit-parser", "litemap", "serde_json", "sha2", "shell-words"],
     ),
     arrows(
         "world",
@@ -77,7 +77,7 @@ const HOUSE: &[Arrows] = &[
         &["litemap", "petgraph"],
     ),
     arrows("check", &["protocol", "observe"], &["indexmap", "litemap", "petgraph"]),
-    arrows("report", &["protocol", "observe"], &["petgraph", "serde_json", "textwrap"]),
+    arrows("report", &["protocol", "observe"], &["litemap", "petgraph", "serde_json", "textwrap"]),
     arrows("runner", &["engine", "protocol", "observe", "world", "check", "scenario"], &["litemap"]),
     arrows("election", &["protocol", "observe", "node"], &["xxhash-rust"]),
     arrows(
@@ -93,9 +93,9 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "doctor",
         &["protocol", "observe", "scenario", "report", "rcsim"],
-        &["anstream", "petgraph", "textwrap", "thiserror"],
+        &["anstream", "litemap", "petgraph", "textwrap", "thiserror"],
     ),
-    arrows("logs", &["protocol", "observe", "formats", "scenario", "report"], &["serde_json"]),
+    arrows("logs", &["protocol", "observe", "formats", "scenario", "report"], &["litemap", "serde_json"]),
     arrows(
         "gateway",
         &["protocol", "observe", "scenario", "report", "runner", "rcsim"],

@@ -5,7 +5,7 @@ mod moves;
 use std::collections::BTreeSet;
 
 use rcsim_protocol::phrases::agreeing;
-use rcsim_protocol::{SLOT_COUNT, SharedSort, SlotSet};
+use rcsim_protocol::{Gather, SLOT_COUNT, SharedSort, SlotSet};
 use rcsim_report::escape::in_line;
 
 use crate::cluster_state::{ClusterState, KnownNode, Status};
@@ -80,7 +80,7 @@ impl Adviser<'_> {
         let is_lost = |node: &usize| state.nodes[*node].status == Status::Replaced;
         let gone: Vec<usize> = forgotten(repair).into_iter().filter(|node| !is_lost(node)).collect();
         let sources: BTreeSet<usize> =
-            repair.losses.iter().flat_map(|loss| loss.must_have_keys()).copied().collect();
+            repair.losses.iter().flat_map(|loss| loss.must_have_keys()).copied().gather();
         let (running, mut missing): (Vec<usize>, Vec<usize>) =
             sources.into_iter().partition(|it| state.nodes[*it].runs());
         let found: Vec<usize> = started(repair).filter(is_lost).collect();
@@ -155,7 +155,7 @@ impl Adviser<'_> {
     fn checks(self, repair: &Repair) -> Vec<Instruction> {
         let (state, commands) = (self.0, Commands(self.0));
         let owned = repair.losses.iter().filter(|loss| !loss.is_of_unowned_slots());
-        let copies: BTreeSet<usize> = owned.flat_map(|loss| loss.copies.iter().copied()).collect();
+        let copies: BTreeSet<usize> = owned.flat_map(|loss| loss.copies.iter().copied()).gather();
         let (running, missing): (Vec<usize>, Vec<usize>) =
             copies.into_iter().partition(|it| state.nodes[*it].runs());
         let mut checks = Vec::new();

@@ -10,9 +10,10 @@ mod stray_keys;
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{
-    Change, Epoch, NodeFlags, NodeId, SLOT_COUNT, Settings, SharedSort, Slot, SlotSet, Version,
+    Change, Epoch, Gather, NodeFlags, NodeId, SLOT_COUNT, Settings, SharedSort, Slot, SlotSet, Version,
 };
 use rcsim_scenario::Span;
 
@@ -124,7 +125,7 @@ pub struct ClusterState {
     /// The index of each node.
     indexes: BTreeMap<NodeId, usize>,
     /// The indexes of each master's running replicas.
-    replicas: BTreeMap<NodeId, Vec<usize>>,
+    replicas: LiteMap<NodeId, Vec<usize>>,
 }
 
 impl ClusterState {
@@ -150,7 +151,7 @@ impl ClusterState {
         let checks = all.iter().rfind(|view| view.source == Source::Check);
         let open_slots = open_slots(&nodes, views.iter().chain(checks));
         let reports_disagreement = checks.is_some_and(|check| check.reports_disagreement);
-        let (mut indexes, mut replicas) = (BTreeMap::new(), BTreeMap::<NodeId, Vec<usize>>::new());
+        let (mut indexes, mut replicas) = (BTreeMap::new(), LiteMap::<NodeId, Vec<usize>>::new());
         for (index, node) in nodes.iter().enumerate() {
             indexes.entry(node.id).or_insert(index);
             if let Some(master) = node.master.filter(|_| node.runs()) {
@@ -381,7 +382,7 @@ const ELECTION_MS: u64 = 5_000;
 fn open_slots<'a>(nodes: &[KnownNode], views: impl Iterator<Item = &'a RecordedView>) -> Vec<OpenSlot> {
     let mut open: Vec<OpenSlot> = Vec::new();
     let masters = nodes.iter().enumerate().filter(|(_, node)| node.runs() && !node.is_replica);
-    let masters: BTreeMap<NodeId, usize> = masters.map(|(index, node)| (node.id, index)).collect();
+    let masters: BTreeMap<NodeId, usize> = masters.map(|(index, node)| (node.id, index)).gather();
     let has_marks = |line: &&SavedNode| !line.migrating.is_empty() || !line.importing.is_empty();
     for line in views.flat_map(|view| &view.nodes).filter(has_marks) {
         let Some(&node) = masters.get(&line.id) else { continue };

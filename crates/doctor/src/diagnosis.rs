@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_protocol::{NodeId, SLOT_COUNT, SharedSort, SlotSet};
 use rcsim_report::escape::in_line;
@@ -74,8 +75,8 @@ fn network(state: &ClusterState) -> Vec<String> {
 }
 
 /// The second nodes of the pairs, by their first node.
-fn grouped(pairs: &[(usize, usize)]) -> BTreeMap<usize, Vec<usize>> {
-    let mut groups: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+fn grouped(pairs: &[(usize, usize)]) -> LiteMap<usize, Vec<usize>> {
+    let mut groups: LiteMap<usize, Vec<usize>> = LiteMap::new();
     pairs.iter().for_each(|(first, second)| groups.entry(*first).or_default().push(*second));
     groups
 }

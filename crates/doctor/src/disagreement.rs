@@ -1,7 +1,6 @@
 //! Slots for which the members name different owners.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_protocol::phrases::agreeing;
 use rcsim_protocol::{NodeId, SharedSort, Slot, SlotSet};
 
@@ -14,7 +13,7 @@ use crate::words::slots_text;
 pub(crate) struct Disagreement {
     pub(crate) slots: SlotSet,
     /// For each owner that is named, the nodes that name it.
-    pub(crate) opinions: BTreeMap<Option<NodeId>, Vec<usize>>,
+    pub(crate) opinions: LiteMap<Option<NodeId>, Vec<usize>>,
 }
 
 impl Disagreement {
@@ -48,7 +47,7 @@ impl Disagreement {
 /// All disagreements, in the order of their first slots. A node that knows no other one has no opinion about their slots.
 pub(crate) fn disagreements(state: &ClusterState) -> Vec<Disagreement> {
     let all = SlotSet::range(Slot::FIRST, Slot::LAST);
-    let mut parts = vec![Disagreement { slots: all, opinions: BTreeMap::new() }];
+    let mut parts = vec![Disagreement { slots: all, opinions: LiteMap::new() }];
     for (viewer, view) in state.member_views().filter(|(_, view)| !view.is_partial) {
         let Some(viewer) = viewer else { continue };
         let named = view.nodes.iter().filter(|line| !line.slots.is_empty());

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::{Slot, SlotSet, key_slot};
+use rcsim_protocol::{Gather, Slot, SlotSet, key_slot};
 
 use crate::case::{Case, shard_of_spares};
 use crate::cluster_state::ClusterState;
@@ -141,7 +141,7 @@ fn data_of(state: &ClusterState, slots: &SlotSet) -> Vec<(Data, Vec<usize>)> {
     data.push((Data::Shard, copies));
     data.extend(owners.iter().map(|owner| (Data::LastWrites(*owner), vec![*owner])));
     let marks = state.open_slots.iter().filter(|mark| slots.contains(mark.slot));
-    let targets: BTreeSet<usize> = marks.filter_map(|mark| state.target_of(mark)).collect();
+    let targets: BTreeSet<usize> = marks.filter_map(|mark| state.target_of(mark)).gather();
     let targets =
         targets.into_iter().filter(|target| !owners.contains(target) && !state.nodes[*target].is_replica);
     data.extend(targets.map(|target| (Data::Moved(target), with_replicas(state, target))));

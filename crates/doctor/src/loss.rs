@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_protocol::phrases::{agreeing, counted};
-use rcsim_protocol::{SharedSort, SlotSet};
+use rcsim_protocol::{Gather, SharedSort, SlotSet};
 
 use crate::case::{Case, is_far_behind};
 use crate::cluster_state::ClusterState;
@@ -237,7 +237,7 @@ impl Loss {
             .iter()
             .chain(&other.copies)
             .copied()
-            .collect::<BTreeSet<usize>>()
+            .gather::<BTreeSet<usize>>()
             .into_iter()
             .collect();
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use rcsim_protocol::{SLOT_COUNT, SharedSort, Slot, SlotSet};
 
 use crate::case::shard_of_spares;
@@ -192,7 +193,7 @@ impl<'a> Planner<'a> {
             Step::Start,
         );
         let is_back = |node: usize| state.nodes[node].runs() || self.started.contains(&node);
-        let mut followers = BTreeMap::<_, usize>::new();
+        let mut followers = LiteMap::<_, usize>::new();
         for (index, node) in state.nodes.iter().enumerate().filter(|(_, node)| node.master != Some(node.id)) {
             *followers.entry(node.master).or_default() += usize::from(is_back(index));
         }
@@ -339,7 +340,7 @@ impl<'a> Planner<'a> {
     /// Sends the keys outside their slots to the owners. `new_owners` has the slots that earlier steps have given away.
     fn return_stray_keys(&mut self, new_owners: &[(usize, SlotSet)]) {
         for stray in &self.state.stray_keys {
-            let mut shares: BTreeMap<usize, SlotSet> = BTreeMap::new();
+            let mut shares: LiteMap<usize, SlotSet> = LiteMap::new();
             let without_returned = |slots: SlotSet, step: &Step| match step {
                 Step::Return { holder, slots: returned, .. } if *holder == stray.node => {
                     slots.without(returned)

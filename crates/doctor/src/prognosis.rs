@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::SLOT_COUNT;
 use rcsim_protocol::phrases::agreeing;
+use rcsim_protocol::{Gather, SLOT_COUNT};
 
 use crate::case::{Case, has_stale_data};
 use crate::cluster_state::{ClusterState, Status};
@@ -93,7 +93,7 @@ fn failover(state: &ClusterState, master: usize, outcomes: &[&Outcome]) -> Optio
             format!("no replica will take over from {name}: {}", obstacle(state, master, &replicas))
         });
     };
-    let who: BTreeSet<String> = winners.iter().map(|(node, _)| state.name(*node).to_owned()).collect();
+    let who: BTreeSet<String> = winners.iter().map(|(node, _)| state.name(*node).to_owned()).gather();
     let (who, latest) = (joined(&Vec::from_iter(who), "or"), about(latest));
     Some(match winners.len() == outcomes.len() {
         true => format!("{who} takes over from {name} within about {latest}"),

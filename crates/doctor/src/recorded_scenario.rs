@@ -1,8 +1,8 @@
 //! A scenario that continues from the state of a cluster: each node starts with its own view.
 
-use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
+use litemap::LiteMap;
 use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
 use rcsim_protocol::{Change, Epoch, NodeFlags, NodeId, Version};
@@ -32,7 +32,7 @@ pub(crate) struct Endpoint {
 
 /// The real address of each node, or a stand-in if that is unknown, a host name, or in use by another node.
 pub(crate) fn endpoints(state: &ClusterState) -> Vec<Endpoint> {
-    let mut listeners: BTreeMap<(&str, u16), usize> = BTreeMap::new();
+    let mut listeners: LiteMap<(&str, u16), usize> = LiteMap::new();
     for node in state.nodes.iter().filter(|node| node.status != Status::Replaced) {
         [node.port, node.cport]
             .iter()

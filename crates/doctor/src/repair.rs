@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::SharedSort;
+use rcsim_protocol::{Gather, SharedSort};
 use rcsim_scenario::Span;
 
 use crate::case::{Case, cases};
@@ -59,7 +59,7 @@ impl Repair {
             }
             _ => [None, None],
         };
-        Vec::from_iter(self.steps.iter().flat_map(of_step).flatten().collect::<BTreeSet<usize>>())
+        Vec::from_iter(self.steps.iter().flat_map(of_step).flatten().gather::<BTreeSet<usize>>())
     }
 }
 

@@ -1,8 +1,8 @@
 //! Warnings about a cluster that works now, but cannot fail over or may send clients astray.
 
-use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
+use litemap::LiteMap;
 use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_report::escape::in_line;
 
@@ -67,7 +67,7 @@ fn unfit_replicas(state: &ClusterState, master: usize) -> Option<String> {
 
 /// A cluster on a single host is taken to be meant so.
 fn shared_hosts(state: &ClusterState, masters: &[usize]) -> Vec<String> {
-    let mut hosts: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    let mut hosts: LiteMap<&str, Vec<usize>> = LiteMap::new();
     for node in state.select(|node| node.runs() && node.host.parse::<IpAddr>().is_ok()) {
         hosts.entry(&state.nodes[node].host).or_default().push(node);
     }

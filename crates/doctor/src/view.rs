@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{Epoch, NodeFlags, NodeId, SlotSet};
+use rcsim_protocol::{Epoch, Gather, NodeFlags, NodeId, SlotSet};
 
 use crate::input::ServerInfo;
 use crate::node_table::NodeTable;
@@ -111,7 +111,7 @@ pub(crate) fn assigned(lines: &[SavedNode]) -> SlotSet {
 
 /// Whether every master that a line names has a line, as in all complete outputs.
 pub(crate) fn names_only_listed_masters(lines: &[SavedNode]) -> bool {
-    let ids: BTreeSet<NodeId> = lines.iter().map(|line| line.id).collect();
+    let ids: BTreeSet<NodeId> = lines.iter().map(|line| line.id).gather();
     lines.iter().filter_map(|line| line.master).all(|master| ids.contains(&master))
 }
 

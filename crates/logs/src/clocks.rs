@@ -8,7 +8,7 @@ use rcsim_formats::logs::id::LoggedId;
 use rcsim_formats::logs::log::Log;
 use rcsim_formats::logs::said::{LogStatement, Takeover};
 use rcsim_formats::logs::time::ZONE_MS;
-use rcsim_protocol::SharedSort;
+use rcsim_protocol::{Gather, SharedSort};
 
 use crate::identity::OwnIds;
 
@@ -99,7 +99,7 @@ fn link(shared: &[SharedMoments], spans: &[(i64, i64)]) -> (Vec<LogClock>, Vec<V
     let mut clocks: Vec<Option<LogClock>> = vec![None; shared.len()];
     let mut groups: Vec<Vec<usize>> = Vec::new();
     let mut open: BTreeSet<(Reverse<usize>, usize)> =
-        (0..shared.len()).map(|index| (Reverse(0), index)).collect();
+        (0..shared.len()).map(|index| (Reverse(0), index)).gather();
     let mut next = open.take(&(Reverse(0), most_talkative(shared)));
     while let Some((_, known)) = next {
         match groups.last_mut().filter(|_| best[known].is_some()) {
@@ -247,7 +247,7 @@ fn difference(first: &SharedMoments, second: &SharedMoments) -> Option<LogClock>
         let close = &pairs[start..];
         let close =
             &close[..close.partition_point(|(ahead_ms, ..)| ahead_ms - from_ms <= CLOSE_MS).min(COMPARED)];
-        let shared = close.iter().map(|(_, what, _)| what).collect::<BTreeSet<_>>().len();
+        let shared = close.iter().map(|(_, what, _)| what).gather::<BTreeSet<&SharedEvent>>().len();
         let (ahead_ms, ..) = close[close.len() / 2];
         if shared > best.shared || (shared == best.shared && ahead_ms.abs() < best.ahead_ms.abs()) {
             best = LogClock { ahead_ms, shared, is_guessed: false };

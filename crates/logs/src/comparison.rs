@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::{Event, Summary};
-use rcsim_protocol::SharedSort;
+use rcsim_protocol::{Gather, SharedSort};
 use rcsim_report::table::{Align, table};
 use rcsim_scenario::LogMoment;
 use serde_json::{Value, json};
@@ -43,7 +43,7 @@ pub fn compare(log: &[LogMoment], run: &Summary) -> Vec<Pair> {
         times.entry(what).or_default().0.push(moment.at.as_millis());
     }
     // What the log never speaks of is not compared, but a promotion counts.
-    let named: BTreeSet<&str> = log.iter().map(|moment| moment.event.as_str()).chain(["promoted"]).collect();
+    let named: BTreeSet<&str> = log.iter().map(|moment| moment.event.as_str()).chain(["promoted"]).gather();
     for (at_ms, what) in of_run(run).into_iter().filter(|(_, what)| named.contains(what.0.as_str())) {
         // Of what all nodes see, the first one counts, as in the log.
         let last_ms = last_seen.insert(what.clone(), at_ms);

@@ -1,7 +1,6 @@
 //! Disks that failed or were slow, from the first error to the line that shows a recovery, if there is one.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_formats::logs::log::{Log, TimedStatement};
 use rcsim_formats::logs::said::{LogStatement, Trouble};
 use rcsim_formats::logs::time::clock;
@@ -34,7 +33,7 @@ pub(crate) fn faults(night: &Night) -> Vec<Fault> {
 
 fn errors(log: &Log) -> Vec<Errors<'_>> {
     let mut all: Vec<Errors<'_>> = Vec::new();
-    let mut latest: BTreeMap<Trouble, usize> = BTreeMap::new();
+    let mut latest: LiteMap<Trouble, usize> = LiteMap::new();
     for &TimedStatement { at_ms, last_ms, ref said, .. } in &log.moments {
         match said {
             // Any process logs a successful save, but only the one that had an AOF error logs its end.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use rcsim_formats::logs::log::{Log, Unused};
 use rcsim_formats::logs::said::LogStatement;
+use rcsim_protocol::Gather;
 
 use crate::fault::{Fault, FaultKind, list};
 use crate::night::Night;
@@ -54,7 +55,7 @@ pub(crate) fn open_questions(
 }
 
 fn names(night: &Night, nodes: impl Iterator<Item = usize>) -> Option<String> {
-    let nodes: Vec<usize> = nodes.collect::<BTreeSet<usize>>().into_iter().collect();
+    let nodes: Vec<usize> = nodes.gather::<BTreeSet<usize>>().into_iter().collect();
     match nodes.len() {
         0 => None,
         1..=MOST_NAMES => Some(list(night, &nodes)),

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use rcsim_formats::logs::id::LoggedId;
 use rcsim_formats::logs::line::LoggedRole;
 use rcsim_formats::logs::log::Log;
 use rcsim_formats::logs::said::LogStatement;
 use rcsim_formats::logs::speaker::without_rotation;
+use rcsim_protocol::Gather;
 
 /// An election is won, and the old master hears of it, within this time.
 const ELECTION_MS: i64 = 2_000;
@@ -61,7 +63,7 @@ pub(crate) fn owners(mut logs: Vec<Log>) -> Vec<(OwnIds, Log)> {
 /// Replaces each ID that is cut short by the longest ID that begins with it, if all such IDs agree.
 fn complete_ids(logs: &mut [Log]) {
     let mentioned = logs.iter().flat_map(|log| &log.moments).flat_map(|moment| moment.said.others());
-    let all: BTreeSet<LoggedId> = mentioned.chain(logs.iter().flat_map(|log| own_ids(log).all)).collect();
+    let all: BTreeSet<LoggedId> = mentioned.chain(logs.iter().flat_map(|log| own_ids(log).all)).gather();
     let moments = logs.iter_mut().flat_map(|log| &mut log.moments);
     for id in moments.flat_map(|moment| moment.said.others_mut()).flatten().filter(|id| !id.is_whole()) {
         let mut longer = all.range(*id..).take_while(|other| id.is_start_of(**other));
@@ -85,25 +87,25 @@ fn own_ids(log: &Log) -> OwnIds {
 
 /// The next log whose ID follows from the others, and whether that is a guess.
 fn deduced(owned: &[(OwnIds, Log)]) -> Option<(usize, LoggedId, bool)> {
-    let known: BTreeSet<LoggedId> = owned.iter().flat_map(|(ids, _)| &ids.all).copied().collect();
+    let known: BTreeSet<LoggedId> = owned.iter().flat_map(|(ids, _)| &ids.all).copied().gather();
     let all = || owned.iter().flat_map(|(_, log)| &log.moments);
     let strangers: BTreeSet<LoggedId> =
-        all().flat_map(|moment| moment.said.others()).filter(|id| !known.contains(id)).collect();
+        all().flat_map(|moment| moment.said.others()).filter(|id| !known.contains(id)).gather();
     strangers.first()?;
     let nameless = owned.iter().enumerate().filter(|(_, (ids, _))| ids.all.is_empty());
     // A server never names itself.
     let possible: Vec<(usize, BTreeSet<LoggedId>)> = nameless
         .map(|(index, (_, log))| {
             let named: BTreeSet<LoggedId> =
-                log.moments.iter().flat_map(|moment| moment.said.others()).collect();
-            (index, strangers.difference(&named).copied().collect())
+                log.moments.iter().flat_map(|moment| moment.said.others()).gather();
+            (index, strangers.difference(&named).copied().gather())
         })
         .collect();
     let witnesses: [(Witness, bool); 3] = [(winner, false), (old_master, true), (sender, true)];
     for (witness, is_guessed) in witnesses {
         for (index, ids) in &possible {
             let told = owned.iter().flat_map(|(_, other)| witness(&owned[*index].1, other));
-            let told: BTreeSet<LoggedId> = told.filter(|id| ids.contains(id)).collect();
+            let told: BTreeSet<LoggedId> = told.filter(|id| ids.contains(id)).gather();
             if let Some(id) = told.first().filter(|_| told.len() == 1) {
                 return Some((*index, *id, is_guessed));
             }
@@ -135,7 +137,7 @@ fn eliminated(
         possible.iter().filter(|(_, ids)| ids.contains(id)).map(|(index, _)| *index).collect()
     };
     let of_group = || {
-        let mut groups: BTreeMap<Vec<usize>, Vec<LoggedId>> = BTreeMap::new();
+        let mut groups: LiteMap<Vec<usize>, Vec<LoggedId>> = LiteMap::new();
         strangers.iter().for_each(|id| groups.entry(logs_of(id)).or_default().push(*id));
         let even = groups.iter().filter(|(logs, ids)| logs.len() == ids.len());
         even.map(|(logs, ids)| (logs[0], ids[0])).min_by_key(|(_, id)| *id)
@@ -158,7 +160,7 @@ fn winner(log: &Log, other: &Log) -> Vec<LoggedId> {
         LogStatement::ElectionStarted(epoch) if is_won(moment.at_ms) => Some(epoch),
         _ => None,
     });
-    let epochs: BTreeSet<i64> = epochs.collect();
+    let epochs: BTreeSet<i64> = epochs.gather();
     let told = other.moments.iter().filter_map(|moment| match moment.said {
         LogStatement::VoteGranted(candidate, epoch) if epochs.contains(&epoch) => Some(candidate),
         _ => None,

@@ -14,7 +14,7 @@ use rcsim_formats::logs::said::LogStatement;
 use rcsim_formats::logs::speaker::without_rotation;
 use rcsim_formats::logs::time::{has_year, shift_into_year};
 use rcsim_formats::logs::unique_names::UniqueNames;
-use rcsim_protocol::SharedSort;
+use rcsim_protocol::{Gather, SharedSort};
 
 use crate::clocks;
 use crate::identity::{OwnIds, owners};
@@ -68,9 +68,9 @@ impl Night {
             .zip(clocks)
             .map(|((ids, log), clock)| NightMember { ids, log: Some(log), clock, ..NightMember::default() })
             .collect();
-        let known: BTreeSet<LoggedId> = members.iter().flat_map(|member| member.ids.all.clone()).collect();
+        let known: BTreeSet<LoggedId> = members.iter().flat_map(|member| member.ids.all.clone()).gather();
         let mentioned = members.iter().flat_map(NightMember::moments).flat_map(|moment| moment.said.others());
-        let strangers: BTreeSet<LoggedId> = mentioned.filter(|id| !known.contains(id)).collect();
+        let strangers: BTreeSet<LoggedId> = mentioned.filter(|id| !known.contains(id)).gather();
         let stranger =
             |id| NightMember { ids: OwnIds { all: vec![id], is_guessed: false }, ..NightMember::default() };
         members.extend(strangers.into_iter().map(stranger));
@@ -83,7 +83,7 @@ impl Night {
             || members.iter().filter_map(|member| member.log.as_ref()).filter(|log| !log.activity.is_empty());
         let span_ms =
             (written().map(Log::first_ms).min().unwrap_or(0), written().map(Log::last_ms).max().unwrap_or(0));
-        let mut night = Night { by_id: ids.collect(), span_ms, members, ..Night::default() };
+        let mut night = Night { by_id: ids.gather(), span_ms, members, ..Night::default() };
         night.note_addresses();
         night.match_syncs();
         night.match_last_address();
@@ -208,7 +208,7 @@ impl Night {
         for member in &mut self.members {
             let called =
                 names.iter().filter(|(id, _)| member.ids.all.contains(id)).map(|(_, name)| name.clone());
-            let mut addresses: BTreeSet<String> = called.collect();
+            let mut addresses: BTreeSet<String> = called.gather();
             let (mut ports, mut ips) = (BTreeSet::new(), BTreeSet::new());
             for moment in member.moments() {
                 match &moment.said {
@@ -241,7 +241,7 @@ impl Night {
             member.addresses = addresses;
         }
         let own = self.members.iter().flat_map(|member| &member.addresses);
-        let all: BTreeSet<&String> = own.chain(self.members.iter().flat_map(peer_addresses)).collect();
+        let all: BTreeSet<&String> = own.chain(self.members.iter().flat_map(peer_addresses)).gather();
         let mut ports = BTreeSet::new();
         let with_host =
             all.iter().filter_map(|address| address.rsplit_once(':')).filter(|(host, _)| !host.is_empty());
@@ -262,7 +262,7 @@ impl Night {
     fn match_last_address(&mut self) {
         let told = self.members.iter().flat_map(peer_addresses);
         let open: BTreeSet<String> =
-            told.filter(|address| self.at_address(address).is_none()).cloned().collect();
+            told.filter(|address| self.at_address(address).is_none()).cloned().gather();
         let logs = self.members.iter().filter(|member| member.log.is_some()).count();
         let mut bare = self.members.iter_mut().filter(|member| !member.has_address());
         if let (Some(member), None) = (bare.next(), bare.next())
@@ -298,7 +298,7 @@ impl Night {
                 let meanwhile = meanwhile.take_while(|later| {
                     !matches!(later.said, LogStatement::Synced(_)) && !later.said.changes_role()
                 });
-                let failed: BTreeSet<LoggedId> = meanwhile.filter_map(|later| later.said.failed()).collect();
+                let failed: BTreeSet<LoggedId> = meanwhile.filter_map(|later| later.said.failed()).gather();
                 let only = failed.first().filter(|_| failed.len() == 1).and_then(|id| self.member(*id));
                 Some((member.master_address(moment.at_ms)?.to_owned(), only))
             });
@@ -333,7 +333,7 @@ impl Night {
             .members
             .iter()
             .flat_map(|member| member.moments().iter().filter_map(|moment| member.reconnection(moment)));
-        let addresses: BTreeSet<String> = reconnections.map(|(address, _)| address.to_owned()).collect();
+        let addresses: BTreeSet<String> = reconnections.map(|(address, _)| address.to_owned()).gather();
         for address in addresses {
             if address.contains(':') && self.at_address(&address).is_none() {
                 self.members.push(NightMember { addresses: [address].into(), ..NightMember::default() });
@@ -391,7 +391,7 @@ impl Night {
 fn failed_master(member: &NightMember, at_ms: i64) -> Option<LoggedId> {
     let before = member.between(at_ms - REACTION_MS, at_ms).iter();
     let is_manual = before.clone().any(|moment| matches!(moment.said, LogStatement::FailoverRequested(_)));
-    let failed: BTreeSet<LoggedId> = before.filter_map(|moment| moment.said.failed()).collect();
+    let failed: BTreeSet<LoggedId> = before.filter_map(|moment| moment.said.failed()).gather();
     failed.first().copied().filter(|_| failed.len() == 1 && !is_manual)
 }
 
@@ -430,7 +430,7 @@ fn name(members: &mut [NightMember]) {
     // Where all files are called alike, their folders differ.
     let with_log = || parts.iter().filter(|parts| !parts[0].is_empty());
     let depth = (0..3).find(|depth| {
-        let names: BTreeSet<Option<&&str>> = with_log().map(|parts| parts.get(*depth)).collect();
+        let names: BTreeSet<Option<&&str>> = with_log().map(|parts| parts.get(*depth)).gather();
         names.len() == with_log().count()
     });
     let mut taken = UniqueNames::default();

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use rcsim_formats::logs::said::{LogStatement, Takeover, Trouble};
 use rcsim_formats::logs::time::{clock, written};
-use rcsim_protocol::{ServerFamily, SharedSort, Version};
+use rcsim_protocol::{Gather, ServerFamily, SharedSort, Version};
 use rcsim_scenario::{
     Action, Address, Argument, DiskContents, Entry, FsyncFault, LogMoment, NodeOverride, Scenario, Span,
     Target, When,
@@ -44,7 +45,7 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
         .flat_map(|fault| [Some(fault.at_ms), fault.until_ms, fault.assumed_until_ms])
         .flatten();
     let times: BTreeSet<i64> =
-        times.chain(moments.iter().map(|moment| moment.0)).chain([start_ms, last_ms]).collect();
+        times.chain(moments.iter().map(|moment| moment.0)).chain([start_ms, last_ms]).gather();
     let virtual_ms = shortened(&times, start_ms, &mut assumed);
     let virtual_time = |at_ms: i64| Span::from_millis(virtual_ms[&at_ms]);
 
@@ -143,7 +144,7 @@ fn shortened(times: &BTreeSet<i64>, start_ms: i64, assumed: &mut Vec<String>) ->
         }
         virtual_ms
     };
-    times.iter().map(|at_ms| (*at_ms, next(*at_ms))).collect()
+    times.iter().map(|at_ms| (*at_ms, next(*at_ms))).gather()
 }
 
 fn paragraph(night: &Night, fault: &Fault) -> String {
@@ -167,7 +168,7 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
         LogStatement::VoteGranted(id, _) | LogStatement::Reconfigured(id) => night.member(*id),
         _ => None,
     });
-    let candidates: BTreeSet<usize> = candidates.collect();
+    let candidates: BTreeSet<usize> = candidates.gather();
     let (replaced, mut needed) = (replaced_masters(night), masters_with_slots(night));
     needed.extend(replaced.values());
     let (needed, unknown): (Vec<usize>, Vec<usize>) = all()
@@ -355,7 +356,7 @@ fn moments(night: &Night, from_ms: i64) -> Vec<LogEvent> {
     }
     events.shared_sort();
     // All nodes see the same FAIL and the same state, one after the other.
-    let mut seen: BTreeMap<(&str, Option<usize>), i64> = BTreeMap::new();
+    let mut seen: LiteMap<(&str, Option<usize>), i64> = LiteMap::new();
     events.retain(|(at_ms, event, node, about)| {
         node.is_some() || seen.insert((event, *about), *at_ms).is_none_or(|last_ms| at_ms - last_ms > SAME_MS)
     });

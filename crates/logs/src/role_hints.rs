@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_formats::logs::said::LogStatement;
+use rcsim_protocol::Gather;
 
 use crate::night::Night;
 
@@ -25,8 +26,8 @@ pub(crate) fn masters_with_slots(night: &Night) -> BTreeSet<usize> {
         LogStatement::FailExpired(id) => Some(id),
         _ => None,
     });
-    let ids: BTreeSet<_> = needed.chain(delayed).collect();
-    ids.into_iter().filter_map(|id| night.member(id)).collect()
+    let ids: BTreeSet<_> = needed.chain(delayed).gather();
+    ids.into_iter().filter_map(|id| night.member(id)).gather()
 }
 
 /// For each candidate, the node that its first voter had marked FAIL last: probably its master.
@@ -47,5 +48,5 @@ pub(crate) fn replaced_masters(night: &Night) -> BTreeMap<usize, usize> {
     masters
         .into_iter()
         .filter_map(|(candidate, master)| night.member(candidate).zip(night.member(master)))
-        .collect()
+        .gather()
 }

@@ -2,9 +2,8 @@
 
 mod attempts;
 
-use std::collections::BTreeMap;
-
 use attempts::{Attempt, Attempts, Clue, SyncKind};
+use litemap::LiteMap;
 
 use rcsim_formats::logs::notice::SyncCause;
 use rcsim_formats::logs::said::LogStatement;
@@ -271,7 +270,7 @@ fn found_loop(night: &Night, views: &[View<'_>]) -> Option<FoundLoop> {
     let has_end = |view: &&View<'_>| night.members[view.writer].first_line_after(last_ms - NEAR_MS).is_some();
     let judge = views.iter().find(has_end).unwrap_or(first);
     let until_ms = judge.recovery_ms(night);
-    let mut clues: BTreeMap<SyncCause, (usize, &Clue<'_>)> = BTreeMap::new();
+    let mut clues: LiteMap<SyncCause, (usize, &Clue<'_>)> = LiteMap::new();
     for clue in views.iter().flat_map(View::clues) {
         clues.entry(clue.cause).or_insert((0, clue)).0 += 1;
     }

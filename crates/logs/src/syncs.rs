@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_formats::logs::said::LogStatement;
-use rcsim_protocol::SharedSort;
+use rcsim_protocol::{Gather, SharedSort};
 
 use crate::night::NightMember;
 
@@ -44,7 +44,7 @@ pub(crate) fn addresses(members: &[NightMember]) -> Vec<(usize, String)> {
             _ => unanswered.push(request),
         }
     }
-    let answered: BTreeSet<_> = pairs.iter().map(|(_, answer)| (answer.1, answer.2)).collect();
+    let answered: BTreeSet<_> = pairs.iter().map(|(_, answer)| (answer.1, answer.2)).gather();
     received.retain(|answer| !answered.contains(&(answer.1, answer.2)));
     pairs.extend(pairs_with_clock_offset(&unanswered, &received));
     let mut owners: BTreeMap<&str, BTreeSet<usize>> = BTreeMap::new();

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use rcsim_observe::{Aspect, Names, NodeState, PeerView, Place, Process, WorldSnapshot};
-use rcsim_protocol::{NodeFlags, NodeIx, SLOT_COUNT, Slot};
+use rcsim_protocol::{Gather, NodeFlags, NodeIx, SLOT_COUNT, Slot};
 
 use crate::fitted::wrap;
 use crate::table::{Align, table, table_within};
@@ -45,7 +46,7 @@ fn beliefs(state: &WorldSnapshot, names: &Names, width: usize) -> Vec<String> {
         .iter()
         .flat_map(|(_, node)| node.table.keys())
         .map(|node| (*node, names.node(*node)))
-        .collect();
+        .gather();
     let head = std::iter::once("row's view of".to_owned()).chain(known.values().cloned()).collect();
     let row = |(name, node): &Viewer<'_>| {
         let of = |subject: &NodeIx| belief(node, *subject).to_owned();
@@ -63,7 +64,7 @@ fn beliefs(state: &WorldSnapshot, names: &Names, width: usize) -> Vec<String> {
 fn belief_sentences(viewers: &[Viewer<'_>], known: &BTreeMap<NodeIx, String>, width: usize) -> Vec<String> {
     let mut groups: Vec<(Vec<String>, String)> = Vec::new();
     for (name, node) in viewers {
-        let mut opinions: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        let mut opinions: LiteMap<&str, Vec<String>> = LiteMap::new();
         for (subject, other) in known.iter().filter(|(subject, _)| **subject != node.me) {
             opinions.entry(belief(node, *subject)).or_default().push(other.clone());
         }

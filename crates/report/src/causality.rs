@@ -28,6 +28,7 @@ use petgraph::graph::{DiGraph, NodeIndex};
 use petgraph::visit::IntoNeighbors;
 use rcsim_observe::event::Topic;
 use rcsim_observe::{Place, Record};
+use rcsim_protocol::Gather;
 
 use crate::node_states::RecordedRun;
 use past::Past;
@@ -85,8 +86,7 @@ impl Causality {
     /// The causes of a step, in order.
     pub fn causes(&self, step: usize) -> Vec<usize> {
         let causes = self.arrows.neighbors_directed(NodeIndex::new(step), Direction::Incoming);
-        let causes: BTreeSet<usize> = causes.map(NodeIndex::index).collect();
-        causes.into_iter().collect()
+        Vec::from_iter(causes.map(NodeIndex::index).gather::<BTreeSet<_>>())
     }
 }
 

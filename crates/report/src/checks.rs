@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
+use rcsim_protocol::Gather;
+
 use crate::escape::in_lines;
 use crate::markup::text;
 
@@ -42,7 +44,7 @@ pub fn junit(suite: &str, checks: &[Check]) -> String {
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites tests=\"{tests}\" failures=\"{failures}\">\n  \
          <testsuite name=\"{suite}\" tests=\"{tests}\" failures=\"{failures}\">\n"
     );
-    let servers: BTreeSet<&String> = checks.iter().flat_map(|check| &check.servers).collect();
+    let servers: BTreeSet<&String> = checks.iter().flat_map(|check| &check.servers).gather();
     if !servers.is_empty() {
         let property =
             |server: &String| format!("      <property name=\"server\" value=\"{}\"/>\n", text(server));

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::{Names, NodeState, Place, Summary, WorldSnapshot};
+use rcsim_protocol::Gather;
 use serde_json::{Value, json};
 
 use crate::aspect::process_word;
@@ -110,7 +111,7 @@ impl Difference<'_> {
         let mut facts = Vec::new();
         for place in (0..places).map(Place) {
             let told = [told(one, place, &one_run.names), told(other, place, &other_run.names)];
-            let names: BTreeSet<&String> = told.iter().flatten().map(|(name, _)| name).collect();
+            let names: BTreeSet<&String> = told.iter().flatten().map(|(name, _)| name).gather();
             for name in names {
                 let value = |of: &Vec<(String, String)>| {
                     of.iter()
@@ -129,7 +130,7 @@ impl Difference<'_> {
     fn ends(&self) -> Vec<Fact> {
         let each = |tell: &dyn Fn(&Summary) -> String| self.runs.map(|(_, run)| tell(run));
         let findings = |run: &Summary| {
-            let ids: BTreeSet<&str> = run.findings.iter().map(|finding| finding.id.as_str()).collect();
+            let ids: BTreeSet<&str> = run.findings.iter().map(|finding| finding.id.as_str()).gather();
             if ids.is_empty() { "none".to_owned() } else { ids.into_iter().collect::<Vec<_>>().join(", ") }
         };
         let masters = |run: &Summary| {

@@ -1,7 +1,6 @@
 //! Reports lost writes: grouped for users, one by one for programs.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{Loss, LossCause, Names, Place, Summary};
 use rcsim_protocol::phrases::counted_with_commas;
@@ -12,7 +11,7 @@ use crate::time::{millis_json, stamp};
 /// Lines for each cause and acknowledging node: how many writes, the period, the last ones, and settings that would
 /// have reduced the loss.
 pub(crate) fn lines(summary: &Summary, digits: usize) -> Vec<String> {
-    let mut groups: BTreeMap<(LossCause, Option<Place>), Vec<&Loss>> = BTreeMap::new();
+    let mut groups: LiteMap<(LossCause, Option<Place>), Vec<&Loss>> = LiteMap::new();
     for loss in &summary.losses {
         groups.entry((loss.cause, loss.acknowledged_by)).or_default().push(loss);
     }

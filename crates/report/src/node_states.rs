@@ -3,9 +3,9 @@
 //!
 //! It follows a run as an observer. Without it an explanation leaves out the sentences that need these facts.
 
-use std::collections::BTreeMap;
 use std::ops::{Deref, Range};
 
+use litemap::LiteMap;
 use rcsim_observe::{
     Event, EventKind, Names, NodeView, Observable, Observer, Place, Process, Record, Summary, WorldView,
 };
@@ -21,7 +21,7 @@ pub struct NodeStates {
     electorates: Vec<Electorate>,
     promotions: Vec<PromotionOffsets>,
     /// The events that a server binary does not show, with the cause.
-    hidden_events: BTreeMap<(EventKind, Place), &'static str>,
+    hidden_events: LiteMap<(EventKind, Place), &'static str>,
 }
 
 /// Leaves out the states, because they contain passwords.
@@ -91,7 +91,7 @@ impl NodeStates {
             states: Vec::new(),
             electorates: Vec::new(),
             promotions: Vec::new(),
-            hidden_events: BTreeMap::new(),
+            hidden_events: LiteMap::new(),
         };
         &NONE
     }

@@ -3,8 +3,7 @@
 //! A reshard moves thousands of slots, and each node records each of them. The story has a single line with source,
 //! target and number, and the nodes that saw it. With details, every slot has its own line.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, Names, Place, Record};
 use rcsim_protocol::NodeIx;
@@ -24,7 +23,7 @@ struct SlotBatch {
     /// The index of its line in the story.
     line: usize,
     /// The number of slots in the view of each node.
-    seen: BTreeMap<Option<Place>, u64>,
+    seen: LiteMap<Option<Place>, u64>,
 }
 
 /// The batches of a story, the latest for each pair of nodes.
@@ -68,7 +67,8 @@ impl SlotBatches {
             return;
         };
         self.0.retain(|slot_batches| (slot_batches.from, slot_batches.to) != (from, to));
-        self.0.push(SlotBatch { from, to, line, seen: BTreeMap::from([(record.place, 1)]) });
+        let seen = LiteMap::from_sorted_store_unchecked(vec![(record.place, 1)]);
+        self.0.push(SlotBatch { from, to, line, seen });
     }
 }
 

@@ -219,12 +219,9 @@ impl Interpreter {
             self.meter().spend(name.len() + value.len())?;
             inner.variables.export(&name, &value);
         }
-        let exported = self.functions.iter().filter(|(name, _)| {
+        Arc::make_mut(&mut inner.functions).retain(|name, _| {
             dialect == Dialect::Bash && self.variables.text(&exported_function(name)).is_some()
         });
-        inner.functions = Arc::default();
-        Arc::make_mut(&mut inner.functions)
-            .extend(exported.map(|(name, body)| (name.clone(), Arc::clone(body))));
         (inner.dialect, inner.name, inner.settings) = (dialect, name.to_owned(), Settings::default());
         (inner.frames, inner.error_trap, inner.last_job) = (Vec::new(), None, None);
         (inner.conditions, inner.loops, inner.sourced, inner.status) = (0, 0, 0, 0);

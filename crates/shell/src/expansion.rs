@@ -1,6 +1,8 @@
 //! Expands words: braces, parameters, commands and arithmetic are replaced, results are split at `IFS`, and patterns become
 //! file names.
 
+use rcsim_protocol::SharedSort;
+
 use crate::commands::only_command;
 use crate::files::{PathKind, join_path};
 use crate::interpreter::{Flow, Interpreter, Running};
@@ -167,7 +169,7 @@ impl Interpreter {
             paths = longer;
         }
         paths.retain(|path| self.path_kind(path) != PathKind::Missing);
-        paths.sort();
+        paths.shared_sort();
         Ok(Some(paths))
     }
 

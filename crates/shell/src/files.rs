@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
+use rcsim_protocol::Gather;
+
 use crate::interpreter::{Flow, Interpreter, locked};
 use crate::limits::{MOST_FILE_BYTES, Meter};
 use crate::machine::Folder;
@@ -217,7 +219,7 @@ impl Interpreter {
         };
         let files = locked(&self.shared.files);
         let mut names: BTreeSet<String> =
-            listed.into_iter().filter(|name| !files.is_removed(&join_path(&path, name))).collect();
+            listed.into_iter().filter(|name| !files.is_removed(&join_path(&path, name))).gather();
         self.meter().spend(names.len() * OVERHEAD)?;
         let start = join_path(&path, "").len();
         for inside in files.below(&path) {

@@ -6,6 +6,8 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use litemap::LiteMap;
+
 use crate::files::Files;
 use crate::limits::{DEEPEST_CALLS, Meter};
 use crate::machine::{Dialect, Ending, Machine, Writer};
@@ -66,7 +68,7 @@ pub struct Interpreter {
     pub(crate) variables: Variables,
     /// For each running function, the variables that its `local` ones hide.
     pub(crate) frames: Vec<BTreeMap<String, SavedVariable>>,
-    pub(crate) functions: Arc<BTreeMap<String, Arc<ShellCommand>>>,
+    pub(crate) functions: Arc<LiteMap<String, Arc<ShellCommand>>>,
     pub(crate) arguments: Arc<Vec<String>>,
     /// `$0`
     pub(crate) name: String,
@@ -121,11 +123,9 @@ impl Interpreter {
     pub fn new(machine: Arc<dyn Machine>, out: Writer, err: Writer, is_bash: bool) -> Interpreter {
         let sh = machine.sh();
         let mut streams = BTreeMap::new();
-        streams.extend((0..).zip([
-            Stream::Null,
-            Stream::Terminal(Arc::clone(&out)),
-            Stream::Terminal(Arc::clone(&err)),
-        ]));
+        streams.insert(0, Stream::Null);
+        streams.insert(1, Stream::Terminal(Arc::clone(&out)));
+        streams.insert(2, Stream::Terminal(Arc::clone(&err)));
         let mut shell = Interpreter {
             machine,
             shared: Arc::default(),

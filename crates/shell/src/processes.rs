@@ -9,6 +9,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use litemap::LiteMap;
+
 use crate::interpreter::{CommandOutcome, Flow, Interpreter, Shared, locked};
 use crate::limits::MOST_PROCESSES;
 use crate::machine::{Ending, Machine, Signal};
@@ -41,7 +43,7 @@ pub(crate) struct Processes {
     count: u32,
     /// Jobs that the loop has not taken over yet.
     started: Vec<(u32, Task<'static>)>,
-    pub(crate) living: BTreeMap<u32, Process>,
+    pub(crate) living: LiteMap<u32, Process>,
     pub(crate) ended: BTreeMap<u32, i32>,
     /// Whether something happened in this round that a job may wait for.
     has_news: bool,

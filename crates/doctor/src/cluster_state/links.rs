@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::SharedSort;
+use rcsim_protocol::{Gather, SharedSort};
 
 use super::KnownNode;
 use crate::view::RecordedView;
@@ -26,7 +26,7 @@ impl Links {
             (0..nodes.len()).filter(|it| nodes[*it].runs() && !nodes[*it].is_outside).collect();
         let mut links = Links::default();
         let viewers: BTreeMap<usize, usize> =
-            nodes.iter().enumerate().filter_map(|(index, node)| Some((node.view?, index))).collect();
+            nodes.iter().enumerate().filter_map(|(index, node)| Some((node.view?, index))).gather();
         for (index, view) in views.iter().enumerate() {
             let viewer = viewers.get(&index).copied();
             if viewer.is_some_and(|viewer| nodes[viewer].is_outside) {

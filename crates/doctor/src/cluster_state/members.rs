@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{Epoch, NodeFlags, NodeId, SharedSort, Slot, SlotSet};
+use rcsim_protocol::{Epoch, Gather, NodeFlags, NodeId, SharedSort, Slot, SlotSet};
 use rcsim_scenario::Span;
 
 use super::{KnownNode, Status};
@@ -24,7 +24,7 @@ pub(super) fn known_nodes(
         view.nodes.iter().for_each(|line| mentions.entry(line.id).or_default().push((view, line)));
     }
     let own_views: BTreeMap<NodeId, usize> =
-        views.iter().enumerate().rev().filter_map(|(index, view)| Some((view.me()?.id, index))).collect();
+        views.iter().enumerate().rev().filter_map(|(index, view)| Some((view.me()?.id, index))).gather();
     let mut nodes: Vec<KnownNode> =
         mentions.values().map(|lines| known(lines, &own_views, silences)).collect();
     mark_outsiders(&mut nodes, &mentions);
@@ -161,7 +161,7 @@ fn guess_missing_hosts(nodes: &mut [KnownNode]) {
 /// Marks the silent nodes at whose address a running node listens, unless the addresses were made unrecognisable.
 fn mark_replaced(nodes: &mut [KnownNode]) {
     let running = || nodes.iter().filter(|node| node.runs() && node.has_address());
-    let taken: BTreeSet<(String, u16)> = running().map(|node| (node.host.clone(), node.port)).collect();
+    let taken: BTreeSet<(String, u16)> = running().map(|node| (node.host.clone(), node.port)).gather();
     if taken.len() < running().count() {
         return;
     }
@@ -203,7 +203,7 @@ fn add_forgotten_masters(nodes: &mut Vec<KnownNode>, views: &[RecordedView]) {
     if gaps.is_empty() {
         return;
     }
-    let ids: BTreeSet<NodeId> = nodes.iter().map(|node| node.id).collect();
+    let ids: BTreeSet<NodeId> = nodes.iter().map(|node| node.id).gather();
     let is_orphan = |node: &KnownNode| {
         node.runs() && node.is_replica && node.master.map_or(node.view.is_none(), |id| !ids.contains(&id))
     };
@@ -231,7 +231,7 @@ fn add_forgotten_masters(nodes: &mut Vec<KnownNode>, views: &[RecordedView]) {
         });
     }
     let followed: BTreeSet<NodeId> =
-        nodes.iter().filter(|node| node.runs()).filter_map(|node| node.master).collect();
+        nodes.iter().filter(|node| node.runs()).filter_map(|node| node.master).gather();
     let is_former_owner = |node: &&mut KnownNode| {
         !node.runs() && !node.is_replica && node.slots.is_empty() && followed.contains(&node.id)
     };
@@ -255,7 +255,7 @@ fn find_successors(nodes: &mut [KnownNode]) {
     let running = || nodes.iter().enumerate().filter(|(_, node)| node.runs());
     let outsider = running().find(|(_, node)| node.is_outside).map(|(index, _)| index);
     let listeners: BTreeMap<(String, u16), usize> =
-        running().rev().map(|(index, node)| ((node.host.clone(), node.port), index)).collect();
+        running().rev().map(|(index, node)| ((node.host.clone(), node.port), index)).gather();
     for node in nodes.iter_mut().filter(|node| node.status == Status::Replaced) {
         node.successor = if node.has_address() {
             listeners.get(&(node.host.clone(), node.port)).copied()
@@ -268,7 +268,7 @@ fn find_successors(nodes: &mut [KnownNode]) {
 fn name(nodes: &mut [KnownNode]) {
     let first = |node: &KnownNode| node.slots.iter().next().map(|slot| slot.number());
     let masters: BTreeMap<NodeId, u16> =
-        nodes.iter().filter_map(|node| Some((node.id, first(node)?))).collect();
+        nodes.iter().filter_map(|node| Some((node.id, first(node)?))).gather();
     nodes.shared_sort_by_key(|node| {
         let slot = masters.get(&node.id).copied();
         let of_master = node.master.and_then(|master| masters.get(&master).copied());

@@ -3,8 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use petgraph::unionfind::UnionFind;
-use rcsim_protocol::{NodeId, SLOT_COUNT, SharedSort};
+use rcsim_protocol::{Gather, NodeId, SLOT_COUNT, SharedSort};
 use rcsim_scenario::Span;
 
 use crate::view::{RecordedView, Source};
@@ -21,11 +22,11 @@ pub(super) fn clusters(views: Vec<RecordedView>) -> Vec<Vec<RecordedView>> {
             joined.union(*first_views.entry(line.id).or_insert(index), index);
         }
     }
-    let mut by_root: BTreeMap<usize, Vec<(usize, RecordedView)>> = BTreeMap::new();
+    let mut by_root: LiteMap<usize, Vec<(usize, RecordedView)>> = LiteMap::new();
     for (index, view) in views.into_iter().enumerate().filter(|(_, view)| !view.nodes.is_empty()) {
         by_root.entry(joined.find_mut(index)).or_default().push((index, view));
     }
-    let mut clusters: Vec<_> = by_root.into_values().collect();
+    let mut clusters: Vec<_> = by_root.into_iter().map(|(_, cluster)| cluster).collect();
     let size = |cluster: &Vec<(usize, RecordedView)>| cluster.iter().map(|(_, view)| view.nodes.len()).max();
     clusters.sort_by_cached_key(|cluster| (Reverse(size(cluster)), cluster.last().map(|(index, _)| *index)));
     let proper = clusters.iter().filter(|cluster| size(cluster) > Some(1)).count().max(1);
@@ -136,7 +137,7 @@ fn substance(view: &RecordedView) -> Vec<(NodeId, Option<NodeId>, u16, bool)> {
 /// The nodes whose output is from before they were lost: it shows a working link to a node that has missed them since.
 fn outdated(views: &[RecordedView]) -> BTreeSet<NodeId> {
     let own: BTreeMap<NodeId, &RecordedView> =
-        views.iter().filter_map(|view| Some((view.me()?.id, view))).collect();
+        views.iter().filter_map(|view| Some((view.me()?.id, view))).gather();
     let mut outdated = BTreeSet::new();
     for later in views.iter().filter(|later| later.source == Source::Nodes) {
         for line in later.nodes.iter().filter(|line| !later.hears(line)) {

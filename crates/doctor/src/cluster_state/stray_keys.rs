@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use rcsim_protocol::{NodeId, Slot, SlotSet};
 
 use super::{ClusterState, KnownNode, OpenSlot};
@@ -45,7 +46,7 @@ impl ClusterState {
 /// Keys of a slot that is being migrated to the master belong to that migration, and a node outside the cluster has no
 /// slots to compare with.
 pub(super) fn find(nodes: &[KnownNode], views: &[RecordedView], open_slots: &[OpenSlot]) -> Vec<StrayKeys> {
-    let mut incoming: BTreeMap<NodeId, SlotSet> = BTreeMap::new();
+    let mut incoming: LiteMap<NodeId, SlotSet> = LiteMap::new();
     for mark in open_slots.iter().filter(|mark| mark.is_source) {
         incoming.entry(mark.peer).or_insert_with(SlotSet::empty).insert(mark.slot);
     }

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
+use rcsim_protocol::Gather;
 use rcsim_protocol::phrases::agreeing;
 use rcsim_report::escape::in_line;
 
@@ -164,7 +166,7 @@ fn leave_script(state: &ClusterState, master: usize) -> Option<Instruction> {
 
 /// Only in collected output: in a paste, the addresses may have been made unrecognisable.
 fn shared_addresses(state: &ClusterState) -> Vec<Fault> {
-    let mut listeners: BTreeMap<(&str, u16), Vec<usize>> = BTreeMap::new();
+    let mut listeners: LiteMap<(&str, u16), Vec<usize>> = LiteMap::new();
     for node in state.select(|node| node.runs() && node.has_address()) {
         listeners.entry((&state.nodes[node].host, state.nodes[node].port)).or_default().push(node);
     }
@@ -278,9 +280,9 @@ pub(super) fn different_users(state: &ClusterState, nodes: &[usize]) -> Vec<Stri
             let nodes: Vec<usize> = known.iter().map(|(node, _)| *node).collect();
             return Some(format!("the ACL user {quoted} exists only on {}", state.names(&nodes)));
         }
-        let mut variants: BTreeMap<_, BTreeMap<BTreeSet<&str>, Vec<usize>>> = BTreeMap::new();
+        let mut variants: LiteMap<_, LiteMap<BTreeSet<&str>, Vec<usize>>> = LiteMap::new();
         for (node, info) in known {
-            let rules = info.users[user].split(' ').filter(|rule| !rule.contains("sanitize")).collect();
+            let rules = info.users[user].split(' ').filter(|rule| !rule.contains("sanitize")).gather();
             variants
                 .entry(info.version.map(|it| it.name()))
                 .or_default()
@@ -288,7 +290,7 @@ pub(super) fn different_users(state: &ClusterState, nodes: &[usize]) -> Vec<Stri
                 .or_default()
                 .push(node);
         }
-        let groups = variants.into_values().find(|groups| groups.len() > 1)?;
+        let groups = variants.values().find(|groups| groups.len() > 1)?;
         let groups: Vec<String> = groups.values().map(|nodes| format!("({})", state.names(nodes))).collect();
         Some(format!("the rules of the ACL user {quoted} differ between {}", listed(&groups)))
     };
@@ -297,7 +299,7 @@ pub(super) fn different_users(state: &ClusterState, nodes: &[usize]) -> Vec<Stri
 
 /// A sentence if these nodes have different values of a setting, or of a field of INFO.
 pub(super) fn different_setting(state: &ClusterState, nodes: &[usize], name: &str) -> Option<String> {
-    let mut values: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    let mut values: LiteMap<&str, Vec<usize>> = LiteMap::new();
     for node in nodes {
         let Some(value) = state.info(*node).and_then(|info| info.setting(name)) else { continue };
         values.entry(value).or_default().push(*node);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_protocol::phrases::{agreeing, counted};
-use rcsim_protocol::{SLOT_COUNT, SharedSort};
+use rcsim_protocol::{Gather, SLOT_COUNT, SharedSort};
 use rcsim_report::escape::in_line;
 
 use super::access::{WRITE_LIMITS, different_setting, different_users};
@@ -169,10 +169,10 @@ fn differences(state: &ClusterState) -> Vec<String> {
         let after_failover = |text| format!("{text}: after a failover, clients may be refused");
         sentences.extend(different_users(state, &members).into_iter().map(after_failover));
     }
-    let versions: BTreeSet<_> = infos(state).filter_map(|(_, info)| Some(info.version?.name())).collect();
+    let versions: BTreeSet<_> = infos(state).filter_map(|(_, info)| Some(info.version?.name())).gather();
     if versions.len() > 1 {
         let releases: BTreeSet<String> =
-            infos(state).filter_map(|(_, info)| Some(in_line(info.release()?).into_owned())).collect();
+            infos(state).filter_map(|(_, info)| Some(in_line(info.release()?).into_owned())).gather();
         sentences.push(format!(
             "the nodes run the releases {}: an older one may refuse the snapshots and migrated keys of a newer one",
             listed(&Vec::from_iter(releases))

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{Epoch, NodeFlags, ServerFamily, SharedSort, Slot, Version};
+use rcsim_protocol::{Epoch, Gather, NodeFlags, ServerFamily, SharedSort, Slot, Version};
 
 use super::text::Line;
 
@@ -85,7 +85,7 @@ impl ServerInfo {
             known_nodes: field("cluster_known_nodes").and_then(|count| count.parse().ok()),
             current_epoch: Epoch(field("cluster_current_epoch").and_then(|it| it.parse().ok()).unwrap_or(0)),
             settings: settings(&texts),
-            users: texts.iter().filter_map(|text| user(text)).collect(),
+            users: texts.iter().filter_map(|text| user(text)).gather(),
             is_ambiguous,
             fields: Arc::new(fields),
         }
@@ -98,7 +98,7 @@ impl ServerInfo {
             let Some((name, _)) = name_and_value(line.text.trim()) else { continue };
             if !seen.insert(name) {
                 infos.push(ServerInfo::read(&lines[start..index]));
-                (start, seen) = (index, BTreeSet::from([name]));
+                (start, seen) = (index, [name].into_iter().gather());
             }
         }
         infos.extend((!seen.is_empty()).then(|| ServerInfo::read(&lines[start..])));
@@ -177,7 +177,7 @@ fn item(text: &str) -> &str {
 
 fn health_settings(texts: &[&str]) -> BTreeMap<String, String> {
     let pairs = texts.windows(2).filter(|pair| HEALTH_SETTINGS.contains(&item(pair[0])));
-    pairs.map(|pair| (item(pair[0]).to_owned(), item(pair[1]).to_owned())).collect()
+    pairs.map(|pair| (item(pair[0]).to_owned(), item(pair[1]).to_owned())).gather()
 }
 
 /// The name and the rules in a line of ACL LIST. A pasted line may still have the hashes of passwords.

@@ -1,7 +1,6 @@
 //! The images of Bitnami, which configure their server from environment variables.
 
-use std::collections::BTreeMap;
-
+use rcsim_protocol::Gather;
 use rcsim_scenario::code;
 
 use super::image::{ContainerStart, StartScript};
@@ -157,7 +156,7 @@ impl Bitnami<'_> {
             );
         }
         argv.extend(arguments.iter().cloned());
-        StartedServer { argv, folder, files: BTreeMap::from([(path, conf)]), ..StartedServer::default() }
+        StartedServer { argv, folder, files: [(path, conf)].into_iter().gather(), ..StartedServer::default() }
     }
 
     /// The directives that the image adds to its own file.

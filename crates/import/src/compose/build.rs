@@ -1,8 +1,9 @@
 //! Converts a project to a scenario: the servers become nodes that start alone, the scripts become programs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
+use litemap::LiteMap;
 use rcsim_protocol::Gather;
 use rcsim_scenario::{
     Action, Cluster, ConfigFile, Entry, NodeOverride, Scenario, Script, Span, When, code, is_host_name,
@@ -199,7 +200,7 @@ fn use_loopback(project: &mut Project<'_>) {
 
 /// Two servers of one network namespace cannot listen at the same port.
 fn check_ports(project: &Project<'_>, import: &mut Import<'_>) {
-    let mut taken: BTreeMap<(IpAddr, u16), &str> = BTreeMap::new();
+    let mut taken: LiteMap<(IpAddr, u16), &str> = LiteMap::new();
     for server in &project.nodes {
         let container = &project.containers[server.container];
         let settings = &server.configured.settings;

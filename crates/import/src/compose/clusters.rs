@@ -114,7 +114,7 @@ impl Project<'_> {
                 .find(|(group, is_open)| group.iter().any(|it| is_beside(it) || (*is_open && may_join(it))))
             {
                 Some((group, _)) => _ = group.insert(node),
-                None => apart.push(BTreeSet::from([node])),
+                None => apart.push([node].into_iter().gather()),
             }
         }
         // A single node in another network is a mistake rather than a cluster, and is reported as one.

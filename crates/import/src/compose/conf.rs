@@ -1,7 +1,6 @@
 //! The settings of a node: its redis.conf, what that includes, and its command line (rules CF-34 … CF-37).
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_protocol::settings::file::{
     ConfigLine, ConfigReader, LineError, LineMeaning, lines, lines_of_arguments,
 };
@@ -71,7 +70,7 @@ pub(super) struct Configured {
     /// The simulated version.
     version: Version,
     /// Where each directive was last set.
-    origin: BTreeMap<&'static str, TextRange>,
+    origin: LiteMap<&'static str, TextRange>,
     /// The file that is mounted and does not exist: Docker makes an empty folder instead, in which Redis reads nothing.
     pub(super) missing: Option<String>,
 }
@@ -98,7 +97,7 @@ pub(super) fn names_a_file(argv: &[String]) -> bool {
 pub(super) fn configure(at: ServerStart<'_>, import: &mut Import<'_>) -> Configured {
     let (release, version) = (ImageRelease::of(at.image, at.version), at.version.unwrap_or_default());
     let configured =
-        Configured { settings: Settings::of(version), version, origin: BTreeMap::new(), missing: None };
+        Configured { settings: Settings::of(version), version, origin: LiteMap::new(), missing: None };
     let mut start = ConfigStart {
         at,
         release,

@@ -1,7 +1,8 @@
 //! The checks that Docker Compose makes across keys and services before it starts any of them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use rcsim_protocol::Gather;
 use rcsim_scenario::{Field, TextRange, TreeNode, code};
 
@@ -13,7 +14,7 @@ pub(super) fn check(root: &TreeNode, chosen: &[&Field], import: &mut Import<'_>)
     let names = |key: &str| section(root, key).iter().map(|field| field.key.as_str()).gather::<BTreeSet<_>>();
     let (all, networks) = (names("services"), names("networks"));
     let started: BTreeSet<&str> = chosen.iter().map(|field| field.key.as_str()).gather();
-    let (mut mistakes, mut containers, mut waits) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
+    let (mut mistakes, mut containers, mut waits) = (Vec::new(), BTreeSet::new(), LiteMap::new_vec());
     for Field { key: name, value: service, .. } in chosen {
         mistakes.extend(contradictions(service));
         for network in section(service, "networks") {
@@ -169,9 +170,9 @@ fn dependencies(service: &TreeNode) -> Vec<Dependency<'_>> {
 }
 
 /// A dependency that closes a cycle.
-fn cycle(waits: &BTreeMap<&str, Vec<Dependency<'_>>>) -> Option<(TextRange, String)> {
+fn cycle(waits: &LiteMap<&str, Vec<Dependency<'_>>>) -> Option<(TextRange, String)> {
     // Whether the search has left a service again, for each service that it has entered.
-    let mut is_done: BTreeMap<&str, bool> = BTreeMap::new();
+    let mut is_done: LiteMap<&str, bool> = LiteMap::new();
     for (&first, awaited) in waits {
         let mut stack = vec![(first, awaited.iter())];
         is_done.entry(first).or_insert(false);
@@ -191,7 +192,7 @@ fn cycle(waits: &BTreeMap<&str, Vec<Dependency<'_>>>) -> Option<(TextRange, Stri
                 }
                 None => {
                     is_done.insert(next.name, false);
-                    stack.push((next.name, waits[next.name].iter()));
+                    stack.push((next.name, waits[&next.name].iter()));
                 }
             }
         }

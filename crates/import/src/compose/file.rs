@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::Gather;
+use rcsim_protocol::{Gather, SharedSort};
 use rcsim_scenario::{Field, TextRange, TreeData, TreeNode, code, is_free, nearest};
 
 use super::interpolate::Lookup;
@@ -125,7 +125,7 @@ fn chosen<'t>(list: &'t TreeNode, import: &mut Import<'_>) -> Option<Vec<&'t Fie
         }
     }
     // The first one is proposed.
-    known.sort_unstable_by_key(|name| (!name.contains("cluster"), name.clone()));
+    known.shared_sort_by_key(|name| (!name.contains("cluster"), name.clone()));
     known.dedup();
     import.idle_profiles.clone_from(&known);
     if chosen.is_empty() {

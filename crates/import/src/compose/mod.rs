@@ -75,8 +75,9 @@ mod tree;
 mod trial;
 mod variables;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use rcsim_scenario::{
     Code, Diagnostic, Diagnostics, Scenario, SourceText, TextRange, TreeNode, code, without_mark,
 };
@@ -279,7 +280,7 @@ struct Import<'s> {
     /// The entries of `ignored`, for looking them up.
     already_ignored: BTreeSet<String>,
     /// The positions of the line ends in each source, so that finding a line does not read the source again.
-    line_ends: BTreeMap<usize, Vec<usize>>,
+    line_ends: LiteMap<usize, Vec<usize>>,
     variables: variables::Variables,
     /// The name that Docker puts before the names of containers, networks and volumes.
     project_name: String,
@@ -303,7 +304,7 @@ struct Import<'s> {
     /// The service whose server is read.
     presently: String,
     /// The errors of single services, by service name. They count only if the chosen cluster needs the service.
-    held_errors: BTreeMap<String, Vec<Diagnostic>>,
+    held_errors: LiteMap<String, Vec<Diagnostic>>,
     /// Oddities that Docker accepts, and that may be the cause of an error. They are shown only below an error.
     possible_causes: Vec<(TextRange, String)>,
     /// Services that were passed over although their names suggest that they create the cluster, each with the reason.
@@ -320,7 +321,7 @@ impl<'s> Import<'s> {
             conditions: Vec::new(),
             creation: None,
             already_ignored: BTreeSet::new(),
-            line_ends: BTreeMap::new(),
+            line_ends: LiteMap::new(),
             variables: variables::Variables::default(),
             project_name: String::new(),
             main_file: String::new(),
@@ -334,7 +335,7 @@ impl<'s> Import<'s> {
             guesses: Vec::new(),
             unread_services: BTreeSet::new(),
             presently: String::new(),
-            held_errors: BTreeMap::new(),
+            held_errors: LiteMap::new(),
             possible_causes: Vec::new(),
             possible_creators: Vec::new(),
         }

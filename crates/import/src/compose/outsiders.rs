@@ -27,7 +27,7 @@ impl Import<'_> {
 
     /// Reports all errors that are held back.
     pub(super) fn release_errors(&mut self) {
-        for error in std::mem::take(&mut self.held_errors).into_values().flatten() {
+        for error in std::mem::take(&mut self.held_errors).into_iter().flat_map(|(_, errors)| errors) {
             self.diagnostics.put_back(error);
         }
     }

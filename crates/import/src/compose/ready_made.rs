@@ -1,8 +1,8 @@
 //! Images that make a cluster out of their environment variables.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
+use rcsim_protocol::Gather;
 use rcsim_shell::Folder;
 
 use super::image::{ContainerStart, StartScript};
@@ -49,7 +49,7 @@ fn server(port: u32, conf: String, options: &[String], start: &ContainerStart) -
     StartedServer {
         argv,
         folder: start.folder.clone(),
-        files: BTreeMap::from([(path, conf)]),
+        files: [(path, conf)].into_iter().gather(),
         ..StartedServer::default()
     }
 }

@@ -8,6 +8,7 @@ use std::pin::{Pin, pin};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
+use litemap::LiteMap;
 use rcsim_protocol::version::ServerFamily;
 use rcsim_scenario::{CliCall, PretendedCluster, ServerCall, StartingServers, is_local};
 use rcsim_shell::{
@@ -127,7 +128,7 @@ struct Notes {
     slept_ms: u64,
     cluster: PretendedCluster,
     /// The servers by their port: the process ID and command line of those that run.
-    servers: BTreeMap<u16, Option<(u32, Vec<String>)>>,
+    servers: LiteMap<u16, Option<(u32, Vec<String>)>>,
     first_call: Option<Call>,
 }
 
@@ -377,7 +378,7 @@ impl Machine for RehearsedHost {
     }
 
     fn signal(&self, process: u32, _: Signal) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
-        for server in self.notes().servers.values_mut() {
+        for (_, server) in self.notes().servers.iter_mut() {
             server.take_if(|(other, _)| *other == process);
         }
         Box::pin(ready(()))

@@ -157,7 +157,8 @@ impl Project<'_> {
     /// The ids of the programs that end before a service starts. Without `is_complete`, those that the others
     /// wait for are left out.
     fn awaited(&self, service: &Service, is_complete: bool) -> BTreeSet<String> {
-        let (mut ids, mut seen, mut open) = (BTreeSet::new(), BTreeSet::from([&service.name]), vec![service]);
+        let (mut ids, mut open) = (BTreeSet::new(), vec![service]);
+        let mut seen: BTreeSet<&String> = [&service.name].into_iter().gather();
         while let Some(service) = open.pop() {
             for (name, condition) in &service.waits_for {
                 let id = |container: &Container<'_>| match (condition.as_str(), &container.health) {

@@ -1,8 +1,8 @@
 //! Whether the server of an image starts and can be used: its folders, its user, and what versions before 7.0 lack.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use litemap::LiteMap;
 use rcsim_protocol::Change;
 use rcsim_scenario::{CliCall, TextRange, absolute, code, host_and_port, is_local};
 use rcsim_shell::Folder;
@@ -261,7 +261,7 @@ impl Project<'_> {
 
     /// Docker does not start a container whose port of the machine another one has.
     fn check_published_ports(&self, import: &mut Import<'_>) {
-        let mut taken: BTreeMap<u16, (&str, Option<IpAddr>)> = BTreeMap::new();
+        let mut taken: LiteMap<u16, (&str, Option<IpAddr>)> = LiteMap::new();
         let has_nodes = |index: &usize| self.has_nodes(*index);
         for container in (0..self.containers.len()).filter(has_nodes).map(|index| &self.containers[index]) {
             let is_on_host = self.namespaces[container.namespace].is_host;

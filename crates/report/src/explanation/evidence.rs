@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::{Event, EventKind, Finding, FindingKind, Loss, Place, Record};
+use rcsim_protocol::Gather;
 
 use super::obstacles::Obstacles;
 use super::{lost_writes, refusal};
@@ -129,9 +130,9 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
     let id = if finding.kind == FindingKind::Expectation { "S10" } else { &finding.id };
     let mut remarks = Vec::new();
     let mut records: BTreeSet<usize> = match evidence(id) {
-        Some(Evidence::Moment(kinds)) => at_the_moment(run, finding, before, kinds).into_iter().collect(),
+        Some(Evidence::Moment(kinds)) => at_the_moment(run, finding, before, kinds).into_iter().gather(),
         Some(Evidence::Last(groups)) if finding.places.is_empty() => {
-            groups.iter().filter_map(|kinds| last(run, before, None, kinds)).collect()
+            groups.iter().filter_map(|kinds| last(run, before, None, kinds)).gather()
         }
         Some(Evidence::Last(groups)) => {
             last_words(run, before, &places(run, &finding.places, before), groups)
@@ -143,7 +144,7 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
         Some(Evidence::NoSuccessor) => {
             let tried = no_successor(run, finding, before);
             remarks = tried.remarks;
-            tried.records.into_iter().collect()
+            tried.records.into_iter().gather()
         }
         None => BTreeSet::new(),
     };
@@ -185,7 +186,7 @@ fn last_words(
         let place = *place;
         groups.iter().filter_map(move |kinds| last(run, before, Some(place), kinds))
     };
-    places.iter().flat_map(of_place).collect()
+    places.iter().flat_map(of_place).gather()
 }
 
 /// The last event of these kinds at a place, or at any place. The first start of a process is ignored.
@@ -236,9 +237,9 @@ fn last_of_interest(run: RecordedRun<'_>, finding: &Finding, before: usize) -> B
         !is_end && sentence(&record.event, &run.names, &run.faults).interest == Interest::Story
     };
     let of_place = |place: &Place| last(&|record| record.place == Some(*place) && matters(record));
-    let of_places: BTreeSet<usize> = finding.places.iter().take(PLACES).filter_map(of_place).collect();
+    let of_places: BTreeSet<usize> = finding.places.iter().take(PLACES).filter_map(of_place).gather();
     match of_places.is_empty() {
-        true => last(&|record| record.place.is_some() && matters(record)).into_iter().collect(),
+        true => last(&|record| record.place.is_some() && matters(record)).into_iter().gather(),
         false => of_places,
     }
 }

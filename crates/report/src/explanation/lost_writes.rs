@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use rcsim_observe::{ActionKind, Event, Harm, Loss, LossCause, Place};
 use rcsim_protocol::phrases::with_commas;
-use rcsim_protocol::{SharedSort, Slot, key_slot};
+use rcsim_protocol::{Gather, SharedSort, Slot, key_slot};
 
 use crate::causality::fault_between;
 use crate::losses::{advice, described, remedy_in_words, waited};
@@ -245,7 +245,7 @@ impl LossGroup<'_> {
         let here = (0..end)
             .filter(|index| run.records[*index].place == Some(place) && concerns(&run.records[*index].event));
         here.map(|index| (run.records[index].event.kind(), index))
-            .collect::<BTreeMap<_, _>>()
+            .gather::<BTreeMap<_, _>>()
             .into_values()
             .collect()
     }

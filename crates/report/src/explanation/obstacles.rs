@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::reason::{CannotFailover, ManualFailoverKind};
 use rcsim_observe::{Event, Names, Place};
-use rcsim_protocol::SharedSort;
+use rcsim_protocol::{Gather, SharedSort};
 
 use super::event_sequences::{broken_off, down, last_step_towards};
 use super::{refusal, text};
@@ -62,7 +62,7 @@ impl Obstacles {
                 Event::Pfail { subject } => run.place_of(subject),
                 ref event => record.place.filter(|_| stops_process(event)),
             })
-            .collect();
+            .gather();
         let had_reason = |place: &Place| {
             Attempt::last(run, *place, end).is_some()
                 || masters[place.index()].is_some_and(|master| troubled.contains(&master))

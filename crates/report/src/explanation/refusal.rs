@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::reason::{CannotFailover, Ignored, VoteDenied};
 use rcsim_observe::{Event, EventKind, Place, Record};
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{Gather, NodeIx};
 
 use crate::causality::{self, Role, role_of};
 use crate::node_states::RecordedRun;
@@ -106,7 +106,7 @@ fn without_any_voter(run: RecordedRun<'_>, to_ns: u64) -> BTreeSet<usize> {
         let next = later.clone().position(|record| record.place == place && is_start(record));
         causality::refusals(run, start, next.map_or(end, |next| start + 1 + next))
     });
-    answers.collect()
+    answers.gather()
 }
 
 /// The places of the replicas of these nodes, and those of these nodes that are replicas themselves.
@@ -124,8 +124,7 @@ pub(super) fn replicas(run: RecordedRun<'_>, places: &[Place], record: usize) ->
 pub(super) fn with_masters(run: RecordedRun<'_>, places: &[Place], record: usize) -> Vec<Place> {
     let masters = places.iter().filter_map(|place| role_of(run, *place, record).master());
     let masters = masters.filter_map(|master| run.place_of(master));
-    let all: BTreeSet<Place> = places.iter().copied().chain(masters).collect();
-    all.into_iter().collect()
+    Vec::from_iter(places.iter().copied().chain(masters).gather::<BTreeSet<_>>())
 }
 
 /// The last of these refusals, together with adjacent ones of the same kind.

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::Record;
 use rcsim_observe::reason::VoteDenied;
-use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{agreeing, enumerated};
+use rcsim_protocol::{Gather, SharedSort};
 
 use super::{Explanation, refusal};
 use crate::escape::in_line;
@@ -87,7 +87,7 @@ impl Explanation<'_> {
             add_causes(line, &self.causality.causes(step));
         }
         let begins = |step: &usize| self.causality.causes(*step).is_empty();
-        let mut shown: BTreeSet<usize> = (0..count).filter(begins).take(limits.steps / 2).collect();
+        let mut shown: BTreeSet<usize> = (0..count).filter(begins).take(limits.steps / 2).gather();
         let last = (0..count).rev().filter(|step| !begins(step));
         shown.extend(last.take(limits.steps.saturating_sub(shown.len())));
         let kept: Vec<StoryLine> = shown.iter().map(|step| lines[*step].clone()).collect();

@@ -1,11 +1,12 @@
 //! Finds damage that leaves all slots served: nodes outside the cluster, and masters without a working replica.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use rcsim_observe::reason::Departure;
 use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{Event, Names, Place, Summary};
-use rcsim_protocol::{NodeIx, SLOT_COUNT};
+use rcsim_protocol::{Gather, NodeIx, SLOT_COUNT};
 use serde_json::{Map, Value};
 
 use crate::narration::named;
@@ -88,7 +89,7 @@ fn has_slots(node: &NodeSummary) -> bool {
 
 /// `Ending::down_views` lists every running node in state fail, except those that know no other node.
 fn alone(run: &Summary) -> Vec<Place> {
-    let members: BTreeSet<Place> = run.ending.down_views.iter().map(|(place, _)| *place).collect();
+    let members: BTreeSet<Place> = run.ending.down_views.iter().map(|(place, _)| *place).gather();
     let is_alone = |(place, node): &(Place, &NodeSummary)| {
         node.role == "master" && node.slots.is_empty() && node.state == "fail" && !members.contains(place)
     };
@@ -96,7 +97,7 @@ fn alone(run: &Summary) -> Vec<Place> {
 }
 
 fn forgotten(run: &Summary) -> Vec<Place> {
-    let mut forgetters: BTreeMap<NodeIx, BTreeSet<Place>> = BTreeMap::new();
+    let mut forgetters: LiteMap<NodeIx, BTreeSet<Place>> = LiteMap::new();
     for (place, event) in run.records.iter().filter_map(|record| Some((record.place?, &record.event))) {
         match event {
             Event::NodeRemoved { node, why: Departure::Forget } => {
@@ -116,8 +117,7 @@ fn forgotten(run: &Summary) -> Vec<Place> {
         // A place that has a new node id by now is not the forgotten node.
         (is_forgotten && is_running(now) && run.names.node(*node) == now.name).then_some(place)
     };
-    let places: BTreeSet<Place> = forgetters.iter().filter_map(place_if_forgotten).collect();
-    places.into_iter().collect()
+    Vec::from_iter(forgetters.iter().filter_map(place_if_forgotten).gather::<BTreeSet<_>>())
 }
 
 fn without_replica(run: &Summary, alone: &[Place], forgotten: &[Place]) -> Vec<Place> {
@@ -134,8 +134,7 @@ fn without_replica(run: &Summary, alone: &[Place], forgotten: &[Place]) -> Vec<P
         return Vec::new();
     }
     let members = nodes(run).filter(|(place, _)| !forgotten.contains(place));
-    let replicated: BTreeSet<&String> =
-        members.clone().filter_map(|(_, node)| node.master.as_ref()).collect();
+    let replicated: BTreeSet<&String> = members.clone().filter_map(|(_, node)| node.master.as_ref()).gather();
     members
         .filter(|(_, node)| has_slots(node) && !replicated.contains(&node.name))
         .map(|(place, _)| place)
@@ -143,7 +142,7 @@ fn without_replica(run: &Summary, alone: &[Place], forgotten: &[Place]) -> Vec<P
 }
 
 fn unlinked(run: &Summary) -> Vec<Place> {
-    let mut down_since_ns: BTreeMap<Place, u64> = BTreeMap::new();
+    let mut down_since_ns: LiteMap<Place, u64> = LiteMap::new();
     for record in &run.records {
         let Some(place) = record.place else { continue };
         match record.event {
@@ -155,7 +154,7 @@ fn unlinked(run: &Summary) -> Vec<Place> {
         }
     }
     let masters: BTreeSet<&String> =
-        run.nodes.iter().filter(|node| has_slots(node)).map(|node| &node.name).collect();
+        run.nodes.iter().filter(|node| has_slots(node)).map(|node| &node.name).gather();
     let is_unlinked = |(place, node): &(Place, &NodeSummary)| {
         node.role == "replica"
             && node.master.as_ref().is_some_and(|master| masters.contains(master))

@@ -3,6 +3,8 @@
 use std::cmp::Ordering;
 use std::ops::RangeInclusive;
 
+use rcsim_protocol::SharedSort;
+
 use super::lines::only_input;
 use super::lines_of;
 use crate::builtins::printing::{Escapes, unescape};
@@ -198,7 +200,7 @@ pub(crate) fn sort(shell: &mut Interpreter, options: &Options) -> CommandOutcome
         orders.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
     };
     let (is_stable, is_reversed) = (options.has('s') || options.has('u'), options.has('r'));
-    lines.sort_by(|(left_keys, left), (right_keys, right)| {
+    lines.shared_sort_by(|(left_keys, left), (right_keys, right)| {
         by_keys(left_keys, right_keys).then_with(|| match (is_stable, is_reversed) {
             (true, _) => Ordering::Equal,
             (_, true) => right.cmp(left),

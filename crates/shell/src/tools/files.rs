@@ -1,5 +1,7 @@
 //! Programs that make, copy, list and remove files. Owners and permissions are not modelled: everything is allowed.
 
+use rcsim_protocol::SharedSort;
+
 use crate::files::{Entry, PathKind, join_path, split_path};
 use crate::interpreter::{CommandOutcome, Flow, Interpreter, locked};
 use crate::limits::DEEPEST_SYNTAX;
@@ -159,7 +161,7 @@ fn copy_tree(
 /// `ls` for files, or for one folder.
 pub(crate) fn list(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     let mut paths = if options.operands.is_empty() { vec!["."] } else { options.words() };
-    paths.sort();
+    paths.shared_sort();
     let mut status = 0;
     for path in &paths {
         match shell.known_kind(path)? {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::SharedSort;
+
 use crate::files::{join_path, split_path};
 use crate::interpreter::{CommandOutcome, Flow, Interpreter};
 use crate::options::Options;
@@ -33,7 +35,7 @@ pub(crate) async fn supervisord(shell: &mut Interpreter, options: &Options) -> C
             programs.push(SupervisedProgram::read(name, section, shell)?);
         }
     }
-    programs.sort_by_key(|program| program.number("priority", 999));
+    programs.shared_sort_by_key(|program| program.number("priority", 999));
     for program in programs {
         shell.spawn(|mut job| {
             Box::pin(async move {

@@ -1,6 +1,6 @@
 //! Programs about time, the environment and the container, and `expr`.
 
-use rcsim_protocol::calendar;
+use rcsim_protocol::{Gather, calendar};
 
 use crate::interpreter::{CommandOutcome, Interpreter, locked};
 use crate::options::Options;
@@ -168,7 +168,7 @@ fn referenced_name(text: &str) -> Option<(&str, usize)> {
 pub(crate) fn substitute_variables(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     let chosen: Option<std::collections::BTreeSet<&str>> = match &options.operands[..] {
         [] => None,
-        [names] => Some(names.split('$').skip(1).filter_map(referenced_name).map(|(name, _)| name).collect()),
+        [names] => Some(names.split('$').skip(1).filter_map(referenced_name).map(|(name, _)| name).gather()),
         _ => return Err(options.refuse(shell)),
     };
     let (text, environment) = (shell.take_input(), shell.variables.environment());

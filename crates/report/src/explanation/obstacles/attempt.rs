@@ -1,7 +1,6 @@
 //! Finds the last period in which a replica was on its way to replace its master.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::NodeIx;
 
@@ -113,7 +112,7 @@ impl Attempt {
 #[derive(Default)]
 struct Flags {
     /// `true` for FAIL, `false` for PFAIL.
-    by_node: BTreeMap<NodeIx, bool>,
+    by_node: LiteMap<NodeIx, bool>,
 }
 
 impl Flags {
