@@ -194,8 +194,8 @@ fn cut(shard: usize) -> Action {
 
 /// Sends a command to a replica with redis-cli, which follows the redirection to the master of the key.
 fn ask(cluster: &mut Simulation, command: &str) -> String {
-    let host = (0..6).map(Place).zip(["n1", "n2", "n3", "n4", "n5", "n6"]);
-    let host = host.filter(|(place, _)| cluster.look().process(*place) == Process::Running).last();
+    let mut hosts = (0..6).map(Place).zip(["n1", "n2", "n3", "n4", "n5", "n6"]);
+    let host = hosts.rfind(|(place, _)| cluster.look().process(*place) == Process::Running);
     let (_, host) = host.expect("the replicas run");
     let run = cluster.cli(&format!("-c -h {host} {command}"), Span::from_secs(10)).expect("no quotes");
     run.shown().trim_end().to_owned()

@@ -83,7 +83,7 @@ impl Data {
             imports: &self.imports,
             settings: &self.settings,
             behaviour: self.behaviour,
-            clock: clock,
+            clock,
         }
     }
 

@@ -52,7 +52,7 @@ impl RestoreOptions {
 }
 
 pub(crate) fn dump(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (options, server) = (rdb::RdbOptions::from(&*cx.settings), cx.behaviour.version);
+    let (options, server) = (rdb::RdbOptions::from(cx.settings), cx.behaviour.version);
     let entry = cx.look_up(word(command, 1));
     Ok(entry.map_or(Reply::Null, |entry| Reply::bulk(rdb::dump(&entry.value, options, server))))
 }
