@@ -2,10 +2,11 @@
 # Builds the npm package, and tries it as its users do: installed from the packed file into an empty project, with each
 # runner and real clients. The package is then in target/npm.
 #
-# RCSIM_PROFILE names the Cargo profile (default: release). RCSIM_BINARY names a binary to pack instead of building one.
+# RCSIM_PROFILE names the Cargo profile (default: dist). RCSIM_BINARY names a binary to pack instead of building one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+export RCSIM_PROFILE=${RCSIM_PROFILE:-dist}
 export npm_config_audit=false npm_config_fund=false npm_config_loglevel=error
 
 packed=$PWD/target/npm

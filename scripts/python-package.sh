@@ -4,13 +4,13 @@
 #   scripts/python-package.sh           the wheel is then in target/wheels
 #   scripts/python-package.sh -k time   the words go to pytest
 #
-# RCSIM_PROFILE names the Cargo profile (default: release).
+# RCSIM_PROFILE names the Cargo profile (default: dist).
 # SDIST_RUST names a folder with another cargo and rustc, which then build the wheel.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 root=$PWD
-profile=${RCSIM_PROFILE:-release}
+profile=${RCSIM_PROFILE:-dist}
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
 python3 -m venv "$place/tools"

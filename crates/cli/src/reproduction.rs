@@ -103,6 +103,9 @@ pub(crate) fn of_seed(
     match (description.method, folder) {
         (Method::Guided, Some(folder)) => {
             let kept = folder.join(format!("failures/seed-{seed}.json"));
+            if !kept.is_file() {
+                return format!("# run {seed} cannot be repeated: the guided search has not stored its plan");
+            }
             let mut words = vec!["rcsim".to_owned(), "run".to_owned(), kept.display().to_string()];
             words.extend(servers.words());
             if description.known_weaknesses == KnownWeaknesses::Fail {

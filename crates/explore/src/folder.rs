@@ -162,8 +162,8 @@ impl Folder {
     }
 
     /// Opens the folder of a sweep to resume it, and returns its definition. The folder is locked, because two
-    /// processes would overwrite each other's results. If the results are of another version, or of an unfinished
-    /// guided search, they are moved aside ([`Folder::earlier`]) and every seed runs again.
+    /// processes would overwrite each other's results. If the results are of another version, or of a guided search
+    /// without a verdict, they are moved aside ([`Folder::earlier`]) and every seed runs again.
     ///
     /// # Errors
     /// There is no sweep, another process uses it, or it cannot be read.
@@ -174,7 +174,7 @@ impl Folder {
         let (mut folder, mut description) = Folder::open_to_read(path)?;
         let mut earlier = None;
         let is_guided = description.method == Method::Guided;
-        if description.version != crate::VERSION || (is_guided && !folder.is_finished(&description)?) {
+        if description.version != crate::VERSION || (is_guided && !folder.has_verdict(&description)?) {
             earlier = Some(EarlierResults::move_aside(path, &description.version, is_guided)?);
             if is_guided {
                 description.method = Method::Plain;
@@ -187,11 +187,15 @@ impl Folder {
         Ok((Folder { earlier, whole: 0, _lock: Some(lock), ..folder }, description))
     }
 
-    /// Whether every seed has a result, and [`Folder::finish`] has written its files.
-    fn is_finished(&mut self, description: &SweepDefinition) -> Result<bool, FolderError> {
-        let mut done = BTreeSet::new();
-        self.read(&mut |outcome| _ = done.insert(outcome.seed))?;
-        Ok(done.len() as u64 == description.seeds.count() && self.path.join(SUMMARY).is_file())
+    /// Whether a run has failed, or every seed has a result and [`Folder::finish`] has written its files.
+    fn has_verdict(&mut self, description: &SweepDefinition) -> Result<bool, FolderError> {
+        let (mut done, mut has_failed) = (BTreeSet::new(), false);
+        self.read(&mut |outcome| {
+            done.insert(outcome.seed);
+            has_failed |= outcome.failed();
+        })?;
+        Ok(has_failed
+            || (done.len() as u64 == description.seeds.count() && self.path.join(SUMMARY).is_file()))
     }
 
     /// Opens the folder of a sweep for reading, even while another process writes to it, and returns its definition.

@@ -168,6 +168,7 @@ impl Sweep {
         let (tally, fresh, wall) = (book.tally, book.fresh, book.watch.elapsed());
         let stop = match (tally.runs == self.seeds.count(), control.interrupted.load(Ordering::Relaxed)) {
             (true, _) => SweepStop::Complete,
+            (false, _) if self.method == Method::Guided => SweepStop::PartsMissing,
             (false, false) => SweepStop::Budget,
             (false, true) => SweepStop::Interrupted,
         };

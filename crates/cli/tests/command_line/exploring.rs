@@ -204,12 +204,24 @@ fn a_finished_guided_sweep_is_reported_and_merged_with_its_own_plans() {
 }
 
 #[test]
+fn a_killed_guided_sweep_keeps_its_failures_in_the_verdict() {
+    let old = guided_folder("guided-killed");
+    let results = fs::read_to_string(old.join("results.jsonl")).expect("results");
+    fs::write(old.join("results.jsonl"), String::from_iter(results.split_inclusive('\n').take(70)))
+        .and_then(|()| fs::remove_dir_all(old.join("failures")))
+        .expect("the folder as a kill leaves it");
+    let resumed = rcsim(&["explore", "--resume", path(&old)]);
+    assert_eq!(resumed.code, 1, "{}{}", resumed.stdout, resumed.stderr);
+    assert!(resumed.stdout.contains("run 31 cannot be repeated"), "{}", resumed.stdout);
+}
+
+#[test]
 #[ignore = "slow"]
-fn an_unfinished_guided_sweep_is_moved_aside_and_starts_again_with_plain_seeds() {
+fn an_unfinished_guided_sweep_without_failures_is_moved_aside_and_starts_again_with_plain_seeds() {
     let (old, plain) = (guided_folder("guided-torn"), free_path("guided-afresh"));
     let results = |out: &Path| fs::read_to_string(out.join("results.jsonl")).expect("results");
     let (lines, plans) =
-        (String::from_iter(results(&old).split_inclusive('\n').take(70)), contents(&old.join("failures")));
+        (String::from_iter(results(&old).split_inclusive('\n').take(30)), contents(&old.join("failures")));
     fs::write(old.join("results.jsonl"), &lines).expect("a shorter file");
     let resumed = rcsim(&["explore", "--resume", path(&old)]);
     assert!(resumed.stderr.contains("starts again with plain seeds"), "{}", resumed.stderr);

@@ -200,7 +200,7 @@ fn orders_have_a_port_that_outlives_all_nodes() {
 fn orders_wait_for_the_replies_before_them() {
     with_client(|ports| {
         let mut n1 = TestClient::connect(ports[0]).expect("n1 listens");
-        n1.send(&["ECHO a", "RCSIM TIME", "ECHO b", "RCSIM dance", "RCSIM ADVANCE 5m", "ECHO c"]);
+        n1.send(&["ECHO a", "RCSIM TIME", "ECHO b", "RCSIM dance", "RCSIM ADVANCE 5min", "ECHO c"]);
         let replies: Vec<String> =
             (0..6).filter_map(|_| n1.read_reply()).map(|reply| reply.to_string()).collect();
         assert_eq!((&*replies[0], &*replies[2], &*replies[4], &*replies[5]), ("a", "b", "OK", "c"));

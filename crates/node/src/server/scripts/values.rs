@@ -102,7 +102,6 @@ fn truncate_to_integer(number: f64) -> i64 {
 }
 
 /// Converts a table by its special field (`err`, `ok`, `map` …), or else as an array up to the first nil.
-/// Loops and helpers keep its frame small: unoptimised, `DEEPEST` levels must fit into a thread's stack of 2 MiB.
 fn table_to_reply(table: &Table, depth: usize, version: Version, size: &Cell<usize>) -> Reply {
     size.set(size.get() + TABLE_OVERHEAD);
     let inner = |value: &Value| value_to_reply(value, depth, version, size);
@@ -111,52 +110,35 @@ fn table_to_reply(table: &Table, depth: usize, version: Version, size: &Cell<usi
         size.set(size.get() + value.as_string().map_or(0, |text| text.as_bytes().len()));
         value
     };
-    if let Some(reply) = simple_reply(&field, version) {
-        return reply;
-    }
-    if let Value::Table(map) = field("map") {
-        let mut pairs = Vec::new();
-        for (key, value) in map.pairs::<Value, Value>().flatten() {
-            pairs.push((inner(&key), inner(&value)));
-        }
-        return Reply::Map(pairs);
-    }
-    let mut items = Vec::new();
-    if let Value::Table(set) = field("set") {
-        for (item, _) in set.pairs::<Value, Value>().flatten() {
-            items.push(inner(&item));
-        }
-        return Reply::Set(items);
-    }
-    if let Some(reply) = text_reply(&field) {
-        return reply;
-    }
-    for item in table.sequence_values::<Value>().flatten() {
-        items.push(inner(&item));
-    }
-    Reply::Array(items)
-}
-
-fn simple_reply(field: &dyn Fn(&str) -> Value, version: Version) -> Option<Reply> {
     if let Value::String(error) = field("err") {
-        return Some(Reply::error(one_line(&error.to_string_lossy())));
+        return Reply::error(one_line(&error.to_string_lossy()));
     }
     if let Value::String(status) = field("ok") {
-        return Some(Reply::simple(one_line(&status.to_string_lossy())));
+        return Reply::simple(one_line(&status.to_string_lossy()));
     }
     match field("double") {
-        Value::Number(number) => Some(double_to_reply(number, version)),
-        Value::Integer(number) => Some(double_to_reply(number as f64, version)),
-        _ => None,
+        Value::Number(number) => return double_to_reply(number, version),
+        Value::Integer(number) => return double_to_reply(number as f64, version),
+        _ => {}
     }
-}
-
-fn text_reply(field: &dyn Fn(&str) -> Value) -> Option<Reply> {
+    if let Value::Table(map) = field("map") {
+        let pairs = map.pairs::<Value, Value>().filter_map(Result::ok);
+        return Reply::Map(pairs.map(|(key, value)| (inner(&key), inner(&value))).collect());
+    }
+    if let Value::Table(set) = field("set") {
+        let items = set.pairs::<Value, Value>().filter_map(Result::ok);
+        return Reply::Set(items.map(|(item, _)| inner(&item)).collect());
+    }
     if let Value::String(number) = field("big_number") {
-        return Some(Reply::bulk(one_line(&number.to_string_lossy())));
+        return Reply::bulk(one_line(&number.to_string_lossy()));
     }
-    let text = field("verbatim_string").as_table()?.raw_get::<Value>("string").ok()?;
-    Some(Reply::verbatim(text.as_string()?.to_string_lossy()))
+    if let Value::Table(verbatim) = field("verbatim_string")
+        && let Ok(Value::String(text)) = verbatim.raw_get("string")
+    {
+        return Reply::verbatim(text.to_string_lossy().clone());
+    }
+    let items = table.sequence_values::<Value>().filter_map(Result::ok);
+    Reply::Array(items.map(|item| inner(&item)).collect())
 }
 
 fn double_to_reply(number: f64, version: Version) -> Reply {
