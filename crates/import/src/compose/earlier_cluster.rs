@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::nodes_conf::{self, SavedNode};
+use rcsim_protocol::nodes_conf::{self, CorruptConfig, SavedNode};
 use rcsim_protocol::{Gather, NodeFlags, NodeId};
 use rcsim_scenario::code;
 use rcsim_shell::absolute;
@@ -18,6 +18,7 @@ struct NodesFile {
     path: String,
     /// Its lines about nodes; none if the file is damaged, so that a server would not start with it.
     rows: Vec<SavedNode>,
+    damage: Option<CorruptConfig>,
 }
 
 fn is_myself(row: &SavedNode) -> bool {
@@ -49,10 +50,12 @@ impl Project<'_> {
             import.note("the nodes start from their mounted nodes.conf; here a script gives them the same slots and masters, \
                          with new node IDs and without data".to_owned());
         } else {
-            let message = format!(
-                "\"{}\" starts from the {} that lies there, which is not simulated",
-                node.name, file.path
-            );
+            let (node, file) = with_files().find(|(_, file)| file.damage.is_some()).unwrap_or((node, file));
+            let (name, path) = (&node.name, &file.path);
+            let message = match &file.damage {
+                Some(damage) => format!("\"{name}\" would not start with its {path}: {damage}"),
+                None => format!("\"{name}\" starts from the {path} that lies there, which is not simulated"),
+            };
             import
                 .error(code::NOT_SIMULATED, self.containers[node.container].service.place, message)
                 .help("delete that file, or add --create for a new cluster of these nodes");
@@ -67,7 +70,10 @@ impl Project<'_> {
             .system
             .read(&start.mounts, &path, import.surroundings)
             .filter(|text| !text.trim().is_empty())?;
-        Some(NodesFile { path, rows: nodes_conf::parse(text.as_bytes()).unwrap_or_default().nodes })
+        Some(match nodes_conf::parse(text.as_bytes()) {
+            Ok(saved) => NodesFile { path, rows: saved.nodes, damage: None },
+            Err(damage) => NodesFile { path, rows: Vec::new(), damage: Some(damage) },
+        })
     }
 
     /// Whether the file has a peer at an address that leads to no node, or that Docker may give to another container.

@@ -335,7 +335,7 @@ fn a_start_that_depends_on_the_machine_or_on_an_earlier_start_is_refused() {
     assert_refused(on_host, "only starts on a machine that has the address 192.0.2.1");
     let text = "services: {a: {image: redis, volumes: ['./a:/data'], command: --cluster-enabled yes}}";
     let refused = import(text, &[("a/nodes.conf", "vars currentEpoch 1 lastVoteEpoch 0\n")], None);
-    assert!(refused.is_err_and(|said| said.contains("starts from the /data/nodes.conf")));
+    assert!(refused.is_err_and(|said| said.contains("would not start with its /data/nodes.conf")));
 }
 
 #[test]

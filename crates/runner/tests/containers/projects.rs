@@ -222,9 +222,9 @@ fn a_creator_does_not_hide_a_stale_nodes_conf_or_the_protected_mode() {
         "{:040} :0@0 myself,master - 0 0 0 connected\n{:040} 172.30.0.9:6379@16379 master - 0 0 1 connected 0-16383\n",
         1, 2
     );
-    for file in [&*stale, "damaged\n"] {
+    for (file, cause) in [(&*stale, "starts from the /data/nodes.conf"), ("damaged\n", "corrupt cluster")] {
         let refused = import(&text, &[("a/nodes.conf", file)], None);
-        assert!(refused.is_err_and(|said| said.contains("starts from the /data/nodes.conf")), "{file}");
+        assert!(refused.is_err_and(|said| said.contains(cause)), "{file}");
     }
     assert_refused(&three("redis/redis-stack-server", "", "", &creator), "protected mode");
 }
@@ -270,6 +270,9 @@ fn the_cluster_of_mounted_nodes_files_is_built_again() {
             .contains("-p 7003 CLUSTER REPLICATE $(redis-cli -h 127.0.0.1 -p 7002")
     );
     assert!(import(&text, &files[..2], None).is_err_and(|said| said.contains("starts from")));
+    let commented = format!("# by hand\n{}", texts[1]);
+    let damaged = import(&text, &[files[0], ("d/7002.conf", &commented), files[2]], None);
+    assert!(damaged.is_err_and(|said| said.contains("7002.conf: corrupt cluster config file, line 1")));
 }
 
 #[test]
