@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::{FindingKind, Verdict};
 use rcsim_protocol::{Rule, Version};
-use rcsim_runner::{Keep, Options, plan, run, run_blind};
+use rcsim_runner::{Keep, Options, plan, run};
 use rcsim_scenario::{ActionKind, Colour, Scenario};
 
 use crate::committed::{on_threads, parse};
@@ -166,7 +166,7 @@ fn the_first_seeds_notice_missing_safeguards_of_suspicion_and_adoption_without_b
     {
         let scenario = template(&format!(r#"{{ "without": ["{rule}"] }}"#));
         let is_noticed = (1..=1000).any(|seed| {
-            let findings = run_blind(&scenario, &options(seed), &|| true).findings;
+            let findings = run(&scenario, &options(seed)).findings;
             findings.iter().any(|finding| finding.id == invariant && finding.known_as.is_none())
         });
         assert!(is_noticed, "{rule}");
@@ -230,7 +230,7 @@ fn drills_notice_wrong_outcomes() {
     for rule in ["addresses-are-followed", "emptied-master-follows"] {
         let scenario = template(&format!(r#"{{ "without": ["{rule}"] }}"#));
         let misses_an_expectation = |seed: &u64| {
-            let findings = run_blind(&scenario, &options(*seed), &|| true).findings;
+            let findings = run(&scenario, &options(*seed)).findings;
             findings.iter().any(|finding| finding.kind == FindingKind::Expectation)
         };
         assert!(seeds.iter().any(misses_an_expectation), "{rule}");

@@ -51,19 +51,6 @@ fn in_a_mixed_cluster_the_version_of_the_node_at_fault_decides() {
 }
 
 #[test]
-fn a_finding_counts_if_a_missing_rule_can_have_caused_it() {
-    for version in ["redis-7.0", "valkey-9.1"] {
-        for (rule, is_named) in [("data-age", false), ("handshakes-end", true)] {
-            let without = format!(r#"["{rule}"]"#);
-            let summary =
-                run(&moved_replica(), &[("cluster.version", version), ("cluster.without", &without)], 1);
-            let named: Vec<bool> = names(&summary, "S11").iter().map(Option::is_some).collect();
-            assert_eq!(named, [is_named], "{version} without {rule}");
-        }
-    }
-}
-
-#[test]
 #[ignore = "slow"]
 fn dv_5_the_report_of_a_replaced_master_is_not_named_after_a_weakness_that_valkey_fixed() {
     let summary =

@@ -5,15 +5,19 @@
 //! which any record may change; and [`Checks::finish`] at the end. Time must not decrease. A record that no checker
 //! needs costs one table lookup.
 
-use rcsim_observe::{BlindSpot, EventKind, Fact, Finding, Operation, Place, Record, Unjudged, WorldView};
+use rcsim_observe::{
+    Attribution, BlindSpot, EventKind, Fact, Finding, Operation, Place, Record, Unjudged, WorldView,
+};
 
+use crate::attribution::Attributor;
 use crate::blind_spots::BlindSpots;
 use crate::catalogue::{InvariantInfo, invariants};
 use crate::facts::Facts;
 use crate::facts::time_limits::TimeLimits;
-use crate::findings::Findings;
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::liveness::settled::WhenSettled;
+use crate::scene::Scene;
+use crate::turn::Turn;
 use crate::{liveness, safety};
 
 /// Parameters for time limits, besides the settings of the nodes: the longest `cluster-node-timeout` that any
@@ -31,7 +35,7 @@ pub struct Checks {
     invariants: Vec<Box<dyn Invariant>>,
     /// For each kind of event, the indexes of the checkers that need it.
     listeners: Vec<Vec<usize>>,
-    findings: Findings,
+    attributor: Attributor,
     next_deadline_ns: Option<u64>,
     unjudged: Vec<&'static str>,
 }
@@ -50,18 +54,12 @@ impl Checks {
             facts: Facts::new(TimeLimits::new(setup.round_trip_ns)),
             invariants,
             listeners,
-            findings: Findings::default(),
+            attributor: Attributor::default(),
             next_deadline_ns: None,
             unjudged: Vec::new(),
         };
         checks.find_deadline();
         checks
-    }
-
-    /// Judges as if all nodes kept all rules, so that no missing rule is preferred to a known weakness as the cause
-    /// of a finding.
-    pub fn hide_missing_rules(&mut self) {
-        self.facts.servers.hide_missing_rules();
     }
 
     /// Notes that messages which a fault has delayed arrive until this time, so that time limits start only then.
@@ -70,20 +68,28 @@ impl Checks {
         self.find_deadline();
     }
 
-    /// Handles a record. `world` is the state after the step that caused it.
-    pub fn observe(&mut self, record: &Record, world: &dyn WorldView) {
+    /// Handles the record at `index` among those of one step of the world. `world` is the state after that step.
+    pub fn observe(&mut self, step: &[Record], index: usize, world: &dyn WorldView) {
+        let (record, turn) = (&step[index], Turn::at(step, index));
+        self.pass_on(record, turn, world);
+        if let Some(place) = record.place.filter(|_| turn.later().next().is_none()) {
+            self.facts.end_turn(place, world);
+        }
+    }
+
+    fn pass_on(&mut self, record: &Record, turn: Turn<'_>, world: &dyn WorldView) {
         let is_first = self.facts.places().next().is_none();
         self.facts.observe(record, world);
         let listeners = &self.listeners[record.event.kind() as usize];
         if listeners.is_empty() && !is_first {
             return;
         }
-        let scene = Scene { facts: &self.facts, world, now_ns: record.at_ns };
+        let scene = Scene { facts: &self.facts, world, now_ns: record.at_ns, turn };
         if is_first {
             self.invariants.iter_mut().for_each(|invariant| invariant.begin(scene));
         }
         for index in listeners {
-            self.invariants[*index].observe(record, scene, &mut self.findings);
+            self.invariants[*index].observe(record, scene, &mut self.attributor);
         }
         self.find_deadline();
         // A deadline that is already over when it is set is handled immediately after this moment.
@@ -92,9 +98,9 @@ impl Checks {
 
     /// Handles the client operations that have ended since the last call. They come before the next record.
     pub fn observe_operations(&mut self, operations: &[Operation], world: &dyn WorldView) {
-        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns() };
+        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
         for invariant in &mut self.invariants {
-            invariant.observe_operations(operations, scene, &mut self.findings);
+            invariant.observe_operations(operations, scene, &mut self.attributor);
         }
     }
 
@@ -108,32 +114,39 @@ impl Checks {
         let is_first = self.facts.places().next().is_none();
         self.facts.begin(world);
         self.facts.refresh(world);
-        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns() };
+        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
         if is_first {
             self.invariants.iter_mut().for_each(|invariant| invariant.begin(scene));
         }
         for invariant in &mut self.invariants {
             if invariant.due_ns(scene.facts).is_some_and(|due| due <= scene.now_ns) {
-                invariant.judge(scene, &mut self.findings);
+                invariant.judge(scene, &mut self.attributor);
             }
         }
+        self.attributor.check_ended_marks(scene);
         self.find_deadline();
     }
 
     /// Ends the run: handles the deadlines that are due and does the final checks.
     pub fn finish(&mut self, world: &dyn WorldView) {
         self.tick(world);
-        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns() };
+        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
         for invariant in &mut self.invariants {
-            invariant.finish(scene, &mut self.findings);
+            invariant.finish(scene, &mut self.attributor);
         }
+        self.attributor.finish(scene);
         let open = self.invariants.iter().filter(|invariant| invariant.is_unjudged(&self.facts));
         self.unjudged = open.map(|invariant| invariant.description().id).collect();
     }
 
     /// The findings since the last call, in order of time.
     pub fn take_findings(&mut self) -> Vec<Finding> {
-        self.findings.take()
+        self.attributor.take_findings()
+    }
+
+    /// The causes of the findings that are known weaknesses, and the exemptions.
+    pub fn attributions(&self) -> &[Attribution] {
+        self.attributor.attributions()
     }
 
     /// After [`Checks::finish`]: the ids of the invariants without a result, because the run ended before their last
@@ -163,15 +176,15 @@ impl Checks {
     pub fn unobservable(&self, world: &dyn WorldView) -> Vec<Unjudged> {
         let entry = |invariant: &InvariantInfo| {
             let obstacle = self.facts.blind_spots.obstacle(invariant.needs, None, world);
-            let reason = obstacle.or_else(|| self.findings.doubt(invariant.id).map(str::to_owned))?;
+            let reason = obstacle.or_else(|| self.attributor.doubt(invariant.id).map(str::to_owned))?;
             Some(Unjudged::new(invariant.id, invariant.name, reason))
         };
         invariants().iter().filter_map(entry).collect()
     }
 
     fn find_deadline(&mut self) {
-        self.next_deadline_ns =
-            self.invariants.iter().filter_map(|invariant| invariant.due_ns(&self.facts)).min();
+        let deadlines = self.invariants.iter().filter_map(|invariant| invariant.due_ns(&self.facts));
+        self.next_deadline_ns = deadlines.chain(self.attributor.due_ns()).min();
     }
 }
 

@@ -6,6 +6,7 @@ pub(crate) mod counted_votes;
 pub(crate) mod disturbances;
 pub(crate) mod false_updates;
 pub(crate) mod group;
+pub(crate) mod journal;
 pub(crate) mod migration_history;
 pub(crate) mod own_role;
 pub(crate) mod refused_keys;
@@ -15,7 +16,6 @@ pub(crate) mod slot_bitmap;
 pub(crate) mod slots;
 pub(crate) mod tears;
 pub(crate) mod time_limits;
-pub(crate) mod trail;
 pub(crate) mod unaccepted;
 pub(crate) mod unowned;
 pub(crate) mod unsaved_votes;
@@ -33,19 +33,20 @@ use self::claims::Claims;
 use self::counted_votes::CountedVotes;
 use self::disturbances::Disturbances;
 use self::false_updates::FalseUpdates;
+use self::journal::Journal;
 use self::migration_history::{MigrationHistory, SilentDeletion};
 use self::servers::Servers;
 use self::setups::Setups;
 use self::slots::Slots;
 use self::tears::Tears;
 use self::time_limits::TimeLimits;
-use self::trail::Trail;
 use self::unaccepted::Unaccepted;
 use self::unowned::Unowned;
 use self::unsaved_votes::UnsavedVotes;
 use self::unsynced_promotions::UnsyncedPromotions;
 use crate::blind_spots::BlindSpots;
 use crate::known;
+use crate::turn::OwnState;
 
 /// A process that does not respond: dead, without power, or stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,9 +72,11 @@ pub(crate) struct Facts {
     pub(crate) tears: Tears,
     pub(crate) unaccepted: Unaccepted,
     pub(crate) unowned: Unowned,
-    pub(crate) trail: Trail,
+    pub(crate) journal: Journal,
     pub(crate) unsaved_votes: UnsavedVotes,
     pub(crate) unsynced_promotions: UnsyncedPromotions,
+    /// For each place, the state after the last turn with a record: during a turn, the state before it.
+    pub(crate) before_turn: LiteMap<Place, OwnState>,
     /// For each place, the node whose process runs there or ran there last.
     identities: Vec<Option<NodeIx>>,
     /// For each place, when its process started or continued, in ns.
@@ -110,9 +113,10 @@ impl Facts {
             tears: Tears::default(),
             unaccepted: Unaccepted::default(),
             unowned: Unowned::default(),
-            trail: Trail::default(),
+            journal: Journal::default(),
             unsaved_votes: UnsavedVotes::default(),
             unsynced_promotions: UnsyncedPromotions::default(),
+            before_turn: LiteMap::new(),
             identities: Vec::new(),
             awake_since: Vec::new(),
             silent: LiteMap::new(),
@@ -139,6 +143,14 @@ impl Facts {
             self.blind_spots.read(place, world);
             self.servers.note_start(place, world);
             self.update_claim(place, world);
+            self.end_turn(place, world);
+        }
+    }
+
+    /// Reads the state of a node after the last record of its turn.
+    pub(crate) fn end_turn(&mut self, place: Place, world: &dyn WorldView) {
+        if let Some(node) = world.node(place) {
+            self.before_turn.insert(place, OwnState::of(node));
         }
     }
 
@@ -154,7 +166,7 @@ impl Facts {
         self.begin(world);
         self.disturbances.observe(record);
         self.setups.observe(record, &mut self.timing, &mut self.disturbances, world);
-        self.trail.observe(record);
+        self.journal.observe(record);
         self.blind_spots.observe(record, world);
         let Some(place) = record.place.filter(|place| place.index() < self.identities.len()) else { return };
         self.note_process(place, record, world);

@@ -6,12 +6,10 @@
 //! missing rule may have the same effect. All other findings remain unexplained.
 
 mod conditions;
-mod missing_rules;
 
 use rcsim_protocol::Version;
 
 pub use conditions::{CONDITIONS, Lasts, WeaknessConditions};
-pub(crate) use missing_rules::is_imitated;
 
 /// TAKEOVER needs no votes. It replaces one voter by another, so two majorities may have no voter in common.
 pub const TAKEOVER: &str = "DW-07";
@@ -177,38 +175,4 @@ pub fn conditions(name: &str) -> Option<&'static WeaknessConditions> {
 /// Whether servers of this version have the weakness with this name.
 pub(crate) fn is_in(name: &str, version: Version) -> bool {
     crate::bug(name).is_some_and(|bug| bug.is_in(version))
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use rcsim_observe::FindingKind;
-
-    use super::*;
-    use crate::invariants;
-
-    #[test]
-    fn a_lasting_state_is_never_filed_under_a_momentary_weakness() {
-        // These invariants, and all liveness invariants, are about states that last.
-        let states = ["S9", "S12", "S18"];
-        for invariant in invariants() {
-            if invariant.kind == FindingKind::Liveness || states.contains(&invariant.id) {
-                for name in invariant.weaknesses {
-                    let conditions = conditions(name).expect("every weakness has conditions");
-                    assert_ne!(conditions.lasts, Lasts::Moment, "{} as {name}", invariant.id);
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn every_weakness_has_its_conditions_once_and_in_order() {
-        let sorted: BTreeSet<&str> = NAMES.iter().copied().collect();
-        assert!(sorted.len() == NAMES.len() && NAMES.is_sorted(), "{NAMES:?}");
-        let used: BTreeSet<&str> = invariants().iter().flat_map(|it| it.weaknesses).copied().collect();
-        assert!(used.is_subset(&sorted), "{:?}", used.difference(&sorted));
-        // The next packet ends this state, and no checker looks that early.
-        assert_eq!(sorted.difference(&used).copied().collect::<Vec<_>>(), [ROLE_BELIEVED]);
-    }
 }

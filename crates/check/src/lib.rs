@@ -25,6 +25,9 @@
 //! Checkers never access the internals of a node or of the world. If an invariant cannot observe something, its
 //! module says so.
 
+#![allow(dead_code)] // TRANSITION
+
+mod attribution;
 mod blind_spots;
 pub mod bugs;
 pub mod catalogue;
@@ -38,12 +41,15 @@ pub mod service;
 pub mod stale_reads;
 
 mod facts;
-mod findings;
 mod invariant;
 mod liveness;
 mod safety;
+mod scene;
 #[cfg(test)]
 mod testing;
+mod turn;
+mod violation;
+mod weaknesses;
 
 pub use blind_spots::BlindSpots;
 pub use bugs::{Bug, Demonstration, Observed, Presence, bug, bugs};
@@ -53,3 +59,4 @@ pub use ledger::{Evictions, WriteLedger};
 pub use recovery::Recovery;
 pub use service::SlotService;
 pub use stale_reads::{StaleRead, stale_reads};
+pub use weaknesses::{Detector, detectors};

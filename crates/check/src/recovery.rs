@@ -117,11 +117,6 @@ impl Recovery {
         }
     }
 
-    /// Judges as if all nodes kept all rules.
-    pub fn hide_missing_rules(&mut self) {
-        self.servers.hide_missing_rules();
-    }
-
     /// Handles a record. `operations` are all completed operations so far; `world` is the state after the record.
     pub fn observe(&mut self, record: &Record, operations: &[Operation], world: &dyn WorldView) {
         // CONFIG SET has no event of its own, and the settings are gone with the process.
@@ -294,7 +289,7 @@ impl Recovery {
 
     fn report(&mut self, place: Place, at_ns: u64, text: String, known_as: Option<&'static str>) {
         let (id, kind) = (DESCRIPTION.id.to_owned(), DESCRIPTION.kind);
-        let known_as = known_as.filter(|name| self.servers.may_explain(name, &id));
+        let known_as = known_as.filter(|name| self.servers.may_explain(name));
         self.found.push(Finding { id, kind, at_ns, places: vec![place], text, known_as, led_by: Vec::new() });
     }
 }

@@ -9,8 +9,7 @@ use rcsim_observe::{
     WorldView,
 };
 use rcsim_protocol::{
-    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, RuleSet, SLOT_COUNT, Settings, Slot, SlotSet,
-    Version,
+    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, SLOT_COUNT, Settings, Slot, SlotSet, Version,
 };
 
 use crate::checks::{Checks, Setup};
@@ -27,7 +26,6 @@ pub(crate) struct FakeNode {
     pub(crate) me: NodeIx,
     pub(crate) settings: Settings,
     pub(crate) version: Version,
-    pub(crate) missing_rules: RuleSet,
     pub(crate) is_binary: bool,
     pub(crate) blind_spots: Vec<BlindSpot>,
     pub(crate) guessed: Option<EventKind>,
@@ -121,9 +119,6 @@ impl NodeView for FakeNode {
     }
     fn version(&self) -> Version {
         self.version
-    }
-    fn missing_rules(&self) -> RuleSet {
-        self.missing_rules
     }
     fn is_binary(&self) -> bool {
         self.is_binary
@@ -300,7 +295,6 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         current_epoch: Epoch(u64::from(masters)),
         last_vote_epoch: Epoch::ZERO,
         version: Version::default(),
-        missing_rules: RuleSet::NONE,
         is_binary: false,
         blind_spots: Vec::new(),
         guessed: None,
@@ -448,15 +442,18 @@ impl CheckBench {
             }
             _ => (),
         }
-        self.record(Some(Place(place)), event);
+        self.turn(Some(Place(place)), vec![event]);
     }
 
     pub(crate) fn world_event(&mut self, event: Event) {
-        self.record(None, event);
+        self.turn(None, vec![event]);
     }
 
-    fn record(&mut self, place: Option<Place>, event: Event) {
-        self.checks.observe(&Record { at_ns: self.world.now_ns, place, event }, &self.world);
+    /// Several events of one turn. The world must be in its state after all of them.
+    pub(crate) fn turn(&mut self, place: Option<Place>, events: Vec<Event>) {
+        let at_ns = self.world.now_ns;
+        let records: Vec<Record> = events.into_iter().map(|event| Record { at_ns, place, event }).collect();
+        (0..records.len()).for_each(|index| self.checks.observe(&records, index, &self.world));
         self.take_findings();
     }
 
@@ -520,6 +517,15 @@ impl CheckBench {
     /// The known weaknesses of the findings of an invariant.
     pub(crate) fn known(&self, id: &str) -> Vec<Option<&'static str>> {
         self.findings.iter().filter(|finding| finding.id == id).map(|finding| finding.known_as).collect()
+    }
+
+    /// The exemptions of an invariant so far.
+    pub(crate) fn exempted(&self, id: &str) -> Vec<&'static str> {
+        let name = |it: &rcsim_observe::Attribution| match it.explanation {
+            rcsim_observe::Explanation::Exemption(name) if it.invariant == id => Some(name),
+            _ => None,
+        };
+        self.checks.attributions().iter().filter_map(name).collect()
     }
 
     /// Whether an invariant would be unjudged if the run ended now.

@@ -81,7 +81,7 @@ impl NodeFiles {
 }
 
 /// An invariant or an expectation that has neither passed nor failed, because a binary does not show what it needs.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Unjudged {
     /// The id, as in [`Finding::id`](crate::Finding::id): `S19` or `expect-3`.

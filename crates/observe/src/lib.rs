@@ -40,6 +40,7 @@ pub mod event;
 pub mod finding;
 pub mod fsync;
 pub mod history;
+pub mod judgement;
 pub mod key_write;
 pub mod loss;
 pub mod observer;
@@ -65,6 +66,7 @@ pub use fsync::{Fsync, FsyncCaller};
 pub use history::{
     CONSUMER_GROUP, FieldWrite, Operation, OperationKind, OperationOutcome, Part, StreamEntry,
 };
+pub use judgement::{Attribution, Explanation, Judgement};
 pub use key_write::{KeyState, KeyWrite, MissingWrite, RecordedWrite};
 pub use loss::{Loss, LossCause};
 pub use observer::{DetailKinds, Details, Observer};

@@ -24,7 +24,7 @@ impl fmt::Display for Place {
 }
 
 /// Something that happened, when and where.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Record {
     /// Virtual time in nanoseconds since the start of the run.
     pub at_ns: u64,

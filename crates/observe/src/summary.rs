@@ -8,8 +8,10 @@ use crate::action_kind::{ActionKind, ActionSubject};
 use crate::client_failure::ClientFailure;
 use crate::consistency::Consistency;
 use crate::ending::Ending;
+use crate::event::Event;
 use crate::finding::Finding;
 use crate::history::Operation;
+use crate::judgement::Judgement;
 use crate::loss::Loss;
 use crate::record::{Place, Record};
 
@@ -106,6 +108,17 @@ pub struct Summary {
     pub operations: Vec<Operation>,
     /// The names of the nodes and places in the records.
     pub names: Names,
+}
+
+impl Summary {
+    /// The invariants that were not judged, and the causes of the violations that do not count.
+    pub fn judgement(&self) -> &Judgement {
+        // A released struct cannot get a field, so the last record carries it.
+        match self.records.last().map(|record| &record.event) {
+            Some(Event::Judged { judgement }) => judgement,
+            _ => Judgement::EMPTY,
+        }
+    }
 }
 
 /// The names of the nodes and places in the records.

@@ -425,6 +425,7 @@ pub(crate) fn every_event() -> Vec<Event> {
         Event::ZoneRiskEnded { zone: "b".into() },
         Event::InvalidReply { client: "c1".into(), excerpt: "old-value\\r\\n".into() },
         Event::ProbeRejected { reply: "NOAUTH Authentication required.".into() },
+        Event::Judged { judgement: Default::default() },
     ]
 }
 

@@ -28,6 +28,11 @@ trait EventField {
     fn put(&self, key: &str, fields: &mut JsonFields<'_>);
 }
 
+/// The JSON report has it under keys of its own.
+impl EventField for Arc<rcsim_observe::Judgement> {
+    fn put(&self, _: &str, _: &mut JsonFields<'_>) {}
+}
+
 macro_rules! plain {
     ($($type:ty: $self:ident => $value:expr;)+) => {$(
         impl EventField for $type {
@@ -254,6 +259,7 @@ pub fn fields(event: &Event, names: &Names) -> Map<String, Value> {
         ZoneRiskEnded { zone }
         InvalidReply { client, excerpt }
         ProbeRejected { reply }
+        Judged { judgement }
     }
     fields.map
 }

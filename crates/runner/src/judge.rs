@@ -3,7 +3,9 @@
 //! The checkers never change the world. The expectations of a scenario are not evaluated here.
 
 use rcsim_check::{BlindSpots, Checks, Recovery, Setup, SlotService, WriteLedger};
-use rcsim_observe::{Crash, Ending, Event, Finding, Loss, Operation, Record, Unjudged, WorldView};
+use rcsim_observe::{
+    Attribution, Crash, Ending, Event, Finding, Loss, Operation, Record, Unjudged, WorldView,
+};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::Scenario;
 
@@ -47,11 +49,18 @@ impl Judge {
         judge
     }
 
-    /// Handles a record. `operations` are all completed operations so far; `view` is the world after the record's
+    /// Handles the record at `index` among those of one step. `operations` are all completed operations so far; `view` is the world after the record's
     /// event.
-    pub(crate) fn observe(&mut self, record: &Record, operations: &[Operation], view: &dyn WorldView) {
+    pub(crate) fn observe(
+        &mut self,
+        step: &[Record],
+        index: usize,
+        operations: &[Operation],
+        view: &dyn WorldView,
+    ) {
+        let record = &step[index];
         self.check_new_operations(operations, view);
-        self.checks.observe(record, view);
+        self.checks.observe(step, index, view);
         if let Some(until_ns) = self.late_messages.observe(record) {
             self.checks.note_late_messages(until_ns);
         }
@@ -69,12 +78,6 @@ impl Judge {
             self.checks.observe_operations(&operations[self.operations_checked..], view);
             self.operations_checked = operations.len();
         }
-    }
-
-    /// Hides from the checkers which rules the nodes lack.
-    pub(crate) fn hide_missing_rules(&mut self) {
-        self.checks.hide_missing_rules();
-        self.recovery.hide_missing_rules();
     }
 
     /// The next deadline in virtual ns, at which [`Judge::tick`] must be called.
@@ -135,6 +138,11 @@ impl Judge {
     /// of [`Judge::count_losses`] or [`Judge::finish`].
     pub(crate) fn ending(&self, view: &dyn WorldView) -> Ending {
         self.service.ending(&self.ledger, view)
+    }
+
+    /// The causes of the findings that are known weaknesses, and the exemptions.
+    pub(crate) fn attributions(&self) -> &[Attribution] {
+        self.checks.attributions()
     }
 
     /// The crashes of server binaries so far.

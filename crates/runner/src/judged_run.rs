@@ -142,11 +142,6 @@ impl JudgedRun {
         result
     }
 
-    /// Hides from the checkers which rules the nodes lack.
-    pub(crate) fn hide_missing_rules(&mut self) {
-        self.judge.hide_missing_rules();
-    }
-
     /// Ends all active faults. Returns `false` if there were none. Lost writes are counted first, because the clients
     /// continue and overwrite them.
     pub(crate) fn heal_all_faults(&mut self, observer: &mut dyn Observer) -> bool {
@@ -313,7 +308,7 @@ impl JudgedRun {
             while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {
                 self.judge.ledger_mut().note_write(write, &view);
             }
-            self.judge.observe(record, &self.operations, &view);
+            self.judge.observe(&records, index, &self.operations, &view);
             self.failovers.observe(record, &view);
             if let Some(expectations) = &mut self.expectations {
                 expectations.observe(record, world);

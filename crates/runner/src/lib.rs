@@ -55,7 +55,7 @@ pub use rcsim_check::known::{WeaknessConditions, conditions};
 pub use rcsim_check::{Bug, Demonstration, InvariantInfo, Observed, Presence, bug, bugs, invariants};
 pub use rcsim_world::{Binary, Identity, RunningBinary, ServerError, Servers, closest_version, holds};
 pub use replay::RunReplay;
-pub use run::{run, run_blind, run_observed, run_with_servers};
+pub use run::{run, run_observed, run_with_servers};
 pub use snapshots::{snapshot_at, snapshot_at_with_servers};
 pub use verdict::{Excuse, excuse};
 

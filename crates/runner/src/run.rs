@@ -50,17 +50,6 @@ pub fn run_with_servers(
     complete(run, options, servers, go_on, observer)
 }
 
-/// Like [`run_observed`], but the checkers are not told which rules the nodes lack, as they would not be told of a bug.
-/// A finding that looks like a known weakness is then taken for one.
-pub fn run_blind(scenario: &Scenario, options: &Options, go_on: &dyn Fn() -> bool) -> Summary {
-    let run_model = |servers: &Servers| {
-        let mut run = JudgedRun::of_scenario(scenario, options, servers, &mut ())?;
-        run.hide_missing_rules();
-        complete(run, options, servers, go_on, &mut ())
-    };
-    with_model(run_model).0
-}
-
 /// Executes a run that has just started to its end, and judges it.
 fn complete(
     mut run: JudgedRun,

@@ -3,7 +3,7 @@
 use petgraph::unionfind::UnionFind;
 use rcsim_observe::{NodeView, Place, Process};
 
-use crate::invariant::Scene;
+use crate::scene::Scene;
 
 /// Nodes that form one cluster.
 pub(crate) struct ClusterGroup<'a> {

@@ -15,12 +15,12 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
-use crate::findings::{Findings, Violation};
-use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::once::state_ok_bound;
 use crate::liveness::settled::SettledState;
 use crate::safety::replica_migration::ORPHANED_FOR_NS;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L8",
@@ -61,7 +61,7 @@ impl SettledState for Adoption {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         let Some(me) = scene.facts.identity(place) else { return };
         match record.event {
@@ -92,7 +92,7 @@ impl SettledState for Adoption {
         state_ok_bound(facts) + ORPHANED_FOR_NS + 2 * facts.timing.cron_ns + facts.timing.heartbeats()
     }
 
-    fn judge(&self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for group in groups(scene) {
             for (place, orphan) in orphans(&group) {
                 if let Some((mover, text, known_as)) = self.problem(&group, orphan, scene) {
@@ -101,7 +101,7 @@ impl SettledState for Adoption {
                         place = scene.place_name(place)
                     );
                     let places = vec![place, mover];
-                    findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+                    findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
                 }
             }
         }
@@ -169,7 +169,7 @@ impl Adoption {
         me: NodeIx,
         master: NodeIx,
         scene: Scene<'_>,
-        findings: &mut Findings,
+        findings: &mut dyn Findings,
     ) {
         // The replicas of a new master need this long to announce themselves; after that it must be orphaned for 5 s.
         let fresh_ns = scene.now_ns.saturating_sub(ORPHANED_FOR_NS + scene.facts.timing.heartbeats());
@@ -187,7 +187,7 @@ impl Adoption {
              migration.",
             place = scene.place_name(place)
         );
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
     }
 }
 

@@ -11,12 +11,12 @@ use rcsim_protocol::{NodeIx, Slot};
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
-use crate::findings::{Findings, Violation};
-use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::convergence::owners;
 use crate::liveness::once::state_ok_bound;
 use crate::liveness::settled::SettledState;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 /// Redirections that a client follows.
 const REDIRECTIONS: usize = 5;
@@ -58,7 +58,7 @@ impl SettledState for ClientRouting {
         state_ok_bound(facts)
     }
 
-    fn judge(&self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for group in groups(scene) {
             if !agrees(&group) {
                 walk(&group, scene, findings);
@@ -75,7 +75,7 @@ fn agrees(group: &ClusterGroup<'_>) -> bool {
     others.iter().all(|(_, view)| owners(*view) == expected)
 }
 
-fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
+fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut dyn Findings) {
     for (place, node) in &group.members {
         let lost = Slot::all().find_map(|slot| Some((slot, lost_way(*node, slot, group, scene)?)));
         let Some((slot, way)) = lost else { continue };
@@ -110,7 +110,7 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) {
             .or_else(|| way.iter().find_map(|node| tears.forgot(scene.world.place_of(*node)?, slot)))
         };
         let places = scene.places_of(way).into_iter().chain([*place]).collect();
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
     }
 }
 

@@ -12,10 +12,10 @@ use rcsim_protocol::{NodeIx, SharedSort, Slot, SlotSet};
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::group::{ClusterGroup, groups, have_contact};
 use crate::facts::own_role::master_of;
-use crate::findings::{Findings, Violation};
-use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::settled::SettledState;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 pub(crate) use causes::explain;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -59,7 +59,7 @@ impl SettledState for Convergence {
         &DESCRIPTION
     }
 
-    fn judge(&self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         let mut all_equal = true;
         for group in groups(scene) {
             all_equal &= compare(&group, scene, findings);
@@ -71,7 +71,7 @@ impl SettledState for Convergence {
 }
 
 /// Compares the views of a group, and returns whether all are equal.
-fn compare(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) -> bool {
+fn compare(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut dyn Findings) -> bool {
     let (first_place, first) = group.members[0];
     let expected = owners(first);
     let mut others = group.members.iter().filter(|(_, other)| owners(*other) != expected).peekable();
@@ -93,7 +93,7 @@ fn compare(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut Findings) 
     );
     let places =
         scene.places_of([mine, theirs].into_iter().flatten()).into_iter().chain([first_place, *place]);
-    findings.report(scene, Violation { invariant: &DESCRIPTION, places: places.collect(), text, known_as });
+    findings.report(scene, Violation::new(&DESCRIPTION, places.collect(), text).known_as(known_as));
     false
 }
 

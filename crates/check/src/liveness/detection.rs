@@ -20,10 +20,11 @@ use rcsim_protocol::{Change, NodeFlags, NodeIx};
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::is_master;
 use crate::facts::{Facts, SilentProcess};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
 use crate::liveness::quorum::reaches_majority;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L3",
@@ -81,7 +82,7 @@ impl Invariant for Detection {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         if let (
             Event::LinkDown { peer, why: LinkDown::Broken } | Event::NodeAdded { node: peer, .. },
             Some(place),
@@ -115,7 +116,7 @@ impl Invariant for Detection {
             .min()
     }
 
-    fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for (place, silence) in &scene.facts.silent {
             let next = self.next(*place, *silence, scene.facts);
             let Some((stage, _)) = next.filter(|(_, due_ns)| *due_ns <= scene.now_ns) else { continue };
@@ -153,7 +154,7 @@ impl Detection {
         place: Place,
         dead: NodeIx,
         scene: Scene<'_>,
-        findings: &mut Findings,
+        findings: &mut dyn Findings,
     ) -> (ExpectedFlag, u64) {
         match stage {
             ExpectedFlag::Suspicion | ExpectedFlag::LateSuspicion => {
@@ -230,13 +231,13 @@ pub(crate) fn longest_hidden_ns(facts: &Facts) -> u64 {
     facts.setups.clock_spread_ns().min(passed_on_ns).max(after_jump_ns)
 }
 
-fn report_hidden(place: Place, scene: Scene<'_>, findings: &mut Findings) {
+fn report_hidden(place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
     let text = format!(
         "The death of {place} was detected late, because gossip carried pong times from clocks that differ.",
         place = scene.place_name(place)
     );
     let known_as = Some(known::PONG_FROM_THE_FUTURE);
-    findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
 }
 
 /// The running nodes that know a node with an address and have none of these flags on it.
@@ -271,7 +272,7 @@ fn report(
     blind: Vec<Place>,
     known_as: Option<&'static str>,
     scene: Scene<'_>,
-    findings: &mut Findings,
+    findings: &mut dyn Findings,
 ) {
     let Some(first) = blind.first() else { return };
     let others = match blind.len() - 1 {
@@ -287,8 +288,7 @@ fn report(
     let jumped =
         scene.facts.disturbances.jumped(&blind, scene.now_ns, window_ns).then_some(known::CLOCK_JUMP);
     let places = blind.into_iter().chain([dead]).collect();
-    findings
-        .report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: known_as.or(jumped) });
+    findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as.or(jumped)));
 }
 
 #[cfg(test)]

@@ -8,10 +8,11 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::own_role::is_master;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
 use crate::liveness::once::{Once, settling};
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L9",
@@ -40,14 +41,14 @@ impl Invariant for DistinctEpochs {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, _: &Record, _: Scene<'_>, _: &mut Findings) {}
+    fn observe(&mut self, _: &Record, _: Scene<'_>, _: &mut dyn Findings) {}
 
     fn due_ns(&self, facts: &Facts) -> Option<u64> {
         let start_ns = settling(facts);
         self.once.due_ns(facts, start_ns, facts.timing.heartbeats() * self.rounds(start_ns))
     }
 
-    fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         let start_ns = settling(scene.facts);
         let shared: Vec<(Epoch, Vec<Place>)> = groups(scene).iter().flat_map(shared_epochs).collect();
         let colliding = shared.iter().map(|(_, places)| places.len() as u64).sum::<u64>();
@@ -60,7 +61,7 @@ impl Invariant for DistinctEpochs {
             let names: Vec<String> = places.iter().map(|place| scene.place_name(*place)).collect();
             let text = format!("{} still share configEpoch {epoch}.", names.join(", "));
             let known_as = places.iter().find_map(|place| unnoticed_fall(*place, epoch, &places, scene));
-            findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+            findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
         }
     }
 

@@ -17,11 +17,12 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::own_role::master_of;
 use crate::facts::unowned::UnassignReason;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
 use crate::liveness::once::Once;
 use crate::liveness::quorum::reaches_enough_voters;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 mod link_ages;
 mod requests;
@@ -113,7 +114,7 @@ impl Invariant for FailoverInTime {
         self.link_ages.begin(scene);
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         self.link_ages.observe(place, &record.event, scene);
         match record.event {
@@ -157,7 +158,7 @@ impl Invariant for FailoverInTime {
         self.cases.values().filter_map(|case| self.case_due_ns(case, facts)).min()
     }
 
-    fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         self.cases.retain(|master, case| !is_replaced(*master, case, scene));
         let is_due =
             |case: &FailedMaster| self.case_due_ns(case, scene.facts).is_some_and(|due| due <= scene.now_ns);
@@ -215,7 +216,7 @@ impl FailoverInTime {
     }
 
     /// Checks that a replica which considers its data too old has not been in sync more recently than it allows.
-    fn judge_refusal(&self, place: Place, limit_ms: i64, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge_refusal(&self, place: Place, limit_ms: i64, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(settings) = scene.world.node(place).map(NodeView::settings) else { return };
         let has_no_limit = settings.cluster_replica_validity_factor == 0;
         let objection = match self.link_ages.greatest_age_ms(place, scene) {
@@ -230,8 +231,7 @@ impl FailoverInTime {
             "{} starts no election because it takes its data for older than {limit_ms} ms, but {objection}.",
             scene.place_name(place)
         );
-        findings
-            .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None });
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
     }
 
     /// Notes that a replica considers its data too old. This is accepted if enough time has passed since its master
@@ -257,7 +257,7 @@ impl FailoverInTime {
         case.once.due_ns(facts, start(case, facts), bound_ns)
     }
 
-    fn judge_case(&self, master: NodeIx, case: &FailedMaster, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge_case(&self, master: NodeIx, case: &FailedMaster, scene: Scene<'_>, findings: &mut dyn Findings) {
         let able: Vec<(Place, &dyn NodeView)> = case
             .candidates
             .iter()
@@ -294,7 +294,7 @@ impl FailoverInTime {
             scene.place_name(case.place)
         );
         let places = able.iter().map(|(place, _)| *place).chain([case.place]).collect();
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
     }
 
     /// The known weakness behind a missing failover.

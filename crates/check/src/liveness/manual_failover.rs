@@ -14,9 +14,10 @@ use rcsim_protocol::{NodeIx, Slot};
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::own_role::master_of;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L7",
@@ -82,7 +83,7 @@ impl Invariant for ManualFailoverEnds {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         if let Event::FaultStarted { .. }
         | Event::ProgramAsked { .. }
         | Event::ShutdownWaits
@@ -128,7 +129,7 @@ impl Invariant for ManualFailoverEnds {
         running.map(|pending| pending.due_ns(facts)).min()
     }
 
-    fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for (place, pending) in self.pending.iter_mut() {
             pending.since_ns = pending.since_ns.max(scene.without_cron_until_ns(*place));
         }
@@ -165,17 +166,17 @@ impl ManualFailoverEnds {
     }
 
     /// Checks that a master which has given up a manual failover accepts writes again (MF-3).
-    fn judge_release(&mut self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge_release(&mut self, place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((slot, node)) = self.serving.remove(&place).zip(scene.world.node(place)) else { return };
         if node.state_ok() && node.owner(slot) == Some(node.me()) && !node.accepts_write(slot) {
             let name = scene.place_name(place);
             let text = format!("{name} gave up a manual failover, but its clients' writes are still paused.");
             let places = vec![place];
-            findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+            findings.report(scene, Violation::new(&DESCRIPTION, places, text));
         }
     }
 
-    fn report(&self, place: Place, pending: PendingFailover, scene: Scene<'_>, findings: &mut Findings) {
+    fn report(&self, place: Place, pending: PendingFailover, scene: Scene<'_>, findings: &mut dyn Findings) {
         let ms = (scene.now_ns - pending.since_ns) / 1_000_000;
         let text = if pending.is_master {
             format!(
@@ -202,7 +203,7 @@ impl ManualFailoverEnds {
             (true, false) => Some(known::TWO_REQUESTS),
             (false, false) => None,
         };
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
     }
 }
 

@@ -14,10 +14,11 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::have_contact;
 use crate::facts::time_limits::CRON_NS;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
 use crate::liveness::once::{Once, settling};
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L10",
@@ -79,7 +80,7 @@ impl Invariant for Membership {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::NodeAdded { node, how: Arrival::Gossip } => {
@@ -127,7 +128,7 @@ impl Invariant for Membership {
         running.map(|handshake| handshake.due_ns(facts)).chain(symmetry).min()
     }
 
-    fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         self.end_handshakes(scene, findings);
         let start_ns = settling(scene.facts);
         let symmetry = self.once.due_ns(scene.facts, start_ns, scene.facts.timing.heartbeats());
@@ -167,7 +168,7 @@ impl Membership {
         }
     }
 
-    fn end_handshakes(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn end_handshakes(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for ((place, _), handshake) in &mut self.handshakes {
             handshake.since_ns = handshake.since_ns.max(scene.without_cron_until_ns(*place));
         }
@@ -184,8 +185,7 @@ impl Membership {
             let jumped =
                 scene.facts.disturbances.jumped(&[place], scene.now_ns, scene.facts.timing.handshake());
             let known_as = jumped.then_some(known::CLOCK_JUMP);
-            findings
-                .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
         }
     }
 
@@ -205,7 +205,7 @@ impl Membership {
         scene.all_running().any(is_unmet).then(|| 5 * timing.handshake() + timing.heartbeats())
     }
 
-    fn compare_tables(&self, scene: Scene<'_>, findings: &mut Findings) {
+    fn compare_tables(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for (place, node) in scene.all_running() {
             for listed in node.table() {
                 let Some((other, found)) = scene.find_running(listed) else {
@@ -283,7 +283,7 @@ impl Membership {
         (place, node): (Place, &dyn NodeView),
         (other, listed): (Place, NodeIx),
         scene: Scene<'_>,
-        findings: &mut Findings,
+        findings: &mut dyn Findings,
     ) {
         let known_as = match self.forgot.get(&(other, node.me())) {
             Some((true, _)) => return,
@@ -329,8 +329,7 @@ impl Membership {
             other = scene.place_name(other),
             place = scene.place_name(place)
         );
-        findings
-            .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place, other], text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place, other], text).known_as(known_as));
     }
 }
 
@@ -339,7 +338,7 @@ fn report_mistaken_identity(
     (place, node): (Place, &dyn NodeView),
     listed: NodeIx,
     scene: Scene<'_>,
-    findings: &mut Findings,
+    findings: &mut dyn Findings,
 ) {
     let doubts = NodeFlags::PFAIL | NodeFlags::FAIL | NodeFlags::NOADDR | NodeFlags::HANDSHAKE;
     let Some(seen) = node.peer(listed).filter(|seen| !seen.flags.any(doubts)) else { return };
@@ -358,7 +357,7 @@ fn report_mistaken_identity(
     );
     let jumped = scene.facts.disturbances.jumped(&[place], scene.now_ns, scene.facts.timing.heartbeats());
     let (places, known_as) = (vec![place, home], jumped.then_some(known::CLOCK_JUMP));
-    findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+    findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
 }
 
 /// Whether a node in the table has died, so that it no longer introduces the members that only it has gossiped about.

@@ -18,10 +18,10 @@ use crate::facts::Facts;
 use crate::facts::group::groups;
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::slot_bitmap::SlotBitmap;
-use crate::findings::{Findings, Violation};
-use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::settled::SettledState;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L11",
@@ -77,7 +77,7 @@ impl SettledState for OrphanSlots {
         scene.facts.places().for_each(|place| self.note_claim(place, scene));
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::SlotsMoved { from, to, .. } => {
@@ -96,14 +96,14 @@ impl SettledState for OrphanSlots {
         }
     }
 
-    fn judge(&self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         let complaints = self.unclaimed(scene).into_iter().chain(self.held_by_the_dead(scene));
         let half_open = groups(scene)
             .into_iter()
             .flat_map(|group| group.members)
             .find_map(|(place, node)| self.half_open(place, node, scene));
         for (places, text, known_as) in complaints.chain(half_open).collect::<Vec<_>>() {
-            findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+            findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
         }
     }
 }

@@ -4,8 +4,8 @@ use rcsim_observe::Place;
 use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::facts::group::in_contact_with;
-use crate::invariant::Scene;
 use crate::liveness::convergence::owners;
+use crate::scene::Scene;
 
 /// Whether the node at a place is in contact with a majority of the masters with slots. Masters that exist only in its
 /// table count as absent: a node that was down from the start, or whose host has a new id. So do masters that it

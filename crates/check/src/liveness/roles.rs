@@ -15,12 +15,12 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::groups;
 use crate::facts::own_role::master_of;
-use crate::findings::{Findings, Violation};
-use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::once::convergence_bound;
 use crate::liveness::settled::SettledState;
 use crate::safety::cycles::cause_of_circle;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L6",
@@ -97,7 +97,7 @@ impl SettledState for Roles {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::CannotFailover { why: CannotFailover::DataAge { .. } | CannotFailover::NoFailover } => {
@@ -137,15 +137,13 @@ impl SettledState for Roles {
         (candidates > 0).then(|| scene.facts.timing.failover(candidates, candidates - 1))
     }
 
-    fn judge(&self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for group in groups(scene) {
             for (place, node) in &group.members {
                 if let Some((what, known_as)) = self.problem(*place, *node, scene) {
                     let text = format!("{place} {what}.", place = scene.place_name(*place));
-                    findings.report(
-                        scene,
-                        Violation { invariant: &DESCRIPTION, places: vec![*place], text, known_as },
-                    );
+                    findings
+                        .report(scene, Violation::new(&DESCRIPTION, vec![*place], text).known_as(known_as));
                 }
             }
         }

@@ -4,9 +4,10 @@ use rcsim_observe::Record;
 
 use crate::catalogue::InvariantInfo;
 use crate::facts::Facts;
-use crate::findings::Findings;
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::liveness::once::{Once, convergence_bound, settling};
+use crate::scene::Scene;
+use crate::violation::Findings;
 
 /// An invariant that is judged once in each quiet period, when the cluster has had time to settle.
 pub(crate) trait SettledState: Clone + Default + Send + 'static {
@@ -16,7 +17,7 @@ pub(crate) trait SettledState: Clone + Default + Send + 'static {
     fn begin(&mut self, _scene: Scene<'_>) {}
 
     /// Handles one of the events that it needs. The scene is the state after the event.
-    fn observe(&mut self, _record: &Record, _scene: Scene<'_>, _findings: &mut Findings) {}
+    fn observe(&mut self, _record: &Record, _scene: Scene<'_>, _findings: &mut dyn Findings) {}
 
     /// How long the cluster may take to settle, in ns; by default the time limit of L1.
     fn bound_ns(&self, facts: &Facts) -> u64 {
@@ -30,7 +31,7 @@ pub(crate) trait SettledState: Clone + Default + Send + 'static {
     }
 
     /// Checks the settled cluster.
-    fn judge(&self, scene: Scene<'_>, findings: &mut Findings);
+    fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings);
 }
 
 /// The checker for such an invariant.
@@ -49,7 +50,7 @@ impl<T: SettledState> Invariant for WhenSettled<T> {
         self.state.begin(scene);
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         self.state.observe(record, scene, findings);
     }
 
@@ -59,7 +60,7 @@ impl<T: SettledState> Invariant for WhenSettled<T> {
         is_quiet.then(|| self.once.due_ns(facts, settling(facts), self.state.bound_ns(facts))).flatten()
     }
 
-    fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         if self.once.close_or_extend(settling(scene.facts), scene.now_ns, self.state.extension_ns(scene)) {
             self.state.judge(scene, findings);
         }

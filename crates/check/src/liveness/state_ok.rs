@@ -10,13 +10,13 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups_by_membership, in_contact_with};
 use crate::facts::slot_bitmap::SlotBitmap;
-use crate::findings::{Findings, Violation};
-use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::convergence;
 use crate::liveness::once::state_ok_bound;
 use crate::liveness::settled::SettledState;
 use crate::liveness::unfail::{lost_ping, wait_for_ping_ns};
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L2",
@@ -70,7 +70,7 @@ impl SettledState for StateOk {
         wait_for_ping_ns(true, scene)
     }
 
-    fn judge(&self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         let owners = scene.facts.claims.true_owners();
         for group in groups_by_membership(scene).iter().filter(|group| covers_all_slots(group, scene)) {
             for (place, node) in group.members.iter().filter(|(_, node)| !node.state_ok()) {
@@ -85,7 +85,7 @@ impl SettledState for StateOk {
     }
 }
 
-fn report(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut Findings) {
+fn report(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut dyn Findings) {
     let unowned = Slot::all().find(|slot| node.owner(*slot).is_none());
     let cause = unowned.map_or(String::new(), |slot| format!(" (slot {slot} has no owner in its view)"));
     let text = format!(
@@ -106,7 +106,7 @@ fn report(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut Fi
         let jumped = scene.facts.disturbances.jumped(&[place], scene.now_ns, window_ns);
         (jumped && unowned.is_none()).then_some(known::CLOCK_JUMP)
     };
-    findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
 }
 
 /// The known weakness by which a node does not know the owner of a slot: the one that explains its different view

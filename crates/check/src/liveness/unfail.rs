@@ -9,10 +9,11 @@ use rcsim_protocol::{Change, NodeFlags};
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::groups;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
 use crate::liveness::once::Once;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L5",
@@ -46,7 +47,7 @@ impl Invariant for Unfail {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         if let Event::Fail { subject, .. } | Event::FailReceived { subject, .. } = record.event
             && scene.find_running(subject).is_some()
         {
@@ -61,7 +62,7 @@ impl Invariant for Unfail {
         stages.into_iter().filter_map(due).min()
     }
 
-    fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         let start_ns = self.start(scene.facts);
         for (once, with_slots) in [(&mut self.without_slots, false), (&mut self.with_slots, true)] {
             let due_ns = once.due_ns(scene.facts, start_ns, scene.facts.timing.pardon(with_slots));
@@ -129,7 +130,7 @@ pub(super) fn wait_for_ping_ns(with_slots: bool, scene: Scene<'_>) -> Option<u64
     wrong_flags(with_slots, scene).into_iter().any(is_put_off).then(|| scene.facts.timing.heartbeats())
 }
 
-fn report(place: Place, marked: Place, scene: Scene<'_>, findings: &mut Findings) {
+fn report(place: Place, marked: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
     let text = format!(
         "{place} still marks {marked} as FAIL although that node responds.",
         marked = scene.place_name(marked),
@@ -138,8 +139,7 @@ fn report(place: Place, marked: Place, scene: Scene<'_>, findings: &mut Findings
     let window_ns = scene.facts.timing.pardon(true);
     let jumped = scene.facts.disturbances.jumped(&[place, marked], scene.now_ns, window_ns);
     let known_as = lost_ping(place, marked, scene).or(jumped.then_some(known::CLOCK_JUMP));
-    findings
-        .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place, marked], text, known_as });
+    findings.report(scene, Violation::new(&DESCRIPTION, vec![place, marked], text).known_as(known_as));
 }
 
 /// The weakness by which a node still waits for the PONG to a PING from the time when a fault dropped messages, or

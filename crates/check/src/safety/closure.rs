@@ -12,8 +12,9 @@ use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S16",
@@ -94,7 +95,7 @@ impl Invariant for Closure {
         scene.facts.places().for_each(|place| self.read_table(place, scene));
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::NodeRemoved { node, why: Departure::Forget } => {
@@ -166,7 +167,7 @@ impl Closure {
         })
     }
 
-    fn judge_gossip(&self, place: Place, node: NodeIx, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge_gossip(&self, place: Place, node: NodeIx, scene: Scene<'_>, findings: &mut dyn Findings) {
         let name = scene.name(node);
         let banned = self.bans.get(&(place, node)).is_some_and(|end| end.is_ahead(place, node, scene));
         let stranger = scene.facts.identity(place).is_some_and(|me| self.root(me) != self.root(node));
@@ -184,7 +185,7 @@ impl Closure {
             return;
         };
         let places = scene.places_of([node]).into_iter().chain([place]).collect();
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text));
     }
 }
 
@@ -193,7 +194,7 @@ fn local_ms(place: Place, scene: Scene<'_>) -> i64 {
     scene.local_ns(place).div_euclid(1_000_000)
 }
 
-fn judge_identity(place: Place, scene: Scene<'_>, findings: &mut Findings) {
+fn judge_identity(place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
     let Some(me) = scene.facts.identity(place) else { return };
     let twin = scene.all_running().find(|(other, node)| *other != place && node.me() == me);
     if let Some((other, _)) = twin {
@@ -205,7 +206,7 @@ fn judge_identity(place: Place, scene: Scene<'_>, findings: &mut Findings) {
         );
         // No fault copies a disk, which would explain two processes with one id (W-HS-05).
         let places = vec![place, other];
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text));
     }
 }
 

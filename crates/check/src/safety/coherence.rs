@@ -13,9 +13,10 @@ use rcsim_observe::{
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S7",
@@ -49,7 +50,7 @@ impl Invariant for Coherence {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         self.note_role(place, &record.event, scene);
         if let Event::Reconfigured { was_master: true, .. } = record.event {
@@ -77,7 +78,7 @@ impl Invariant for Coherence {
         }
     }
 
-    fn finish(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn finish(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for place in scene.facts.places() {
             let Some(node) = scene.world.node(place) else { continue };
             let table = node.table();
@@ -109,18 +110,18 @@ impl Coherence {
         }
     }
 
-    fn report(&self, place: Place, problem: &ViewProblem, scene: Scene<'_>, findings: &mut Findings) {
+    fn report(&self, place: Place, problem: &ViewProblem, scene: Scene<'_>, findings: &mut dyn Findings) {
         let ViewProblem { owner, what, is_replica } = problem;
         let text = format!("In the view of {place}, {what}.", place = scene.place_name(place));
         let stays_behind = *is_replica && self.demoted.contains(&(place, *owner));
         let known_as =
             scene.facts.tears.wrong_owner(place, *owner).or(stays_behind.then_some(known::SLOTS_STAY_BEHIND));
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
     }
 }
 
 /// A master closes its open slots when it becomes a replica, unless they belong to the shard (DV-12).
-fn judge_open_slots(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut Findings) {
+fn judge_open_slots(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut dyn Findings) {
     let is_replica = node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::SLAVE));
     if !is_replica || node.version().has(Change::OpenSlotsFollowShards) {
         return;
@@ -128,8 +129,7 @@ fn judge_open_slots(place: Place, node: &dyn NodeView, scene: Scene<'_>, finding
     if let Some((slot, _)) = node.migrating().into_iter().chain(node.importing()).next() {
         let name = scene.place_name(place);
         let text = format!("{name} became a replica, but still marks slot {slot} as migrating or importing.");
-        findings
-            .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None });
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
     }
 }
 

@@ -12,9 +12,10 @@ use rcsim_protocol::{NodeIx, SharedSort};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S18",
@@ -50,7 +51,7 @@ impl Invariant for Cycles {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         let changed = match record.event {
             Event::RoleSeen { node, .. } => node,
@@ -74,7 +75,7 @@ impl Invariant for Cycles {
         self.seen.values().filter_map(|circle| circle.due_ns(facts)).min()
     }
 
-    fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         let over = |circle: &Circle| circle.due_ns(scene.facts).is_some_and(|due| due <= scene.now_ns);
         let due: Vec<(Place, Circle)> = self
             .seen
@@ -109,7 +110,7 @@ impl Circle {
     }
 }
 
-fn report(place: Place, cycle: &[NodeIx], scene: Scene<'_>, findings: &mut Findings) {
+fn report(place: Place, cycle: &[NodeIx], scene: Scene<'_>, findings: &mut dyn Findings) {
     let names: Vec<String> = cycle.iter().map(|node| scene.name(*node)).collect();
     let text = format!(
         "In the view of {place}, the replicas {} replicate each other in a cycle.",
@@ -118,7 +119,7 @@ fn report(place: Place, cycle: &[NodeIx], scene: Scene<'_>, findings: &mut Findi
     );
     let places = scene.places_of(cycle.iter().copied()).into_iter().chain([place]).collect();
     let known_as = cause_of_circle(cycle[0], scene);
-    findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+    findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
 }
 
 /// The known weakness by which a node is part of a real cycle, in which each member follows the next in its own view: a

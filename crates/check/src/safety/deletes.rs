@@ -9,9 +9,10 @@ use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S13",
@@ -49,7 +50,7 @@ impl Invariant for Deletes {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::SlotsMoved {
@@ -82,7 +83,14 @@ impl Deletes {
         }
     }
 
-    fn judge_deletion(&self, place: Place, keys: u64, at_ns: u64, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge_deletion(
+        &self,
+        place: Place,
+        keys: u64,
+        at_ns: u64,
+        scene: Scene<'_>,
+        findings: &mut dyn Findings,
+    ) {
         let Some(taken) = self.taken.get(&place).filter(|taken| taken.at_ns == at_ns) else { return };
         if taken.theirs > taken.mine {
             return;
@@ -97,7 +105,7 @@ impl Deletes {
         );
         let places = scene.places_of([taken.to]).into_iter().chain([place]).collect();
         let known_as = scene.weakness_at(place, known::STALE_MARK).filter(|_| taken.abandoned);
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
     }
 }
 

@@ -15,11 +15,12 @@ use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
 use crate::liveness::convergence::owners;
 use crate::liveness::detection::longest_hidden_ns;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S9",
@@ -111,7 +112,7 @@ impl Invariant for DoubleService {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         if let Some(place) = record.place {
             self.note_consent(place, &record.event, scene);
         }
@@ -147,7 +148,7 @@ impl Invariant for DoubleService {
         self.open.values().filter_map(|conflict| conflict.due_ns).min()
     }
 
-    fn judge(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         self.find_conflicts(scene);
         let due = |conflict: &&mut Conflict| conflict.due_ns.is_some_and(|due| due <= scene.now_ns);
         let isolated = &self.isolated;
@@ -311,7 +312,7 @@ fn report(
     isolated: &LiteMap<Place, u64>,
     alone: &LiteMap<Place, EpochWithoutVote>,
     scene: Scene<'_>,
-    findings: &mut Findings,
+    findings: &mut dyn Findings,
 ) {
     let epoch = |place| scene.facts.claims.of(place).map_or(Epoch::ZERO, |claim| claim.epoch);
     let made_alone = |place| alone.get(&place).is_some_and(|alone| alone.epoch == epoch(place));
@@ -352,7 +353,7 @@ fn report(
             // If the conflict outlasts its extended deadline, it is reported again without an explanation.
             .or(conflict.due_ns.map(|_| known::PONG_FROM_THE_FUTURE))
     };
-    findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![a, b], text, known_as });
+    findings.report(scene, Violation::new(&DESCRIPTION, vec![a, b], text).known_as(known_as));
 }
 
 /// Whether a replaced master reaches a majority of the masters in its own table, none of which can tell it that `successor` has

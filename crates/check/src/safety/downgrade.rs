@@ -8,9 +8,10 @@ use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S8",
@@ -35,7 +36,7 @@ impl Invariant for Downgrade {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Event::SlotsMoved {
             from: Some(from),
             to: Some(to),
@@ -74,7 +75,7 @@ impl Invariant for Downgrade {
         let mut places = scene.places_of([from, to]);
         places.push(place);
         let known_as = scene.weakness_at(place, known::STALE_MARK).filter(|_| abandoned);
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
     }
 }
 
@@ -84,7 +85,7 @@ fn judge_recorded_epoch(
     owner: NodeIx,
     claimed: Epoch,
     scene: Scene<'_>,
-    findings: &mut Findings,
+    findings: &mut dyn Findings,
 ) {
     let seen = scene.world.node(place).and_then(|node| node.peer(owner));
     let Some(recorded) = seen.map(|seen| seen.config_epoch).filter(|recorded| *recorded < claimed) else {
@@ -98,7 +99,7 @@ fn judge_recorded_epoch(
         scene.place_name(place),
         scene.name(owner)
     );
-    findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None });
+    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
 }
 
 /// Whether an old message has lowered the owner's epoch in a binary's table (W-EP-09). The event has the epoch from before

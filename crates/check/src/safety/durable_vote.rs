@@ -4,9 +4,10 @@
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S2",
@@ -29,7 +30,7 @@ impl Invariant for DurableVote {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let (Event::VoteSent { epoch }, Some(place)) = (&record.event, record.place) else { return };
         let durable = scene.world.durable_last_vote_epoch(place);
         if durable.is_none_or(|durable| durable < *epoch) {
@@ -45,8 +46,7 @@ impl Invariant for DurableVote {
             let lied_ns = scene.world.disk_lied_until_ns(place);
             let has_lied = lied_ns > 0 && lied_ns + turn_ns >= record.at_ns;
             let known_as = unsaved.then_some(known::UNSAVED_VOTE).or(has_lied.then_some(known::LYING_DISK));
-            findings
-                .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
         }
     }
 }

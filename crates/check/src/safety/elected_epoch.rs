@@ -13,10 +13,11 @@ use rcsim_protocol::{Epoch, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::slot_bitmap::SlotBitmap;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
 use crate::safety::electorate::missing_masters;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S3",
@@ -79,7 +80,7 @@ impl Invariant for ElectedEpoch {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::VoteGranted { epoch, candidate, .. } => self.note_vote(place, candidate, epoch, scene),
@@ -107,7 +108,7 @@ impl ElectedEpoch {
         votes.given.push(GivenVote { voter: claim.node, candidate, at_ns: scene.now_ns });
     }
 
-    fn note_winner(&mut self, place: Place, epoch: Epoch, scene: Scene<'_>, findings: &mut Findings) {
+    fn note_winner(&mut self, place: Place, epoch: Epoch, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(node) = scene.facts.identity(place) else { return };
         let votes = self.votes.entry(epoch).or_default();
         let given = votes.given.iter().filter(|vote| vote.candidate == node).count();
@@ -129,7 +130,7 @@ impl ElectedEpoch {
         );
         let places = scene.places_of([first.node, node]);
         let known_as = first.minority.or(minority).or(votes.twice);
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
     }
 }
 

@@ -10,8 +10,9 @@ use rcsim_protocol::{Change, NodeFlags, NodeIx, Offset};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::master_of;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S24",
@@ -68,7 +69,7 @@ impl Invariant for ElectionOrder {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         match record.event {
             Event::ElectionScheduled { offset, .. } => {
@@ -78,8 +79,7 @@ impl Invariant for ElectionOrder {
             Event::ElectionStarted { manual: false, .. } => {
                 if let Some((sibling, text)) = self.overtaken_sibling(place, node, scene) {
                     let places = vec![place, sibling];
-                    findings
-                        .report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+                    findings.report(scene, Violation::new(&DESCRIPTION, places, text));
                 }
             }
             _ => _ = self.schedules.remove(&place),

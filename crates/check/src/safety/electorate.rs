@@ -7,8 +7,8 @@ use rcsim_observe::Place;
 use rcsim_protocol::NodeFlags;
 
 use crate::facts::unowned::UnassignReason;
-use crate::invariant::Scene;
 use crate::known;
+use crate::scene::Scene;
 
 /// The known weakness by which a candidate does not count one of the true owners; `None` if it counts all of them, or
 /// for an unknown reason.

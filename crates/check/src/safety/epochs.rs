@@ -12,9 +12,10 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S5",
@@ -108,7 +109,7 @@ impl Invariant for Epochs {
         }
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         if matches!(record.event, Event::Crashed | Event::PoweredOff | Event::Exited { .. }) {
             // The next event belongs to another process.
@@ -165,8 +166,7 @@ impl Invariant for Epochs {
                 .then_some(known::UNSAVED_VOTE)
                 .or(torn)
                 .or(is_lowered.then_some(known::LOWERED_EPOCH));
-            findings
-                .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
             if is_start {
                 // Report a loss once: compare later restarts with the present values.
                 let config = look.is_master.then_some(look.config);

@@ -16,9 +16,10 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::migration_history::SilentDeletion;
 use crate::facts::own_role::master_of;
 use crate::facts::refused_keys::refusals;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S14",
@@ -81,7 +82,7 @@ impl Invariant for EqualData {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::StreamMark { stream, offset, data } => {
@@ -124,7 +125,7 @@ impl Invariant for EqualData {
         }
     }
 
-    fn finish(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn finish(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         let points: Vec<(Place, DataPoint)> =
             scene.all_running().filter_map(|(place, node)| Some((place, node.data()?))).collect();
         for (place, point) in &points {
@@ -140,7 +141,7 @@ fn report_if_ahead_of_master(
     point: DataPoint,
     points: &[(Place, DataPoint)],
     scene: Scene<'_>,
-    findings: &mut Findings,
+    findings: &mut dyn Findings,
 ) {
     let replica = scene.running(place).filter(|node| node.replication_up());
     let home = replica.and_then(|node| scene.world.place_of(master_of(node)?));
@@ -158,7 +159,7 @@ fn report_if_ahead_of_master(
             theirs.offset
         );
         let places = vec![place, *master];
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text));
     }
 }
 
@@ -168,7 +169,7 @@ fn loads_directly(place: Place, scene: Scene<'_>) -> bool {
 }
 
 impl EqualData {
-    fn compare(&mut self, place: Place, point: DataPoint, scene: Scene<'_>, findings: &mut Findings) {
+    fn compare(&mut self, place: Place, point: DataPoint, scene: Scene<'_>, findings: &mut dyn Findings) {
         let DataPoint { stream, offset, data } = point;
         let copied = self.explained.get(&(stream, offset)).filter(|(digest, _)| *digest == data);
         let strayed = self.strayed.get(&place).or(copied.map(|(_, why)| why)).copied();
@@ -188,7 +189,7 @@ impl EqualData {
             scene.place_name(by)
         );
         let (places, known_as) = (vec![by, place], strayed.or(before));
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
     }
 
     fn remember(&mut self, point: Point, mark: StreamMark) {

@@ -16,9 +16,10 @@ use rcsim_protocol::{Gather, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::time_limits::{CRON_NS, SECOND_NS};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S19",
@@ -131,7 +132,7 @@ impl Invariant for FoundedFail {
         }
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         let view = self.views.entry(place).or_default();
         match record.event {
@@ -218,7 +219,7 @@ impl FoundedFail {
         subject: NodeIx,
         account: ReportedQuorum,
         scene: Scene<'_>,
-        findings: &mut Findings,
+        findings: &mut dyn Findings,
     ) {
         self.found.insert(subject);
         let view = self.views.entry(place).or_default();
@@ -356,13 +357,13 @@ impl Quorum {
 
 fn report(
     scene: Scene<'_>,
-    findings: &mut Findings,
+    findings: &mut dyn Findings,
     places: [Option<Place>; 2],
     text: String,
     known_as: Option<&'static str>,
 ) {
     let places = places.into_iter().flatten().collect();
-    findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+    findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
 }
 
 #[cfg(test)]

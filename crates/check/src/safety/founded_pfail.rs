@@ -7,8 +7,9 @@
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S25",
@@ -34,7 +35,7 @@ impl Invariant for FoundedPfail {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let (Event::Pfail { subject }, Some((place, node))) = (&record.event, scene.node_of(record)) else {
             return;
         };
@@ -56,7 +57,7 @@ impl Invariant for FoundedPfail {
             scene.name(*subject)
         );
         let places = [Some(place), scene.world.place_of(*subject)].into_iter().flatten().collect();
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text));
     }
 }
 

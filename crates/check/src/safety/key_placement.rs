@@ -18,11 +18,11 @@ use crate::facts::group::groups;
 use crate::facts::own_role::is_master;
 use crate::facts::slots::moved_by_stale_mark;
 use crate::facts::unowned::UnassignReason;
-use crate::findings::{Findings, Violation};
-use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::settled::SettledState;
 use crate::safety::sane_successor::moved_candidate;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S12",
@@ -67,7 +67,7 @@ impl SettledState for KeyPlacement {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::Reconfigured { cause, .. } if cause != ReconfigureCause::SlotsTaken => {
@@ -103,7 +103,7 @@ impl SettledState for KeyPlacement {
         }
     }
 
-    fn judge(&self, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for (place, node) in groups(scene).iter().flat_map(|group| &group.members) {
             if let Some((slot, owner)) = stray_slot(*place, *node, scene) {
                 self.report(*place, *node, slot, owner, scene, findings);
@@ -174,7 +174,7 @@ impl KeyPlacement {
         slot: Slot,
         owner: NodeIx,
         scene: Scene<'_>,
-        findings: &mut Findings,
+        findings: &mut dyn Findings,
     ) {
         let text = format!(
             "{place} has {} keys of slot {slot}, which belongs to {}, and does not import it.",
@@ -190,7 +190,7 @@ impl KeyPlacement {
         if known_as.is_none() && self.inherited.contains(&(place, slot)) && is_reassigned {
             return;
         }
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
     }
 
     fn explain(

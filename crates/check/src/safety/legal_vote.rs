@@ -13,9 +13,10 @@ use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::slot_bitmap::SlotBitmap;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S6",
@@ -74,7 +75,7 @@ impl Invariant for LegalVote {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         let old = self
             .new_links
@@ -194,7 +195,7 @@ impl LegalVote {
         vote: CheckedVote,
         (why, known_as): Complaint,
         scene: Scene<'_>,
-        findings: &mut Findings,
+        findings: &mut dyn Findings,
     ) {
         let candidate = scene.name(vote.candidate);
         let text = format!(
@@ -204,7 +205,7 @@ impl LegalVote {
         );
         let mut places = scene.places_of([vote.candidate]);
         places.push(place);
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
     }
 }
 

@@ -14,10 +14,11 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
 use crate::safety::electorate::missing_masters;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S4",
@@ -69,7 +70,7 @@ impl Invariant for Majority {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::VoteGranted { candidate, epoch, .. } => {
@@ -92,7 +93,14 @@ impl Invariant for Majority {
 
 impl Majority {
     /// `quorum` is the number of votes that the winner needed. Its cluster size may have changed later in the same turn.
-    fn won(&mut self, place: Place, epoch: Epoch, quorum: u32, scene: Scene<'_>, findings: &mut Findings) {
+    fn won(
+        &mut self,
+        place: Place,
+        epoch: Epoch,
+        quorum: u32,
+        scene: Scene<'_>,
+        findings: &mut dyn Findings,
+    ) {
         let (Some(winner), Some(node)) = (scene.facts.identity(place), scene.world.node(place)) else {
             return;
         };
@@ -122,8 +130,7 @@ impl Majority {
             } else {
                 None
             };
-            findings
-                .report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
         }
     }
 

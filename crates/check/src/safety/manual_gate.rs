@@ -15,9 +15,10 @@ use rcsim_protocol::{Change, NodeIx, Offset};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::master_of;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S20",
@@ -83,7 +84,7 @@ impl Invariant for ManualGate {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         if let Event::Promoted { cause: PromotionCause::ManualFailover | PromotionCause::Takeover, .. } =
             record.event
@@ -168,7 +169,7 @@ impl ManualGate {
         of_master.for_each(|(_, asked)| asked.has_own_commands = true);
     }
 
-    fn judge_request(&self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge_request(&self, place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(asked) = self.asked.get(&place) else { return };
         let Some(stands_at) =
             scene.world.node(place).map(|node| asked.without_first_ping(node.announced_offset()))
@@ -197,7 +198,7 @@ impl ManualGate {
         self.report(place, *asked, text, scene, findings);
     }
 
-    fn judge_promotion(&self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge_promotion(&self, place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(asked) = self.asked.get(&place) else { return };
         let master = asked.master.and_then(|master| scene.world.place_of(master));
         // The offset of a master that a rival has replaced grows with that rival's writes.
@@ -222,7 +223,7 @@ impl ManualGate {
         asked: RequestedFailover,
         text: String,
         scene: Scene<'_>,
-        findings: &mut Findings,
+        findings: &mut dyn Findings,
     ) {
         let master = asked.master.and_then(|master| scene.world.place_of(master));
         let gave_up = asked.is_outdated || master.is_some_and(|master| self.gave_up.contains(&master));
@@ -238,7 +239,7 @@ impl ManualGate {
             .or(is_stale.then_some(known::STALE_PAUSE))
             .or(jumped.then_some(known::CLOCK_JUMP));
         let places = master.into_iter().chain([place]).collect();
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
     }
 }
 
@@ -252,7 +253,7 @@ impl RequestedFailover {
 
 /// A master that has had no replica since its start is at offset 0 whatever data it has (RP-2), and so is a replica that
 /// has not synchronised.
-fn judge_keys(place: Place, asked: RequestedFailover, scene: Scene<'_>, findings: &mut Findings) {
+fn judge_keys(place: Place, asked: RequestedFailover, scene: Scene<'_>, findings: &mut dyn Findings) {
     let Some((home, master)) = asked.master.and_then(|master| scene.find_running(master)) else { return };
     let Some(replica) = scene.world.node(place).filter(|replica| !replica.replication_up()) else { return };
     let keys =
@@ -266,7 +267,7 @@ fn judge_keys(place: Place, asked: RequestedFailover, scene: Scene<'_>, findings
             scene.place_name(home)
         );
         let (places, known_as) = (vec![home, place], Some(known::EMPTY_HANDOVER));
-        findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
     }
 }
 

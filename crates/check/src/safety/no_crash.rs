@@ -8,9 +8,10 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, FindingKind, Record};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S21",
@@ -39,12 +40,12 @@ impl Invariant for NoCrash {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         if let Event::InvalidReply { client, excerpt } = &record.event {
             // Sweeps ignore quoted text, so they group these findings although the bytes differ.
             let text = format!("{} sent invalid RESP to {client}: `{excerpt}`.", scene.place_name(place));
-            let violation = Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None };
+            let violation = Violation::new(&DESCRIPTION, vec![place], text);
             return findings.report(scene, violation);
         }
         let known = find_known_crash(&record.event);
@@ -52,8 +53,8 @@ impl Invariant for NoCrash {
         let Some(cause) = signature.or(known.map(|(_, cause)| cause)) else { return };
         let text = format!("{} crashed: {cause}.", scene.place_name(place));
         let known_as = known.and_then(|(weakness, _)| scene.weakness_at(place, weakness));
-        let violation = Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as };
-        findings.report_each_text(scene, violation);
+        let violation = Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as);
+        findings.report(scene, violation.unique_by_text());
     }
 }
 

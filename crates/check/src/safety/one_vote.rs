@@ -8,9 +8,10 @@ use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S1",
@@ -39,7 +40,7 @@ impl Invariant for OneVote {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::VoteGranted { candidate, epoch, .. } => {
@@ -64,10 +65,7 @@ impl Invariant for OneVote {
                         scene.facts.torn.get(&place).filter(|_| at_ns < scene.facts.awake_since(place));
                     let unsaved = scene.facts.unsaved_votes.has_forgotten(place, epoch);
                     let known_as = unsaved.then_some(known::UNSAVED_VOTE).or(forgot.copied());
-                    findings.report(
-                        scene,
-                        Violation { invariant: &DESCRIPTION, places: concerned, text, known_as },
-                    );
+                    findings.report(scene, Violation::new(&DESCRIPTION, concerned, text).known_as(known_as));
                 }
             }
             _ => (),

@@ -15,8 +15,9 @@ use rcsim_protocol::{Gather, NodeFlags, NodeIx};
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::master_of;
 use crate::facts::time_limits::{CRON_NS, SECOND_NS};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S23",
@@ -81,7 +82,7 @@ impl Invariant for ReplicaMigration {
         }
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         let (table, local_ns) = (self.tables.entry(place).or_default(), scene.local_ns(place));
         match record.event {
@@ -104,8 +105,7 @@ impl Invariant for ReplicaMigration {
                     let text =
                         format!("{} migrated to {} {why}.", scene.place_name(place), scene.name(master));
                     let places = vec![place];
-                    findings
-                        .report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as: None });
+                    findings.report(scene, Violation::new(&DESCRIPTION, places, text));
                 }
                 table.master = Some(master);
                 table.first_change_ns.get_or_insert(local_ns);

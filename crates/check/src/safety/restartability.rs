@@ -16,9 +16,10 @@ use rcsim_protocol::{Change, Epoch, Gather, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::is_master;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 use saved_views::SavedViews;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -110,7 +111,7 @@ impl Invariant for Restartability {
         self.may_have_secret = savers.map(|(place, _)| place).gather();
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         self.follow_secret(place, &record.event, scene);
         if let Some(what) = self.saved_views.observe(place, &record.event, scene) {
@@ -193,7 +194,7 @@ impl Restartability {
         }
     }
 
-    fn judge_start(&mut self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge_start(&mut self, place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
         let torn = self.may_be_torn.remove(&place);
         let Some(node) = scene.world.node(place) else { return };
         let emptied = scene.world.disk_emptied(place);
@@ -253,9 +254,9 @@ fn report(
     text: String,
     known_as: Option<&'static str>,
     scene: Scene<'_>,
-    findings: &mut Findings,
+    findings: &mut dyn Findings,
 ) {
-    findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as });
+    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
 }
 
 #[cfg(test)]

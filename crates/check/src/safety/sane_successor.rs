@@ -15,9 +15,10 @@ use rcsim_protocol::{NodeFlags, NodeIx, Settings};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::master_of;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S11",
@@ -103,7 +104,7 @@ impl Invariant for SaneSuccessor {
         }
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::Promoted { cause, old_master, .. } => {
@@ -195,12 +196,12 @@ impl SaneSuccessor {
                 .any(|(node, lineages)| lineages.contains(&lineage) && scene.world.place_of(*node) == host)
     }
 
-    fn judge_winner(&self, place: Place, old_master: NodeIx, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge_winner(&self, place: Place, old_master: NodeIx, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(node) = scene.world.node(place) else { return };
         let master = scene.name(old_master);
         let places = scene.places_of([old_master]).into_iter().chain([place]).collect();
-        let report = |findings: &mut Findings, text: String, known_as| {
-            findings.report(scene, Violation { invariant: &DESCRIPTION, places, text, known_as });
+        let report = |findings: &mut dyn Findings, text: String, known_as| {
+            findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
         };
         let factor = node.settings().cluster_replica_validity_factor;
         let of_shard = |lineage: &Lineage| {

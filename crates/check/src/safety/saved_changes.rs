@@ -12,9 +12,10 @@ use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::NodeFlags;
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
 use crate::known;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S26",
@@ -77,7 +78,7 @@ impl Invariant for SavedChanges {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
@@ -110,7 +111,7 @@ impl Invariant for SavedChanges {
         }
     }
 
-    fn finish(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn finish(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         scene.facts.places().for_each(|place| self.judge_place(place, scene, findings));
     }
 }
@@ -125,7 +126,7 @@ impl SavedChanges {
             && self.saved_ns.get(&(place, save)).is_some_and(is_this_iteration)
     }
 
-    fn judge_place(&mut self, place: Place, scene: Scene<'_>, findings: &mut Findings) {
+    fn judge_place(&mut self, place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
         for save in [Save::Write, Save::Fsync] {
             let Some(change) = self.unsaved.get(&(place, save)).copied() else { continue };
             let loaded_ns = self.loaded_ns.get(&place).copied().unwrap_or(0);
@@ -140,10 +141,7 @@ impl SavedChanges {
                 change.what,
                 change.at_ns / 1_000_000
             );
-            findings.report(
-                scene,
-                Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: change.known_as },
-            );
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(change.known_as));
         }
     }
 }

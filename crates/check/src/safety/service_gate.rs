@@ -16,8 +16,9 @@ use rcsim_observe::{
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::is_master;
 use crate::facts::time_limits::SECOND_NS;
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 use stale_state::StaleStates;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -85,7 +86,7 @@ impl Invariant for ServiceGate {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         if let Some(what) = self.stale_states.observe(place, &record.event, scene) {
             report(place, &what, scene, findings);
@@ -133,7 +134,7 @@ impl Invariant for ServiceGate {
         }
     }
 
-    fn finish(&mut self, scene: Scene<'_>, findings: &mut Findings) {
+    fn finish(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for place in scene.facts.places() {
             if let Some(what) = self.stale_states.judge(place, scene) {
                 report(place, &what, scene, findings);
@@ -141,7 +142,12 @@ impl Invariant for ServiceGate {
         }
     }
 
-    fn observe_operations(&mut self, operations: &[Operation], scene: Scene<'_>, findings: &mut Findings) {
+    fn observe_operations(
+        &mut self,
+        operations: &[Operation],
+        scene: Scene<'_>,
+        findings: &mut dyn Findings,
+    ) {
         if self.down_since_ns.is_empty() {
             return;
         }
@@ -209,9 +215,9 @@ fn has_written(operation: &Operation) -> bool {
     has_written
 }
 
-fn report(place: Place, what: &str, scene: Scene<'_>, findings: &mut Findings) {
+fn report(place: Place, what: &str, scene: Scene<'_>, findings: &mut dyn Findings) {
     let text = format!("{} {what}.", scene.place_name(place));
-    findings.report(scene, Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None });
+    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
 }
 
 #[cfg(test)]

@@ -9,8 +9,9 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Reco
 use rcsim_protocol::{Epoch, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::findings::{Findings, Violation};
-use crate::invariant::{Invariant, Scene};
+use crate::invariant::Invariant;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S27",
@@ -48,7 +49,7 @@ impl Invariant for SuccessorEpoch {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {
             Event::Started { .. } => _ = self.elections.remove(&place),
@@ -75,10 +76,7 @@ impl Invariant for SuccessorEpoch {
         };
         if let Some(problem) = problem {
             let text = format!("{} {problem}.", scene.place_name(place));
-            findings.report(
-                scene,
-                Violation { invariant: &DESCRIPTION, places: vec![place], text, known_as: None },
-            );
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
         }
     }
 }

@@ -75,7 +75,7 @@ impl BlindSearch<'_> {
 /// The findings of one run; `None` if it was aborted.
 fn findings_of(scenario: &Scenario, seed: u64, go_on: &dyn Fn() -> bool) -> Option<Vec<GroupedFinding>> {
     let options = Options { keep: Keep::Nothing, ..Options::seeded(seed) };
-    let result = match threads::guarded(|| rcsim_runner::run_blind(scenario, &options, go_on)) {
+    let result = match threads::guarded(|| rcsim_runner::run_observed(scenario, &options, go_on, &mut ())) {
         Ok(summary) => SeedResult::of(scenario, &options, &summary, Coverage::default()),
         Err(message) => SeedResult::of_bug(seed, &message),
     };

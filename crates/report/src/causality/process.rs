@@ -30,7 +30,9 @@ pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
         Event::ZoneAtRisk { .. } | Event::ZoneRiskEnded { .. } => {
             past.last(|record| matches!(record.event, Event::Promoted { .. } | Event::Reconfigured { .. }))
         }
-        Event::FaultStarted { .. } | Event::Healed | Event::InvalidReply { .. } => None,
+        Event::FaultStarted { .. } | Event::Healed | Event::InvalidReply { .. } | Event::Judged { .. } => {
+            None
+        }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     };
     cause.into_iter().collect()

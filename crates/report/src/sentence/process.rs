@@ -56,6 +56,7 @@ pub(super) fn process(event: &Event, faults: &[FaultLedger]) -> Sentence {
         Event::ProbeRejected { reply } => {
             say(Down, Story, "gives", "its liveness probe a failing reply", format!("`{reply}`"))
         }
+        Event::Judged { .. } => say(Up, Trace, "", "the run ends", ""),
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }
 }

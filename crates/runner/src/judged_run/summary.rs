@@ -6,7 +6,7 @@ use rcsim_check::{history, stale_reads};
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::summary::{Summary, Verdict};
-use rcsim_observe::{Operation, Record};
+use rcsim_observe::{Event, Judgement, Operation, Record};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Scenario};
 use rcsim_world::World;
@@ -72,7 +72,7 @@ impl Collected {
         options: &Options,
         judge: &mut Judge,
     ) -> (Summary, Vec<Unjudged>) {
-        let Collected { expectations, failovers, records, operations } = self;
+        let Collected { expectations, failovers, mut records, operations } = self;
         let (now_ns, world) = (engine.now().0, engine.world());
         let (scenario, view) = (world.scenario(), world.at(now_ns));
         let mut findings = judge.finish(&operations, &view);
@@ -111,6 +111,12 @@ impl Collected {
             findings.shared_sort_by_key(|finding| finding.at_ns);
         }
 
+        let judgement = Judgement::new(judge.unjudged_invariants(&view), judge.attributions().to_vec());
+        records.push(Record {
+            at_ns: now_ns,
+            place: None,
+            event: Event::Judged { judgement: judgement.into() },
+        });
         let summary = Summary {
             scenario: scenario.name.clone(),
             seed: options.seed,

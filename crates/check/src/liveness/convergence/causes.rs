@@ -6,9 +6,9 @@ use rcsim_protocol::{Epoch, NodeIx, Slot};
 use crate::facts::Facts;
 use crate::facts::claims::Claim;
 use crate::facts::unowned::UnassignReason;
-use crate::invariant::Scene;
 use crate::known;
 use crate::liveness::orphan_slots::why_unclaimed;
+use crate::scene::Scene;
 
 /// The known weakness behind the different owners of a slot in two views. More specific causes come first.
 pub(crate) fn explain(

@@ -5,7 +5,7 @@ use litemap::LiteMap;
 use rcsim_observe::reason::CannotFailover;
 use rcsim_observe::{Event, Place};
 
-use crate::invariant::Scene;
+use crate::scene::Scene;
 
 #[derive(Clone, Default)]
 pub(super) struct LinkAges {

@@ -8,7 +8,7 @@ use rcsim_observe::{Event, NodeView, Place};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot, SlotSet};
 
 use crate::facts::own_role::is_master;
-use crate::invariant::Scene;
+use crate::scene::Scene;
 
 /// The parts of a view that every change saves.
 #[derive(Clone)]

@@ -7,7 +7,7 @@ use litemap::LiteMap;
 use rcsim_observe::{Event, NodeView, Place};
 use rcsim_protocol::NodeFlags;
 
-use crate::invariant::Scene;
+use crate::scene::Scene;
 
 /// The nodes whose state contradicts their table: since when, in ns, and why the state should be `fail`.
 #[derive(Clone, Default)]

@@ -1,0 +1,219 @@
+//! Turns violations into findings: the only step that decides whether a violation has a known cause.
+//!
+//! A mark explains a violation if the server at fault has the weakness, and the mark has not ended, shares a node, slot,
+//! key or epoch with the violation, contradicts it in none of the last three, and is large enough. If the violation is a
+//! state and the mark will end, the state is checked again at that end.
+
+use std::collections::BTreeSet;
+
+use litemap::LiteMap;
+use rcsim_observe::{Attribution, Explanation, Finding, Place};
+use rcsim_protocol::{SharedSort, Slot, SlotSet};
+
+use crate::bugs::bug;
+use crate::catalogue::InvariantInfo;
+use crate::facts::time_limits::SECOND_NS;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
+use crate::weaknesses::{Mark, detectors};
+
+/// No run waits longer than this for the end of a mark, such as a clock that was set back by a day.
+const LONGEST_WAIT_NS: u64 = 600 * SECOND_NS;
+
+/// The findings of a run and their causes. A violation at the same places with the same explanation is reported once,
+/// because a lasting one would fill the report.
+#[derive(Clone, Default)]
+pub(crate) struct Attributor {
+    findings: Vec<Finding>,
+    attributions: Vec<Attribution>,
+    reported: BTreeSet<(&'static str, Option<&'static str>, Vec<Place>, String)>,
+    waiting: Vec<Waiting>,
+    /// For an invariant, the first reason why it could be neither confirmed nor refuted.
+    doubts: LiteMap<&'static str, String>,
+}
+
+/// A state that a mark explains until `due_ns`.
+#[derive(Clone)]
+struct Waiting {
+    violation: Violation,
+    explanation: Explanation,
+    mark: Mark,
+    noticed_ns: u64,
+    due_ns: u64,
+}
+
+impl Findings for Attributor {
+    fn report(&mut self, scene: Scene<'_>, violation: Violation) {
+        if self.is_observed(&violation, scene) {
+            self.attribute(violation, scene);
+        }
+    }
+
+    fn report_slots(&mut self, scene: Scene<'_>, mut slots: SlotSet, violation: &dyn Fn(Slot) -> Violation) {
+        while let Some(slot) = { slots.iter().next() } {
+            let violation = violation(slot).of_slot(slot);
+            if !self.is_observed(&violation, scene) {
+                return;
+            }
+            let Some(explained) = self.attribute(violation, scene) else { return };
+            slots = slots.without(&explained);
+        }
+    }
+
+    fn not_judged(&mut self, invariant: &'static InvariantInfo, reason: String) {
+        self.doubts.entry(invariant.id).or_insert(reason);
+    }
+}
+
+impl Attributor {
+    /// The findings since the last call.
+    pub(crate) fn take_findings(&mut self) -> Vec<Finding> {
+        std::mem::take(&mut self.findings)
+    }
+
+    pub(crate) fn attributions(&self) -> &[Attribution] {
+        &self.attributions
+    }
+
+    /// The reason why this invariant could be neither confirmed nor refuted, if there was one.
+    pub(crate) fn doubt(&self, id: &str) -> Option<&str> {
+        self.doubts.get(id).map(String::as_str)
+    }
+
+    /// The next end of a mark, in ns.
+    pub(crate) fn due_ns(&self) -> Option<u64> {
+        self.waiting.iter().map(|waiting| waiting.due_ns).min()
+    }
+
+    /// Checks the states whose marks have ended. One that persists needs another explanation, unless a new fault may have
+    /// prolonged it.
+    pub(crate) fn check_ended_marks(&mut self, scene: Scene<'_>) {
+        let ended: Vec<Waiting> = self.waiting.extract_if(.., |it| it.due_ns <= scene.now_ns).collect();
+        for Waiting { mut violation, explanation, mark, noticed_ns, .. } in ended {
+            let disturbances = &scene.facts.disturbances;
+            let is_undisturbed = disturbances.is_quiet() && disturbances.disturbed_ns() <= noticed_ns;
+            if is_undisturbed && violation.persists.as_ref().is_some_and(|persists| persists(scene)) {
+                violation.miss.iter_mut().for_each(|miss| miss.by_ns += scene.now_ns - noticed_ns);
+                self.attribute(violation, scene);
+            } else {
+                self.add(violation, Some((explanation, mark)), noticed_ns, scene);
+            }
+        }
+    }
+
+    /// Ends the run: the marks that have not ended explain their violations.
+    pub(crate) fn finish(&mut self, scene: Scene<'_>) {
+        for Waiting { violation, explanation, mark, noticed_ns, .. } in std::mem::take(&mut self.waiting) {
+            self.add(violation, Some((explanation, mark)), noticed_ns, scene);
+        }
+    }
+
+    /// Whether the run has shown all that the violation rests on.
+    fn is_observed(&mut self, violation: &Violation, scene: Scene<'_>) -> bool {
+        let (invariant, blind_spots) = (violation.invariant, &scene.facts.blind_spots);
+        let among = (!invariant.is_about_all_members()).then_some(violation.places.as_slice());
+        if among.is_none() && scene.world.has_real_members()
+            || blind_spots.obstacle(invariant.needs, among, scene.world).is_some()
+        {
+            return false;
+        }
+        let Some(kind) = blind_spots.guessed_event(scene.now_ns) else { return true };
+        let (ms, event, text) = (scene.now_ns / 1_000_000, kind.name(), violation.text.trim_end_matches('.'));
+        let doubt = format!(
+            "a possible violation at {ms} ms depends on an event that rcsim could only infer ({event}): {text}"
+        );
+        self.not_judged(invariant, doubt);
+        false
+    }
+
+    /// Returns the slots of the mark that explains the violation, if that mark is limited to slots.
+    fn attribute(&mut self, violation: Violation, scene: Scene<'_>) -> Option<SlotSet> {
+        let found = explain(&violation, scene);
+        let slots = found.as_ref().and_then(|(_, mark)| mark.slots.clone());
+        match found.as_ref().and_then(|(_, mark)| end_ns(mark, &violation, scene.now_ns)).zip(found.clone()) {
+            Some((due_ns, (explanation, mark))) => {
+                self.waiting.push(Waiting { violation, explanation, mark, noticed_ns: scene.now_ns, due_ns });
+            }
+            None => self.add(violation, found, scene.now_ns, scene),
+        }
+        slots
+    }
+
+    fn add(
+        &mut self,
+        violation: Violation,
+        found: Option<(Explanation, Mark)>,
+        at_ns: u64,
+        scene: Scene<'_>,
+    ) {
+        let legacy = violation.known_as; // TRANSITION
+        let Violation { invariant, mut places, text, is_unique_by_text, .. } = violation;
+        places.shared_sort();
+        places.dedup();
+        let attribution = found.map(|(explanation, mark)| {
+            Attribution::new(invariant.id, explanation, at_ns, places.clone(), mark.cause)
+        });
+        let known_as = match attribution.as_ref().map(|it| it.explanation) {
+            None => None,
+            Some(Explanation::Weakness(id)) => Some(id),
+            Some(_) => return attribution.into_iter().for_each(|it| self.count_exemption(it)),
+        };
+        let known_as = known_as.or(legacy.filter(|name| scene.facts.servers.may_explain(name))); // TRANSITION
+        let variant = if is_unique_by_text { text.clone() } else { String::new() };
+        if self.reported.insert((invariant.id, known_as, places.clone(), variant)) {
+            let led_by = scene.facts.journal.leading_to(&places, at_ns);
+            let (id, kind) = (invariant.id.to_owned(), invariant.kind);
+            self.findings.push(Finding { id, kind, at_ns, places, text, known_as, led_by });
+            self.attributions.extend(attribution);
+        }
+    }
+
+    fn count_exemption(&mut self, new: Attribution) {
+        let is_same =
+            |it: &&mut Attribution| (it.invariant, it.explanation) == (new.invariant, new.explanation);
+        match self.attributions.iter_mut().find(is_same) {
+            Some(first) => first.count += 1,
+            None => self.attributions.push(new),
+        }
+    }
+}
+
+/// The first detector whose mark fits.
+fn explain(violation: &Violation, scene: Scene<'_>) -> Option<(Explanation, Mark)> {
+    detectors().filter(|detector| detector.invariants.contains(&violation.invariant.id)).find_map(
+        |detector| {
+            let mark = (detector.find)(violation, scene)?;
+            (covers(&mark, violation, scene.now_ns) && is_in_version(detector.explanation, &mark, scene))
+                .then_some((detector.explanation, mark))
+        },
+    )
+}
+
+fn covers(mark: &Mark, violation: &Violation, now_ns: u64) -> bool {
+    // `None` if only one of the two names such an object.
+    let objects = [
+        mark.slots.as_ref().zip(violation.slot).map(|(slots, slot)| slots.contains(slot)),
+        mark.key.as_ref().zip(violation.key.as_ref()).map(|(harmed, key)| harmed == key),
+        mark.epoch.zip(violation.epoch).map(|(harmed, epoch)| harmed == epoch),
+    ];
+    let shares_a_node = mark.places.iter().any(|place| violation.places.contains(place));
+    (shares_a_node || objects.contains(&Some(true)))
+        && !objects.contains(&Some(false))
+        && mark.until_ns.is_none_or(|until_ns| now_ns <= until_ns)
+        && mark.size_ns.is_none_or(|size_ns| violation.miss.is_some_and(|miss| miss.by_ns <= size_ns))
+}
+
+fn is_in_version(explanation: Explanation, mark: &Mark, scene: Scene<'_>) -> bool {
+    let Explanation::Weakness(id) = explanation else { return true };
+    let version = mark.at_fault.and_then(|(place, at_ns)| scene.facts.servers.version_at(place, at_ns));
+    bug(id).zip(version).is_some_and(|(bug, version)| bug.is_in(version))
+}
+
+/// The first moment at which a mark no longer explains a state, if the run can wait for it.
+fn end_ns(mark: &Mark, violation: &Violation, now_ns: u64) -> Option<u64> {
+    violation.persists.as_ref()?;
+    let used_up_ns =
+        mark.size_ns.zip(violation.miss).map(|(size, miss)| now_ns.saturating_add(size - miss.by_ns));
+    let end_ns = used_up_ns.into_iter().chain(mark.until_ns).min()?;
+    (end_ns - now_ns <= LONGEST_WAIT_NS).then(|| end_ns + 1)
+}

@@ -1,0 +1,123 @@
+//! What a checker reports: the facts of a violation, without any opinion on its cause.
+
+use std::any::Any;
+use std::sync::Arc;
+
+use rcsim_observe::Place;
+use rcsim_protocol::{Epoch, Slot, SlotSet};
+
+use crate::catalogue::InvariantInfo;
+use crate::scene::Scene;
+
+/// Receives the violations that the checkers find.
+pub(crate) trait Findings {
+    fn report(&mut self, scene: Scene<'_>, violation: Violation);
+
+    /// Reports slots that all violate an invariant in the same way; `violation` describes one of them. Each slot needs
+    /// its own explanation, so one that has a known cause hides no other.
+    fn report_slots(&mut self, scene: Scene<'_>, slots: SlotSet, violation: &dyn Fn(Slot) -> Violation);
+
+    /// Notes that the checker could neither confirm nor refute its invariant. `reason` is a clause for users.
+    fn not_judged(&mut self, invariant: &'static InvariantInfo, reason: String);
+}
+
+/// A test of whether a violation still holds.
+pub(crate) type Condition = Arc<dyn Fn(Scene<'_>) -> bool + Send + Sync>;
+
+/// A violated invariant.
+#[derive(Clone)]
+pub(crate) struct Violation {
+    pub(crate) invariant: &'static InvariantInfo,
+    /// The nodes involved. A checker says in its module comment if their order has a meaning.
+    pub(crate) places: Vec<Place>,
+    /// The expected and the actual state, for users.
+    pub(crate) text: String,
+    pub(crate) slot: Option<Slot>,
+    pub(crate) key: Option<Vec<u8>>,
+    pub(crate) epoch: Option<Epoch>,
+    pub(crate) miss: Option<Miss>,
+    /// Set for a state that may end by itself.
+    pub(crate) persists: Option<Condition>,
+    /// Whether another text at the same places is another finding.
+    pub(crate) is_unique_by_text: bool,
+    detail: Option<Arc<dyn Any + Send + Sync>>,
+    pub(crate) known_as: Option<&'static str>, // TRANSITION
+}
+
+/// How a time limit was missed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Miss {
+    /// When the time began to count, in ns.
+    pub(crate) since_ns: u64,
+    pub(crate) by_ns: u64,
+    /// Whether something took too long; otherwise it came too early.
+    pub(crate) is_late: bool,
+}
+
+impl Violation {
+    pub(crate) fn new(invariant: &'static InvariantInfo, places: Vec<Place>, text: String) -> Violation {
+        Violation {
+            invariant,
+            places,
+            text,
+            slot: None,
+            key: None,
+            epoch: None,
+            miss: None,
+            persists: None,
+            is_unique_by_text: false,
+            detail: None,
+            known_as: None, // TRANSITION
+        }
+    }
+
+    // TRANSITION
+    pub(crate) fn known_as(self, known_as: Option<&'static str>) -> Violation {
+        Violation { known_as, ..self }
+    }
+
+    pub(crate) fn of_slot(self, slot: Slot) -> Violation {
+        Violation { slot: Some(slot), ..self }
+    }
+
+    pub(crate) fn of_key(self, key: &[u8]) -> Violation {
+        Violation { key: Some(key.to_vec()), ..self }
+    }
+
+    pub(crate) fn in_epoch(self, epoch: Epoch) -> Violation {
+        Violation { epoch: Some(epoch), ..self }
+    }
+
+    /// Something happened `by_ns` after a limit that began at `since_ns`.
+    pub(crate) fn late(self, since_ns: u64, by_ns: u64) -> Violation {
+        Violation { miss: Some(Miss { since_ns, by_ns, is_late: true }), ..self }
+    }
+
+    /// Something happened `by_ns` before the end of a delay that began at `since_ns`.
+    pub(crate) fn early(self, since_ns: u64, by_ns: u64) -> Violation {
+        Violation { miss: Some(Miss { since_ns, by_ns, is_late: false }), ..self }
+    }
+
+    /// A limit that began at `since_ns` expires now, and the violation lasts while `persists` returns true.
+    pub(crate) fn overdue(
+        self,
+        since_ns: u64,
+        persists: impl Fn(Scene<'_>) -> bool + Send + Sync + 'static,
+    ) -> Violation {
+        Violation { persists: Some(Arc::new(persists)), ..self.late(since_ns, 0) }
+    }
+
+    pub(crate) fn unique_by_text(self) -> Violation {
+        Violation { is_unique_by_text: true, ..self }
+    }
+
+    /// Adds further facts, as a type that the checker declares.
+    pub(crate) fn with(self, detail: impl Any + Send + Sync) -> Violation {
+        Violation { detail: Some(Arc::new(detail)), ..self }
+    }
+
+    /// The further facts, if they have this type.
+    pub(crate) fn detail<T: Any>(&self) -> Option<&T> {
+        self.detail.as_ref()?.downcast_ref()
+    }
+}

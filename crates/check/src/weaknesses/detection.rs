@@ -1,0 +1,5 @@
+//! TRANSITION
+
+use super::detector::Detector;
+
+pub(super) const DETECTORS: &[Detector] = &[];
