@@ -70,6 +70,7 @@ mod golden;
 mod golden_file;
 mod histories;
 mod invariants;
+mod judge;
 mod linearizability;
 mod long;
 mod long_scripts;
