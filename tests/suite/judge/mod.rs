@@ -4,6 +4,7 @@ mod detection;
 mod disks;
 mod elections;
 mod losses;
+mod noise;
 mod outcomes;
 mod replication;
 mod slots;
