@@ -7,15 +7,15 @@ use rcsim_observe::{
     Attribution, Crash, Ending, Event, Finding, Loss, Operation, Record, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Entry, Scenario};
 
-use crate::late_messages::LateMessages;
+use crate::cluster_faults::{ClusterFaults, Effect};
 
 /// The invariant checkers of one run. A clone is independent, which is needed to fork a run.
 #[derive(Clone)]
 pub(crate) struct Judge {
     checks: Checks,
-    late_messages: LateMessages,
+    faults: ClusterFaults,
     ledger: WriteLedger,
     recovery: Recovery,
     service: SlotService,
@@ -33,7 +33,7 @@ impl Judge {
         let setup = Setup { round_trip_ns: 2 * rcsim_world::longest_latency_ns(scenario) };
         let mut judge = Judge {
             checks: Checks::new(setup),
-            late_messages: LateMessages::new(scenario),
+            faults: ClusterFaults::default(),
             ledger: WriteLedger::default(),
             recovery: Recovery::default(),
             service: SlotService::default(),
@@ -55,13 +55,17 @@ impl Judge {
         &mut self,
         step: &[Record],
         index: usize,
+        timeline: &[Entry],
         operations: &[Operation],
         view: &dyn WorldView,
     ) {
         let record = &step[index];
         self.check_new_operations(operations, view);
-        self.checks.observe(step, index, view);
-        if let Some(until_ns) = self.late_messages.observe(record) {
+        let effect = self.faults.observe(record, timeline);
+        if effect != Effect::OutsideCluster {
+            self.checks.observe(step, index, view);
+        }
+        if let Effect::LateMessages(until_ns) = effect {
             self.checks.note_late_messages(until_ns);
         }
         self.ledger.observe(record, operations, view);
@@ -153,6 +157,17 @@ impl Judge {
     /// The events and facts that the server binaries have not shown so far.
     pub(crate) fn blind_spots(&self) -> &BlindSpots {
         self.checks.blind_spots()
+    }
+
+    /// After [`Judge::finish`]: all invariants that were not judged, with the reasons.
+    pub(crate) fn unjudged(&self, view: &dyn WorldView) -> Vec<Unjudged> {
+        let mut unjudged = self.checks.unobservable(view);
+        for invariant in self.checks.unjudged().into_iter().filter_map(rcsim_check::describe) {
+            if unjudged.iter().all(|other| other.id != invariant.id) {
+                unjudged.push(Unjudged::new(invariant.id, invariant.name, "the run ended too early"));
+            }
+        }
+        unjudged
     }
 
     /// The invariants that need one of the blind spots.

@@ -7,6 +7,7 @@
 //! If an event and a deadline have the same time, an invariant is judged after the event, and an expectation before it:
 //! a fault that begins at the end of a time limit must not count against that limit.
 
+mod period;
 mod summary;
 
 use rcsim_engine::{Engine, Nanos, Schedule};
@@ -20,6 +21,7 @@ use crate::judge::Judge;
 use crate::options::{Keep, Options};
 use crate::run::with_model;
 use crate::story::StoryFilter;
+use period::Period;
 
 /// A world with its checkers. A clone is a fork: both continue independently.
 #[derive(Clone)]
@@ -31,6 +33,10 @@ pub struct JudgedRun {
     expectations: Option<Expectations>,
     /// The expectations that a server binary made impossible to judge; known at the end of the run.
     unjudged_expectations: Vec<Unjudged>,
+    /// Set once the run has gone past the end of its scenario.
+    period: Option<Period>,
+    /// Whether the scenario has a nemesis that drew no fault.
+    is_nemesis_idle: bool,
     failovers: Failovers,
     records: Vec<Record>,
     story: StoryFilter,
@@ -54,9 +60,10 @@ impl JudgedRun {
         servers: &Servers,
         observer: &mut dyn Observer,
     ) -> Result<JudgedRun, ServerError> {
-        let scenario = crate::plan(scenario, options.seed);
+        let (given, scenario) = (scenario, crate::plan(scenario, options.seed));
         let engine = start_with_servers(&scenario, options.seed, None, servers)?;
         let mut run = JudgedRun::new(engine, options.clone());
+        run.is_nemesis_idle = given.nemesis.is_some() && scenario.timeline.len() == given.timeline.len();
         run.expectations = Some(Expectations::new(&scenario));
         run.operations.reserve(expected_operations(&scenario));
         run.engine.parts().0.record_details(observer.details());
@@ -97,6 +104,8 @@ impl JudgedRun {
             options,
             expectations: None,
             unjudged_expectations: Vec::new(),
+            period: None,
+            is_nemesis_idle: false,
             failovers: Failovers::default(),
             records: Vec::new(),
             story: StoryFilter::default(),
@@ -308,7 +317,7 @@ impl JudgedRun {
             while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {
                 self.judge.ledger_mut().note_write(write, &view);
             }
-            self.judge.observe(&records, index, &self.operations, &view);
+            self.judge.observe(&records, index, &world.scenario().timeline, &self.operations, &view);
             self.failovers.observe(record, &view);
             if let Some(expectations) = &mut self.expectations {
                 expectations.observe(record, world);

@@ -7,7 +7,7 @@
 //! | [`JudgedRun`] | the loop that executes and judges a run, for the command, the lab, the library and the gateway |
 //! | [`run()`] | drives that loop from the start of a scenario to its end |
 //! | `judge` | all invariant checkers, the lost writes and the recovery checker |
-//! | `late_messages` | how long a latency fault outlasts its end |
+//! | `cluster_faults` | which faults disturb the cluster, and for how long after their end |
 //! | `verdict` | which findings count, and when a run proves nothing |
 //! | [`options`] | the options of a run |
 //! | [`nemesis`] | plans the random faults of a scenario |
@@ -25,12 +25,12 @@
 
 mod bench;
 mod clients;
+mod cluster_faults;
 mod everything;
 mod expectations;
 mod failovers;
 mod judge;
 mod judged_run;
-mod late_messages;
 mod lesson;
 pub mod nemesis;
 pub mod options;
@@ -57,7 +57,7 @@ pub use rcsim_world::{Binary, Identity, RunningBinary, ServerError, Servers, clo
 pub use replay::RunReplay;
 pub use run::{run, run_observed, run_with_servers};
 pub use snapshots::{snapshot_at, snapshot_at_with_servers};
-pub use verdict::{Excuse, excuse};
+pub use verdict::{Excuse, excuse, require_judged};
 
 /// The names of events, findings and known weaknesses that a scenario may use.
 pub fn vocabulary() -> rcsim_scenario::Vocabulary<'static> {

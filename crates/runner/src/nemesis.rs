@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_engine::{Stream, Streams};
+use rcsim_observe::summary::FaultLedger;
 use rcsim_scenario::{
     Action, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Scenario, Span, Target, When,
 };
@@ -15,6 +16,9 @@ use crate::random_fault::FaultGenerator;
 
 /// The ids of the nemesis' timeline entries begin with this text.
 pub const ID_PREFIX: &str = "nemesis-";
+
+/// The id and the kind of the last element of `Summary::faults`, if the nemesis drew no fault.
+pub const IDLE_ID: &str = "nemesis";
 
 /// Shorter faults are not worth adding.
 const SHORTEST_FAULT_NS: u64 = 1_000_000;
@@ -58,6 +62,19 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
         }
     }
     planned
+}
+
+/// The ledger of a nemesis that drew no fault. Like a fault that never started, it makes the run inconclusive.
+pub(crate) fn idle_ledger() -> FaultLedger {
+    FaultLedger {
+        id: IDLE_ID.to_owned(),
+        kind: IDLE_ID.to_owned(),
+        targets: Vec::new(),
+        says: None,
+        started_ns: Vec::new(),
+        must_fire: true,
+        effect: BTreeMap::new(),
+    }
 }
 
 fn may_hit(nemesis: &Nemesis, node: &str) -> bool {

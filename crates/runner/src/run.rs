@@ -15,6 +15,9 @@ use crate::options::Options;
 /// Without a budget in the scenario, the run ends undecided after this many events.
 const EVENT_BUDGET: u64 = 2_000_000_000;
 
+/// No run goes on for longer than this after the end of its scenario.
+const LONGEST_RECOVERY_NS: u64 = 3_600_000_000_000;
+
 /// Number of events between two calls of `go_on`.
 const ASK_EVERY: u64 = 4096;
 
@@ -47,12 +50,17 @@ pub fn run_with_servers(
     observer: &mut dyn Observer,
 ) -> Result<(Summary, BinaryReport), ServerError> {
     let run = JudgedRun::of_scenario(scenario, options, servers, observer)?;
-    complete(run, options, servers, go_on, observer)
+    // TRANSITION: until a scenario can say so.
+    let is_drawn =
+        run.world().scenario().timeline.iter().any(|it| it.id.starts_with(crate::nemesis::ID_PREFIX));
+    let goes_on = options.until_ns.is_none() && (is_drawn || scenario.until.as_millis() == 60_000);
+    complete(run, goes_on, options, servers, go_on, observer)
 }
 
 /// Executes a run that has just started to its end, and judges it.
 fn complete(
     mut run: JudgedRun,
+    goes_on: bool,
     options: &Options,
     servers: &Servers,
     go_on: &dyn Fn() -> bool,
@@ -88,6 +96,18 @@ fn complete(
         while let Some(due_ns) = deadline_ns.filter(|_| is_complete) {
             is_complete = advance(&mut run, observer, due_ns);
             deadline_ns = run.invariant_deadline_ns().filter(|next_ns| *next_ns > due_ns);
+        }
+    }
+    if is_complete && goes_on && run.invariant_deadline_ns().is_some() {
+        run.end_period(observer);
+        let last_ns = run.now_ns().saturating_add(LONGEST_RECOVERY_NS);
+        while let Some(due_ns) =
+            run.invariant_deadline_ns().filter(|it| (run.now_ns() + 1..=last_ns).contains(it))
+        {
+            if !advance(&mut run, observer, due_ns) {
+                is_complete = run.engine().handled() >= budget;
+                break;
+            }
         }
     }
     check_servers(run.world())?;

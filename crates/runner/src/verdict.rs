@@ -1,6 +1,6 @@
 //! The rules of the verdict: which findings count, and when a run proves nothing.
 
-use rcsim_observe::summary::{ExpectationResult, FaultLedger, ProgramRun, Verdict};
+use rcsim_observe::summary::{ExpectationResult, FaultLedger, ProgramRun, Summary, Verdict};
 use rcsim_observe::{Ending, Finding, FindingKind};
 use rcsim_scenario::{Expectation, Scenario};
 
@@ -26,6 +26,13 @@ pub fn excuse(scenario: &Scenario, options: &Options, finding: &Finding) -> Opti
         Some(Excuse::Scenario)
     } else {
         (finding.known_as.is_some() && may_know).then_some(Excuse::KnownWeakness)
+    }
+}
+
+/// Makes a run inconclusive if it would pass although an invariant was not judged.
+pub fn require_judged(summary: &mut Summary) {
+    if !summary.judgement().unjudged.is_empty() {
+        summary.verdict = summary.verdict.max(Verdict::Vacuous);
     }
 }
 

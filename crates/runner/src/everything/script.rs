@@ -291,20 +291,10 @@ impl<'a, 'd> Script<'a, 'd> {
         self.dice.pick(&names.filter(|name| name != node).collect::<Vec<_>>())
     }
 
-    /// Returns the scenario. Its end leaves the cluster the time that the invariants allow.
+    /// Returns the scenario. Its clients stop soon after the last fault: they cost more than the nodes do, and show
+    /// nothing new while the cluster settles.
     pub(super) fn finish(mut self) -> Scenario {
-        let timeout_ms = self.setup.timeout_ms;
-        // Safety needs no long wait, and most runs do without it.
-        let recovery_ms = if self.dice.one_in(self.setup.theme.recovery_rarity) {
-            3 * self.setup.heartbeat_round_ms() + 4 * timeout_ms
-        } else {
-            1
-        };
         self.start_after_all(self.pace_ms() + 2500);
-        // Clients cost more than the nodes do, and show nothing new while the cluster settles.
-        if !self.setup.clients.is_empty() {
-            self.pause_clients(recovery_ms);
-        }
-        Scenario { until: ms(self.now_ms + recovery_ms + 1), ..self.scenario }
+        Scenario { until: ms(self.now_ms), ..self.scenario }
     }
 }

@@ -26,8 +26,6 @@ pub(super) struct Theme {
     pub(super) uneven_rarity: u32,
     /// The nodes have an append-only file once in so many scenarios.
     pub(super) aof_rarity: u32,
-    /// The run lasts until all liveness invariants are judged once in so many scenarios.
-    pub(super) recovery_rarity: u32,
     /// The episodes from which a scenario takes a few.
     pub(super) episodes: &'static [Episode],
     /// The greatest number of episodes in one scenario.
@@ -64,7 +62,6 @@ const FAILOVERS: Theme = Theme {
     clients: &[0],
     uneven_rarity: 4,
     aof_rarity: 16,
-    recovery_rarity: 2,
     episodes: &[
         CRASH,
         POWER_OFF,
@@ -113,7 +110,6 @@ const FAILOVERS: Theme = Theme {
 const EPOCHS: Theme = Theme {
     name: "epochs",
     shapes: &[(3, 1)],
-    recovery_rarity: 3,
     episodes: &[
         BUMP_EPOCHS,
         BUMP_EPOCHS,
@@ -139,7 +135,6 @@ const REPLICATION: Theme = Theme {
     clients: &[1, 2, 2],
     most_episodes: 8,
     aof_rarity: 4,
-    recovery_rarity: 8,
     episodes: &[
         CRASH,
         QUICK_RESTART,
@@ -167,7 +162,6 @@ const PERSISTENCE: Theme = Theme {
     timeouts_ms: &[5000],
     clients: &[1],
     aof_rarity: 1,
-    recovery_rarity: 16,
     episodes: &[
         POWER_CUT,
         POWER_CUT,
@@ -193,7 +187,6 @@ const SLOTS: Theme = Theme {
     shapes: &[(3, 0), (3, 0), (3, 0), (3, 1)],
     timeouts_ms: &[2000, 5000],
     clients: &[1, 1, 0, 2],
-    recovery_rarity: 1,
     episodes: &[
         MOVE_BY_HAND,
         MOVE_BY_HAND,
@@ -221,7 +214,6 @@ const MEMBERSHIP: Theme = Theme {
     most_episodes: 8,
     shapes: &[(3, 1), (3, 1), (3, 0), (3, 2)],
     extra: &[0, 1, 2],
-    recovery_rarity: 1,
     episodes: &[
         ADD_NODE,
         ADD_NODE,
@@ -249,7 +241,6 @@ const MAINTENANCE: Theme = Theme {
     shapes: &[(3, 1), (3, 0)],
     timeouts_ms: &[5000],
     clients: &[2],
-    recovery_rarity: 16,
     episodes: &[PLANNED_FAILOVER, PLANNED_MOVE, PLANNED_MOVE, WRITE_FILES],
     sequence: Sequence::Orderly,
     ..FAILOVERS
@@ -260,7 +251,6 @@ const REDIRECTS: Theme = Theme {
     most_episodes: 1,
     shapes: &[(3, 0)],
     timeouts_ms: &[5000],
-    recovery_rarity: 16,
     episodes: &[PROBED_MOVE],
     sequence: Sequence::Orderly,
     ..FAILOVERS
@@ -326,7 +316,6 @@ const SPARE_REPLICAS: Theme = Theme {
     shapes: &[(3, 1)],
     timeouts_ms: &[1000, 2000],
     uneven_rarity: 1,
-    recovery_rarity: 1,
     episodes: &[
         ORPHANING,
         ORPHANING,
@@ -354,7 +343,6 @@ const RACES: Theme = Theme {
     most_episodes: 1,
     shapes: &[(3, 1)],
     timeouts_ms: &[1000, 1000, 2000],
-    recovery_rarity: 2,
     episodes: &[
         LATE_VOTES,
         FROZEN_VOTER,
@@ -419,7 +407,6 @@ const ATOMIC_MOVES: Theme = Theme {
     shapes: &[(3, 1), (3, 1), (3, 1), (3, 0)],
     clients: &[1, 2],
     aof_rarity: 3,
-    recovery_rarity: 2,
     episodes: &[
         DISTURBED_MOVE,
         DISTURBED_MOVE,

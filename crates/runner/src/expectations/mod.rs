@@ -60,7 +60,12 @@ struct TrackedExpectation {
     miss: Miss,
     /// The time of its `check`; `None` if it refers to the whole run.
     checked_ns: Option<u64>,
+    /// Its result at the end of the scenario's period, if the run went on.
+    closed: Option<Outcome>,
 }
+
+/// When an expectation was evaluated, the way in which it was missed, and the result.
+type Outcome = (u64, Miss, Result<String, String>);
 
 /// A time in virtual ns, without fractions of milliseconds: entries that wait for something rarely act at round times.
 fn readable(at_ns: u64) -> Span {
@@ -74,6 +79,8 @@ pub(crate) struct Expectations {
     replies: Vec<Judged>,
     /// The number of events so far, for `check` entries.
     sightings: Sightings,
+    /// Whether the period of the scenario has ended.
+    is_closed: bool,
 }
 
 impl Expectations {
@@ -81,7 +88,7 @@ impl Expectations {
         let items = scenario.expect.iter().enumerate();
         let items = items.map(|(index, spec)| TrackedExpectation::new(spec, format!("expect-{}", index + 1)));
         let (replies, sightings) = (Vec::new(), Sightings::for_checks_of(scenario));
-        let mut expectations = Expectations { items: items.collect(), replies, sightings };
+        let mut expectations = Expectations { items: items.collect(), replies, sightings, is_closed: false };
         for item in &mut expectations.items {
             // Until there is a fault, "after the last fault" means after the start.
             item.arm_after_last_fault(0);
@@ -91,11 +98,14 @@ impl Expectations {
 
     /// The next deadline, in virtual ns.
     pub(crate) fn next_deadline_ns(&self) -> Option<u64> {
-        self.items.iter().filter_map(|item| item.bound.next_due_ns()).min()
+        self.items.iter().filter_map(|item| item.bound.next_due_ns()).min().filter(|_| !self.is_closed)
     }
 
     /// Handles a record.
     pub(crate) fn observe(&mut self, record: &Record, world: &World) {
+        if self.is_closed {
+            return;
+        }
         self.sightings.add(record, world);
         for item in &mut self.items {
             match &item.events {
@@ -118,6 +128,9 @@ impl Expectations {
         world: &World,
         now_ns: u64,
     ) {
+        if self.is_closed {
+            return;
+        }
         for edge in edges {
             self.note_edge(edge, world);
         }
@@ -217,6 +230,16 @@ impl Expectations {
         }
     }
 
+    /// Evaluates the expectations at the end of the scenario's period; nothing later changes their results. Only an
+    /// expected finding may still come.
+    pub(crate) fn close(&mut self, end: &RunEnd<'_>) {
+        for item in self.items.iter_mut().filter(|item| !matches!(item.spec, Expectation::Finding(_))) {
+            item.closed = Some(item.verdict(end));
+        }
+        self.replies.extend(programs::judge(end.world.scenario(), end.world, end.now_ns));
+        self.is_closed = true;
+    }
+
     /// Evaluates the remaining expectations, and returns all results.
     pub(crate) fn finish(self, end: &RunEnd<'_>) -> ExpectationResults {
         let mut all = ExpectationResults::default();
@@ -227,7 +250,7 @@ impl Expectations {
             derailed
         });
         for item in self.items {
-            let (at_ns, miss, verdict) = item.verdict(end);
+            let (at_ns, miss, verdict) = item.closed.clone().unwrap_or_else(|| item.verdict(end));
             let obstacle = unobservable::obstacle_to_expectation(&item.spec, item.seen, end);
             let text = item.sentence();
             match (verdict, obstacle, &derailed) {
@@ -244,7 +267,11 @@ impl Expectations {
                 }
             }
         }
-        let programs = programs::judge(end.world.scenario(), end.world, end.now_ns);
+        let programs = if self.is_closed {
+            Vec::new()
+        } else {
+            programs::judge(end.world.scenario(), end.world, end.now_ns)
+        };
         for Judged { text, at_ns, verdict } in self.replies.into_iter().chain(programs) {
             match (verdict, &derailed) {
                 (Ok(seen), _) => all.add_held(text, seen),
@@ -345,6 +372,7 @@ impl TrackedExpectation {
             judged: None,
             miss: Miss::Broken,
             checked_ns: None,
+            closed: None,
         }
     }
 
@@ -372,8 +400,7 @@ impl TrackedExpectation {
             .min_by_key(|loss| loss.noticed_ns)
     }
 
-    /// When it was evaluated, the way in which it was missed, and the result.
-    fn verdict(&self, end: &RunEnd<'_>) -> (u64, Miss, Result<String, String>) {
+    fn verdict(&self, end: &RunEnd<'_>) -> Outcome {
         let now = self.checked_ns.unwrap_or(end.now_ns);
         if let Some(judged) = &self.judged {
             return (now, self.miss, judged.clone());

@@ -11,7 +11,7 @@ use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Scenario};
 use rcsim_world::World;
 
-use super::JudgedRun;
+use super::{JudgedRun, Period};
 use crate::clients::{availability, totals};
 use crate::expectations::{ExpectationResults, Expectations, RunEnd};
 use crate::failovers::Failovers;
@@ -34,6 +34,8 @@ impl JudgedRun {
     pub fn finish(&mut self) -> Summary {
         let collected = Collected {
             expectations: self.expectations.take(),
+            period: self.period.take(),
+            is_nemesis_idle: self.is_nemesis_idle,
             failovers: take(&mut self.failovers),
             records: take(&mut self.records),
             operations: take(&mut self.operations),
@@ -48,6 +50,8 @@ impl JudgedRun {
     pub fn summary(&self) -> Summary {
         let collected = Collected {
             expectations: self.expectations.clone(),
+            period: self.period.clone(),
+            is_nemesis_idle: self.is_nemesis_idle,
             failovers: self.failovers.clone(),
             records: self.records.clone(),
             operations: self.operations.clone(),
@@ -59,6 +63,8 @@ impl JudgedRun {
 /// The parts of a run that its summary consumes.
 struct Collected {
     expectations: Option<Expectations>,
+    period: Option<Period>,
+    is_nemesis_idle: bool,
     failovers: Failovers,
     records: Vec<Record>,
     operations: Vec<Operation>,
@@ -72,12 +78,16 @@ impl Collected {
         options: &Options,
         judge: &mut Judge,
     ) -> (Summary, Vec<Unjudged>) {
-        let Collected { expectations, failovers, mut records, operations } = self;
+        let Collected { expectations, period, is_nemesis_idle, failovers, mut records, operations } = self;
         let (now_ns, world) = (engine.now().0, engine.world());
         let (scenario, view) = (world.scenario(), world.at(now_ns));
         let mut findings = judge.finish(&operations, &view);
         let (losses, ending, evictions) = (judge.losses(), judge.ending(&view), judge.ledger().evictions());
-        let (faults, client_failures) = (world.ledgers(), world.client_failures(now_ns));
+        let Period { mut faults, client_failures } = period.unwrap_or_else(|| Period {
+            faults: world.ledgers(),
+            client_failures: world.client_failures(now_ns),
+        });
+        faults.extend(is_nemesis_idle.then(crate::nemesis::idle_ledger));
         let stale = stale_reads(&operations, &losses, evictions);
         let unfinished = world.unfinished_operations(now_ns);
         let consistency = (options.history || expects_linearizability(scenario))
@@ -111,7 +121,7 @@ impl Collected {
             findings.shared_sort_by_key(|finding| finding.at_ns);
         }
 
-        let judgement = Judgement::new(judge.unjudged_invariants(&view), judge.attributions().to_vec());
+        let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec());
         records.push(Record {
             at_ns: now_ns,
             place: None,
@@ -149,6 +159,6 @@ impl Collected {
     }
 }
 
-fn expects_linearizability(scenario: &Scenario) -> bool {
+pub(super) fn expects_linearizability(scenario: &Scenario) -> bool {
     scenario.expect.iter().any(|expectation| matches!(expectation, Expectation::Linearizable(_)))
 }
