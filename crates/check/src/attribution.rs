@@ -30,6 +30,8 @@ pub(crate) struct Attributor {
     waiting: Vec<Waiting>,
     /// For an invariant, the first reason why it could be neither confirmed nor refuted.
     doubts: LiteMap<&'static str, String>,
+    /// The same for doubts that come from a guessed event of a server binary.
+    guesses: LiteMap<&'static str, String>,
 }
 
 /// A state that a mark explains until `due_ns`.
@@ -80,6 +82,16 @@ impl Attributor {
         self.doubts.get(id).map(String::as_str)
     }
 
+    /// The first possible violation of this invariant that rests on a guessed event.
+    pub(crate) fn guess(&self, id: &str) -> Option<&str> {
+        self.guesses.get(id).map(String::as_str)
+    }
+
+    /// The last end of a mark that explains a violation of this invariant, in ns.
+    pub(crate) fn waits_until_ns(&self, id: &str) -> Option<u64> {
+        self.waiting.iter().filter(|it| it.violation.invariant.id == id).map(|it| it.due_ns).max()
+    }
+
     /// The next end of a mark, in ns.
     pub(crate) fn due_ns(&self) -> Option<u64> {
         self.waiting.iter().map(|waiting| waiting.due_ns).min()
@@ -122,7 +134,7 @@ impl Attributor {
         let doubt = format!(
             "a possible violation at {ms} ms depends on an event that rcsim could only infer ({event}): {text}"
         );
-        self.not_judged(invariant, doubt);
+        self.guesses.entry(invariant.id).or_insert(doubt);
         false
     }
 

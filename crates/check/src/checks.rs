@@ -13,8 +13,9 @@ use crate::attribution::Attributor;
 use crate::blind_spots::BlindSpots;
 use crate::catalogue::{InvariantInfo, invariants};
 use crate::facts::Facts;
-use crate::facts::time_limits::TimeLimits;
+use crate::facts::time_limits::{SECOND_NS, TimeLimits};
 use crate::invariant::Invariant;
+use crate::liveness::once::settling;
 use crate::liveness::settled::WhenSettled;
 use crate::scene::Scene;
 use crate::turn::Turn;
@@ -37,10 +38,14 @@ pub struct Checks {
     listeners: Vec<Vec<usize>>,
     attributor: Attributor,
     next_deadline_ns: Option<u64>,
-    unjudged: Vec<&'static str>,
+    /// The invariants that were still open at the end, each with its next deadline in ns.
+    open: Vec<(&'static str, Option<u64>)>,
 }
 
 impl Checks {
+    /// A clock jump of at most this many ms does not disturb the cluster.
+    pub const TINY_JUMP_MS: u64 = crate::facts::disturbances::TINY_JUMP_MS;
+
     /// Creates the checkers for a new run.
     pub fn new(setup: Setup) -> Checks {
         let invariants = all();
@@ -56,7 +61,7 @@ impl Checks {
             listeners,
             attributor: Attributor::default(),
             next_deadline_ns: None,
-            unjudged: Vec::new(),
+            open: Vec::new(),
         };
         checks.find_deadline();
         checks
@@ -79,9 +84,11 @@ impl Checks {
 
     fn pass_on(&mut self, record: &Record, turn: Turn<'_>, world: &dyn WorldView) {
         let is_first = self.facts.places().next().is_none();
+        let quiet_since = |facts: &Facts| facts.disturbances.is_quiet().then(|| settling(facts));
+        let before = quiet_since(&self.facts);
         self.facts.observe(record, world);
         let listeners = &self.listeners[record.event.kind() as usize];
-        if listeners.is_empty() && !is_first {
+        if listeners.is_empty() && !is_first && quiet_since(&self.facts) == before {
             return;
         }
         let scene = Scene { facts: &self.facts, world, now_ns: record.at_ns, turn };
@@ -134,9 +141,19 @@ impl Checks {
         for invariant in &mut self.invariants {
             invariant.finish(scene, &mut self.attributor);
         }
+        let open = |invariant: &dyn Invariant| {
+            let id = invariant.description().id;
+            let mark_end_ns = self.attributor.waits_until_ns(id);
+            let due_ns = invariant.due_ns(&self.facts).max(mark_end_ns);
+            (invariant.is_unjudged(&self.facts) || mark_end_ns.is_some()).then_some((id, due_ns))
+        };
+        self.open = self.invariants.iter().map(Box::as_ref).filter_map(open).collect();
         self.attributor.finish(scene);
-        let open = self.invariants.iter().filter(|invariant| invariant.is_unjudged(&self.facts));
-        self.unjudged = open.map(|invariant| invariant.description().id).collect();
+    }
+
+    /// Whether a fault or a wrong address keeps the time limits from running.
+    pub fn is_disturbed(&self) -> bool {
+        !self.facts.disturbances.is_quiet()
     }
 
     /// The findings since the last call, in order of time.
@@ -149,10 +166,36 @@ impl Checks {
         self.attributor.attributions()
     }
 
-    /// After [`Checks::finish`]: the ids of the invariants without a result, because the run ended before their last
-    /// deadline, or while a fault was active.
-    pub fn unjudged(&self) -> Vec<&'static str> {
-        self.unjudged.clone()
+    /// After [`Checks::finish`]: the invariants that were not judged, or not to the end of the run, with the reasons.
+    /// `end_cause` is a clause such as "the run ended".
+    pub fn not_judged(&self, end_cause: &str, world: &dyn WorldView) -> Vec<Unjudged> {
+        let entry = |invariant: &InvariantInfo| {
+            let lacks_views = invariant.is_about_all_members() && world.has_real_members();
+            let reason = (lacks_views
+                .then(|| "rcsim cannot look inside the real servers of this cluster".to_owned()))
+            .or_else(|| self.blindness(invariant, world))
+            .or_else(|| self.attributor.doubt(invariant.id).map(str::to_owned))
+            .or_else(|| self.why_open(invariant.id, end_cause, world))?;
+            Some(Unjudged::new(invariant.id, invariant.name, reason))
+        };
+        invariants().iter().filter_map(entry).collect()
+    }
+
+    fn why_open(&self, id: &str, end_cause: &str, world: &dyn WorldView) -> Option<String> {
+        let (_, due_ns) = self.open.iter().find(|(open, _)| *open == id)?;
+        Some(self.facts.disturbances.obstacle(world).unwrap_or_else(|| match due_ns {
+            Some(due_ns) => {
+                let tenths = due_ns.saturating_sub(world.now_ns()).div_ceil(SECOND_NS / 10);
+                format!("{end_cause} {}.{} s before its time limit", tenths / 10, tenths % 10)
+            }
+            None => "it still waited for a node at the end".to_owned(),
+        }))
+    }
+
+    /// After [`Checks::finish`]: the ids of the invariants that were still open.
+    #[cfg(test)]
+    pub(crate) fn unjudged(&self) -> Vec<&'static str> {
+        self.open.iter().map(|(id, _)| *id).collect()
     }
 
     /// Reads the blind spots of the server binaries again: reading their keys can reveal new ones.
@@ -174,12 +217,13 @@ impl Checks {
     /// The invariants of the catalogue that are not judged, or not on all nodes, because a server binary does not show
     /// what they need.
     pub fn unobservable(&self, world: &dyn WorldView) -> Vec<Unjudged> {
-        let entry = |invariant: &InvariantInfo| {
-            let obstacle = self.facts.blind_spots.obstacle(invariant.needs, None, world);
-            let reason = obstacle.or_else(|| self.attributor.doubt(invariant.id).map(str::to_owned))?;
-            Some(Unjudged::new(invariant.id, invariant.name, reason))
-        };
+        let entry = |it: &InvariantInfo| Some(Unjudged::new(it.id, it.name, self.blindness(it, world)?));
         invariants().iter().filter_map(entry).collect()
+    }
+
+    fn blindness(&self, invariant: &InvariantInfo, world: &dyn WorldView) -> Option<String> {
+        let obstacle = self.facts.blind_spots.obstacle(invariant.needs, None, world);
+        obstacle.or_else(|| self.attributor.guess(invariant.id).map(str::to_owned))
     }
 
     fn find_deadline(&mut self) {

@@ -1,12 +1,21 @@
 //! Tells which entries of the timeline disturb the cluster, and for how long after their end.
 
+use rcsim_check::Checks;
 use rcsim_observe::{Event, Record};
-use rcsim_scenario::{Action, Entry, Target};
+use rcsim_scenario::{Action, Argument, Entry, Target};
+
+/// The commands that can change a node's role, slots, settings, connections or files, or block its event loop.
+const ADMINISTRATION: &str = "ACL BGREWRITEAOF BGSAVE CLIENT CLUSTER CONFIG DEBUG FAILOVER FLUSHALL FLUSHDB MIGRATE \
+    MODULE PSYNC REPLCONF REPLICAOF SAVE SHUTDOWN SLAVEOF SYNC";
+
+/// The subcommands of CLUSTER that change nothing.
+const CLUSTER_QUERIES: &str = "COUNT-FAILURE-REPORTS COUNTKEYSINSLOT GETKEYSINSLOT HELP INFO KEYSLOT LINKS MYID \
+    MYSHARDID NODES REPLICAS SHARDS SLAVES SLOT-STATS SLOTS";
 
 /// What a record means for the time limits of the invariants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Effect {
-    /// It is the start or the end of a fault that no node feels, such as the pause of a client.
+    /// It is the start or the end of an entry that does not disturb the cluster, such as the pause of a client.
     OutsideCluster,
     /// It ends a latency fault. The messages that were delayed still arrive until this time, in ns.
     LateMessages(u64),
@@ -17,12 +26,12 @@ pub(crate) enum Effect {
 /// The faults of a run.
 #[derive(Clone, Default)]
 pub(crate) struct ClusterFaults {
-    /// For each fault, by the number that events give it: the longest delay of a message in ns, or `None` if no node
-    /// feels the fault.
+    /// For each fault, by the number that events give it: the longest delay of a message in ns, or `None` if the fault
+    /// does not disturb the cluster.
     delays_ns: Vec<Option<u64>>,
     /// The number of timeline entries that were read. A steered run adds entries.
     entries: usize,
-    /// When the last fault ended that a node feels, in ns.
+    /// When the last fault that disturbs the cluster ended, in ns.
     ended_ns: Option<u64>,
 }
 
@@ -50,14 +59,14 @@ impl ClusterFaults {
         let added = timeline[self.entries..].iter().map(|entry| &entry.action);
         // A `check` entry has no fault number.
         let faults = added.filter(|action| !matches!(action, Action::Check(_)));
-        self.delays_ns.extend(faults.map(|action| reaches_nodes(action).then(|| longest_delay_ns(action))));
+        self.delays_ns.extend(faults.map(|action| disturbs(action).then(|| longest_delay_ns(action))));
         self.entries = timeline.len();
         self.delays_ns[fault as usize]
     }
 }
 
-/// Whether an action can affect a node or the traffic between two nodes.
-fn reaches_nodes(action: &Action) -> bool {
+/// Whether an action can disturb a node or the traffic between two nodes.
+fn disturbs(action: &Action) -> bool {
     match action {
         Action::Crash(who) | Action::Pause { who, .. } | Action::Resume(who) => may_be_node(who),
         Action::Partition { groups, .. } => {
@@ -66,10 +75,23 @@ fn reaches_nodes(action: &Action) -> bool {
         Action::Cut { from: one, to: other, .. }
         | Action::Network { between: (one, other), .. }
         | Action::Messages { between: (one, other), .. } => may_be_node(one) && may_be_node(other),
-        // The faults that it ends have their own records.
-        Action::Heal => false,
+        Action::Clock { jump: Some(jump), drift: None, .. } => jump.by.as_millis() > Checks::TINY_JUMP_MS,
+        Action::Command { argv, .. } => !is_ordinary(argv),
+        // The faults that `heal` ends have their own records.
+        Action::Heal | Action::Backup(_) => false,
         _ => true,
     }
+}
+
+/// Whether a command only reads the state of a node, or uses keys as any client does.
+fn is_ordinary(argv: &[Argument]) -> bool {
+    let is_one_of = |index: usize, words: &str| {
+        let Some(Argument::Text(given)) = argv.get(index) else { return false };
+        words.split(' ').any(|word| word.eq_ignore_ascii_case(given))
+    };
+    !is_one_of(0, ADMINISTRATION)
+        || is_one_of(0, "CLUSTER") && is_one_of(1, CLUSTER_QUERIES)
+        || is_one_of(0, "CONFIG") && is_one_of(1, "GET")
 }
 
 fn may_be_node(target: &Target) -> bool {

@@ -46,7 +46,8 @@ use setup::Setup;
 /// versions of its nemesis.
 pub fn draw_everything(template: &Scenario, choices: &mut dyn Choices) -> Scenario {
     let mut dice = Dice::new(choices);
-    let (setup, scenario) = Setup::draw(template, &mut dice);
+    let (setup, mut scenario) = Setup::draw(template, &mut dice);
+    scenario.set_end(template.end());
     let mut script = Script::new(&setup, &mut dice, scenario);
     episodes::draw(&mut script);
     let mut drawn = script.finish();

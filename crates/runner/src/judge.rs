@@ -25,6 +25,8 @@ pub(crate) struct Judge {
     /// The number of operations that `checks` has seen.
     operations_checked: usize,
     crashes: Vec<Crash>,
+    /// How the run ends, as a clause for the invariants that it leaves unjudged.
+    end_cause: &'static str,
 }
 
 impl Judge {
@@ -41,6 +43,7 @@ impl Judge {
             recoveries_collected: 0,
             operations_checked: 0,
             crashes: Vec::new(),
+            end_cause: "the run ended",
         };
         judge.checks.tick(view);
         judge.ledger.start(view);
@@ -161,13 +164,17 @@ impl Judge {
 
     /// After [`Judge::finish`]: all invariants that were not judged, with the reasons.
     pub(crate) fn unjudged(&self, view: &dyn WorldView) -> Vec<Unjudged> {
-        let mut unjudged = self.checks.unobservable(view);
-        for invariant in self.checks.unjudged().into_iter().filter_map(rcsim_check::describe) {
-            if unjudged.iter().all(|other| other.id != invariant.id) {
-                unjudged.push(Unjudged::new(invariant.id, invariant.name, "the run ended too early"));
-            }
-        }
-        unjudged
+        self.checks.not_judged(self.end_cause, view)
+    }
+
+    /// Notes why the run ends before its time, as a clause for users.
+    pub(crate) fn note_abort(&mut self, cause: &'static str) {
+        self.end_cause = cause;
+    }
+
+    /// Whether the time limits of the invariants are stopped.
+    pub(crate) fn is_disturbed(&self) -> bool {
+        self.checks.is_disturbed()
     }
 
     /// The invariants that need one of the blind spots.

@@ -11,7 +11,7 @@ mod period;
 mod summary;
 
 use rcsim_engine::{Engine, Nanos, Schedule};
-use rcsim_observe::{Finding, MissingWrite, Observer, Operation, Record, Unjudged};
+use rcsim_observe::{ClientFailure, Finding, MissingWrite, Observer, Operation, Record, Unjudged};
 use rcsim_scenario::{Pacing, Scenario};
 use rcsim_world::{CommandResult, ServerError, Servers, World, WorldEvent, start_with_servers};
 
@@ -21,7 +21,6 @@ use crate::judge::Judge;
 use crate::options::{Keep, Options};
 use crate::run::with_model;
 use crate::story::StoryFilter;
-use period::Period;
 
 /// A world with its checkers. A clone is a fork: both continue independently.
 #[derive(Clone)]
@@ -33,10 +32,8 @@ pub struct JudgedRun {
     expectations: Option<Expectations>,
     /// The expectations that a server binary made impossible to judge; known at the end of the run.
     unjudged_expectations: Vec<Unjudged>,
-    /// Set once the run has gone past the end of its scenario.
-    period: Option<Period>,
-    /// Whether the scenario has a nemesis that drew no fault.
-    is_nemesis_idle: bool,
+    /// The failures of the clients at the moment when they were stopped. Later their operations would count as overdue.
+    last_client_failures: Option<Vec<ClientFailure>>,
     failovers: Failovers,
     records: Vec<Record>,
     story: StoryFilter,
@@ -60,10 +57,9 @@ impl JudgedRun {
         servers: &Servers,
         observer: &mut dyn Observer,
     ) -> Result<JudgedRun, ServerError> {
-        let (given, scenario) = (scenario, crate::plan(scenario, options.seed));
+        let scenario = crate::plan(scenario, options.seed);
         let engine = start_with_servers(&scenario, options.seed, None, servers)?;
         let mut run = JudgedRun::new(engine, options.clone());
-        run.is_nemesis_idle = given.nemesis.is_some() && scenario.timeline.len() == given.timeline.len();
         run.expectations = Some(Expectations::new(&scenario));
         run.operations.reserve(expected_operations(&scenario));
         run.engine.parts().0.record_details(observer.details());
@@ -104,8 +100,7 @@ impl JudgedRun {
             options,
             expectations: None,
             unjudged_expectations: Vec::new(),
-            period: None,
-            is_nemesis_idle: false,
+            last_client_failures: None,
             failovers: Failovers::default(),
             records: Vec::new(),
             story: StoryFilter::default(),
@@ -236,6 +231,22 @@ impl JudgedRun {
     /// The next deadline of an invariant, in virtual ns.
     pub(crate) fn invariant_deadline_ns(&self) -> Option<u64> {
         self.judge.next_deadline_ns()
+    }
+
+    /// Whether all timeline entries have ended, and no expectation waits for its time limit.
+    pub(crate) fn has_timeline_ended(&self) -> bool {
+        self.world().has_timeline_ended()
+            && self.expectations.as_ref().and_then(Expectations::next_deadline_ns).is_none()
+    }
+
+    /// Whether a fault, a program or a wrong address keeps the time limits of the invariants from running.
+    pub(crate) fn is_disturbed(&self) -> bool {
+        self.judge.is_disturbed()
+    }
+
+    /// Notes that the run ends now because its budget is used up or it was interrupted. `cause` is a clause for users.
+    pub(crate) fn note_abort(&mut self, cause: &'static str) {
+        self.judge.note_abort(cause);
     }
 
     /// Lets the checkers read the present state and handle the deadlines that are due.

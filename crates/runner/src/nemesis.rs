@@ -23,7 +23,8 @@ pub const IDLE_ID: &str = "nemesis";
 /// Shorter faults are not worth adding.
 const SHORTEST_FAULT_NS: u64 = 1_000_000;
 
-/// Returns the scenario with the faults of its nemesis in the timeline; a scenario without a nemesis is unchanged.
+/// Returns the scenario with the faults of its nemesis in the timeline; a scenario without a nemesis is unchanged. A
+/// nemesis that draws no fault stays in the scenario, so that the plan is as inconclusive as the original.
 pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     if scenario.draws_everything() {
         return draw_everything(scenario, &mut Streams::new(seed).stream("everything", &[]));
@@ -51,6 +52,8 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     if let Some(zones) = &zones {
         entries.iter_mut().for_each(|entry| replace_zones_by_nodes(&mut entry.action, zones));
     }
+    planned.nemesis = entries.is_empty().then(|| nemesis.clone());
+    planned.set_end(scenario.end());
     planned.timeline.extend(entries);
     for name in &nodes {
         let version = generator.pick_version(&mut streams.stream("nemesis-version", &[name]));

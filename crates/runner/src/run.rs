@@ -1,12 +1,13 @@
 //! Runs a scenario from its start to its end.
 //!
-//! The run ends at the scenario's `until`. If a fault is still active then, it is healed, and the run continues for
-//! as long as the invariants need to judge the recovery.
+//! The scenario's *period* ends at its `until`. If a fault is still active then, it is healed, and the period continues
+//! for as long as the invariants need to judge the recovery. Unless the scenario or the options end the run there, it
+//! continues without clients and timeline until every invariant has been judged.
 
 use rcsim_observe::Observer;
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::summary::{Summary, Verdict};
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{RunEnd, Scenario};
 use rcsim_world::{ServerError, Servers, World};
 
 use crate::judged_run::JudgedRun;
@@ -15,8 +16,13 @@ use crate::options::Options;
 /// Without a budget in the scenario, the run ends undecided after this many events.
 const EVENT_BUDGET: u64 = 2_000_000_000;
 
-/// No run goes on for longer than this after the end of its scenario.
-const LONGEST_RECOVERY_NS: u64 = 3_600_000_000_000;
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// No run waits longer than this for a recovery: a liveness probe may restart a node for ever.
+const LONGEST_RECOVERY_NS: u64 = 3_600 * SECOND_NS;
+
+/// How long a run waits after its period for a program to end, or for a node to correct its address.
+const LONGEST_DISTURBANCE_NS: u64 = 60 * SECOND_NS;
 
 /// Number of events between two calls of `go_on`.
 const ASK_EVERY: u64 = 4096;
@@ -50,66 +56,10 @@ pub fn run_with_servers(
     observer: &mut dyn Observer,
 ) -> Result<(Summary, BinaryReport), ServerError> {
     let run = JudgedRun::of_scenario(scenario, options, servers, observer)?;
-    // TRANSITION: until a scenario can say so.
-    let is_drawn =
-        run.world().scenario().timeline.iter().any(|it| it.id.starts_with(crate::nemesis::ID_PREFIX));
-    let goes_on = options.until_ns.is_none() && (is_drawn || scenario.until.as_millis() == 60_000);
-    complete(run, goes_on, options, servers, go_on, observer)
-}
-
-/// Executes a run that has just started to its end, and judges it.
-fn complete(
-    mut run: JudgedRun,
-    goes_on: bool,
-    options: &Options,
-    servers: &Servers,
-    go_on: &dyn Fn() -> bool,
-    observer: &mut dyn Observer,
-) -> Result<(Summary, BinaryReport), ServerError> {
-    let scenario = run.world().scenario();
-    let until_ns = options.until_ns.unwrap_or(scenario.until.as_nanos());
     let budget = scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events);
-    let execute = |run: &mut JudgedRun, observer: &mut dyn Observer, until_ns: u64| {
-        run.advance(until_ns, observer, &mut |run| {
-            let handled = run.engine().handled();
-            (handled >= budget
-                || (handled.is_multiple_of(ASK_EVERY) && (!go_on() || run.world().binaries().has_failed())))
-                && run.engine().next_at().is_some_and(|at| at.0 <= until_ns)
-        })
-    };
-    let mut breakpoint = servers.breakpoint();
-    let mut advance = |run: &mut JudgedRun, observer: &mut dyn Observer, until_ns: u64| {
-        if let Some((at_ns, on_stop)) = breakpoint.take_if(|(at_ns, _)| *at_ns <= until_ns)
-            && execute(run, observer, at_ns)
-        {
-            on_stop(&run.world().binaries().running());
-        }
-        let is_reached = execute(run, observer, until_ns);
-        if is_reached {
-            run.judge_now();
-        }
-        is_reached
-    };
-    let mut is_complete = advance(&mut run, observer, until_ns);
-    if is_complete && run.heal_all_faults(observer) {
-        let mut deadline_ns = Some(run.invariant_deadline_ns().unwrap_or(until_ns).max(until_ns));
-        while let Some(due_ns) = deadline_ns.filter(|_| is_complete) {
-            is_complete = advance(&mut run, observer, due_ns);
-            deadline_ns = run.invariant_deadline_ns().filter(|next_ns| *next_ns > due_ns);
-        }
-    }
-    if is_complete && goes_on && run.invariant_deadline_ns().is_some() {
-        run.end_period(observer);
-        let last_ns = run.now_ns().saturating_add(LONGEST_RECOVERY_NS);
-        while let Some(due_ns) =
-            run.invariant_deadline_ns().filter(|it| (run.now_ns() + 1..=last_ns).contains(it))
-        {
-            if !advance(&mut run, observer, due_ns) {
-                is_complete = run.engine().handled() >= budget;
-                break;
-            }
-        }
-    }
+    let mut driver = Driver { run, budget, servers, has_passed_breakpoint: false, go_on, observer };
+    let is_complete = driver.complete(options.until_ns);
+    let Driver { mut run, observer, .. } = driver;
     check_servers(run.world())?;
     run.abandon_commands(observer);
     let mut summary = run.finish();
@@ -117,6 +67,117 @@ fn complete(
         summary.verdict = summary.verdict.max(Verdict::Unknown);
     }
     Ok((summary, run.binary_report()))
+}
+
+/// Why a run stopped before its end.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Abort {
+    Budget,
+    Interrupt,
+}
+
+/// Decides how far a run goes.
+struct Driver<'a> {
+    run: JudgedRun,
+    /// The greatest number of events.
+    budget: u64,
+    servers: &'a Servers,
+    has_passed_breakpoint: bool,
+    go_on: &'a dyn Fn() -> bool,
+    observer: &'a mut dyn Observer,
+}
+
+impl Driver<'_> {
+    /// Executes the run to its end, or to `until_ns`. Returns `false` if it is undecided.
+    fn complete(&mut self, until_ns: Option<u64>) -> bool {
+        let scenario = self.run.world().scenario();
+        let (end, period_ns) = (scenario.end(), until_ns.unwrap_or(scenario.until.as_nanos()));
+        if self.run_period(period_ns, end).is_err() {
+            return false;
+        }
+        let is_open = self.run.is_disturbed() || self.run.invariant_deadline_ns().is_some();
+        if !is_open || until_ns.is_some() || end == RunEnd::Until {
+            return true;
+        }
+        // The budget is for the scenario. If the rest of it is too small, the invariants are reported as not judged.
+        self.run_after_period() != Err(Abort::Interrupt)
+    }
+
+    fn run_period(&mut self, until_ns: u64, end: RunEnd) -> Result<(), Abort> {
+        let until_ns = match end {
+            RunEnd::Until | RunEnd::Judged => until_ns,
+            RunEnd::Timeline => {
+                self.advance_while(until_ns, |run| !run.has_timeline_ended())?;
+                // The last command needs time for its reply.
+                until_ns.min(self.run.now_ns() + SECOND_NS)
+            }
+        };
+        self.advance(until_ns)?;
+        if self.run.heal_all_faults(self.observer) { self.await_recovery() } else { Ok(()) }
+    }
+
+    fn run_after_period(&mut self) -> Result<(), Abort> {
+        self.run.end_period(self.observer);
+        // A fault may have started during the recovery from the others.
+        self.run.heal_all_faults(self.observer);
+        self.advance_while(self.run.now_ns() + LONGEST_DISTURBANCE_NS, JudgedRun::is_disturbed)?;
+        self.await_recovery()
+    }
+
+    /// Advances from one deadline of the invariants to the next, until there is none.
+    fn await_recovery(&mut self) -> Result<(), Abort> {
+        let last_ns = self.run.now_ns().saturating_add(LONGEST_RECOVERY_NS);
+        while let Some(due_ns) = self.run.invariant_deadline_ns() {
+            // A checker that keeps a deadline after it was handled must not stop the time.
+            let now_ns = self.run.now_ns();
+            let due_ns = if due_ns > now_ns { due_ns } else { now_ns + SECOND_NS };
+            if due_ns > last_ns {
+                break;
+            }
+            self.advance(due_ns)?;
+        }
+        Ok(())
+    }
+
+    /// Advances by seconds while a condition holds, at most to `limit_ns`.
+    fn advance_while(&mut self, limit_ns: u64, holds: fn(&JudgedRun) -> bool) -> Result<(), Abort> {
+        while self.run.now_ns() < limit_ns && holds(&self.run) {
+            self.advance(limit_ns.min(self.run.now_ns() + SECOND_NS))?;
+        }
+        Ok(())
+    }
+
+    /// Advances to a time and lets the checkers look. Stops on the way at the breakpoint of the server binaries.
+    fn advance(&mut self, until_ns: u64) -> Result<(), Abort> {
+        let is_due = |(at_ns, _): &(u64, _)| *at_ns <= until_ns && !self.has_passed_breakpoint;
+        if let Some((at_ns, on_stop)) = self.servers.breakpoint().filter(is_due) {
+            self.has_passed_breakpoint = true;
+            self.execute(at_ns)?;
+            on_stop(&self.run.world().binaries().running());
+        }
+        self.execute(until_ns)?;
+        self.run.judge_now();
+        Ok(())
+    }
+
+    fn execute(&mut self, until_ns: u64) -> Result<(), Abort> {
+        let (budget, go_on) = (self.budget, self.go_on);
+        let is_reached = self.run.advance(until_ns, self.observer, &mut |run| {
+            let handled = run.engine().handled();
+            (handled >= budget
+                || (handled.is_multiple_of(ASK_EVERY) && (!go_on() || run.world().binaries().has_failed())))
+                && run.engine().next_at().is_some_and(|at| at.0 <= until_ns)
+        });
+        if is_reached {
+            return Ok(());
+        }
+        let (abort, cause) = match self.run.engine().handled() >= budget {
+            true => (Abort::Budget, "the event budget ran out"),
+            false => (Abort::Interrupt, "the run was interrupted"),
+        };
+        self.run.note_abort(cause);
+        Err(abort)
+    }
 }
 
 /// Calls a function that takes servers with the model on all nodes, which cannot fail.

@@ -9,6 +9,7 @@ mod cluster;
 mod command;
 mod command_line;
 mod device;
+mod end;
 mod event;
 mod expectation;
 mod lesson;
@@ -34,6 +35,7 @@ pub use cluster::{
 pub use command::{Argument, ReplyPattern};
 pub use command_line::{CommandLine, OpenQuote};
 pub use device::{DiskSpec, Distribution, NetworkSpec, ProcessSpec};
+pub use end::RunEnd;
 pub use event::EventFilter;
 pub use expectation::{Anchor, Count, Edge, Expectation, FaultRef, NodeRole, State};
 pub use lesson::{Answer, LessonStep, Moment, Question};
@@ -94,7 +96,8 @@ object! {
         /// Events from real logs, which `rcsim run` compares with the run. This key does not affect the run.
         pub log: Vec<LogMoment> =
             with_default("log", "[]", r#"[ { "at": "25s", "event": "promoted", "node": "n4" } ]"#),
-        /// Virtual time at which the run ends.
+        /// Virtual time at which the timeline, the clients and the expectations end. If it is given, the run ends then too;
+        /// see `end`.
         pub until: Span = with_default("until", r#""60s""#, r#""90s""#),
         /// The seed to use if `--seed` is not given.
         pub seed: Option<u64> = optional("seed", r#""0x51ed270b""#).of(ValueKind::Seed),
@@ -106,6 +109,10 @@ object! {
             with_default("known-weaknesses", "[]", r#"["EL-05"]"#).of(ValueKind::List(0, &ValueKind::Weakness)),
         /// Limits on the work that the run may take.
         pub budget: Option<Budget> = optional("budget", r#"{ "events": 1000000 }"#),
+    } keys {
+        /// When the run ends. The default is `judged` for a scenario with a nemesis or without `until`, and otherwise
+        /// `until`.
+        RunEnd = optional(end::KEY, r#""judged""#),
     }
 }
 
@@ -159,6 +166,7 @@ impl Scenario {
                 }
             }
         }
+        keys.extend(self.write_end());
         Json::Object(keys).print()
     }
 

@@ -4,7 +4,8 @@
 //! `healed`. Faults that kill or stop a process or make a clock jump leave a permanent state: they count as ended as
 //! soon as their effect is reported, at the same instant. Commands of an administrator count as disturbances too,
 //! as do stalls. A node that announces an address at which it cannot be reached counts as an active fault.
-//! A node that loads its data after a start is a disturbance for as long as it loads.
+//! A node that loads its data after a start is a disturbance for as long as it loads. The runner leaves out the faults
+//! that do not concern the cluster, such as the pause of a client.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -16,6 +17,9 @@ use rcsim_observe::reason::{
 use rcsim_observe::{Event, NodeView, Place, Process, Record, WorldView};
 
 use super::time_limits::{SECOND_NS, TimeLimits};
+
+/// A clock jump of at most one cron period starts no time limit again.
+pub(crate) const TINY_JUMP_MS: u64 = 100;
 
 /// A jump of a host's clock.
 #[derive(Clone, Copy, Debug)]
@@ -81,8 +85,8 @@ pub(crate) struct Disturbances {
     /// When the views of all nodes were last seen to be equal. Set by the checker that compares them.
     agreed_ns: Cell<Option<u64>>,
     jumps: LiteMap<Place, Jumps>,
-    /// Whether a node announces an address that does not lead to it.
-    is_misaddressed: bool,
+    /// A node that announces an address that does not lead to it.
+    misaddressed: Option<Place>,
     /// The nodes that load their data after a start, and accept no bus connections meanwhile (BT-3).
     loading: BTreeSet<Place>,
 }
@@ -110,10 +114,13 @@ impl Disturbances {
             }
             Event::Crashed | Event::PoweredOff | Event::Paused => self.settle_latest(at_ns),
             Event::ClockJumped { by_ms } => {
-                self.settle_latest(at_ns);
                 if let Some(place) = record.place {
                     self.jumps.entry(place).or_default().add(at_ns, by_ms);
                 }
+                if by_ms.unsigned_abs() <= TINY_JUMP_MS {
+                    return;
+                }
+                self.settle_latest(at_ns);
             }
             _ if is_disturbance(&record.event) => (),
             _ => return self.observe_decision(record),
@@ -159,12 +166,15 @@ impl Disturbances {
     /// Starts the time limits again if a node still loads its data. Unlike an active fault, this keeps the deadlines, so
     /// that the run continues until the recovery has been judged.
     pub(crate) fn note_unfinished_loads(&mut self, world: &dyn WorldView) {
-        let is_loading = |place: &Place| {
-            world.process(*place) == Process::Running && world.node(*place).is_some_and(NodeView::is_loading)
-        };
-        if self.loading.iter().any(is_loading) {
+        if self.loading_node(world).is_some() {
             self.note_disturbance(world.now_ns());
         }
+    }
+
+    fn loading_node(&self, world: &dyn WorldView) -> Option<Place> {
+        self.loading.iter().copied().find(|place| {
+            world.process(*place) == Process::Running && world.node(*place).is_some_and(NodeView::is_loading)
+        })
     }
 
     /// Notes that messages which a fault has delayed arrive until this time.
@@ -173,17 +183,28 @@ impl Disturbances {
         self.note_disturbance(until_ns);
     }
 
-    /// Notes whether any node announces an address that does not lead to it.
-    pub(crate) fn set_misaddressed(&mut self, is_misaddressed: bool, at_ns: u64) {
-        if std::mem::replace(&mut self.is_misaddressed, is_misaddressed) && !is_misaddressed {
+    /// Notes a node that announces an address that does not lead to it, or that there is none.
+    pub(crate) fn set_misaddressed(&mut self, place: Option<Place>, at_ns: u64) {
+        if std::mem::replace(&mut self.misaddressed, place).is_some() && place.is_none() {
             self.mended_ns = at_ns;
             self.note_disturbance(at_ns);
         }
     }
 
+    /// Why the time limits do not run, as a clause for users; `None` if they do.
+    pub(crate) fn obstacle(&self, world: &dyn WorldView) -> Option<String> {
+        if !self.open.is_empty() {
+            return Some("a fault or a program was still active at the end".to_owned());
+        }
+        let misaddressed =
+            self.misaddressed.map(|place| (place, "announced an address that does not lead to it"));
+        let loading = || Some((self.loading_node(world)?, "was still loading its data at the end"));
+        misaddressed.or_else(loading).map(|(place, what)| format!("{} {what}", world.place_name(place)))
+    }
+
     /// Whether no fault is active.
     pub(crate) fn is_quiet(&self) -> bool {
-        self.open.is_empty() && !self.is_misaddressed
+        self.open.is_empty() && self.misaddressed.is_none()
     }
 
     /// The end of the last fault that had a duration, in ns.

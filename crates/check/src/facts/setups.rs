@@ -92,7 +92,8 @@ impl Setups {
         if before.is_some() && setup.is_some() {
             disturbances.note_disturbance(world.now_ns());
         }
-        disturbances.set_misaddressed(self.nodes.values().any(|node| node.is_misaddressed), world.now_ns());
+        let misaddressed = self.nodes.iter().find(|(_, node)| node.is_misaddressed);
+        disturbances.set_misaddressed(misaddressed.map(|(place, _)| *place), world.now_ns());
     }
 }
 

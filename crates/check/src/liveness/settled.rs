@@ -1,15 +1,17 @@
 //! Invariants about the state that the cluster must reach after the last fault.
 
 use rcsim_observe::Record;
+use rcsim_protocol::{Slot, SlotSet};
 
 use crate::catalogue::InvariantInfo;
 use crate::facts::Facts;
 use crate::invariant::Invariant;
 use crate::liveness::once::{Once, convergence_bound, settling};
 use crate::scene::Scene;
-use crate::violation::Findings;
+use crate::violation::{Findings, Violation};
 
-/// An invariant that is judged once in each quiet period, when the cluster has had time to settle.
+/// An invariant that is judged in each quiet period when the cluster has had time to settle, and again at the end of
+/// a long run.
 pub(crate) trait SettledState: Clone + Default + Send + 'static {
     fn description(&self) -> &'static InvariantInfo;
 
@@ -39,6 +41,31 @@ pub(crate) trait SettledState: Clone + Default + Send + 'static {
 pub(crate) struct WhenSettled<T> {
     state: T,
     once: Once,
+    /// When the invariant was last judged, in ns, if it held then.
+    held_ns: Option<u64>,
+}
+
+/// Passes reports on, and notes whether there were any.
+struct Watched<'a> {
+    findings: &'a mut dyn Findings,
+    has_held: bool,
+}
+
+impl Findings for Watched<'_> {
+    fn report(&mut self, scene: Scene<'_>, violation: Violation) {
+        self.has_held = false;
+        self.findings.report(scene, violation);
+    }
+
+    fn report_slots(&mut self, scene: Scene<'_>, slots: SlotSet, violation: &dyn Fn(Slot) -> Violation) {
+        self.has_held &= slots.is_empty();
+        self.findings.report_slots(scene, slots, violation);
+    }
+
+    fn not_judged(&mut self, invariant: &'static InvariantInfo, reason: String) {
+        self.has_held = false;
+        self.findings.not_judged(invariant, reason);
+    }
 }
 
 impl<T: SettledState> Invariant for WhenSettled<T> {
@@ -62,6 +89,18 @@ impl<T: SettledState> Invariant for WhenSettled<T> {
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         if self.once.close_or_extend(settling(scene.facts), scene.now_ns, self.state.extension_ns(scene)) {
+            let mut watched = Watched { findings, has_held: true };
+            self.state.judge(scene, &mut watched);
+            self.held_ns = watched.has_held.then_some(scene.now_ns);
+        }
+    }
+
+    /// A settled state must last, so it is checked again at the end of a quiet period that has lasted twice as long.
+    fn finish(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
+        let facts = scene.facts;
+        let is_old = self.held_ns.is_some_and(|held_ns| held_ns + self.state.bound_ns(facts) <= scene.now_ns);
+        let is_settled = facts.disturbances.is_quiet() && !self.is_unjudged(facts);
+        if is_old && is_settled && self.state.extension_ns(scene).is_none() {
             self.state.judge(scene, findings);
         }
     }

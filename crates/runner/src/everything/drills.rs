@@ -27,7 +27,7 @@ mod restarts;
 mod slots;
 mod steps;
 
-use rcsim_scenario::{Action, Distribution, ProcessSpec, Scenario, Span, Target};
+use rcsim_scenario::{Distribution, ProcessSpec, Scenario, Span};
 
 use super::dice::{Dice, ms};
 use super::script::Script;
@@ -187,6 +187,5 @@ pub(super) fn run(script: &mut Script<'_, '_>, drills: &[Drill]) {
     script.label = Some("compare_views");
     comparison::compare_views(script, &model);
     script.label = None;
-    // The run is long enough for every wait to reach its limit. Dead nodes cost nothing for the rest of that time.
-    script.add(Action::Crash(Target::All));
+    script.end_with_timeline();
 }

@@ -1,7 +1,8 @@
 //! The timeline under construction: when the next entry acts, how long faults last, and which nodes they hit.
 
 use rcsim_scenario::{
-    Action, Awaited, Entry, Expectation, ReplyPattern, RestartChange, Rollout, Scenario, Span, Target, When,
+    Action, Awaited, Entry, Expectation, ReplyPattern, RestartChange, Rollout, RunEnd, Scenario, Span,
+    Target, When,
 };
 
 use super::actions::{cli, command, event, host, list, pause, restart};
@@ -289,6 +290,12 @@ impl<'a, 'd> Script<'a, 'd> {
     pub(super) fn peer_of(&mut self, node: &str) -> String {
         let names = (1..=self.setup.members()).map(|number| format!("n{number}"));
         self.dice.pick(&names.filter(|name| name != node).collect::<Vec<_>>())
+    }
+
+    /// Ends the timeline here. Its `until` lets every wait reach its limit, which a correct cluster never needs.
+    pub(super) fn end_with_timeline(&mut self) {
+        self.mark();
+        self.scenario.set_end(RunEnd::Timeline);
     }
 
     /// Returns the scenario. Its clients stop soon after the last fault: they cost more than the nodes do, and show

@@ -6,12 +6,12 @@ use rcsim_check::{history, stale_reads};
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::summary::{Summary, Verdict};
-use rcsim_observe::{Event, Judgement, Operation, Record};
+use rcsim_observe::{ClientFailure, Event, Judgement, Operation, Record};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Scenario};
 use rcsim_world::World;
 
-use super::{JudgedRun, Period};
+use super::JudgedRun;
 use crate::clients::{availability, totals};
 use crate::expectations::{ExpectationResults, Expectations, RunEnd};
 use crate::failovers::Failovers;
@@ -34,8 +34,7 @@ impl JudgedRun {
     pub fn finish(&mut self) -> Summary {
         let collected = Collected {
             expectations: self.expectations.take(),
-            period: self.period.take(),
-            is_nemesis_idle: self.is_nemesis_idle,
+            client_failures: self.last_client_failures.take(),
             failovers: take(&mut self.failovers),
             records: take(&mut self.records),
             operations: take(&mut self.operations),
@@ -50,8 +49,7 @@ impl JudgedRun {
     pub fn summary(&self) -> Summary {
         let collected = Collected {
             expectations: self.expectations.clone(),
-            period: self.period.clone(),
-            is_nemesis_idle: self.is_nemesis_idle,
+            client_failures: self.last_client_failures.clone(),
             failovers: self.failovers.clone(),
             records: self.records.clone(),
             operations: self.operations.clone(),
@@ -63,8 +61,7 @@ impl JudgedRun {
 /// The parts of a run that its summary consumes.
 struct Collected {
     expectations: Option<Expectations>,
-    period: Option<Period>,
-    is_nemesis_idle: bool,
+    client_failures: Option<Vec<ClientFailure>>,
     failovers: Failovers,
     records: Vec<Record>,
     operations: Vec<Operation>,
@@ -78,16 +75,14 @@ impl Collected {
         options: &Options,
         judge: &mut Judge,
     ) -> (Summary, Vec<Unjudged>) {
-        let Collected { expectations, period, is_nemesis_idle, failovers, mut records, operations } = self;
+        let Collected { expectations, client_failures, failovers, mut records, operations } = self;
         let (now_ns, world) = (engine.now().0, engine.world());
         let (scenario, view) = (world.scenario(), world.at(now_ns));
         let mut findings = judge.finish(&operations, &view);
         let (losses, ending, evictions) = (judge.losses(), judge.ending(&view), judge.ledger().evictions());
-        let Period { mut faults, client_failures } = period.unwrap_or_else(|| Period {
-            faults: world.ledgers(),
-            client_failures: world.client_failures(now_ns),
-        });
-        faults.extend(is_nemesis_idle.then(crate::nemesis::idle_ledger));
+        let client_failures = client_failures.unwrap_or_else(|| world.client_failures(now_ns));
+        let mut faults = world.ledgers();
+        faults.extend(scenario.nemesis.is_some().then(crate::nemesis::idle_ledger));
         let stale = stale_reads(&operations, &losses, evictions);
         let unfinished = world.unfinished_operations(now_ns);
         let consistency = (options.history || expects_linearizability(scenario))

@@ -2,7 +2,7 @@
 
 /// Declares a struct that stands in the format as an object; the text behind `=` is its name in messages and in the
 /// documentation. After `where` it says how its keys depend on each other. Fields under `also` have no key, and are read
-/// and written by hand.
+/// and written by hand. So are the keys under `keys`, which have no field: a released struct cannot get one.
 macro_rules! object {
     (
         $(#[doc = $about:literal])+
@@ -11,6 +11,7 @@ macro_rules! object {
             $($(#[doc = $doc:literal])* $shown:vis $field:ident: $type:ty = $key:expr,)+
         }
         $(also { $($(#[doc = $more_doc:literal])+ pub $more:ident: $more_type:ty,)+ })?
+        $(keys { $($(#[doc = $loose_doc:literal])+ $loose_type:ty = $loose_key:expr,)+ })?
     ) => {
         $(#[doc = $about])+
         $(#[derive($($derived),+)])?
@@ -24,7 +25,10 @@ macro_rules! object {
             pub(crate) const OBJECT: $crate::table::ObjectSpec = $crate::table::ObjectSpec {
                 name: $title,
                 doc: $crate::keys::sentence(concat!($($about),+)),
-                keys: &[$($key.key(concat!($($doc),*), <$type as $crate::keys::KeyValue>::KIND)),+],
+                keys: &[
+                    $($key.key(concat!($($doc),*), <$type as $crate::keys::KeyValue>::KIND),)+
+                    $($($loose_key.key(concat!($($loose_doc),+), <$loose_type as $crate::keys::KeyValue>::KIND),)+)?
+                ],
                 rules: &[$($($rule),+)?],
             };
 

@@ -49,6 +49,8 @@ object! {
     } also {
         /// The further changes that `restart` entries make, by the id of the entry.
         pub restart_changes: BTreeMap<String, RestartChange>,
+        /// The scenario's key `end`, for which the released [`Scenario`](super::Scenario) has no field.
+        pub end: Option<super::RunEnd>,
     }
 }
 

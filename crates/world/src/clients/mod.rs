@@ -22,6 +22,8 @@ use failures::ClientFailures;
 pub(crate) struct Clients {
     hosts: Vec<ClientHost>,
     failures: ClientFailures,
+    /// Whether they have stopped for good. Their connections stay open.
+    is_stopped: bool,
 }
 
 /// A host that runs one client.
@@ -87,6 +89,11 @@ impl Clients {
     /// Stops a client, as SIGSTOP does. Returns `false` if the client was already paused.
     pub(crate) fn pause(&mut self, client: ClientIx) -> bool {
         !std::mem::replace(&mut self.hosts[client.0 as usize].is_paused, true)
+    }
+
+    /// Stops all clients for good. The outcome of the operations in flight stays unknown.
+    pub(crate) fn stop(&mut self) {
+        self.is_stopped = true;
     }
 
     /// Resumes a paused client, and passes it all input that arrived meanwhile.
@@ -155,6 +162,9 @@ impl Clients {
 
     fn pass_input(&mut self, client: ClientIx, input: ClientEvent, io: &mut Io, schedule: &mut Schedule) {
         let host = &mut self.hosts[client.0 as usize];
+        if self.is_stopped {
+            return;
+        }
         if host.is_paused {
             return host.inbox.push(input);
         }

@@ -38,6 +38,8 @@ pub(crate) struct Faults {
     console_command_count: u32,
     /// The generator of entry IDs; created when the first action is added during the run.
     entry_ids: Option<EntryIds>,
+    /// Whether the time for timeline entries is over.
+    refuses_entries: bool,
 }
 
 /// The things that a fault can hit: the cluster, the clients and the terminals.
@@ -73,6 +75,9 @@ enum Undo {
 impl Faults {
     /// Executes a timeline entry: starts its fault or its program, or sends its command.
     pub(crate) fn execute_entry(&mut self, run: EntryRun, cx: &mut FaultContext<'_>) {
+        if self.refuses_entries {
+            return;
+        }
         let cluster = &mut cx.cluster;
         cluster.triggers.on_entry_run(run, &cluster.io.scenario, cluster.schedule);
         cluster.record_entry_start(run.entry);
@@ -93,6 +98,11 @@ impl Faults {
         }
         self.active.insert(self.started.len());
         self.started.push(StartedFault { entry: run.entry, undo });
+    }
+
+    /// Lets no further timeline entry start.
+    pub(crate) fn refuse_entries(&mut self) {
+        self.refuses_entries = true;
     }
 
     /// Appends an action to the timeline with a new ID, such as `crash-2`, and executes it now. Returns its index.

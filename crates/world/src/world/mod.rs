@@ -255,6 +255,20 @@ impl World {
         faults.end_all_faults(&mut cx)
     }
 
+    /// Stops the clients for good, and lets no further timeline entry start. Running programs continue.
+    pub fn stop_timeline_and_clients(&mut self) {
+        self.faults.refuse_entries();
+        self.clients.stop();
+    }
+
+    /// Whether every timeline entry has started and ended. One that repeats never ends.
+    pub fn has_timeline_ended(&self) -> bool {
+        let mut entries = self.io.scenario.timeline.iter().enumerate().rev();
+        entries.all(|(index, entry)| {
+            self.ledger.has_ended(index) && !matches!(entry.when, rcsim_scenario::When::Every { .. })
+        })
+    }
+
     /// Whether any fault of the timeline is active.
     pub fn has_open_fault(&self) -> bool {
         self.faults.has_active_fault()
