@@ -217,9 +217,9 @@ fn every_drill_is_drawn() {
 fn drills_run_to_their_last_entry() {
     let scenario = template("{}");
     for seed in drill_seeds(&scenario, 30) {
-        let mut drawn = plan(&scenario, seed);
-        drawn.timeline.last_mut().expect("it has entries").must_fire = true;
-        assert_eq!(run(&drawn, &options(seed)).verdict, Verdict::Passed, "{seed}");
+        let drawn = plan(&scenario, seed);
+        // The run ends before its `until` only if all entries have ended.
+        assert!(run(&drawn, &options(seed)).sim_ns < drawn.until.as_nanos(), "{seed}");
     }
 }
 

@@ -91,12 +91,15 @@ impl Driver<'_> {
     /// Executes the run to its end, or to `until_ns`. Returns `false` if it is undecided.
     fn complete(&mut self, until_ns: Option<u64>) -> bool {
         let scenario = self.run.world().scenario();
-        let (end, period_ns) = (scenario.end(), until_ns.unwrap_or(scenario.until.as_nanos()));
+        let (end, period_ns) = match until_ns {
+            Some(until_ns) => (RunEnd::Until, until_ns),
+            None => (scenario.end(), scenario.until.as_nanos()),
+        };
         if self.run_period(period_ns, end).is_err() {
             return false;
         }
         let is_open = self.run.is_disturbed() || self.run.invariant_deadline_ns().is_some();
-        if !is_open || until_ns.is_some() || end == RunEnd::Until {
+        if !is_open || end == RunEnd::Until {
             return true;
         }
         // The budget is for the scenario. If the rest of it is too small, the invariants are reported as not judged.

@@ -1,1 +1,186 @@
-//! TRANSITION
+//! When a run ends, and what it says about the invariants that it did not judge.
+
+use rcsim_observe::Summary;
+use rcsim_observe::summary::Verdict;
+use rcsim_runner::{JudgedRun, Keep, Options};
+use rcsim_scenario::{RunEnd, Scenario};
+
+use super::{findings, run};
+
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// Without the safeguard `fail-ends`, the cluster stays down after the pause.
+const STAYS_DOWN: &str = r#"{
+    "name": "a master is paused",
+    "cluster": { "replicas": 0, "without": ["fail-ends"] },
+    "clients": [{ "name": "c1", "rate": "10/s" }],
+    "timeline": [{ "at": "5s", "pause": "n1", "for": "25s" }]
+}"#;
+
+const HEALTHY: &str = r#"{ "name": "healthy", "cluster": { "settings": { "cluster-node-timeout": "2s" } } }"#;
+
+fn parse(text: &str) -> Scenario {
+    rcsim_scenario::parse(text, "test", &rcsim_runner::vocabulary())
+        .unwrap_or_else(|errors| panic!("{errors}"))
+}
+
+fn why_unjudged<'a>(summary: &'a Summary, id: &str) -> Option<&'a str> {
+    summary.judgement().unjudged.iter().find(|it| it.id == id).map(|it| it.reason.as_str())
+}
+
+#[test]
+fn a_scenario_without_until_continues_until_its_recovery_is_judged() {
+    let summary = run(STAYS_DOWN, &[]);
+    assert_eq!(findings(&summary), ["L2", "L5"]);
+    assert_eq!(summary.judgement().unjudged, []);
+}
+
+#[test]
+fn a_run_that_its_author_ends_early_passes_and_says_what_it_did_not_judge() {
+    let by_option = Options { until_ns: Some(60 * SECOND_NS), ..Options::seeded(1) };
+    for mut summary in
+        [run(STAYS_DOWN, &[("until", "60s")]), rcsim_runner::run(&parse(STAYS_DOWN), &by_option)]
+    {
+        assert_eq!((summary.verdict, summary.sim_ns), (Verdict::Passed, 60 * SECOND_NS));
+        assert_eq!(why_unjudged(&summary, "L2"), Some("the run ended 16.7 s before its time limit"));
+        assert_eq!(why_unjudged(&summary, "S1"), None);
+        rcsim_runner::require_judged(&mut summary);
+        assert_eq!(summary.verdict, Verdict::Vacuous);
+    }
+}
+
+#[test]
+fn clients_and_expectations_keep_their_period() {
+    let expect = ("expect", r#"[{ "availability": { "at-least": "10%" } }, { "event": "promoted" }]"#);
+    let crash = ("timeline", r#"[{ "at": "59s", "crash": "n1" }]"#);
+    let keys = [("clients", r#"[{ "name": "c1", "rate": "10/s" }]"#), expect, crash];
+    let (long, short) = (run(HEALTHY, &keys), run(HEALTHY, &[&keys[..], &[("until", "60s")]].concat()));
+    assert_eq!((long.failovers.len(), long.ending.outages.len(), short.ending.outages.len()), (1, 0, 1));
+    assert_eq!(long.expectations, short.expectations);
+    assert_eq!((long.clients, long.availability), (short.clients, short.availability));
+    assert_eq!((long.client_failures, long.faults), (short.client_failures, short.faults));
+}
+
+#[test]
+fn no_timeline_entry_starts_after_the_period() {
+    let timeline = r#"[
+        { "at": "59s", "crash": "n1" },
+        { "when": { "event": "promoted" }, "crash": "it", "must-fire": false }
+    ]"#;
+    let summary = run(HEALTHY, &[("timeline", timeline)]);
+    assert_eq!((summary.faults[1].started_ns.len(), summary.ending.outages.len()), (0, 0));
+}
+
+#[test]
+fn an_entry_that_does_not_disturb_the_cluster_restarts_no_time_limit() {
+    for action in [
+        r#""pause": "c1", "for": "29s""#,
+        r#""pause": "c1""#,
+        r#""partition": [["c1"], ["*"]], "for": "29s""#,
+        r#""cut": { "from": "n1", "to": "c1" }, "for": "29s""#,
+        r#""clock": { "node": "n2", "jump": "+1ms" }"#,
+        r#""command": { "node": "n2", "argv": ["SET", "k", "v"] }"#,
+        r#""command": { "node": "n2", "argv": ["cluster", "nodes"] }"#,
+    ] {
+        let entry = format!(r#"{{ "at": "70s", {action}, "must-fire": false }}"#);
+        let summary = run(STAYS_DOWN, &[("timeline.+", &entry), ("until", "100s")]);
+        assert_eq!(findings(&summary), ["L2", "L5"], "{action}");
+    }
+}
+
+#[test]
+fn the_reason_names_what_kept_an_invariant_from_being_judged() {
+    let entry = |action: &str| format!(r#"[{{ "at": "59s", {action} }}]"#);
+    let wrong_address =
+        r#""command": { "node": "n4", "argv": ["CONFIG", "SET", "cluster-announce-ip", "192.0.2.1"] }"#;
+    let slow_start =
+        [("process.load-per-key", "1h"), ("cluster.settings.appendonly", "yes"), ("until", "60s")];
+    let reload = r#"[
+        { "at": "1s", "command": { "node": "n1", "argv": ["SET", "b", "1"] } },
+        { "at": "5s", "crash": "n1", "for": "1s" }
+    ]"#;
+    for (timeline, keys, reason) in [
+        (entry(wrong_address), &[][..], "n4 announced an address that does not lead to it"),
+        (entry(r#""script": "sleep 9999""#), &[], "a fault or a program was still active at the end"),
+        (reload.to_owned(), &slow_start, "n1 was still loading its data at the end"),
+    ] {
+        let summary = run(HEALTHY, &[keys, &[("timeline", &timeline)]].concat());
+        assert_eq!(why_unjudged(&summary, "L1"), Some(reason));
+    }
+}
+
+#[test]
+fn a_run_waits_for_a_program_that_soon_ends() {
+    let summary = run(HEALTHY, &[("timeline", r#"[{ "at": "59s", "script": "sleep 10" }]"#)]);
+    assert_eq!(summary.judgement().unjudged, []);
+}
+
+#[test]
+fn a_budget_that_covers_only_the_period_leaves_the_verdict_alone() {
+    let events = run(STAYS_DOWN, &[("until", "60s")]).events + 10;
+    let summary = run(STAYS_DOWN, &[("budget.events", &events.to_string())]);
+    assert_eq!(summary.verdict, Verdict::Passed);
+    assert!(why_unjudged(&summary, "L2").is_some_and(|why| why.starts_with("the event budget ran out")));
+}
+
+#[test]
+fn a_cluster_that_is_disturbed_for_ever_still_ends() {
+    let keys = [
+        ("cluster.replicas", "0"),
+        ("cluster.liveness-probe", r#"{ "every": "1s" }"#),
+        ("cluster.settings.appendonly", "yes"),
+        ("process.load-per-key", "10h"),
+        ("timeline", r#"[{ "at": "1s", "command": { "node": "n1", "argv": ["SET", "b", "1"] } }]"#),
+        ("timeline.+", r#"{ "at": "5s", "crash": "n1", "for": "1s" }"#),
+    ];
+    let summary = run(HEALTHY, &keys);
+    assert!((3_000..=3_660).contains(&(summary.sim_ns / SECOND_NS)), "{}", summary.sim_ns);
+    assert!(why_unjudged(&summary, "L2").is_some());
+}
+
+#[test]
+fn a_steered_run_says_what_it_has_not_judged_yet() {
+    let mut steered = JudgedRun::steered(&parse(STAYS_DOWN), 1, None);
+    steered.advance(10 * SECOND_NS, &mut (), &mut |_| false);
+    assert_eq!(
+        why_unjudged(&steered.summary(), "L2"),
+        Some("a fault or a program was still active at the end")
+    );
+    steered.advance(200 * SECOND_NS, &mut (), &mut |_| false);
+    assert_eq!(steered.finish().judgement().unjudged, []);
+}
+
+#[test]
+fn a_nemesis_that_draws_no_fault_is_inconclusive_and_so_is_its_plan() {
+    // No zone may fail while more than half of two zones stay up.
+    let text = r#"{
+        "name": "two zones",
+        "cluster": { "zones": 2 },
+        "nemesis": { "unit": "zone", "faults": { "power-off": 1, "partition": 1 } }
+    }"#;
+    for text in [text, &rcsim_runner::plan(&parse(text), 1).to_json()] {
+        let summary = run(text, &[]);
+        assert_eq!(summary.verdict, Verdict::Vacuous);
+        assert_eq!(summary.faults[0].id, rcsim_runner::nemesis::IDLE_ID);
+    }
+}
+
+#[test]
+fn generated_runs_are_judged_and_their_written_plans_replay_them() {
+    let everything = parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#);
+    let crashes = parse(r#"{ "name": "x", "nemesis": { "faults": { "crash": 1 } }, "until": "30s" }"#);
+    let mut drills = 0;
+    for (scenario, seed) in (1..=20).map(|seed| (&everything, seed)).chain([(&crashes, 1)]) {
+        let options = Options { keep: Keep::Nothing, ..Options::seeded(seed) };
+        let plan = parse(&rcsim_runner::plan(scenario, seed).to_json());
+        let summary = rcsim_runner::run(scenario, &options);
+        assert_eq!(rcsim_runner::run(&plan, &options).fingerprint, summary.fingerprint, "seed {seed}");
+        let is_too_short = |it: &rcsim_observe::Unjudged| it.reason.contains("time limit");
+        assert!(!summary.judgement().unjudged.iter().any(is_too_short), "seed {seed}");
+        if plan.end() == RunEnd::Timeline {
+            drills += 1;
+            assert!(summary.ending.outages.is_empty(), "the drills of seed {seed} leave a cluster to judge");
+        }
+    }
+    assert!(drills > 0);
+}

@@ -109,3 +109,18 @@ impl<T: SettledState> Invariant for WhenSettled<T> {
         self.once.is_open(settling(facts))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::{CheckBench, SECOND};
+
+    #[test]
+    fn a_state_that_breaks_long_after_it_was_judged_is_found_at_the_end() {
+        let mut bench = CheckBench::new(3, 3);
+        bench.advance(300 * SECOND);
+        bench.world.places[1].node.state_ok = false;
+        assert_eq!(bench.findings, []);
+        bench.finish();
+        assert!(bench.findings.iter().any(|finding| finding.id == "L2"), "{:?}", bench.findings);
+    }
+}
