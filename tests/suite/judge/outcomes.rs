@@ -19,6 +19,14 @@ const STAYS_DOWN: &str = r#"{
 
 const HEALTHY: &str = r#"{ "name": "healthy", "cluster": { "settings": { "cluster-node-timeout": "2s" } } }"#;
 
+/// n1 restarts, and needs ten hours to load its only key.
+const SLOW_START: [(&str, &str); 4] = [
+    ("cluster.settings.appendonly", "yes"),
+    ("process.load-per-key", "10h"),
+    ("timeline", r#"[{ "at": "1s", "command": { "node": "n1", "argv": ["SET", "b", "1"] } }]"#),
+    ("timeline.+", r#"{ "at": "5s", "crash": "n1", "for": "1s" }"#),
+];
+
 fn parse(text: &str) -> Scenario {
     rcsim_scenario::parse(text, "test", &rcsim_runner::vocabulary())
         .unwrap_or_else(|errors| panic!("{errors}"))
@@ -51,13 +59,13 @@ fn a_run_that_its_author_ends_early_passes_and_says_what_it_did_not_judge() {
 
 #[test]
 fn clients_and_expectations_keep_their_period() {
-    let expect = ("expect", r#"[{ "availability": { "at-least": "10%" } }, { "event": "promoted" }]"#);
+    let expect = ("expect", r#"[{ "availability": "1/10" }, { "event": "promoted" }]"#);
     let crash = ("timeline", r#"[{ "at": "59s", "crash": "n1" }]"#);
     let keys = [("clients", r#"[{ "name": "c1", "rate": "10/s" }]"#), expect, crash];
     let (long, short) = (run(HEALTHY, &keys), run(HEALTHY, &[&keys[..], &[("until", "60s")]].concat()));
     assert_eq!((long.failovers.len(), long.ending.outages.len(), short.ending.outages.len()), (1, 0, 1));
     assert_eq!(long.expectations, short.expectations);
-    assert_eq!((long.clients, long.availability), (short.clients, short.availability));
+    assert_eq!((long.clients.ok, long.availability), (short.clients.ok, short.availability));
     assert_eq!((long.client_failures, long.faults), (short.client_failures, short.faults));
 }
 
@@ -84,34 +92,28 @@ fn an_entry_that_does_not_disturb_the_cluster_restarts_no_time_limit() {
     ] {
         let entry = format!(r#"{{ "at": "70s", {action}, "must-fire": false }}"#);
         let summary = run(STAYS_DOWN, &[("timeline.+", &entry), ("until", "100s")]);
-        assert_eq!(findings(&summary), ["L2", "L5"], "{action}");
+        assert_eq!(summary.verdict, Verdict::Liveness, "{action}");
+        assert_eq!(summary.judgement().unjudged, [], "{action}");
     }
 }
 
 #[test]
 fn the_reason_names_what_kept_an_invariant_from_being_judged() {
-    let entry = |action: &str| format!(r#"[{{ "at": "59s", {action} }}]"#);
-    let wrong_address =
-        r#""command": { "node": "n4", "argv": ["CONFIG", "SET", "cluster-announce-ip", "192.0.2.1"] }"#;
-    let slow_start =
-        [("process.load-per-key", "1h"), ("cluster.settings.appendonly", "yes"), ("until", "60s")];
-    let reload = r#"[
-        { "at": "1s", "command": { "node": "n1", "argv": ["SET", "b", "1"] } },
-        { "at": "5s", "crash": "n1", "for": "1s" }
-    ]"#;
-    for (timeline, keys, reason) in [
-        (entry(wrong_address), &[][..], "n4 announced an address that does not lead to it"),
-        (entry(r#""script": "sleep 9999""#), &[], "a fault or a program was still active at the end"),
-        (reload.to_owned(), &slow_start, "n1 was still loading its data at the end"),
+    for (action, reason) in [
+        (r#""sh": "sleep 9999""#, "a fault or a program was still active at the end"),
+        (
+            r#""command": { "node": "n4", "argv": ["CONFIG", "SET", "cluster-announce-ip", "192.0.2.1"] }"#,
+            "n4 announced an address that does not lead to it",
+        ),
     ] {
-        let summary = run(HEALTHY, &[keys, &[("timeline", &timeline)]].concat());
+        let summary = run(HEALTHY, &[("timeline", &format!(r#"[{{ "at": "59s", {action} }}]"#))]);
         assert_eq!(why_unjudged(&summary, "L1"), Some(reason));
     }
 }
 
 #[test]
 fn a_run_waits_for_a_program_that_soon_ends() {
-    let summary = run(HEALTHY, &[("timeline", r#"[{ "at": "59s", "script": "sleep 10" }]"#)]);
+    let summary = run(HEALTHY, &[("timeline", r#"[{ "at": "59s", "sh": "sleep 10" }]"#)]);
     assert_eq!(summary.judgement().unjudged, []);
 }
 
@@ -124,28 +126,24 @@ fn a_budget_that_covers_only_the_period_leaves_the_verdict_alone() {
 }
 
 #[test]
-fn a_cluster_that_is_disturbed_for_ever_still_ends() {
-    let keys = [
-        ("cluster.replicas", "0"),
-        ("cluster.liveness-probe", r#"{ "every": "1s" }"#),
-        ("cluster.settings.appendonly", "yes"),
-        ("process.load-per-key", "10h"),
-        ("timeline", r#"[{ "at": "1s", "command": { "node": "n1", "argv": ["SET", "b", "1"] } }]"#),
-        ("timeline.+", r#"{ "at": "5s", "crash": "n1", "for": "1s" }"#),
-    ];
-    let summary = run(HEALTHY, &keys);
-    assert!((3_000..=3_660).contains(&(summary.sim_ns / SECOND_NS)), "{}", summary.sim_ns);
-    assert!(why_unjudged(&summary, "L2").is_some());
+fn a_cluster_whose_nodes_are_restarted_for_ever_is_judged_between_two_restarts() {
+    let probe = ("cluster.liveness-probe", r#"{ "every": "1s", "check": "cluster-ok" }"#);
+    let crash = ("timeline", r#"[{ "at": "5s", "crash": "n1" }]"#);
+    assert_eq!(run(HEALTHY, &[("cluster.replicas", "0"), probe, crash]).judgement().unjudged, []);
+}
+
+#[test]
+fn a_run_waits_an_hour_at_most() {
+    let summary = run(HEALTHY, &[&SLOW_START[..], &[("cluster.replicas", "0")]].concat());
+    assert!((3_600..=3_660).contains(&(summary.sim_ns / SECOND_NS)), "{}", summary.sim_ns);
+    assert_eq!(why_unjudged(&summary, "L1"), Some("n1 was still loading its data at the end"));
 }
 
 #[test]
 fn a_steered_run_says_what_it_has_not_judged_yet() {
     let mut steered = JudgedRun::steered(&parse(STAYS_DOWN), 1, None);
-    steered.advance(10 * SECOND_NS, &mut (), &mut |_| false);
-    assert_eq!(
-        why_unjudged(&steered.summary(), "L2"),
-        Some("a fault or a program was still active at the end")
-    );
+    steered.advance(60 * SECOND_NS, &mut (), &mut |_| false);
+    assert_eq!(why_unjudged(&steered.summary(), "L2"), Some("the run ended 16.7 s before its time limit"));
     steered.advance(200 * SECOND_NS, &mut (), &mut |_| false);
     assert_eq!(steered.finish().judgement().unjudged, []);
 }
