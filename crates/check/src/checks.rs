@@ -143,9 +143,8 @@ impl Checks {
         }
         let open = |invariant: &dyn Invariant| {
             let id = invariant.description().id;
-            let mark_end_ns = self.attributor.waits_until_ns(id);
-            let due_ns = invariant.due_ns(&self.facts).max(mark_end_ns);
-            (invariant.is_unjudged(&self.facts) || mark_end_ns.is_some()).then_some((id, due_ns))
+            let due_ns = invariant.due_ns(&self.facts).max(self.attributor.waits_until_ns(id));
+            (due_ns.is_some() || invariant.is_unjudged(&self.facts)).then_some((id, due_ns))
         };
         self.open = self.invariants.iter().map(Box::as_ref).filter_map(open).collect();
         self.attributor.finish(scene);
