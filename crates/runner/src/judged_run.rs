@@ -7,10 +7,11 @@
 //! If an event and a deadline have the same time, an invariant is judged after the event, and an expectation before it:
 //! a fault that begins at the end of a time limit must not count against that limit.
 
+mod period;
 mod summary;
 
 use rcsim_engine::{Engine, Nanos, Schedule};
-use rcsim_observe::{Finding, MissingWrite, Observer, Operation, Record, Unjudged};
+use rcsim_observe::{ClientFailure, Finding, MissingWrite, Observer, Operation, Record, Unjudged};
 use rcsim_scenario::{Pacing, Scenario};
 use rcsim_world::{CommandResult, ServerError, Servers, World, WorldEvent, start_with_servers};
 
@@ -31,6 +32,8 @@ pub struct JudgedRun {
     expectations: Option<Expectations>,
     /// The expectations that a server binary made impossible to judge; known at the end of the run.
     unjudged_expectations: Vec<Unjudged>,
+    /// The failures of the clients at the moment when they were stopped. Later their operations would count as overdue.
+    last_client_failures: Option<Vec<ClientFailure>>,
     failovers: Failovers,
     records: Vec<Record>,
     story: StoryFilter,
@@ -97,6 +100,7 @@ impl JudgedRun {
             options,
             expectations: None,
             unjudged_expectations: Vec::new(),
+            last_client_failures: None,
             failovers: Failovers::default(),
             records: Vec::new(),
             story: StoryFilter::default(),
@@ -229,6 +233,22 @@ impl JudgedRun {
         self.judge.next_deadline_ns()
     }
 
+    /// Whether all timeline entries have ended, and no expectation waits for its time limit.
+    pub(crate) fn has_timeline_ended(&self) -> bool {
+        self.world().has_timeline_ended()
+            && self.expectations.as_ref().and_then(Expectations::next_deadline_ns).is_none()
+    }
+
+    /// Whether a fault, a program or a wrong address keeps the time limits of the invariants from running.
+    pub(crate) fn is_disturbed(&self) -> bool {
+        self.judge.is_disturbed()
+    }
+
+    /// Notes that the run ends now because its budget is used up or it was interrupted. `cause` is a clause for users.
+    pub(crate) fn note_abort(&mut self, cause: &'static str) {
+        self.judge.note_abort(cause);
+    }
+
     /// Lets the checkers read the present state and handle the deadlines that are due.
     pub(crate) fn judge_now(&mut self) {
         let now_ns = self.now_ns();
@@ -308,7 +328,7 @@ impl JudgedRun {
             while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {
                 self.judge.ledger_mut().note_write(write, &view);
             }
-            self.judge.observe(&records, index, &self.operations, &view);
+            self.judge.observe(&records, index, &world.scenario().timeline, &self.operations, &view);
             self.failovers.observe(record, &view);
             if let Some(expectations) = &mut self.expectations {
                 expectations.observe(record, world);

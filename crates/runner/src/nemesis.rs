@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_engine::{Stream, Streams};
+use rcsim_observe::summary::FaultLedger;
 use rcsim_scenario::{
     Action, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Scenario, Span, Target, When,
 };
@@ -16,10 +17,14 @@ use crate::random_fault::FaultGenerator;
 /// The ids of the nemesis' timeline entries begin with this text.
 pub const ID_PREFIX: &str = "nemesis-";
 
+/// The id and the kind of the last element of `Summary::faults`, if the nemesis drew no fault.
+pub const IDLE_ID: &str = "nemesis";
+
 /// Shorter faults are not worth adding.
 const SHORTEST_FAULT_NS: u64 = 1_000_000;
 
-/// Returns the scenario with the faults of its nemesis in the timeline; a scenario without a nemesis is unchanged.
+/// Returns the scenario with the faults of its nemesis in the timeline; a scenario without a nemesis is unchanged. A
+/// nemesis that draws no fault stays in the scenario, so that the plan is as inconclusive as the original.
 pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     if scenario.draws_everything() {
         return draw_everything(scenario, &mut Streams::new(seed).stream("everything", &[]));
@@ -47,6 +52,8 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     if let Some(zones) = &zones {
         entries.iter_mut().for_each(|entry| replace_zones_by_nodes(&mut entry.action, zones));
     }
+    planned.nemesis = entries.is_empty().then(|| nemesis.clone());
+    planned.set_end(scenario.end());
     planned.timeline.extend(entries);
     for name in &nodes {
         let version = generator.pick_version(&mut streams.stream("nemesis-version", &[name]));
@@ -58,6 +65,19 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
         }
     }
     planned
+}
+
+/// The ledger of a nemesis that drew no fault. Like a fault that never started, it makes the run inconclusive.
+pub(crate) fn idle_ledger() -> FaultLedger {
+    FaultLedger {
+        id: IDLE_ID.to_owned(),
+        kind: IDLE_ID.to_owned(),
+        targets: Vec::new(),
+        says: None,
+        started_ns: Vec::new(),
+        must_fire: true,
+        effect: BTreeMap::new(),
+    }
 }
 
 fn may_hit(nemesis: &Nemesis, node: &str) -> bool {

@@ -6,7 +6,7 @@ use rcsim_check::{history, stale_reads};
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::summary::{Summary, Verdict};
-use rcsim_observe::{Event, Judgement, Operation, Record};
+use rcsim_observe::{ClientFailure, Event, Judgement, Operation, Record};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Scenario};
 use rcsim_world::World;
@@ -34,6 +34,7 @@ impl JudgedRun {
     pub fn finish(&mut self) -> Summary {
         let collected = Collected {
             expectations: self.expectations.take(),
+            client_failures: self.last_client_failures.take(),
             failovers: take(&mut self.failovers),
             records: take(&mut self.records),
             operations: take(&mut self.operations),
@@ -48,6 +49,7 @@ impl JudgedRun {
     pub fn summary(&self) -> Summary {
         let collected = Collected {
             expectations: self.expectations.clone(),
+            client_failures: self.last_client_failures.clone(),
             failovers: self.failovers.clone(),
             records: self.records.clone(),
             operations: self.operations.clone(),
@@ -59,6 +61,7 @@ impl JudgedRun {
 /// The parts of a run that its summary consumes.
 struct Collected {
     expectations: Option<Expectations>,
+    client_failures: Option<Vec<ClientFailure>>,
     failovers: Failovers,
     records: Vec<Record>,
     operations: Vec<Operation>,
@@ -72,12 +75,14 @@ impl Collected {
         options: &Options,
         judge: &mut Judge,
     ) -> (Summary, Vec<Unjudged>) {
-        let Collected { expectations, failovers, mut records, operations } = self;
+        let Collected { expectations, client_failures, failovers, mut records, operations } = self;
         let (now_ns, world) = (engine.now().0, engine.world());
         let (scenario, view) = (world.scenario(), world.at(now_ns));
         let mut findings = judge.finish(&operations, &view);
         let (losses, ending, evictions) = (judge.losses(), judge.ending(&view), judge.ledger().evictions());
-        let (faults, client_failures) = (world.ledgers(), world.client_failures(now_ns));
+        let client_failures = client_failures.unwrap_or_else(|| world.client_failures(now_ns));
+        let mut faults = world.ledgers();
+        faults.extend(scenario.nemesis.is_some().then(crate::nemesis::idle_ledger));
         let stale = stale_reads(&operations, &losses, evictions);
         let unfinished = world.unfinished_operations(now_ns);
         let consistency = (options.history || expects_linearizability(scenario))
@@ -111,7 +116,7 @@ impl Collected {
             findings.shared_sort_by_key(|finding| finding.at_ns);
         }
 
-        let judgement = Judgement::new(judge.unjudged_invariants(&view), judge.attributions().to_vec());
+        let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec());
         records.push(Record {
             at_ns: now_ns,
             place: None,
@@ -149,6 +154,6 @@ impl Collected {
     }
 }
 
-fn expects_linearizability(scenario: &Scenario) -> bool {
+pub(super) fn expects_linearizability(scenario: &Scenario) -> bool {
     scenario.expect.iter().any(|expectation| matches!(expectation, Expectation::Linearizable(_)))
 }
