@@ -262,6 +262,9 @@ pub(crate) struct RunArguments {
     /// Run twice, and check that both runs are identical
     #[arg(long)]
     pub(crate) twice: bool,
+    /// Make the run inconclusive (exit code 5) if an invariant was not judged
+    #[arg(long)]
+    pub(crate) require_judged: bool,
     /// Whether known bugs of real servers fail the run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,

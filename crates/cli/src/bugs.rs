@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 
 use crate::arguments::{BugsArguments, TableFormat};
 use crate::exit::{CommandError, Exit};
-use crate::library;
 use crate::terminal::Terminal;
+use crate::{evidence, library};
 
 const LEGEND: &str =
     "these IDs name bugs, not rules; the second column says whether Redis 7.0.15 has the bug";
@@ -96,8 +96,8 @@ pub(crate) fn explain(bug: &Bug) -> String {
     line("Fix:", bug.cured);
     line("Upstream:", if bug.upstream.is_empty() { "none is known" } else { bug.upstream });
     line("Can violate:", &list(bug.breaks));
-    if let Some(conditions) = rcsim_runner::conditions(bug.id) {
-        line("Recognised if:", &conditions.to_string());
+    for (index, clause) in evidence::of_weakness(bug.id).iter().enumerate() {
+        line(if index == 0 { "Recognised if:" } else { "Or if:" }, clause);
     }
     match bug.shown {
         Demonstration::By(scenario) => {
@@ -134,7 +134,7 @@ fn object(bug: &Bug) -> Value {
         "breaks": bug.breaks,
         "scenario": scenario,
         "finds": bug.finds,
-        "covers-if": rcsim_runner::conditions(bug.id).map(ToString::to_string),
+        "covers-if": Some(evidence::of_weakness(bug.id).join("; or ")).filter(|text| !text.is_empty()),
         "not-shown": why,
         "story": story(bug),
         "versions": by_version::presence_object(bug),

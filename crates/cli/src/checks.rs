@@ -39,6 +39,11 @@ pub(crate) fn of_run(
     Check { name, file, failure, warning, ..Check::default() }
 }
 
+/// Invariants that were not judged, with the reason.
+pub(crate) fn skipped(name: String, file: Option<String>, why: String) -> Check {
+    Check { name, file, skipped: Some(why), ..Check::default() }
+}
+
 /// The findings of a sweep, and how it ended if that is another failure.
 pub(crate) fn of_sweep(
     (description, swept): (&SweepDefinition, &Swept),

@@ -38,6 +38,7 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
         // The faults of a nemesis become entries, so that each run is a complete scenario.
         scenario: rcsim_runner::plan(&Scenario { seed: Some(seed), ..scenario }, seed),
         known_weaknesses: arguments.known_weaknesses.into(),
+        requires_judged: arguments.require_judged,
         runs: arguments.runs,
         depth: arguments.depth,
     };
@@ -71,7 +72,7 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
             let gravest = searched.gravest;
             let verdict = (gravest.exit_code() != 0).then(|| gravest.name());
             let report = searched.human(&name, &command, &Plain);
-            let check = checks::of_run("every order".to_owned(), source.file(), verdict, false, &report);
+            let check = checks::of_run("every order".to_owned(), source.file(), verdict, searched.unjudged.is_some(), &report);
             let is_junit = arguments.format == ExploreFormat::Junit;
             terminal.exact(&checks::written(is_junit, &name, &[check]))?;
         }

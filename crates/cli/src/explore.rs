@@ -113,6 +113,7 @@ fn prepare(
         shard: arguments.shard,
         method: if arguments.swarm { Method::Swarm } else { Method::Plain },
         known_weaknesses: arguments.known_weaknesses.into(),
+        requires_judged: arguments.require_judged,
         binaries: binaries.records(),
     };
     // Check this before the folder is created.
@@ -168,6 +169,7 @@ fn check_same_sweep(
         (stored.shard != given.shard, "--shard"),
         (stored.method != given.method, "--swarm or --guided"),
         (stored.known_weaknesses != given.known_weaknesses, "--known-weaknesses"),
+        (stored.requires_judged != given.requires_judged, "--require-judged"),
     ];
     let different: Vec<&str> = parts.iter().filter(|(differs, _)| *differs).map(|(_, name)| *name).collect();
     if different.is_empty() {
@@ -229,8 +231,10 @@ fn print(
         }
         ExploreFormat::Junit | ExploreFormat::Github => {
             let report = human::human(description, swept, &about, None, &Plain);
-            let checks = checks::of_sweep((description, swept), &command, file, &report);
+            let mut checks = checks::of_sweep((description, swept), &command, file.clone(), &report);
             let is_junit = format == ExploreFormat::Junit;
+            let unjudged = swept.tally.judgements.unjudged().into_iter();
+            checks.extend(unjudged.map(|(ids, runs)| checks::skipped(ids, file.clone(), format!("not judged {runs}"))));
             terminal.exact(&checks::written(is_junit, &description.scenario.name, &checks))
         }
     }

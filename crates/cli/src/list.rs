@@ -8,7 +8,7 @@ use rcsim_scenario::{ActionKind, action_aliases};
 use crate::arguments::{Catalogue, ListArguments};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
-use crate::{faults, library};
+use crate::{evidence, faults, library};
 
 /// One line of a list, with its details.
 pub(crate) struct ListEntry {
@@ -122,15 +122,16 @@ fn invariants() -> Vec<ListEntry> {
     let entry = |invariant: &rcsim_runner::InvariantInfo| {
         let sentence = format!("{}: {}", invariant.name, invariant.sentence);
         let none_or = |list: &[&str]| if list.is_empty() { "none".to_owned() } else { list.join(", ") };
-        let weaknesses: Vec<String> = invariant.weaknesses.iter().map(|id| format!("W-{id}")).collect();
+        let weaknesses: Vec<String> = evidence::weaknesses(invariant.id).iter().map(|id| format!("W-{id}")).collect();
         let weaknesses: Vec<&str> = weaknesses.iter().map(String::as_str).collect();
         let more = format!(
             "Kind:             {}\nCost of checking: grows with {}\nBased on rules:   {}\nKnown weaknesses: {}\n\
-             More:             docs/invariants.md#{}",
+             Exemptions:       {}\nMore:             docs/invariants.md#{}",
             invariant.kind.name(),
             invariant.cost.sentence(),
             none_or(invariant.rules),
             none_or(&weaknesses),
+            none_or(&evidence::exemptions(Some(invariant.id))),
             invariant.id
         );
         ListEntry { id: invariant.id.to_owned(), sentence, more }

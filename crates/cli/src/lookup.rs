@@ -11,7 +11,7 @@ use rcsim_scenario::{CODES, action_word, nearest};
 use crate::arguments::{Catalogue, LookupArguments};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
-use crate::{bugs, list, rules};
+use crate::{bugs, evidence, list, rules};
 
 const KINDS: &str = "\
 rcsim lookup CODE explains any of these, in upper or lower case:
@@ -26,6 +26,7 @@ rcsim lookup CODE explains any of these, in upper or lower case:
   partition             a fault or another action of a timeline          rcsim list faults
   cluster-node-timeout  a setting of redis.conf                          rcsim list settings
   isolated-master       a cause of lost writes                           docs/scenario-reference.md
+  an exemption's name   a case in which Redis gives no guarantee         rcsim lookup INVARIANT
   3, vacuous            an exit code or a verdict                        docs/exit-codes.md
 
 Some codes, such as EL-11, name both a rule and an unrelated weakness. W-EL-11 is always the weakness.
@@ -39,8 +40,8 @@ const EXIT_CODES: [(&str, Option<&str>, &str); 9] = [
     (
         "0",
         Some("passed"),
-        "No finding counts, and every expectation was met. Writes may still be lost and the cluster may be down: \
-         the verdict line says so.",
+        "No finding counts, and every expectation was met. Invariants may still be unjudged, writes lost or the \
+         cluster down: the verdict line says so.",
     ),
     (
         "1",
@@ -54,7 +55,7 @@ const EXIT_CODES: [(&str, Option<&str>, &str); 9] = [
         "5",
         Some("vacuous"),
         "The run is inconclusive: a fault had no effect, an expected event never happened or cannot be observed, \
-         or no cluster was formed. The verdict line names the cause.",
+         no cluster was formed, or, with --require-judged, an invariant was not judged. The verdict line names the cause.",
     ),
     (
         "6",
@@ -119,7 +120,7 @@ fn describe(code: &str) -> Option<String> {
     meanings.extend(bug.map(bugs::explain));
     meanings.extend(Rule::named(&code.to_ascii_lowercase()).map(|rule| rules::in_full(rule.describe())));
     meanings.extend(LISTS.into_iter().filter_map(|(catalogue, kind)| listed(catalogue, kind, code)));
-    meanings.extend([diagnostic(code), loss_cause(code), exit_code(code)].into_iter().flatten());
+    meanings.extend([diagnostic(code), loss_cause(code), evidence::describe_exemption(code), exit_code(code)].into_iter().flatten());
     let preface = match (meanings.len(), &rule, bug) {
         (0, ..) => return None,
         (_, Some(rule), Some(bug)) => {
@@ -203,6 +204,7 @@ fn known_codes() -> Vec<String> {
         .chain(Rule::ALL.iter().map(|rule| rule.name))
         .chain(CODES.iter().map(|code| code.id))
         .chain(LossCause::ALL.iter().map(|(_, word, _)| *word))
+        .chain(evidence::exemptions(None))
         .chain(EXIT_CODES.iter().flat_map(|(number, verdict, _)| verdict.iter().copied().chain([*number])));
     let listed = LISTS.into_iter().flat_map(|(catalogue, _)| list::entries(catalogue)).map(|entry| entry.id);
     let weaknesses = rcsim_runner::bugs().map(|bug| format!("W-{}", bug.id));

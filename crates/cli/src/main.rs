@@ -40,6 +40,7 @@ mod debugger;
 mod destination;
 mod diff;
 mod doctor;
+mod evidence;
 mod exhaustive;
 mod exit;
 mod explain;

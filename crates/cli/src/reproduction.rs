@@ -28,6 +28,7 @@ pub(crate) fn of_run(arguments: &RunArguments, seed: u64) -> String {
     }
     words.extend(arguments.swarm.then(|| "--swarm".to_owned()));
     words.extend(known_weaknesses(arguments.known_weaknesses));
+    words.extend(arguments.require_judged.then(|| "--require-judged".to_owned()));
     shell::command(&words)
 }
 
@@ -89,6 +90,7 @@ pub(crate) fn of_one_seed(arguments: &ExploreArguments) -> Vec<String> {
     words.extend(changes(&arguments.common));
     words.extend(arguments.swarm.then(|| "--swarm".to_owned()));
     words.extend(known_weaknesses(arguments.known_weaknesses));
+    words.extend(arguments.require_judged.then(|| "--require-judged".to_owned()));
     words
 }
 

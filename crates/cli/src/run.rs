@@ -7,8 +7,9 @@ use rcsim_lab::{Commands, Recording};
 use rcsim_logs::comparison;
 use rcsim_observe::{BinaryReport, Summary, Verdict};
 use rcsim_report::escape::in_line;
+use rcsim_report::verdict::UNJUDGED_REASONS_IN_LINE;
 use rcsim_report::{
-    Interest, Plain, RunInfo, VerdictText, human, human_within, to_json, write_history_edn,
+    Interest, Plain, RunInfo, UnjudgedGroup, VerdictText, human, human_within, to_json, write_history_edn,
     write_history_lines, write_ndjson,
 };
 use rcsim_runner::{Keep, Options, ServerError, Servers};
@@ -73,6 +74,9 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
         write_logs(logs, &ran, terminal)?;
     }
     let (mut summary, binaries) = ran?;
+    if arguments.require_judged {
+        rcsim_runner::require_judged(&mut summary);
+    }
     observers.finish(&summary)?;
     let wall_ms = watch.millis();
     if arguments.twice && go_on() {
@@ -136,7 +140,12 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
                 checks::of_run(format!("seed {seed}"), source.file(), verdict, has_concerns, &details);
             check.servers = identities;
             let is_junit = arguments.format == RunFormat::Junit;
-            terminal.exact(&checks::written(is_junit, &scenario.name, &[check]))?;
+            let (mut all, unjudged) = (vec![check], UnjudgedGroup::all_of(&summary));
+            // The annotation of the run has its verdict line, and need not be repeated.
+            if is_junit || unjudged.len() > UNJUDGED_REASONS_IN_LINE {
+                all.extend(unjudged.iter().map(|it| checks::skipped(it.subject(), source.file(), it.reason.to_owned())));
+            }
+            terminal.exact(&checks::written(is_junit, &scenario.name, &all))?;
         }
     }
     if let Some(imported) = source.imported.as_ref().filter(|imported| !imported.conditions.is_empty()) {

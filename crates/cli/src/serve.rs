@@ -18,6 +18,8 @@ use rcsim_report::escape::in_line;
 use rcsim_report::fitted::live_legend;
 use rcsim_report::json::finding;
 use rcsim_report::ndjson::event_to_json;
+use rcsim_report::attributions::attributions_json;
+use rcsim_report::unjudged::outcomes_json;
 use rcsim_report::{Interest, VerdictText, narrate, narration, sentence};
 use rcsim_scenario::Vocabulary;
 use serde_json::{Value, json};
@@ -259,7 +261,14 @@ fn judge(simulation: Simulation, output: &mut Output) -> Verdict {
         let findings: Vec<Value> = run.findings.iter().map(|it| finding(it, &run.names)).collect();
         let (verdict, exit) = (run.verdict.name(), run.verdict.exit_code());
         let remarks: Vec<&String> = clauses.chain(&text.details).collect();
-        let verdict = json!({ "verdict": verdict, "exit": exit, "findings": findings, "remarks": remarks });
+        let verdict = json!({
+            "verdict": verdict,
+            "exit": exit,
+            "findings": findings,
+            "remarks": remarks,
+            "invariants": outcomes_json(&run),
+            "attributions": attributions_json(&run),
+        });
         output.line(&verdict.to_string());
         return run.verdict;
     }

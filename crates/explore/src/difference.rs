@@ -38,7 +38,7 @@ impl RunPair {
             true => [None, None],
             false => [0, 1].map(|side| {
                 let (scenario, seed, servers) = sides[side];
-                let last = self.runs[side].records.len().checked_sub(1)?;
+                let last = self.runs[side].event_records().len().checked_sub(1)?;
                 snapshot_at_with_servers(scenario, &options(seed), servers, self.common.min(last)).ok()?
             }),
         }

@@ -28,6 +28,7 @@ use rcsim_scenario::Scenario;
 use thiserror::Error;
 
 use crate::coverage::Coverage;
+use crate::judged::JudgementTotals;
 use crate::outcome::{GroupedFinding, RunConclusion, SeedResult, Weight};
 use crate::signature::Signature;
 use crate::sweep::{Control, SweepStop};
@@ -46,6 +47,8 @@ pub struct Exhaustive {
     pub scenario: Scenario,
     /// How to treat findings that are known weaknesses.
     pub known_weaknesses: KnownWeaknesses,
+    /// Whether a run that did not judge every invariant is inconclusive.
+    pub requires_judged: bool,
     /// Maximum number of runs.
     pub runs: u64,
     /// Maximum number of changes in one run.
@@ -67,6 +70,8 @@ pub struct Searched {
     pub stop: SweepStop,
     /// How the gravest run ended.
     pub gravest: RunConclusion,
+    /// The invariants that some run did not judge, as a list of ids.
+    pub unjudged: Option<String>,
     /// For each finding the shortest run that shows it.
     pub findings: Vec<ShortestRun>,
 }
@@ -157,7 +162,7 @@ impl Exhaustive {
         let (result, log) =
             run.unwrap_or_else(|message| (SeedResult::of_bug(seed, &message), ElectionLog::default()));
         go_on().then(|| TriedRun {
-            result,
+            result: result.requiring_judged(self.requires_judged),
             has_election: log.has_election(),
             next: log.next_changes(changes),
             decisions: log.decisions(),
@@ -170,6 +175,7 @@ impl Exhaustive {
 struct OrderSearch {
     runs: u64,
     gravest: Option<RunConclusion>,
+    judgements: JudgementTotals,
     /// The depth at which changes were left out.
     cut_at: Option<usize>,
     /// Runs to be made, by their changes; those with few changes first.
@@ -190,6 +196,7 @@ impl OrderSearch {
     fn add(&mut self, search: &Exhaustive, changes: &[RunChange], run: TriedRun) {
         self.runs += 1;
         self.gravest = self.gravest.max(Some(run.result.ended));
+        self.judgements.add(run.result.seed, run.result.judgement.as_ref());
         self.elections.insert(run.decisions);
         for found in run.result.findings {
             let key = (found.signature.clone(), found.weight);
@@ -221,6 +228,7 @@ impl OrderSearch {
             depth: self.cut_at,
             stop,
             gravest: self.gravest.max(Some(RunConclusion::Judged(least))).expect("at least this one"),
+            unjudged: self.judgements.unjudged_ids(),
             findings: self.findings.into_values().collect(),
         }
     }

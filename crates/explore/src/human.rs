@@ -49,6 +49,9 @@ pub fn human(
             page.weaknesses(),
             page.findings("findings that the scenario expects", Weight::Expected),
         ]);
+        let judgements = &swept.tally.judgements;
+        sections.push(page.section("invariants (`rcsim run` says why one was not judged)", judgements.lines()));
+        sections.push(judgements.exemption_lines(level > Some(Interest::Story)));
         sections.push(page.limits_of_binaries());
         sections.push(page.coverage(level > Some(Interest::Story)));
     }
@@ -135,7 +138,7 @@ impl SweepReport<'_> {
     fn limits_of_binaries(&self) -> Vec<String> {
         let tally = &self.swept.tally;
         let unjudged =
-            tally.unjudged.iter().map(|(id, runs)| format!("{id} could not be checked in {}", often(*runs)));
+            tally.unchecked().map(|(id, runs)| format!("{id} could not be checked in {}", often(*runs)));
         let notes = tally.notes.iter().map(|(note, runs)| match runs.count == tally.runs {
             true => note.clone(),
             false => format!("{note} ({})", often(*runs)),
@@ -196,8 +199,13 @@ impl SweepReport<'_> {
             Some(runs) => format!("{} had this verdict, and no run had a worse one", often(*runs)),
             None => "no run had a worse verdict".to_owned(),
         };
+        let inconclusive = format!("the sweep is inconclusive: {worst}");
         let (style, meaning) = match ended {
-            RunConclusion::Judged(rcsim_observe::Verdict::Passed) => (Style::Good, "every seed passed"),
+            RunConclusion::Judged(rcsim_observe::Verdict::Passed) => {
+                let is_complete = self.swept.tally.judgements.clauses().is_empty();
+                (if is_complete { Style::Good } else { Style::Doubt }, "every seed passed")
+            }
+            RunConclusion::Judged(rcsim_observe::Verdict::Vacuous) => (Style::Doubt, inconclusive.as_str()),
             RunConclusion::Judged(rcsim_observe::Verdict::Unknown)
                 if self.swept.stop != SweepStop::Complete =>
             {

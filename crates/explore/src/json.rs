@@ -40,6 +40,7 @@ pub fn to_json(description: &SweepDefinition, swept: &Swept, command: &dyn Fn(u6
         "events": tally.events,
         "coverage": coverage(tally),
         "damage": tally.damage.to_json(),
+        "judgement": tally.judgements.to_json(),
     });
     if !description.binaries.is_empty() {
         object["binaries"] = BinaryRecord::list_to_json(&description.binaries);
@@ -128,7 +129,7 @@ mod tests {
         assert_eq!(
             keys(&value),
             "format scenario first_seed seeds done complete verdict exit verdicts findings known_weaknesses expected sim_ms \
-             events coverage damage"
+             events coverage damage judgement"
         );
         assert_eq!(
             keys(&value["findings"][0]),

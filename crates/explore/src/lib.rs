@@ -10,6 +10,7 @@
 //! | [`outcome`] | the result of one run in a sweep, and its line in a file |
 //! | [`coverage`] | which events happened, and in which state of the node |
 //! | [`damage`] | lost writes and damage at the end, which verdicts do not show |
+//! | [`judged`] | the invariants that runs did not judge, and their exemptions |
 //! | [`tally`] | collects the results of many runs |
 //! | [`compare`] | the same seeds with other settings or versions, side by side |
 //! | [`shown_bugs`] | which known bugs a version still has |
@@ -38,6 +39,7 @@ mod failed_run;
 pub mod folder;
 pub mod human;
 pub mod json;
+pub mod judged;
 mod limited;
 mod lock;
 pub mod merge;

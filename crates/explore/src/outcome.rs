@@ -12,6 +12,7 @@ use serde_json::{Map, Value, json};
 
 use crate::coverage::Coverage;
 use crate::damage::Damage;
+use crate::judged::SeedJudgement;
 use crate::signature::{BUG, Cause, Signature};
 
 /// The result of one run in a sweep.
@@ -33,6 +34,8 @@ pub struct SeedResult {
     pub coverage: Coverage,
     /// Damage that the verdict does not show.
     pub damage: Damage,
+    /// What was not judged, and the exemptions; `None` after a panic, and for the results of earlier releases.
+    pub judgement: Option<SeedJudgement>,
     /// The ids of the invariants and expectations that could not be judged with the server binaries.
     pub unjudged: Vec<String>,
     /// The notes of the [`BinaryReport`].
@@ -106,6 +109,7 @@ impl SeedResult {
             findings: groups.into_values().collect(),
             coverage,
             damage: Damage::of(run),
+            judgement: Some(SeedJudgement::of(run)),
             unjudged: Vec::new(),
             notes: Vec::new(),
         }
@@ -114,6 +118,15 @@ impl SeedResult {
     /// Adds the limits of a run with server binaries.
     pub(crate) fn with_limits(self, report: BinaryReport) -> SeedResult {
         SeedResult { unjudged: unjudged_ids(&report).collect(), notes: report.notes, ..self }
+    }
+
+    /// If `is_required`, makes a run that did not judge every invariant inconclusive, like
+    /// [`rcsim_runner::require_judged`].
+    pub(crate) fn requiring_judged(mut self, is_required: bool) -> SeedResult {
+        if is_required && self.judgement.as_ref().is_none_or(|it| !it.unjudged.is_empty()) {
+            self.ended = self.ended.max(RunConclusion::Judged(Verdict::Vacuous));
+        }
+        self
     }
 
     /// The result of a run that ended in a panic.
@@ -135,6 +148,7 @@ impl SeedResult {
             findings: vec![found],
             coverage: Coverage::default(),
             damage: Damage::default(),
+            judgement: None,
             unjudged: Vec::new(),
             notes: Vec::new(),
         }
@@ -157,6 +171,9 @@ impl SeedResult {
             "coverage": self.coverage.to_json(),
             "damage": self.damage.to_json(),
         });
+        if let Some(judgement) = &self.judgement {
+            line["judgement"] = judgement.to_json();
+        }
         for (key, texts) in [("unjudged", &self.unjudged), ("notes", &self.notes)] {
             if !texts.is_empty() {
                 line[key] = json!(texts);
@@ -181,6 +198,7 @@ impl SeedResult {
                 .collect::<Option<_>>()?,
             coverage: Coverage::from_json(&value["coverage"])?,
             damage: Damage::from_json(&value["damage"]),
+            judgement: SeedJudgement::from_json(&value["judgement"]),
             unjudged: texts(&value["unjudged"]).collect(),
             notes: texts(&value["notes"]).collect(),
         })
@@ -293,7 +311,9 @@ mod tests {
     #[test]
     fn a_line_reads_back_to_the_same_outcome() {
         let (unjudged, notes) = (vec!["S14".to_owned()], vec!["A note.".to_owned()]);
-        let limited = SeedResult { unjudged, notes, ..testing::failing_outcome(4) };
+        let exemptions = [("silent-owner".to_owned(), 2)].into();
+        let judgement = Some(SeedJudgement { unjudged: unjudged.clone(), exemptions });
+        let limited = SeedResult { judgement, unjudged, notes, ..testing::failing_outcome(4) };
         let panicked = SeedResult::of_bug(u64::MAX, "a state that cannot be");
         for outcome in [testing::failing_outcome(3), limited, panicked] {
             let line = outcome.to_line();

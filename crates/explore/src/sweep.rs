@@ -38,6 +38,8 @@ pub struct Sweep {
     pub method: Method,
     /// How to treat findings that are known weaknesses.
     pub known_weaknesses: KnownWeaknesses,
+    /// Whether a run that did not judge every invariant is inconclusive.
+    pub requires_judged: bool,
 }
 
 /// How the faults of each run are generated.
@@ -135,7 +137,8 @@ impl Sweep {
 
     /// Runs one seed; `None` if it was aborted.
     fn outcome(&self, seed: u64, servers: &Servers, go_on: &dyn Fn() -> bool) -> RunResult {
-        outcome_with_servers(&self.varied(seed), &self.options(seed), servers, go_on)
+        let outcome = outcome_with_servers(&self.varied(seed), &self.options(seed), servers, go_on)?;
+        Ok(outcome.map(|outcome| outcome.requiring_judged(self.requires_judged)))
     }
 
     fn varied(&self, seed: u64) -> Cow<'_, Scenario> {

@@ -16,6 +16,8 @@ use crate::sweep::{Method, Sweep};
 const FORMAT: u64 = 1;
 /// The version for a sweep with server binaries. Earlier releases refuse it; they would resume the sweep with the model.
 const FORMAT_WITH_BINARIES: u64 = 2;
+/// The version for a sweep with `--require-judged`, which earlier releases would resume without that option.
+const FORMAT_REQUIRING_JUDGED: u64 = 3;
 
 /// The definition of a sweep.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +36,8 @@ pub struct SweepDefinition {
     pub method: Method,
     /// How to treat findings that are known weaknesses.
     pub known_weaknesses: KnownWeaknesses,
+    /// Whether a run that did not judge every invariant is inconclusive.
+    pub requires_judged: bool,
     /// The server binaries that make the runs; empty for the model.
     pub binaries: Vec<BinaryRecord>,
 }
@@ -57,6 +61,7 @@ impl SweepDefinition {
             seeds: self.part()?,
             method: self.method,
             known_weaknesses: self.known_weaknesses,
+            requires_judged: self.requires_judged,
         })
     }
 
@@ -81,6 +86,10 @@ impl SweepDefinition {
             value["format"] = FORMAT_WITH_BINARIES.into();
             value["binaries"] = BinaryRecord::list_to_json(&self.binaries);
         }
+        if self.requires_judged {
+            value["format"] = FORMAT_REQUIRING_JUDGED.into();
+            value["require-judged"] = true.into();
+        }
         format!("{value:#}")
     }
 
@@ -89,7 +98,7 @@ impl SweepDefinition {
         let path = folder.join("sweep.json");
         let value: Value = serde_json::from_str(sweep).map_err(|error| damaged(&path, &error.to_string()))?;
         let version = value["rcsim"].as_str().unwrap_or("?").to_owned();
-        if value["format"] != FORMAT && value["format"] != FORMAT_WITH_BINARIES {
+        if ![FORMAT, FORMAT_WITH_BINARIES, FORMAT_REQUIRING_JUDGED].iter().any(|known| value["format"] == *known) {
             return Err(FolderError::OtherFormat { path: folder.to_owned(), version });
         }
         let parsed = rcsim_scenario::parse(scenario, "scenario.json", &rcsim_runner::vocabulary());
@@ -111,6 +120,7 @@ impl SweepDefinition {
                 },
                 method: from_method_word(value["method"].as_str()?)?,
                 known_weaknesses: from_word(value["known-weaknesses"].as_str()?)?,
+                requires_judged: value["require-judged"] == true,
                 binaries: BinaryRecord::list_from_json(&value["binaries"])?,
             })
         };
@@ -158,14 +168,17 @@ mod tests {
     }
 
     #[test]
-    fn only_a_sweep_with_binaries_has_the_new_format() {
+    fn only_a_sweep_that_earlier_releases_would_misread_has_a_new_format() {
         let (mut definition, _) = testing::swept(&[1]);
         assert!(
             definition.to_json().contains(r#""format": 1"#) && !definition.to_json().contains("binaries")
         );
         definition.binaries.push(testing::binary_record('a'));
         assert!(definition.to_json().contains(r#""format": 2"#));
-        assert_eq!(read_back(&definition).map(|read| read.binaries), Ok(definition.binaries));
+        assert_eq!(read_back(&definition).map(|read| read.binaries), Ok(definition.binaries.clone()));
+        definition.requires_judged = true;
+        assert!(definition.to_json().contains(r#""format": 3"#));
+        assert_eq!(read_back(&definition).map(|read| read.requires_judged), Ok(true));
     }
 
     #[test]

@@ -11,6 +11,7 @@ use rcsim_report::verdict::violation_in_words;
 
 use crate::coverage::{CoverageTotals, Runs};
 use crate::damage::{DamageTotals, in_seeds};
+use crate::judged::JudgementTotals;
 use crate::outcome::{RunConclusion, SeedResult, Weight};
 use crate::signature::Signature;
 
@@ -36,6 +37,8 @@ pub struct Tally {
     pub coverage: CoverageTotals,
     /// Damage that the verdicts do not show.
     pub damage: DamageTotals,
+    /// The invariants that were not judged, and the exemptions.
+    pub judgements: JudgementTotals,
     /// The invariants and expectations that could not be judged with the server binaries, by id.
     pub unjudged: BTreeMap<String, Runs>,
     /// The notes about the server binaries, each with the runs that had it.
@@ -83,6 +86,7 @@ impl Tally {
         }
         self.coverage.add(seed, &outcome.coverage);
         self.damage.add(seed, outcome.damage);
+        self.judgements.add(seed, outcome.judgement.as_ref());
         for (totals, texts) in [(&mut self.unjudged, &outcome.unjudged), (&mut self.notes, &outcome.notes)] {
             for text in texts {
                 totals.entry(text.clone()).and_modify(|runs| runs.add(seed)).or_insert(Runs::one(seed));
@@ -114,13 +118,14 @@ impl Tally {
         by_name
     }
 
-    /// The clauses after the verdict of a sweep: lost writes, damage at the end, and the most frequent known weaknesses.
+    /// The clauses after the verdict of a sweep: unjudged invariants, lost writes, damage at the end, and the most
+    /// frequent known weaknesses.
     pub fn concerns(&self) -> Vec<String> {
         let known =
             self.findings.iter().filter_map(|((_, it), group)| Some((it.weakness()?, &it.id, group.runs)));
         let mut known: Vec<_> = known.collect();
         known.shared_sort_by_key(|(name, id, runs)| (std::cmp::Reverse(runs.count), *name, *id));
-        let mut clauses = self.damage.clauses();
+        let mut clauses = [self.judgements.clauses(), self.damage.clauses()].concat();
         for (name, id, runs) in known.iter().take(WEAKNESSES_NAMED) {
             let effect = violation_in_words(id).unwrap_or("an invariant was violated");
             clauses.push(format!("{effect} ({id}) because of the known weakness {name} {}", in_seeds(*runs)));
@@ -128,11 +133,16 @@ impl Tally {
         let hidden = known.len().saturating_sub(WEAKNESSES_NAMED);
         clauses
             .extend((hidden > 0).then(|| format!("known weaknesses caused findings of {hidden} more kinds")));
-        if !self.unjudged.is_empty() {
-            let ids: Vec<&str> = self.unjudged.keys().map(String::as_str).collect();
+        let ids: Vec<&str> = self.unchecked().map(|(id, _)| id.as_str()).collect();
+        if !ids.is_empty() {
             clauses.push(format!("not checked with these binaries: {}", ids.join(", ")));
         }
         clauses
+    }
+
+    /// The entries of [`Tally::unjudged`] that the judgements lack: expectations, and the results of earlier releases.
+    pub(crate) fn unchecked(&self) -> impl Iterator<Item = (&String, &Runs)> {
+        self.unjudged.iter().filter(|(id, _)| !self.judgements.lacks(id))
     }
 
     /// The number of seeds at the end without a new situation.

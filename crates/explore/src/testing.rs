@@ -52,6 +52,7 @@ pub(crate) fn failing_outcome(seed: u64) -> SeedResult {
                 format!("n{seed} voted twice in epoch {seed}."),
             ),
         ],
+        judgement: Some(Default::default()),
         unjudged: Vec::new(),
         notes: Vec::new(),
         coverage: Coverage::from_json(&coverage).expect("an object as a line has it"),
@@ -71,6 +72,7 @@ pub(crate) fn swept(seeds: &[u64]) -> (SweepDefinition, Swept) {
         shard: None,
         method: Method::Plain,
         known_weaknesses: KnownWeaknesses::Allow,
+        requires_judged: false,
         binaries: Vec::new(),
     };
     let (fresh, wall) = (seeds.len() as u64, Duration::from_secs(2));

@@ -33,7 +33,11 @@ export interface Run {
   findings: Finding[];
   /** Which acknowledged writes were lost, and why. */
   losses: string[];
-  /** The server binaries that ran, and the invariants that could not be judged on them. */
+  /** Which invariants were not judged, and why. */
+  unjudged: string[];
+  /** The violations in cases where Redis gives no guarantee, with their causes. */
+  exemptions: string[];
+  /** The server binaries that ran. */
   servers?: string[];
   frames: Frame[];
 }
@@ -107,6 +111,8 @@ export interface Finding {
   text: string;
   /** Its entry in docs/known-weaknesses.md. */
   known: string | null;
+  /** The event by which that weakness explains it. */
+  cause: string | null;
   /** The report of a server binary that crashed. */
   crash?: string[];
   /** Its number in a question. */

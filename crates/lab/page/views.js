@@ -16,7 +16,7 @@ const VIEWS = [
   { id: "Slots", title: "Slot owners, according to each node", has: () => true, draw: drawSlots },
   { id: "Nodes", title: "Role and epochs of each node, in its own view", has: () => true, draw: drawNodes },
   { id: "Terminal", title: "The latest command and its output", has: (run) => run.programs.length > 0, draw: drawTerminal },
-  { id: "Findings", title: "Violated invariants and lost writes", has: (run) => run.findings.length + run.losses.length > 0 || run.servers !== undefined, draw: drawFindings },
+  { id: "Findings", title: "Violated invariants and lost writes", has: (run) => run.findings.length + run.losses.length + run.unjudged.length + run.exemptions.length > 0 || run.servers !== undefined, draw: drawFindings },
 ];
 
 export class Views {
@@ -147,7 +147,16 @@ function drawFindings(parent, { run, seek, ask }) {
     addButton(item, clock(finding.t), () => seek(finding.t), { title: "Go to this moment" });
     item.append(` ${finding.id}: ${finding.text}`);
     if (finding.known) add(item, "small", {}, ` A known weakness of Redis: W-${finding.known} in docs/known-weaknesses.md`);
+    if (finding.cause) add(item, "small", {}, `; ${finding.cause}`);
     if (finding.crash) add(item, "pre", {}, finding.crash.join("\n"));
+  }
+  if (run.unjudged.length) {
+    add(parent, "h3", {}, "Not judged");
+    for (const clause of run.unjudged) add(parent, "p", {}, clause);
+  }
+  if (run.exemptions.length) {
+    add(parent, "h3", {}, "Exemptions");
+    add(parent, "pre", {}, run.exemptions.join("\n"));
   }
   if (run.servers) {
     add(parent, "h3", {}, "Server binaries");

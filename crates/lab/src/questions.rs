@@ -45,7 +45,7 @@ pub(crate) fn answer(
         let found = run.names.places.iter().position(|place| place == name);
         found.map(|index| Place(index as u32)).ok_or_else(|| format!("there is no node {name}"))
     };
-    let end = run.records.partition_point(|record| record.at_ns <= until_ns);
+    let end = run.event_records().partition_point(|record| record.at_ns <= until_ns);
     let moment = RunSoFar { finished, run, until_ns, end };
     Ok(match question {
         PageQuestion::Event(name, _) if !rcsim_observe::event_names().contains(&name.as_str()) => {

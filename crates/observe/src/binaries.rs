@@ -80,7 +80,8 @@ impl NodeFiles {
     }
 }
 
-/// An invariant or an expectation that has neither passed nor failed, because a binary does not show what it needs.
+/// An invariant or an expectation that has neither passed nor failed, for example because the run ended too
+/// early, or because a binary does not show what it needs.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Unjudged {
@@ -88,7 +89,7 @@ pub struct Unjudged {
     pub id: String,
     /// The name of the invariant, or the expectation as a sentence.
     pub title: String,
-    /// The missing event or fact, the nodes that do not show it, and the cause.
+    /// Why it was not judged, as a clause.
     pub reason: String,
 }
 

@@ -19,6 +19,12 @@ macro_rules! declare {
         #[derive(Clone, Debug, PartialEq, Eq, Hash)]
         pub enum Event {
             $($($(#[doc = $doc])+ $variant $({ $(#[doc = $field_doc] $field: $kind),+ })?,)+)+
+            /// Not an event of the run, but the last record of its summary, which
+            /// [`Summary::judgement`](crate::Summary::judgement) reads. No list of events has it.
+            Judged {
+                /// What was not judged, and why violations do not count.
+                judgement: std::sync::Arc<crate::Judgement>,
+            },
         }
 
         /// Which event it is, without its fields; in the order of declaration, so `kind as usize` is an index.
@@ -26,6 +32,8 @@ macro_rules! declare {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum EventKind {
             $($($(#[doc = $doc])+ $variant,)+)+
+            /// See [`Event::Judged`].
+            Judged,
         }
 
         /// The topic of an event.
@@ -36,20 +44,24 @@ macro_rules! declare {
 
         impl EventKind {
             /// How many kinds there are.
-            pub const COUNT: usize = NAMES.len();
+            pub const COUNT: usize = NAMES.len() + 1;
 
-            /// All of them, in the order of declaration.
+            /// All that can happen in a run, in the order of declaration.
             pub const ALL: &'static [EventKind] = &[$($(EventKind::$variant),+),+];
 
             /// The name that scenarios and reports use.
             pub const fn name(self) -> &'static str {
-                NAMES[self as usize]
+                match self {
+                    EventKind::Judged => "judged",
+                    _ => NAMES[self as usize],
+                }
             }
 
             /// Its topic.
             pub const fn topic(self) -> Topic {
                 match self {
                     $($(EventKind::$variant)|+ => Topic::$topic,)+
+                    EventKind::Judged => Topic::Process,
                 }
             }
 
@@ -74,6 +86,7 @@ macro_rules! declare {
             pub const fn kind(&self) -> EventKind {
                 match self {
                     $($(Event::$variant { .. } => EventKind::$variant,)+)+
+                    Event::Judged { .. } => EventKind::Judged,
                 }
             }
         }

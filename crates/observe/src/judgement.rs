@@ -1,12 +1,15 @@
 //! The invariants that a run did not judge, and the causes of the violations that do not count.
 
 use crate::binaries::Unjudged;
+use crate::finding::Finding;
 use crate::record::{Place, Record};
 
 /// What the findings of a run leave unsaid. An invariant held if it has no finding and is not among `unjudged`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Judgement {
+    /// The ids of all invariants.
+    pub invariants: Vec<&'static str>,
     /// The invariants that were not judged, or not to the end of the run, with the reasons.
     pub unjudged: Vec<Unjudged>,
     /// The causes of the findings that are known weaknesses, and the exemptions.
@@ -14,11 +17,58 @@ pub struct Judgement {
 }
 
 impl Judgement {
-    pub(crate) const EMPTY: &Judgement = &Judgement { unjudged: Vec::new(), attributions: Vec::new() };
+    pub(crate) const EMPTY: &Judgement = &Judgement { invariants: Vec::new(), unjudged: Vec::new(), attributions: Vec::new() };
 
     /// Combines its parts.
     pub fn new(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Judgement {
-        Judgement { unjudged, attributions }
+        Judgement { invariants: Vec::new(), unjudged, attributions }
+    }
+
+    /// Adds the ids of all invariants.
+    #[must_use]
+    pub fn of_invariants(self, invariants: Vec<&'static str>) -> Judgement {
+        Judgement { invariants, ..self }
+    }
+
+    /// The reason why this invariant was not judged; `None` if it was.
+    pub fn why_unjudged(&self, id: &str) -> Option<&str> {
+        self.unjudged.iter().find(|it| it.id == id).map(|it| it.reason.as_str())
+    }
+
+    /// The cause of a finding that a known weakness explains.
+    pub fn attribution_of(&self, finding: &Finding) -> Option<&Attribution> {
+        self.attributions.iter().find(|it| it.explains(finding))
+    }
+
+    /// The name and the attribution of each exemption that applied, once for each invariant.
+    pub fn exemptions(&self) -> impl Iterator<Item = (&'static str, &Attribution)> {
+        self.attributions.iter().filter_map(|it| match it.explanation {
+            Explanation::Exemption(name) => Some((name, it)),
+            Explanation::Weakness(_) => None,
+        })
+    }
+}
+
+/// What a run says about an invariant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum InvariantOutcome {
+    /// It was judged to the end of the run, and has no finding.
+    Held,
+    /// It has a finding, which may be a known weakness.
+    Violated,
+    /// It has no finding, but the run does not show that it held. [`Judgement::why_unjudged`] has the reason.
+    NotJudged,
+}
+
+impl InvariantOutcome {
+    /// The word in JSON.
+    pub const fn name(self) -> &'static str {
+        match self {
+            InvariantOutcome::Held => "held",
+            InvariantOutcome::Violated => "violated",
+            InvariantOutcome::NotJudged => "not-judged",
+        }
     }
 }
 
@@ -60,5 +110,11 @@ impl Attribution {
         cause: Record,
     ) -> Attribution {
         Attribution { invariant, explanation, at_ns, places, cause, count: 1 }
+    }
+
+    /// Whether this is the attribution of that finding.
+    pub fn explains(&self, finding: &Finding) -> bool {
+        finding.known_as.map(Explanation::Weakness) == Some(self.explanation)
+            && (self.invariant, self.at_ns, &self.places) == (&*finding.id, finding.at_ns, &finding.places)
     }
 }

@@ -66,7 +66,7 @@ pub use fsync::{Fsync, FsyncCaller};
 pub use history::{
     CONSUMER_GROUP, FieldWrite, Operation, OperationKind, OperationOutcome, Part, StreamEntry,
 };
-pub use judgement::{Attribution, Explanation, Judgement};
+pub use judgement::{Attribution, Explanation, InvariantOutcome, Judgement};
 pub use key_write::{KeyState, KeyWrite, MissingWrite, RecordedWrite};
 pub use loss::{Loss, LossCause};
 pub use observer::{DetailKinds, Details, Observer};

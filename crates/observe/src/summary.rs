@@ -11,7 +11,7 @@ use crate::ending::Ending;
 use crate::event::Event;
 use crate::finding::Finding;
 use crate::history::Operation;
-use crate::judgement::Judgement;
+use crate::judgement::{InvariantOutcome, Judgement};
 use crate::loss::Loss;
 use crate::record::{Place, Record};
 
@@ -101,7 +101,8 @@ pub struct Summary {
     pub nodes: Vec<NodeSummary>,
     /// The expectations of the scenario and their results, in order.
     pub expectations: Vec<ExpectationResult>,
-    /// All records, if the run was asked to keep them; else those kept for the story.
+    /// All records, if the run was asked to keep them; else those kept for the story. The last one carries the
+    /// [`judgement`](Summary::judgement); [`event_records`](Summary::event_records) leaves it out.
     pub records: Vec<Record>,
     /// Client operations, if the run was asked to keep them: those that ended, in that order, and then the writes that
     /// were under way.
@@ -117,6 +118,29 @@ impl Summary {
         match self.records.last().map(|record| &record.event) {
             Some(Event::Judged { judgement }) => judgement,
             _ => Judgement::EMPTY,
+        }
+    }
+
+    /// The id and the outcome of each invariant, in the order of `rcsim list invariants`.
+    pub fn invariant_outcomes(&self) -> Vec<(&'static str, InvariantOutcome)> {
+        let judgement = self.judgement();
+        let outcome = |id: &str| {
+            if self.findings.iter().any(|finding| finding.id == id) {
+                InvariantOutcome::Violated
+            } else if judgement.why_unjudged(id).is_some() {
+                InvariantOutcome::NotJudged
+            } else {
+                InvariantOutcome::Held
+            }
+        };
+        judgement.invariants.iter().map(|id| (*id, outcome(id))).collect()
+    }
+
+    /// The records of what happened in the run: all but the one that carries the judgement.
+    pub fn event_records(&self) -> &[Record] {
+        match self.records.as_slice() {
+            [events @ .., Record { event: Event::Judged { .. }, .. }] => events,
+            events => events,
         }
     }
 }

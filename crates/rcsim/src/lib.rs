@@ -72,7 +72,8 @@ pub use error::{Error, ForkError};
 pub use external_clients::Received;
 pub use failure::Failure;
 pub use outcome::Outcome;
-pub use rcsim_runner::{Options, run};
+pub use rcsim_observe::{Attribution, Explanation, InvariantOutcome, Judgement, Unjudged};
+pub use rcsim_runner::{Options, require_judged, run};
 pub use rcsim_world::real_servers::{RealServer, SocketTask};
 pub use rcsim_world::{ConnectionStatus, ExternalClient, StackStore};
 pub use simulation::Simulation;
@@ -118,8 +119,8 @@ pub fn parse(text: &str) -> Result<rcsim_scenario::Scenario, Error> {
     rcsim_scenario::parse(text, "scenario", &rcsim_runner::vocabulary()).map_err(Error::Scenario)
 }
 
-/// The verdict of a run in words, as the `rcsim` command prints it. A run can pass and still lose writes or end with a
-/// damaged cluster; this line says so.
+/// The verdict of a run in words, as the `rcsim` command prints it. A run can pass and still leave invariants
+/// unjudged, lose writes or end with a damaged cluster; this line says so.
 ///
 /// ```
 /// use rcsim::prelude::*;

@@ -6,6 +6,9 @@ use rcsim_observe::{Ending, Finding, Loss};
 use crate::Simulation;
 
 /// The result of a simulation that was controlled by test code.
+///
+/// A run can pass although some invariants were not judged. [`Simulation::requiring_judged`] rules that out, and
+/// [`Simulation::into_summary`] returns a summary whose `judgement` names them.
 #[derive(Clone, Debug)]
 pub struct Outcome {
     /// The verdict, from the findings and from the ledgers of the faults. Findings that the real 7.0.15 shows as well

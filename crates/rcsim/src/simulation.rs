@@ -31,6 +31,8 @@ pub struct Simulation {
     pub(crate) connections: u32,
     /// Whether a panic prints a report.
     reports_panics: bool,
+    /// Whether an invariant that was not judged makes the run inconclusive.
+    requires_judged: bool,
     /// The `--server` options of a command that repeats the run.
     pub(crate) server_options: Vec<String>,
 }
@@ -60,7 +62,7 @@ impl Simulation {
 
     pub(crate) fn from_run(run: JudgedRun, server_options: Vec<String>) -> Simulation {
         let names = run.world().scenario().node_names();
-        Simulation { names, run: BoxedRun::new(run), connections: 0, reports_panics: true, server_options }
+        Simulation { names, run: BoxedRun::new(run), connections: 0, reports_panics: true, requires_judged: false, server_options }
     }
 
     /// A copy that continues independently from the same state.
@@ -217,13 +219,22 @@ impl Simulation {
 
     /// The summary of the run so far, as [`run`](crate::run) returns it. The simulation can go on.
     pub fn summary(&self) -> Summary {
-        restrict_summary(self.run.summary(), self.operations().len(), &self.run)
+        self.restrict(self.run.summary(), self.operations().len())
     }
 
     /// Ends the simulation and judges it, like [`finish`](Simulation::finish), and returns the complete summary.
     pub fn into_summary(mut self) -> Summary {
         let completed = self.operations().len();
-        restrict_summary(self.run.finish(), completed, &self.run)
+        let summary = self.run.finish();
+        self.restrict(summary, completed)
+    }
+
+    /// Makes the verdict [`Verdict::Vacuous`] if an invariant was not judged, for example because the test ends before the
+    /// cluster had to recover. For a scenario, [`require_judged`](crate::require_judged) does the same.
+    #[must_use]
+    pub fn requiring_judged(mut self) -> Simulation {
+        self.requires_judged = true;
+        self
     }
 
     /// Whether the simulation prints a report when it is dropped by a panic. It does, unless this says otherwise.
@@ -232,17 +243,20 @@ impl Simulation {
         self.reports_panics = reports_panics;
         self
     }
-}
 
-/// Keeps only the first `completed` operations of a summary, and withdraws its verdict if a binary has failed.
-fn restrict_summary(mut summary: Summary, completed: usize, run: &JudgedRun) -> Summary {
-    summary.operations.truncate(completed);
-    if run.world().binaries().has_failed() {
-        summary.findings.truncate(count_valid_findings(&summary.findings, run));
-        summary.losses.clear();
-        summary.verdict = Verdict::Unknown;
+    /// Keeps only the first `completed` operations of a summary, and withdraws its verdict if a binary has failed.
+    fn restrict(&self, mut summary: Summary, completed: usize) -> Summary {
+        summary.operations.truncate(completed);
+        if self.requires_judged {
+            rcsim_runner::require_judged(&mut summary);
+        }
+        if self.run.world().binaries().has_failed() {
+            summary.findings.truncate(count_valid_findings(&summary.findings, &self.run));
+            summary.losses.clear();
+            summary.verdict = Verdict::Unknown;
+        }
+        summary
     }
-    summary
 }
 
 /// The number of findings before a binary could no longer be simulated. Later findings may only show its absence.

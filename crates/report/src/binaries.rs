@@ -1,8 +1,7 @@
-//! The server binaries of a run in reports: their releases and hashes, their crashes, and the checks that were not judged.
+//! The server binaries of a run in reports: their releases and hashes, and their crashes.
 
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{BinaryReport, Crash, Finding, Names, Unjudged, UsedBinary};
-use rcsim_protocol::phrases::enumerated;
 use serde_json::{Value, json};
 
 use crate::narration::named;
@@ -19,35 +18,15 @@ pub fn identity(binary: &UsedBinary) -> String {
     format!("{} {} (sha256 {hash})", binary.product, binary.release)
 }
 
-/// One line for each binary, each reason why invariants were not judged, and each note.
+/// One line for each binary and each note.
 pub fn lines(report: &BinaryReport, names: &Names) -> Vec<String> {
     let binary = |binary: &UsedBinary| {
         let (nodes, version) = (named(&binary.places, names), binary.judged_as.name());
         format!("{nodes}: {}, {}, checked by the rules of {version}", identity(binary), binary.path)
     };
     let mut lines: Vec<String> = report.binaries.iter().map(binary).collect();
-    lines.extend(unjudged_lines(&report.unjudged_invariants));
     lines.extend(report.notes.iter().cloned());
     lines
-}
-
-fn unjudged_lines(all: &[Unjudged]) -> Vec<String> {
-    let is_first_of_reason =
-        |(index, it): &(usize, &Unjudged)| all[..*index].iter().all(|earlier| earlier.reason != it.reason);
-    let line = |(_, first): (usize, &Unjudged)| {
-        let ids: Vec<String> =
-            all.iter().filter(|it| it.reason == first.reason).map(|it| it.id.clone()).collect();
-        let title = if ids.len() == 1 { format!(" ({})", first.title) } else { String::new() };
-        format!("not checked: {}{title}, because {}", enumerated(&ids, "and"), first.reason)
-    };
-    all.iter().enumerate().filter(is_first_of_reason).map(line).collect()
-}
-
-/// The clause for the verdict: `S14 and S17 could not be judged`.
-pub(crate) fn unjudged_clause(report: &BinaryReport) -> Option<String> {
-    let ids: Vec<String> = report.unjudged_invariants.iter().map(|it| it.id.clone()).collect();
-    (!ids.is_empty())
-        .then(|| format!("{} could not be checked on the server binaries", enumerated(&ids, "and")))
 }
 
 /// The server's own report on the crash behind a finding; empty for other findings.
@@ -110,7 +89,7 @@ mod tests {
 
     /// A run in which n2 crashes with a control character in its report, and S14 cannot be judged.
     fn crashed_run() -> (Summary, BinaryReport) {
-        let mut run = example::summary();
+        let mut run = Summary { findings: example::summary().findings, ..example::with_unjudged("S14:hidden") };
         let mut crash = CrashReport::new("assertion 'a == 1' at db.c:42");
         crash.lines = vec!["==> db.c:42 \u{1b}[2J".to_owned()];
         crash.stack = vec!["dbDelete".to_owned(), "call".to_owned()];
@@ -123,7 +102,7 @@ mod tests {
         let mut report = BinaryReport::default();
         report.binaries.push(binary);
         report.crashes.push(Crash::new(finding.at_ns, Place(1), crash));
-        report.unjudged_invariants.push(Unjudged::new("S14", "replication prefix", "it is hidden"));
+        report.unjudged_invariants.push(Unjudged::new("S14", "name", "hidden"));
         (run, report)
     }
 
@@ -135,21 +114,10 @@ mod tests {
             "Valkey 9.9.9 (sha256 abababababab), ./server",
             "its log: ==> db.c:42 \\u001b[2J",
             "its stack: dbDelete < call",
-            "not checked: S14 (replication prefix), because it is hidden",
-            "; S14 could not be checked on the server binaries",
+            "\"name\" (S14) was not judged, because hidden",
         ] {
-            assert!(text.contains(wanted), "{wanted} is not in {text}");
+            assert_eq!(text.matches(wanted).count(), 1, "{wanted} in {text}");
         }
-    }
-
-    #[test]
-    fn invariants_with_the_same_reason_share_a_line() {
-        let all =
-            [("S4", "a"), ("S8", "b"), ("L1", "a")].map(|(id, reason)| Unjudged::new(id, "name", reason));
-        assert_eq!(
-            unjudged_lines(&all),
-            ["not checked: S4 and L1, because a", "not checked: S8 (name), because b"]
-        );
     }
 
     #[test]
@@ -158,11 +126,7 @@ mod tests {
         let object = to_json(&run, &binaries, 0.0);
         assert_eq!(object["servers"]["binaries"][0]["sha256"], "ab".repeat(32));
         assert_eq!(object["servers"]["crashes"][0]["node"], "n2");
-        assert!(
-            object["verdict_text"]
-                .as_str()
-                .is_some_and(|text| text.contains("S14 could not be checked on the server binaries"))
-        );
+        assert_eq!(object["servers"]["unjudged_invariants"][0]["id"], "S14");
         assert_eq!(to_json(&run, &BinaryReport::default(), 0.0).get("servers"), None);
     }
 

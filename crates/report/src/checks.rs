@@ -21,6 +21,8 @@ pub struct Check {
     pub failure: Option<FailedCheck>,
     /// A line about damage in a check that passed, such as lost writes.
     pub warning: Option<String>,
+    /// Why it was not judged, if it was not.
+    pub skipped: Option<String>,
     /// The server binaries that were tested, each with its release and hash.
     pub servers: Vec<String>,
 }
@@ -39,10 +41,13 @@ pub struct FailedCheck {
 /// A file of JUnit with one suite.
 pub fn junit(suite: &str, checks: &[Check]) -> String {
     let failures = checks.iter().filter(|check| check.failure.is_some()).count();
-    let (suite, tests) = (text(suite), checks.len());
+    let (suite, mut counts) = (text(suite), format!("tests=\"{}\" failures=\"{failures}\"", checks.len()));
+    if let skipped @ 1.. = checks.iter().filter(|check| check.skipped.is_some()).count() {
+        let _ = write!(counts, " skipped=\"{skipped}\"");
+    }
     let mut file = format!(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites tests=\"{tests}\" failures=\"{failures}\">\n  \
-         <testsuite name=\"{suite}\" tests=\"{tests}\" failures=\"{failures}\">\n"
+        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {counts}>\n  \
+         <testsuite name=\"{suite}\" {counts}>\n"
     );
     let servers: BTreeSet<&String> = checks.iter().flat_map(|check| &check.servers).gather();
     if !servers.is_empty() {
@@ -57,11 +62,14 @@ pub fn junit(suite: &str, checks: &[Check]) -> String {
             let _ = write!(file, " file=\"{}\"", text(path));
         }
         let Some(FailedCheck { kind, message, details }) = &check.failure else {
-            match &check.warning {
-                Some(line) => {
+            match (&check.skipped, &check.warning) {
+                (Some(why), _) => {
+                    _ = write!(file, ">\n      <skipped message=\"{}\"/>\n    </testcase>\n", text(why))
+                }
+                (None, Some(line)) => {
                     _ = write!(file, ">\n      <system-out>{}</system-out>\n    </testcase>\n", text(line))
                 }
-                None => file.push_str("/>\n"),
+                (None, None) => file.push_str("/>\n"),
             }
             continue;
         };
@@ -78,7 +86,7 @@ pub fn junit(suite: &str, checks: &[Check]) -> String {
     file
 }
 
-/// A GitHub workflow command for each failure and each warning, which GitHub shows beside the file.
+/// A GitHub workflow command for each failure, warning and skipped check, which GitHub shows beside the file.
 pub fn annotations(checks: &[Check]) -> String {
     checks.iter().filter_map(annotation).collect()
 }
@@ -89,7 +97,10 @@ fn annotation(check: &Check) -> Option<String> {
             "" => ("error", kind.as_str(), message.clone()),
             details => ("error", kind.as_str(), format!("{message}\n{details}")),
         },
-        None => ("warning", "passed", check.warning.clone()?),
+        None => match &check.skipped {
+            Some(why) => ("notice", "not judged", why.clone()),
+            None => ("warning", "passed", check.warning.clone()?),
+        },
     };
     let mut properties = Vec::new();
     properties.extend(check.file.as_ref().map(|file| format!("file={}", property(file))));
@@ -154,6 +165,15 @@ mod tests {
             1,
             "{file}"
         );
+    }
+
+    #[test]
+    fn what_was_not_judged_is_skipped() {
+        let check = [Check { name: "L1".into(), skipped: Some("a < b".into()), ..Check::default() }];
+        let file = junit("x", &check);
+        assert!(file.contains(r#"name="x" tests="1" failures="0" skipped="1">"#), "{file}");
+        assert!(file.contains(r#"<skipped message="a &lt; b"/>"#), "{file}");
+        assert_eq!(annotations(&check), "::notice title=not judged%3A L1::a < b\n");
     }
 
     #[test]

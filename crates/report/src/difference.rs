@@ -37,7 +37,7 @@ type Fact = (String, String, [String; 2]);
 /// The number of events that are the same at the start. Events are compared in their trace format, so the index of a
 /// timeline entry does not matter.
 pub fn common_events(one: &Summary, other: &Summary) -> usize {
-    let pairs = one.records.iter().zip(&other.records);
+    let pairs = one.event_records().iter().zip(other.event_records());
     pairs.take_while(|(a, b)| record_to_json(a, one) == record_to_json(b, other)).count()
 }
 
@@ -57,7 +57,7 @@ impl Difference<'_> {
             return joined(&lines);
         }
         let parting =
-            [one, other].into_iter().filter_map(|run| run.records.get(self.common)).map(|it| it.at_ns).min();
+            [one, other].into_iter().filter_map(|run| run.event_records().get(self.common)).map(|it| it.at_ns).min();
         let digits = second_digits(one.sim_ns.max(other.sim_ns));
         lines.push(paint.paint(
             Style::Heading,
@@ -153,7 +153,7 @@ impl Difference<'_> {
             let fact = |(of, what, [a, b]): Fact| json!({ "of": of, "what": what, "a": a, "b": b });
             facts.into_iter().map(fact).collect()
         };
-        let next = |run: &Summary| run.records.get(self.common).map(|record| record_to_json(record, run));
+        let next = |run: &Summary| run.event_records().get(self.common).map(|record| record_to_json(record, run));
         let [(a, one), (b, other)] = self.runs;
         json!({
             "same": self.is_none(),

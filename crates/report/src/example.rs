@@ -7,6 +7,7 @@ use rcsim_observe::summary::{
     Availability, ClientTotals, ExpectationResult, Failover, FaultLedger, Millis, Names, NodeSummary,
     ProgramEnd, ProgramRun, Said, Summary, Verdict,
 };
+use rcsim_observe::{Attribution, Explanation, Judgement, Unjudged};
 use rcsim_observe::{
     ClientFailure, ClientFailureKind, Consistency, Content, Example, Measure, Object, Operation,
     OperationKind, OperationOutcome, Unchecked, Witness,
@@ -50,6 +51,28 @@ pub(crate) fn faults() -> Vec<FaultLedger> {
 
 fn at(micros: u64, place: Option<u32>, event: Event) -> Record {
     Record { at_ns: micros * 1000, place: place.map(Place), event }
+}
+
+fn judged(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Record {
+    let judgement = Judgement::new(unjudged, attributions).of_invariants(vec!["S1", "S3", "L1"]);
+    at(60_000_000, None, Event::Judged { judgement: judgement.into() })
+}
+
+/// A run that passed without damage, and did not judge these invariants: `S4:reason L1:reason`.
+pub(crate) fn with_unjudged(list: &str) -> Summary {
+    let entries = list.split(' ').filter_map(|entry| entry.split_once(':'));
+    let unjudged = entries.map(|(id, reason)| Unjudged::new(id, "name", reason)).collect();
+    Summary {
+        verdict: Verdict::Passed,
+        findings: Vec::new(),
+        faults: Vec::new(),
+        expectations: Vec::new(),
+        losses: Vec::new(),
+        nodes: Vec::new(),
+        ending: Ending { has_served: true, ..Ending::default() },
+        records: vec![judged(unjudged, Vec::new())],
+        ..summary()
+    }
 }
 
 /// A failover from n1 to n4; places are numbered from 0.
@@ -139,7 +162,12 @@ pub(crate) fn summary() -> Summary {
         lag: None,
     };
     let slot = |number| Slot::new(number).expect("a slot");
-    let records = records();
+    let mut records = records();
+    let attribution = |id, explanation, at_ns, places| Attribution::new(id, explanation, at_ns, places, records[2].clone());
+    let weakness = attribution("S3", Explanation::Weakness("EL-05"), 26_044_000_000, vec![Place(3), Place(4)]);
+    let mut exemption = attribution("L4", Explanation::Exemption("silent-owner"), 40_000_000_000, vec![Place(0)]);
+    exemption.count = 3;
+    records.push(judged(Vec::new(), vec![weakness, exemption]));
     Summary {
         scenario: "a master dies".to_owned(),
         seed: 7,
@@ -425,7 +453,6 @@ pub(crate) fn every_event() -> Vec<Event> {
         Event::ZoneRiskEnded { zone: "b".into() },
         Event::InvalidReply { client: "c1".into(), excerpt: "old-value\\r\\n".into() },
         Event::ProbeRejected { reply: "NOAUTH Authentication required.".into() },
-        Event::Judged { judgement: Default::default() },
     ]
 }
 

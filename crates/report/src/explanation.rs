@@ -86,6 +86,7 @@ impl<'a> Explanation<'a> {
         let mut remarks = vec![finding.text.clone()];
         if let Some(weakness) = finding.known_as {
             remarks.push(weakness_note(weakness));
+            remarks.extend(crate::attributions::cause_line(run.summary, finding));
         }
         remarks.extend(shown.remarks);
         let at = stamp(finding.at_ns, second_digits(run.sim_ns));

@@ -8,6 +8,7 @@ use rcsim_observe::summary::{ExpectationResult, FaultLedger, NodeSummary};
 use rcsim_observe::{BinaryReport, Event, Finding, FindingKind, Record, Summary};
 use rcsim_protocol::phrases::counted_with_commas;
 
+use crate::attributions::{cause_line, exemption_lines};
 use crate::binaries;
 use crate::client_failures;
 use crate::escape::in_line;
@@ -22,6 +23,7 @@ use crate::sentence::Interest;
 use crate::similar_findings::{SimilarFindings, similar_findings};
 use crate::table::{Align, table, table_within};
 use crate::time::{length, second_digits, stamp};
+use crate::unjudged;
 use crate::verdict::{VerdictText, finding_in_words, lost_writes_in_words, weakness_note};
 
 /// Number of events before a finding, and number of nodes, that are shown without details.
@@ -75,6 +77,7 @@ pub fn human_within(
     if level.is_some() {
         sections.extend(programs::sections(summary, level, paint));
         sections.extend([page.clients(), page.losses(), page.history(), page.nodes()]);
+        sections.push(wrap_all(exemption_lines(summary, page.has_details()), width));
     }
     sections.push(page.section("servers", binaries::lines(&about.binaries, &summary.names)));
     sections.push([page.verdict(), page.footer()].concat());
@@ -165,6 +168,7 @@ impl RunReport<'_> {
         }
         if let Some(weakness) = finding.known_as {
             lines.push(format!("    {}", weakness_note(weakness)));
+            lines.extend(cause_line(self.summary, finding).map(|line| format!("    {line}")));
         } else if finding.kind != FindingKind::Expectation {
             lines.push(format!(
                 "    `rcsim lookup {}` explains this {} invariant",
@@ -314,7 +318,8 @@ impl RunReport<'_> {
     fn verdict(&self) -> Vec<String> {
         let text = VerdictText::of(self.summary).with_binaries(&self.about.binaries);
         let line = format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail());
-        wrap_all([line].into_iter().chain(text.details).chain(self.known_weaknesses()), self.width)
+        let next = unjudged::next_step(self.summary).map(str::to_owned);
+        wrap_all([line].into_iter().chain(text.details).chain(next).chain(self.known_weaknesses()), self.width)
     }
 
     /// The size and speed of the run, and the command that repeats it. Only the first line differs between two runs.
@@ -455,6 +460,14 @@ mod tests {
         let narrow = report(100);
         assert!(narrow.lines().all(|line| line.chars().count() <= 100), "{narrow}");
         assert_eq!(words(&narrow), words(&report(usize::MAX)));
+    }
+
+    #[test]
+    fn the_judgement_is_no_event_of_the_story() {
+        let mut run = example::summary();
+        let with_it = story(&run, Interest::Trace);
+        run.records.pop();
+        assert_eq!(with_it, story(&run, Interest::Trace));
     }
 
     #[test]

@@ -8,11 +8,13 @@ use rcsim_observe::summary::{ExpectationResult, Failover, FaultLedger, Millis, N
 use rcsim_observe::{BinaryReport, Finding, Names, Summary};
 use serde_json::{Value, json};
 
+use crate::attributions::attributions_json;
 use crate::client_failures;
 use crate::ending;
 use crate::history;
 use crate::losses;
 use crate::time::millis_json;
+use crate::unjudged::outcomes_json;
 use crate::verdict::{Membership, VerdictText};
 
 /// The version of the format.
@@ -54,6 +56,8 @@ pub fn to_json(summary: &Summary, binaries: &BinaryReport, wall_ms: f64) -> Valu
         "expectations": each(summary.expectations.iter().map(expectation).collect()),
         "ending": ending(summary),
         "verdict_text": VerdictText::of(summary).with_binaries(binaries).sentence(),
+        "invariants": outcomes_json(summary),
+        "attributions": attributions_json(summary),
     });
     if !binaries.is_empty() {
         object["servers"] = crate::binaries::json(binaries, &summary.names);

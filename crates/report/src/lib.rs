@@ -20,7 +20,9 @@
 //! | `results` | findings, lost writes and the output of programs, for a page |
 //! | [`difference`] | compares two runs |
 //! | [`mod@human`] | the complete report for users |
-//! | [`binaries`] | the server binaries of a run, their crashes, and the checks that were not judged |
+//! | [`binaries`] | the server binaries of a run, and their crashes |
+//! | [`unjudged`] | the invariants that were not judged, and why |
+//! | [`attributions`] | the events behind known weaknesses and exemptions |
 //! | [`paint`] | styles for text, so that the caller decides about colours |
 //! | [`json`] | the JSON object of `--format json` |
 //! | [`checks`] | results for continuous integration: JUnit, annotations of GitHub |
@@ -42,6 +44,7 @@
 //! the last step, where times become JSON numbers.
 
 pub mod aspect;
+pub mod attributions;
 pub mod binaries;
 pub mod candidacy;
 pub mod causality;
@@ -75,6 +78,7 @@ mod slot_batches;
 pub mod stop;
 pub mod table;
 mod time;
+pub mod unjudged;
 pub mod verdict;
 
 pub use aspect::{aspect, aspect_within};
@@ -92,6 +96,7 @@ pub use results::results;
 pub use sentence::{Interest, Sentence, Symbol, sentence};
 pub use similar_findings::statement;
 pub use stop::LessonSection;
+pub use unjudged::UnjudgedGroup;
 pub use verdict::VerdictText;
 
 #[cfg(test)]

@@ -143,8 +143,10 @@ pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level:
     let (ends_ns, mut starts_ns) = (fault_ends_ns(records), BTreeMap::new());
     let names = &mut names.clone();
     for (index, record) in records.iter().enumerate() {
-        if let Event::FaultStarted { fault } = record.event {
-            starts_ns.insert(fault, record.at_ns);
+        match record.event {
+            Event::FaultStarted { fault } => _ = starts_ns.insert(fault, record.at_ns),
+            Event::Judged { .. } => continue,
+            _ => {}
         }
         names.now_ns = Some(record.at_ns);
         let mut said = sentence(&record.event, names, faults);

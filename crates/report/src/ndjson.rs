@@ -41,7 +41,7 @@ pub fn write_ndjson(
     binaries: &BinaryReport,
     wall_ms: f64,
 ) -> io::Result<()> {
-    for record in &summary.records {
+    for record in summary.event_records() {
         writeln!(sink, "{}", record_to_json(record, summary))?;
     }
     writeln!(sink, "{}", to_json(summary, binaries, wall_ms))
@@ -59,7 +59,7 @@ mod tests {
         write_ndjson(&mut bytes, &summary, &BinaryReport::default(), 1.0).expect("a vector takes everything");
         let text = String::from_utf8(bytes).expect("JSON is text");
         let lines: Vec<&str> = text.lines().collect();
-        assert_eq!(lines.len(), summary.records.len() + 1);
+        assert_eq!(lines.len(), summary.event_records().len() + 1);
         assert_eq!(lines[0], r#"{"at_ms":20000,"node":null,"event":"fault-started","fault":"crash-1"}"#);
         assert_eq!(lines[2], r#"{"at_ms":25102,"node":"n2","event":"pfail","subject":"n1"}"#);
         assert_eq!(

@@ -4,11 +4,13 @@ use rcsim_observe::summary::{Millis, ProgramRun};
 use rcsim_observe::{BinaryReport, Summary};
 use serde_json::{Value, json};
 
+use crate::attributions::{cause_line, exemption_lines};
 use crate::binaries;
 use crate::losses;
 use crate::programs::{LINES_AT_EACH_END, printed};
 use crate::similar_findings::{SimilarFindings, similar_findings};
 use crate::time::{millis_json, second_digits};
+use crate::unjudged::UnjudgedGroup;
 
 /// What came of a run up to a time. Similar findings are one, and of a long output only both ends are there.
 pub fn results(run: &Summary, binaries: &BinaryReport, until_ns: u64) -> Value {
@@ -17,6 +19,8 @@ pub fn results(run: &Summary, binaries: &BinaryReport, until_ns: u64) -> Value {
     let mut results = json!({
         "findings": findings.map(|finding| finding_json(finding, run, binaries)).collect::<Vec<_>>(),
         "losses": losses::lines(run, second_digits(run.sim_ns)),
+        "unjudged": UnjudgedGroup::all_of(run).iter().map(UnjudgedGroup::clause).collect::<Vec<_>>(),
+        "exemptions": exemption_lines(run, true),
         "programs": run.programs.iter().filter_map(|program| program_json(program, until_ns)).collect::<Vec<_>>(),
     });
     if !binaries.is_empty() {
@@ -36,6 +40,7 @@ fn finding_json(similar: &SimilarFindings<'_>, run: &Summary, binaries: &BinaryR
         "id": finding.id,
         "text": text,
         "known": finding.known_as,
+        "cause": cause_line(run, finding),
         "number": run.findings.iter().position(|other| std::ptr::eq(other, finding)),
     });
     let crash = binaries::crash_lines(binaries, finding, true);

@@ -1,7 +1,8 @@
 //! The verdict in words. The last line of a run, JUnit, GitHub annotations, JSON, `rcsim serve`, the lab and the library
 //! all take their sentence from here.
 //!
-//! A run can pass and still lose writes, hit a known weakness or end with a damaged cluster. The sentence names each.
+//! A run can pass and still leave invariants unjudged, lose writes, hit a known weakness or end with a damaged cluster.
+//! The sentence names each.
 
 mod idle_faults;
 mod membership;
@@ -15,9 +16,13 @@ use rcsim_protocol::phrases::{enumerated, with_commas};
 use crate::ending::remarks;
 use crate::paint::Style;
 use crate::sentence::zone_risk;
+use crate::unjudged::{UnjudgedGroup, id_ranges};
 pub use membership::Membership;
 pub(crate) use violations::finding_in_words;
 pub use violations::violation_in_words;
+
+/// With more reasons why invariants were not judged, the verdict line has only the ids, and the reasons follow below it.
+pub const UNJUDGED_REASONS_IN_LINE: usize = 2;
 
 /// The verdict of a run in words.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +31,8 @@ pub struct VerdictText {
     pub verdict: Verdict,
     /// The reason for the verdict: `no invariant was violated`.
     pub reason: String,
-    /// Damage that the verdict does not show, one clause each: `12 acknowledged writes were lost`.
+    /// What the verdict does not show, one clause each: unjudged invariants, and damage such as
+    /// `12 acknowledged writes were lost`.
     pub concerns: Vec<String>,
     /// The lines below the verdict: details and next steps.
     pub details: Vec<String>,
@@ -43,7 +49,8 @@ impl VerdictText {
         concerns.extend(ending.clause);
         concerns.extend(membership.clauses(&run.names));
         concerns.extend(zones_at_risk(run));
-        let mut details = idle_faults::next_steps(&idle, run.verdict);
+        let (mut unjudged, mut details) = unjudged(run);
+        details.extend(idle_faults::next_steps(&idle, run.verdict));
         details.extend(ending.lines);
         if !run.losses.is_empty() {
             details.push(
@@ -51,10 +58,14 @@ impl VerdictText {
             );
         }
         let mut reasons = reasons(run, &idle);
-        if reasons.is_empty() && !concerns.is_empty() {
+        if reasons.is_empty() && (unjudged.is_empty() || lacks_cluster(run)) {
             // A run without a cluster is vacuous for the reason that its ending names.
             reasons.extend(concerns.pop());
         }
+        if reasons.is_empty() {
+            reasons.append(&mut unjudged);
+        }
+        concerns.splice(0..0, unjudged);
         // The verdict's name, `vacuous`, is a released word that few readers know.
         let meaning = if run.verdict == Verdict::Vacuous { "the run is inconclusive: " } else { "" };
         VerdictText {
@@ -65,10 +76,9 @@ impl VerdictText {
         }
     }
 
-    /// Adds the invariants that could not be judged on the server binaries of the run.
+    /// Adds the next step after a crash of a server binary.
     #[must_use]
     pub fn with_binaries(mut self, binaries: &BinaryReport) -> VerdictText {
-        self.concerns.extend(crate::binaries::unjudged_clause(binaries));
         if !binaries.crashes.is_empty() {
             self.details.push(
                 "next: `--logs FOLDER` keeps each server's log, with its whole crash report".to_owned(),
@@ -105,6 +115,22 @@ impl VerdictText {
             Verdict::Violated | Verdict::Liveness | Verdict::Nondeterministic => Style::Bad,
         }
     }
+}
+
+/// The clauses about the invariants that were not judged, and the lines for the reasons that the clauses leave out.
+fn unjudged(run: &Summary) -> (Vec<String>, Vec<String>) {
+    let clauses: Vec<String> = UnjudgedGroup::all_of(run).iter().map(UnjudgedGroup::clause).collect();
+    if clauses.len() <= UNJUDGED_REASONS_IN_LINE {
+        return (clauses, Vec::new());
+    }
+    let all = &run.judgement().unjudged;
+    let ids = id_ranges(&mut all.iter().map(|it| it.id.as_str()));
+    (vec![format!("{} invariants ({ids}) were not judged", all.len())], clauses)
+}
+
+/// Whether the cluster never served, or a program that was to create it is stuck.
+fn lacks_cluster(run: &Summary) -> bool {
+    !run.ending.has_served || run.programs.iter().any(|it| it.waits_for_cluster(&run.ending) || it.obstacle().is_some())
 }
 
 /// The clauses that justify the verdict.
@@ -182,9 +208,10 @@ fn missed_expectations(run: &Summary) -> Vec<String> {
 
 fn lost_writes(run: &Summary) -> Option<String> {
     let lost = lost_writes_in_words(run.losses.len() as u64)?;
-    // After a violated safety invariant the loss may be a result of that.
+    // After a violated safety invariant the loss may be a result of that. S10 and S17 check what Redis does guarantee.
     let is_by_design = run.losses.iter().all(|loss| is_by_design(loss.cause))
-        && run.findings.iter().all(|finding| finding.kind != FindingKind::Safety);
+        && run.findings.iter().all(|finding| finding.kind != FindingKind::Safety)
+        && ["S10", "S17"].iter().all(|id| run.judgement().why_unjudged(id).is_none());
     Some(if is_by_design {
         format!("{lost} (Redis does not guarantee durability in this case)")
     } else {
@@ -238,7 +265,30 @@ mod tests {
             lost_writes(&run).as_deref(),
             Some("1 acknowledged write was lost (Redis does not guarantee durability in this case)")
         );
+        for (unjudged, is_allowed) in [("S10:a", false), ("S17:a", false), ("L1:a", true)] {
+            let run = Summary { losses: run.losses.clone(), ..example::with_unjudged(unjudged) };
+            assert_eq!(lost_writes(&run).is_some_and(|text| text.contains("Redis")), is_allowed, "{unjudged}");
+        }
         run.losses[0].cause = LossCause::ManualFailover;
         assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost"));
+    }
+
+    #[test]
+    fn a_pass_names_what_was_not_judged() {
+        let mut run = example::with_unjudged("L1:a L2:a");
+        let clause = "recovery (L1, L2) was not judged, because a";
+        let text = VerdictText::of(&run);
+        assert_eq!((text.sentence(), text.style()), (format!("no invariant was violated; {clause}"), Style::Doubt));
+        run.verdict = Verdict::Vacuous;
+        run.losses = example::summary().losses;
+        assert_eq!(VerdictText::of(&run).reason, format!("the run is inconclusive: {clause}"));
+    }
+
+    #[test]
+    fn many_reasons_follow_below_the_line() {
+        let text = VerdictText::of(&example::with_unjudged("S1:a S2:b S3:c L1:a"));
+        assert_eq!(text.concerns, ["4 invariants (S1-S3, L1) were not judged"]);
+        assert_eq!(text.details.len(), 3);
+        assert!(text.details[2].ends_with("(S3) was not judged, because c"), "{:?}", text.details);
     }
 }

@@ -62,7 +62,8 @@ pub fn lesson(scenario: &Scenario, seed: u64) -> Lesson {
     let run = run(scenario, &options);
     // The additional time at the end, in which the recovery is judged, does not belong to the lesson.
     let end_ns = scenario.until.as_nanos();
-    let records = &run.records[..run.records.partition_point(|record| record.at_ns <= end_ns)];
+    let records = run.event_records();
+    let records = &records[..records.partition_point(|record| record.at_ns <= end_ns)];
     let (mut from, mut from_ns) = (0, 0);
     let reached: Vec<Result<(RunMoment, Range<usize>), NoStop>> = scenario
         .lesson

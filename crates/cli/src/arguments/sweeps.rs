@@ -175,6 +175,9 @@ pub(crate) struct ExploreArguments {
     /// Whether known bugs of real servers fail a run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER", conflicts_with = "resume")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
+    /// Make a run inconclusive (exit code 5) if an invariant was not judged
+    #[arg(long, conflicts_with = "resume")]
+    pub(crate) require_judged: bool,
 }
 
 impl ExploreArguments {

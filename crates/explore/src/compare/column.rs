@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::summary::Availability;
 use rcsim_protocol::SharedSort;
+use rcsim_report::unjudged::id_ranges;
 use rcsim_runner::KnownWeaknesses;
 
 use super::{Compared, Comparison, FailoverTimes, RunFigures, SERVER_PATH, Variant};
 use crate::binary_record::BinaryRecord;
+use crate::judged::catalogue_order;
 
 /// A combination with its runs.
 #[derive(Clone, Debug)]
@@ -141,9 +143,13 @@ impl Column<'_> {
 impl Column<'_> {
     /// The ids of the invariants and expectations that some run could not judge.
     pub(super) fn unjudged(&self) -> Vec<&str> {
-        let ids = self.runs.values().flat_map(|run| &run.unjudged).map(String::as_str);
-        ids.collect::<BTreeSet<_>>().into_iter().collect()
+        unjudged_in(&mut self.runs.values().copied())
     }
+}
+
+fn unjudged_in<'a>(runs: &mut dyn Iterator<Item = &'a RunFigures>) -> Vec<&'a str> {
+    let ids: BTreeSet<_> = runs.flat_map(|run| &run.unjudged).map(|id| catalogue_order(id)).collect();
+    ids.into_iter().map(|(.., id)| id).collect()
 }
 
 impl Comparison {
@@ -164,11 +170,16 @@ impl Comparison {
         self.variants.iter().any(|variant| !variant.binaries.is_empty())
     }
 
-    /// A line for each different choice of servers: releases, hashes, and the checks that they made impossible. There are no
-    /// lines if only the model runs.
+    /// A line for each different choice of servers: releases, hashes, and the checks that were not judged. If only the
+    /// model runs, there is a line for those checks at most.
     pub(super) fn describe_servers(&self, runs: &Compared) -> Vec<String> {
+        if !self.has_binaries() {
+            let ids = id_ranges(&mut unjudged_in(&mut runs.values()).into_iter());
+            let line = format!("Not judged in some or all runs: {ids} (`rcsim run` says why).");
+            return (!ids.is_empty()).then_some(line).into_iter().collect();
+        }
         let mut lines = Vec::new();
-        for column in self.columns(runs).iter().filter(|_| self.has_binaries()) {
+        for column in &self.columns(runs) {
             let variant = column.variant;
             let varied = variant.values.iter().filter(|(path, _)| path.starts_with(SERVER_PATH));
             let label = varied.map(|(_, value)| value.as_str()).collect::<Vec<_>>().join(", ");
@@ -179,7 +190,7 @@ impl Comparison {
             }
             let unjudged = column.unjudged();
             if !unjudged.is_empty() {
-                line.push_str(&format!("; not judged: {}", unjudged.join(", ")));
+                line.push_str(&format!("; not judged: {}", id_ranges(&mut unjudged.into_iter())));
             }
             if !lines.contains(&line) {
                 lines.push(line);

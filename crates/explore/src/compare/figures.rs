@@ -37,7 +37,7 @@ pub struct RunFigures {
     pub findings: BTreeSet<String>,
     /// What was found and is a known weakness of Redis: `L4 as EL-05`.
     pub known_weaknesses: BTreeSet<String>,
-    /// The ids of the invariants and expectations that could not be judged with the server binaries.
+    /// The ids of the invariants and expectations that were not judged.
     pub unjudged: BTreeSet<String>,
 }
 
@@ -76,7 +76,7 @@ impl RunFigures {
             clients: run.availability.clone(),
             findings,
             known_weaknesses,
-            unjudged: unjudged_ids(report).collect(),
+            unjudged: run.judgement().unjudged.iter().map(|it| it.id.clone()).chain(unjudged_ids(report)).collect(),
         }
     }
 

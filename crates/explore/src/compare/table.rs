@@ -29,7 +29,7 @@ impl Comparison {
             parts.push(format!("Operations answered, by client:\n{}", self.availability(&clients, &columns)));
         }
         parts.extend(self.allowed_weaknesses(&columns));
-        parts.extend(self.has_binaries().then(|| self.describe_servers(runs).join("\n")));
+        parts.extend(Some(self.describe_servers(runs).join("\n")).filter(|lines| !lines.is_empty()));
         format!("{}\n\n{LEGEND}\n", parts.join("\n\n"))
     }
 
@@ -152,8 +152,8 @@ fn column_json(column: &Column<'_>) -> Value {
     });
     if !column.variant.binaries.is_empty() {
         object["binaries"] = BinaryRecord::list_to_json(&column.variant.binaries);
-        object["unjudged"] = json!(column.unjudged());
     }
+    object["unjudged"] = json!(column.unjudged());
     object
 }
 

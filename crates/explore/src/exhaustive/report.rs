@@ -100,7 +100,8 @@ impl Searched {
         };
         let code = if self.stop == SweepStop::Interrupted { 130 } else { self.gravest.exit_code() };
         let word = paint.paint(style, &format!("verdict: {}", self.gravest.name()));
-        format!("{word} (exit code {code}): {meaning}")
+        let unjudged = self.unjudged.as_ref().map(|ids| format!("; not judged in some or all runs: {ids}"));
+        format!("{word} (exit code {code}): {meaning}{}", unjudged.unwrap_or_default())
     }
 
     /// The result as one JSON object.
@@ -126,6 +127,7 @@ impl Searched {
             "left": self.left,
             "elections": self.elections,
             "findings": self.findings.iter().map(finding).collect::<Vec<_>>(),
+            "unjudged": self.unjudged,
         })
     }
 }

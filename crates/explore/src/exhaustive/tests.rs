@@ -21,6 +21,7 @@ const SCENARIO: &str = r#"{
 fn search(set: &[(&str, &str)], runs: u64) -> Exhaustive {
     let (scenario, _) = rcsim_scenario::check(SCENARIO, "two", &rcsim_runner::vocabulary(), set);
     Exhaustive {
+        requires_judged: false,
         scenario: scenario.expect("it is valid"),
         known_weaknesses: KnownWeaknesses::Allow,
         runs,

@@ -157,5 +157,6 @@ mod tests {
     fn the_kind_of_an_event_is_found_by_its_name() {
         assert!(EventKind::ALL.iter().all(|kind| EventKind::named(kind.name()) == Some(*kind)));
         assert_eq!(EventKind::named("fails"), None);
+        assert_eq!(EventKind::named(EventKind::Judged.name()), None, "nothing can wait for the judgement");
     }
 }

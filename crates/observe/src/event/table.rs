@@ -8,7 +8,6 @@ use rcsim_protocol::{AddressIx, Epoch, NodeIx, Offset, ReplicationId, Slot, bus:
 
 use super::moved_slots::MovedSlots;
 use crate::data::DataDigest;
-use crate::judgement::Judgement;
 use crate::reason::{
     AddressSource, Arrival, BindCause, CannotFailover, CloseCause, DamageCause, DataSource, Departure,
     EpochCause, ExitCause, FailCleared, Ignored, LinkDown, ManualFailoverKind, MigrateStage, NoMigration,
@@ -510,10 +509,6 @@ declare! {
         /// The node gave its liveness probe a reply that fails the check. Equal replies in a row are recorded once.
         "probe-rejected" ProbeRejected {
             reply: Arc<str> = "The error, or the line of CLUSTER INFO with the state.",
-        },
-        /// The run has ended, and the checkers have judged it. It is the last record, and no node or trigger sees it.
-        "judged" Judged {
-            judgement: Arc<Judgement> = "What was not judged, and why violations do not count.",
         },
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{EventKind, Fact, Observable, Place};
+use rcsim_observe::{EventKind, Explanation, Fact, Observable, Place};
 use rcsim_protocol::Gather;
 use rcsim_scenario::{Awaited, Count, EventFilter, Expectation, State, Target, When};
 
@@ -65,9 +65,10 @@ fn obstacle_to_events(wanted: &EventFilter, end: &RunEnd<'_>) -> Option<String> 
 
 /// `id` is that of an invariant or of a known weakness.
 fn obstacle_to_finding(id: &str, end: &RunEnd<'_>) -> Option<String> {
-    let may_show_it = |invariant: &str| {
-        invariant == id || rcsim_check::describe(invariant).is_some_and(|it| it.weaknesses.contains(&id))
+    let detectors = || {
+        rcsim_check::detectors().filter(|it| matches!(it.explanation, Explanation::Weakness(other) if other == id))
     };
+    let may_show_it = |invariant: &str| invariant == id || detectors().any(|it| it.invariants.contains(&invariant));
     let unjudged = end.unjudged_invariants.iter().find(|it| may_show_it(&it.id))?;
     Some(format!("{} was not checked: {}", unjudged.id, unjudged.reason))
 }

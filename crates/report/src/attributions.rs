@@ -1,0 +1,102 @@
+//! The events that caused the violations which do not count: known weaknesses and exemptions.
+
+use std::collections::BTreeSet;
+
+use rcsim_observe::summary::Millis;
+use rcsim_observe::{Attribution, Explanation, Finding, Record, Summary};
+use rcsim_protocol::Gather;
+use rcsim_protocol::phrases::counted_with_commas;
+use serde_json::{Value, json};
+
+use crate::narration::{named, narrate};
+use crate::ndjson::record_to_json;
+use crate::sentence::Interest;
+use crate::time::{millis_json, second_digits, stamp};
+use crate::verdict::violation_in_words;
+
+/// The line under a finding that a known weakness explains: `cause: at T+20.000s, n1 crashes`.
+pub(crate) fn cause_line(run: &Summary, finding: &Finding) -> Option<String> {
+    run.judgement().attribution_of(finding).map(|it| format!("cause: {}", in_words(run, &it.cause)))
+}
+
+/// One line that counts the exempt violations; with details, each exemption with its first cause.
+pub(crate) fn exemption_lines(run: &Summary, has_details: bool) -> Vec<String> {
+    let exemptions = || run.judgement().exemptions();
+    let count: u64 = exemptions().map(|(_, it)| it.count).sum();
+    if count == 0 {
+        return Vec::new();
+    }
+    let names: BTreeSet<&str> = exemptions().map(|(name, _)| name).gather();
+    let names = names.into_iter().collect::<Vec<_>>().join(", ");
+    let next = if has_details { "`rcsim lookup NAME` explains each" } else { "-v shows the causes" };
+    let cases = counted_with_commas(count, "case");
+    let mut lines = vec![format!("exempt: {cases} in which Redis gives no guarantee ({names}); {next}")];
+    for (name, it) in exemptions().filter(|_| has_details) {
+        let effect = violation_in_words(it.invariant).unwrap_or("an invariant was violated");
+        let times = if it.count > 1 { format!(" {} times, first", it.count) } else { String::new() };
+        let on = if it.places.is_empty() { String::new() } else { format!(", on {}", named(&it.places, &run.names)) };
+        lines.push(format!("  {name}: {effect} ({}){times} at {}{on}", it.invariant, time(run, it.at_ns)));
+        lines.push(format!("    cause: {}", in_words(run, &it.cause)));
+    }
+    lines
+}
+
+/// The value of the key `attributions`.
+pub fn attributions_json(run: &Summary) -> Value {
+    let entry = |it: &Attribution| {
+        let (weakness, exemption) = match it.explanation {
+            Explanation::Weakness(id) => (Some(id), None),
+            Explanation::Exemption(name) => (None, Some(name)),
+            _ => (None, None),
+        };
+        json!({
+            "invariant": it.invariant,
+            "weakness": weakness,
+            "exemption": exemption,
+            "finding": run.findings.iter().position(|finding| it.explains(finding)),
+            "count": it.count,
+            "at_ms": millis_json(Millis::from_ns(it.at_ns)),
+            "nodes": it.places.iter().map(|place| run.names.place(*place)).collect::<Vec<_>>(),
+            "cause": record_to_json(&it.cause, run),
+            "cause_text": in_words(run, &it.cause),
+        })
+    };
+    run.judgement().attributions.iter().map(entry).collect()
+}
+
+/// An event as a sentence with its time and its node.
+fn in_words(run: &Summary, event: &Record) -> String {
+    let lines = narrate(std::slice::from_ref(event), &run.names, &run.faults, Interest::Trace);
+    let line = lines.first().expect("every event has its line");
+    let why = if line.sentence.why.is_empty() { String::new() } else { format!(" ({})", line.sentence.why) };
+    format!("at {}, {}{why}", time(run, event.at_ns), line.clause())
+}
+
+fn time(run: &Summary, at_ns: u64) -> String {
+    stamp(at_ns, second_digits(run.sim_ns)).trim().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Plain, RunInfo, example, human};
+
+    #[test]
+    fn only_the_finding_of_an_attribution_gets_its_cause() {
+        let run = example::summary();
+        let cause = cause_line(&run, &run.findings[0]).expect("a cause");
+        assert!(cause.starts_with("cause: at T+25.102s, n2 suspects n1"), "{cause}");
+        let later = Finding { at_ns: run.sim_ns, ..run.findings[0].clone() };
+        let unexplained = Finding { known_as: None, ..run.findings[0].clone() };
+        assert_eq!([cause_line(&run, &later), cause_line(&run, &unexplained)], [None, None]);
+    }
+
+    #[test]
+    fn exemptions_are_counted_in_a_line_and_listed_with_details() {
+        let report = |level| human(&example::summary(), &RunInfo::default(), level, &Plain);
+        let (short, long) = (report(Some(Interest::Story)), report(Some(Interest::Detail)));
+        assert!(short.contains("\nexempt: 3 cases in which Redis gives no guarantee (silent-owner); -v"), "{short}");
+        let listed = "  silent-owner: no replica took over in time (L4) 3 times, first at T+40.000s, on n1\n    cause: at";
+        assert!(long.contains(listed) && !short.contains(listed), "{long}");
+    }
+}

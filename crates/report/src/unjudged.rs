@@ -1,0 +1,131 @@
+//! The invariants that a run did not judge, in words and as JSON.
+
+use rcsim_observe::{Summary, Unjudged};
+use rcsim_protocol::phrases::{agreeing, enumerated};
+use serde_json::{Value, json};
+
+/// Up to this number, the safety invariants of a group are named; more are counted.
+const NAMED: usize = 2;
+
+/// The invariants that were not judged for one reason.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnjudgedGroup<'a> {
+    /// The reason, as a clause.
+    pub reason: &'a str,
+    invariants: Vec<&'a Unjudged>,
+}
+
+impl UnjudgedGroup<'_> {
+    /// The groups of a run, in the order of their first invariants.
+    pub fn all_of(run: &Summary) -> Vec<UnjudgedGroup<'_>> {
+        let mut groups: Vec<UnjudgedGroup<'_>> = Vec::new();
+        for invariant in &run.judgement().unjudged {
+            match groups.iter_mut().find(|group| group.reason == invariant.reason) {
+                Some(group) => group.invariants.push(invariant),
+                None => groups.push(UnjudgedGroup { reason: &invariant.reason, invariants: vec![invariant] }),
+            }
+        }
+        groups
+    }
+
+    /// The invariants by name: `"no crash" (S21) and recovery (L1-L3, L5)`.
+    pub fn subject(&self) -> String {
+        let ids = |invariants: &[&Unjudged]| id_ranges(&mut invariants.iter().map(|it| it.id.as_str()));
+        let named = |it: &&Unjudged| format!("\"{}\" ({})", it.title, it.id);
+        let (liveness, safety) = self.by_kind();
+        let mut parts: Vec<String> = match safety.len() {
+            0..=NAMED => safety.iter().map(named).collect(),
+            count => vec![format!("{count} safety invariants ({})", ids(&safety))],
+        };
+        match liveness.len() {
+            0 | 1 => parts.extend(liveness.iter().map(named)),
+            _ => parts.push(format!("recovery ({})", ids(&liveness))),
+        }
+        enumerated(&parts, "and")
+    }
+
+    /// `recovery (L1-L3, L5) was not judged, because the run ended 41 s too early`.
+    pub fn clause(&self) -> String {
+        let (liveness, safety) = self.by_kind();
+        let was = agreeing(safety.len() + liveness.len().min(1), "was", "were");
+        format!("{} {was} not judged, because {}", self.subject(), self.reason)
+    }
+
+    fn by_kind(&self) -> (Vec<&Unjudged>, Vec<&Unjudged>) {
+        self.invariants.iter().partition(|it| it.id.starts_with('L'))
+    }
+}
+
+/// Lists ids, with a range for three or more in a row: `S4, L1-L3, L5`.
+pub fn id_ranges(ids: &mut dyn Iterator<Item = &str>) -> String {
+    let mut rows: Vec<Vec<&str>> = Vec::new();
+    for id in ids {
+        match rows.last_mut() {
+            Some(row) if row.last().is_some_and(|last| follows(id, last)) => row.push(id),
+            _ => rows.push(vec![id]),
+        }
+    }
+    let text = |row: &Vec<&str>| match row[..] {
+        [first, _, .., last] => format!("{first}-{last}"),
+        _ => row.join(", "),
+    };
+    rows.iter().map(text).collect::<Vec<_>>().join(", ")
+}
+
+fn follows(id: &str, earlier: &str) -> bool {
+    let letters = earlier.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    earlier[letters.len()..].parse::<u32>().is_ok_and(|number| id == format!("{letters}{}", u64::from(number) + 1))
+}
+
+/// What the user can do to have more judged; `None` if the length of the run is not the obstacle.
+pub(crate) fn next_step(run: &Summary) -> Option<&'static str> {
+    let has = |words: &str| run.judgement().unjudged.iter().any(|it| it.reason.contains(words));
+    has("too early").then_some("next: to judge the whole run, leave out `until`, or choose a later end with `--until`")
+}
+
+/// The value of the key `invariants`. One that was violated has a reason too if it was not judged to the end.
+pub fn outcomes_json(run: &Summary) -> Value {
+    let entry = |(id, outcome): (&str, rcsim_observe::InvariantOutcome)| {
+        json!({ "id": id, "outcome": outcome.name(), "reason": run.judgement().why_unjudged(id) })
+    };
+    run.invariant_outcomes().into_iter().map(entry).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::example;
+
+    #[test]
+    fn invariants_with_the_same_reason_share_a_clause() {
+        for (ids, clauses) in [
+            ("S4:a S8:b", "\"name\" (S4) was not judged, because a; \"name\" (S8) was not judged, because b"),
+            ("L1:a L2:a L3:a L5:a", "recovery (L1-L3, L5) was not judged, because a"),
+            ("S10:a L4:a", "\"name\" (S10) and \"name\" (L4) were not judged, because a"),
+            ("S1:a S2:a S9:a L9:a L10:a", "3 safety invariants (S1, S2, S9) and recovery (L9, L10) were not judged, because a"),
+        ] {
+            let run = example::with_unjudged(ids);
+            let told: Vec<String> = UnjudgedGroup::all_of(&run).iter().map(UnjudgedGroup::clause).collect();
+            assert_eq!(told.join("; "), clauses);
+        }
+    }
+
+    #[test]
+    fn a_range_does_not_span_two_kinds() {
+        assert_eq!(id_ranges(&mut ["S1", "S2", "L3", "L4", "L5", "expect-1"].into_iter()), "S1, S2, L3-L5, expect-1");
+    }
+
+    #[test]
+    fn json_has_the_outcome_of_each_invariant() {
+        let mut run = example::with_unjudged("S3:a L1:b");
+        run.findings = example::summary().findings;
+        assert_eq!(
+            outcomes_json(&run),
+            json!([
+                { "id": "S1", "outcome": "held", "reason": null },
+                { "id": "S3", "outcome": "violated", "reason": "a" },
+                { "id": "L1", "outcome": "not-judged", "reason": "b" },
+            ])
+        );
+    }
+}
