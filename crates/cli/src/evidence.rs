@@ -23,12 +23,16 @@ pub(crate) fn describe_exemption(name: &str) -> Option<String> {
 
 /// The names of the exemptions of one invariant, or of all, in alphabetical order.
 pub(crate) fn exemptions(invariant: Option<&str>) -> Vec<&'static str> {
-    names(invariant, &|explanation| if let Explanation::Exemption(name) = explanation { Some(name) } else { None })
+    names(invariant, &|explanation| {
+        if let Explanation::Exemption(name) = explanation { Some(name) } else { None }
+    })
 }
 
 /// The ids of the weaknesses that can explain a violation of this invariant, in alphabetical order.
 pub(crate) fn weaknesses(invariant: &str) -> Vec<&'static str> {
-    names(Some(invariant), &|explanation| if let Explanation::Weakness(id) = explanation { Some(id) } else { None })
+    names(Some(invariant), &|explanation| {
+        if let Explanation::Weakness(id) = explanation { Some(id) } else { None }
+    })
 }
 
 fn names(invariant: Option<&str>, name: &dyn Fn(Explanation) -> Option<&'static str>) -> Vec<&'static str> {

@@ -72,7 +72,13 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
             let gravest = searched.gravest;
             let verdict = (gravest.exit_code() != 0).then(|| gravest.name());
             let report = searched.human(&name, &command, &Plain);
-            let check = checks::of_run("every order".to_owned(), source.file(), verdict, searched.unjudged.is_some(), &report);
+            let check = checks::of_run(
+                "every order".to_owned(),
+                source.file(),
+                verdict,
+                searched.unjudged.is_some(),
+                &report,
+            );
             let is_junit = arguments.format == ExploreFormat::Junit;
             terminal.exact(&checks::written(is_junit, &name, &[check]))?;
         }

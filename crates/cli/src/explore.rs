@@ -234,7 +234,9 @@ fn print(
             let mut checks = checks::of_sweep((description, swept), &command, file.clone(), &report);
             let is_junit = format == ExploreFormat::Junit;
             let unjudged = swept.tally.judgements.unjudged().into_iter();
-            checks.extend(unjudged.map(|(ids, runs)| checks::skipped(ids, file.clone(), format!("not judged {runs}"))));
+            checks.extend(
+                unjudged.map(|(ids, runs)| checks::skipped(ids, file.clone(), format!("not judged {runs}"))),
+            );
             terminal.exact(&checks::written(is_junit, &description.scenario.name, &checks))
         }
     }

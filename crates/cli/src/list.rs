@@ -122,7 +122,8 @@ fn invariants() -> Vec<ListEntry> {
     let entry = |invariant: &rcsim_runner::InvariantInfo| {
         let sentence = format!("{}: {}", invariant.name, invariant.sentence);
         let none_or = |list: &[&str]| if list.is_empty() { "none".to_owned() } else { list.join(", ") };
-        let weaknesses: Vec<String> = evidence::weaknesses(invariant.id).iter().map(|id| format!("W-{id}")).collect();
+        let weaknesses: Vec<String> =
+            evidence::weaknesses(invariant.id).iter().map(|id| format!("W-{id}")).collect();
         let weaknesses: Vec<&str> = weaknesses.iter().map(String::as_str).collect();
         let more = format!(
             "Kind:             {}\nCost of checking: grows with {}\nBased on rules:   {}\nKnown weaknesses: {}\n\

@@ -120,7 +120,11 @@ fn describe(code: &str) -> Option<String> {
     meanings.extend(bug.map(bugs::explain));
     meanings.extend(Rule::named(&code.to_ascii_lowercase()).map(|rule| rules::in_full(rule.describe())));
     meanings.extend(LISTS.into_iter().filter_map(|(catalogue, kind)| listed(catalogue, kind, code)));
-    meanings.extend([diagnostic(code), loss_cause(code), evidence::describe_exemption(code), exit_code(code)].into_iter().flatten());
+    meanings.extend(
+        [diagnostic(code), loss_cause(code), evidence::describe_exemption(code), exit_code(code)]
+            .into_iter()
+            .flatten(),
+    );
     let preface = match (meanings.len(), &rule, bug) {
         (0, ..) => return None,
         (_, Some(rule), Some(bug)) => {

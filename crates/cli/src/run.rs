@@ -143,7 +143,9 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             let (mut all, unjudged) = (vec![check], UnjudgedGroup::all_of(&summary));
             // The annotation of the run has its verdict line, and need not be repeated.
             if is_junit || unjudged.len() > UNJUDGED_REASONS_IN_LINE {
-                all.extend(unjudged.iter().map(|it| checks::skipped(it.subject(), source.file(), it.reason.to_owned())));
+                all.extend(
+                    unjudged.iter().map(|it| checks::skipped(it.subject(), source.file(), it.reason())),
+                );
             }
             terminal.exact(&checks::written(is_junit, &scenario.name, &all))?;
         }

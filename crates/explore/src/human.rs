@@ -50,7 +50,8 @@ pub fn human(
             page.findings("findings that the scenario expects", Weight::Expected),
         ]);
         let judgements = &swept.tally.judgements;
-        sections.push(page.section("invariants (`rcsim run` says why one was not judged)", judgements.lines()));
+        sections
+            .push(page.section("invariants (`rcsim run` says why one was not judged)", judgements.lines()));
         sections.push(judgements.exemption_lines(level > Some(Interest::Story)));
         sections.push(page.limits_of_binaries());
         sections.push(page.coverage(level > Some(Interest::Story)));

@@ -28,7 +28,10 @@ impl SeedJudgement {
         for (name, attribution) in run.judgement().exemptions() {
             *exemptions.entry(name.to_owned()).or_default() += attribution.count;
         }
-        SeedJudgement { unjudged: run.judgement().unjudged.iter().map(|it| it.id.clone()).collect(), exemptions }
+        SeedJudgement {
+            unjudged: run.judgement().unjudged.iter().map(|it| it.id.clone()).collect(),
+            exemptions,
+        }
     }
 
     pub(crate) fn to_json(&self) -> Value {
@@ -41,7 +44,9 @@ impl SeedJudgement {
         for (name, count) in value["exemptions"].as_object()? {
             exemptions.insert(name.clone(), count.as_u64()?);
         }
-        value["unjudged"].is_array().then(|| SeedJudgement { unjudged: texts(&value["unjudged"]).collect(), exemptions })
+        value["unjudged"]
+            .is_array()
+            .then(|| SeedJudgement { unjudged: texts(&value["unjudged"]).collect(), exemptions })
     }
 }
 
@@ -120,11 +125,18 @@ impl JudgementTotals {
     pub(crate) fn exemption_lines(&self, has_details: bool) -> Vec<String> {
         let times = self.exemptions.values().fold(0_u64, |sum, (_, times)| sum.saturating_add(*times));
         let next = if has_details { "`rcsim lookup NAME` explains each" } else { "-v lists them" };
-        let first = format!("exempt: {} in which Redis gives no guarantee; {next}", counted_with_commas(times, "case"));
+        let first = format!(
+            "exempt: {} in which Redis gives no guarantee; {next}",
+            counted_with_commas(times, "case")
+        );
         let line = |(name, (runs, times)): (&String, &(Runs, u64))| {
             format!("  {name}: {} {}", counted_with_commas(*times, "case"), in_seeds(*runs))
         };
-        (times > 0).then_some(first).into_iter().chain(self.exemptions.iter().filter(|_| has_details).map(line)).collect()
+        (times > 0)
+            .then_some(first)
+            .into_iter()
+            .chain(self.exemptions.iter().filter(|_| has_details).map(line))
+            .collect()
     }
 
     pub(crate) fn to_json(&self) -> Value {
@@ -148,7 +160,8 @@ impl JudgementTotals {
     }
 
     fn runs(&self) -> u64 {
-        self.complete + [self.incomplete, self.unrecorded].iter().flatten().map(|runs| runs.count).sum::<u64>()
+        self.complete
+            + [self.incomplete, self.unrecorded].iter().flatten().map(|runs| runs.count).sum::<u64>()
     }
 
     /// A percentage with one decimal, which is 0 only for no run and 100 only for all.
@@ -161,7 +174,8 @@ impl JudgementTotals {
 
     /// The unjudged invariants in the order of the catalogue.
     fn sorted(&self) -> Vec<(&str, Runs)> {
-        let mut all: Vec<(&str, Runs)> = self.unjudged.iter().map(|(id, runs)| (id.as_str(), *runs)).collect();
+        let mut all: Vec<(&str, Runs)> =
+            self.unjudged.iter().map(|(id, runs)| (id.as_str(), *runs)).collect();
         all.shared_sort_by_key(|(id, _)| catalogue_order(id));
         all
     }
@@ -206,7 +220,8 @@ mod tests {
 
     #[test]
     fn one_run_in_many_is_not_rounded_away() {
-        let totals = JudgementTotals { complete: 99_999, incomplete: Some(Runs::one(7)), ..Default::default() };
+        let totals =
+            JudgementTotals { complete: 99_999, incomplete: Some(Runs::one(7)), ..Default::default() };
         assert_eq!([totals.share(1), totals.share(99_999)], ["0.1 %", "99.9 %"]);
     }
 }

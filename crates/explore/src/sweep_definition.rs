@@ -98,7 +98,10 @@ impl SweepDefinition {
         let path = folder.join("sweep.json");
         let value: Value = serde_json::from_str(sweep).map_err(|error| damaged(&path, &error.to_string()))?;
         let version = value["rcsim"].as_str().unwrap_or("?").to_owned();
-        if ![FORMAT, FORMAT_WITH_BINARIES, FORMAT_REQUIRING_JUDGED].iter().any(|known| value["format"] == *known) {
+        if ![FORMAT, FORMAT_WITH_BINARIES, FORMAT_REQUIRING_JUDGED]
+            .iter()
+            .any(|known| value["format"] == *known)
+        {
             return Err(FolderError::OtherFormat { path: folder.to_owned(), version });
         }
         let parsed = rcsim_scenario::parse(scenario, "scenario.json", &rcsim_runner::vocabulary());

@@ -91,12 +91,20 @@ pub struct Unjudged {
     pub title: String,
     /// Why it was not judged, as a clause.
     pub reason: String,
+    /// If the run ended before the invariant's time limit: by how much, in virtual ns.
+    pub missing_ns: Option<u64>,
 }
 
 impl Unjudged {
     /// Creates the entry.
     pub fn new(id: impl Into<String>, title: impl Into<String>, reason: impl Into<String>) -> Unjudged {
-        Unjudged { id: id.into(), title: title.into(), reason: reason.into() }
+        Unjudged { id: id.into(), title: title.into(), reason: reason.into(), missing_ns: None }
+    }
+
+    /// Notes that the run ended this long before the invariant's time limit.
+    #[must_use]
+    pub fn missing(self, missing_ns: u64) -> Unjudged {
+        Unjudged { missing_ns: Some(missing_ns), ..self }
     }
 }
 

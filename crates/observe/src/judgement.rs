@@ -17,7 +17,8 @@ pub struct Judgement {
 }
 
 impl Judgement {
-    pub(crate) const EMPTY: &Judgement = &Judgement { invariants: Vec::new(), unjudged: Vec::new(), attributions: Vec::new() };
+    pub(crate) const EMPTY: &Judgement =
+        &Judgement { invariants: Vec::new(), unjudged: Vec::new(), attributions: Vec::new() };
 
     /// Combines its parts.
     pub fn new(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Judgement {

@@ -62,7 +62,14 @@ impl Simulation {
 
     pub(crate) fn from_run(run: JudgedRun, server_options: Vec<String>) -> Simulation {
         let names = run.world().scenario().node_names();
-        Simulation { names, run: BoxedRun::new(run), connections: 0, reports_panics: true, requires_judged: false, server_options }
+        Simulation {
+            names,
+            run: BoxedRun::new(run),
+            connections: 0,
+            reports_panics: true,
+            requires_judged: false,
+            server_options,
+        }
     }
 
     /// A copy that continues independently from the same state.

@@ -546,3 +546,36 @@ fn cf_44_redis_cli_cannot_create_a_cluster_without_its_commands() -> Result<(), 
     }
     Ok(())
 }
+
+/// A cluster whose master has just been paused.
+fn disturbed() -> Simulation {
+    let scenario = r#"{ "name": "x", "cluster": { "settings": { "cluster-node-timeout": "1s" } },
+        "timeline": [{ "at": "1s", "pause": "n1", "for": "100ms" }] }"#;
+    let mut cluster = Simulation::from_scenario(&rcsim::parse(scenario).expect("a scenario"), 1);
+    cluster.run_for(Duration::from_millis(1200));
+    cluster
+}
+
+#[test]
+fn a_summary_names_what_was_not_judged() {
+    let mut cluster = disturbed();
+    cluster.take_records();
+    let mut summary = cluster.summary();
+    assert!(summary.invariant_outcomes().contains(&("L1", rcsim::InvariantOutcome::NotJudged)));
+    assert!(summary.invariant_outcomes().contains(&("S1", rcsim::InvariantOutcome::Held)));
+    assert!(rcsim::verdict_line(&summary).contains("not judged, because"));
+    assert_eq!(
+        (summary.verdict, summary.event_records(), cluster.records()),
+        (Verdict::Passed, &[][..], &[][..])
+    );
+    rcsim::require_judged(&mut summary);
+    assert_eq!(summary.verdict, Verdict::Vacuous);
+}
+
+#[test]
+fn a_simulation_that_must_be_judged_passes_only_after_the_time_limits() {
+    let mut cluster = disturbed().requiring_judged();
+    assert_eq!(cluster.clone().finish().verdict, Verdict::Vacuous);
+    cluster.run_for(Duration::from_secs(90));
+    assert_eq!(cluster.finish().verdict, Verdict::Passed);
+}

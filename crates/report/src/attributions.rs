@@ -34,7 +34,11 @@ pub(crate) fn exemption_lines(run: &Summary, has_details: bool) -> Vec<String> {
     for (name, it) in exemptions().filter(|_| has_details) {
         let effect = violation_in_words(it.invariant).unwrap_or("an invariant was violated");
         let times = if it.count > 1 { format!(" {} times, first", it.count) } else { String::new() };
-        let on = if it.places.is_empty() { String::new() } else { format!(", on {}", named(&it.places, &run.names)) };
+        let on = if it.places.is_empty() {
+            String::new()
+        } else {
+            format!(", on {}", named(&it.places, &run.names))
+        };
         lines.push(format!("  {name}: {effect} ({}){times} at {}{on}", it.invariant, time(run, it.at_ns)));
         lines.push(format!("    cause: {}", in_words(run, &it.cause)));
     }
@@ -95,7 +99,10 @@ mod tests {
     fn exemptions_are_counted_in_a_line_and_listed_with_details() {
         let report = |level| human(&example::summary(), &RunInfo::default(), level, &Plain);
         let (short, long) = (report(Some(Interest::Story)), report(Some(Interest::Detail)));
-        assert!(short.contains("\nexempt: 3 cases in which Redis gives no guarantee (silent-owner); -v"), "{short}");
+        assert!(
+            short.contains("\nexempt: 3 cases in which Redis gives no guarantee (silent-owner); -v"),
+            "{short}"
+        );
         let listed = "  silent-owner: no replica took over in time (L4) 3 times, first at T+40.000s, on n1\n    cause: at";
         assert!(long.contains(listed) && !short.contains(listed), "{long}");
     }

@@ -89,7 +89,8 @@ mod tests {
 
     /// A run in which n2 crashes with a control character in its report, and S14 cannot be judged.
     fn crashed_run() -> (Summary, BinaryReport) {
-        let mut run = Summary { findings: example::summary().findings, ..example::with_unjudged("S14:hidden") };
+        let mut run =
+            Summary { findings: example::summary().findings, ..example::with_unjudged("S14:hidden") };
         let mut crash = CrashReport::new("assertion 'a == 1' at db.c:42");
         crash.lines = vec!["==> db.c:42 \u{1b}[2J".to_owned()];
         crash.stack = vec!["dbDelete".to_owned(), "call".to_owned()];

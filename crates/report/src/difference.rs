@@ -56,8 +56,11 @@ impl Difference<'_> {
             lines.push(format!("both runs are the same, with the fingerprint {}", one.fingerprint));
             return joined(&lines);
         }
-        let parting =
-            [one, other].into_iter().filter_map(|run| run.event_records().get(self.common)).map(|it| it.at_ns).min();
+        let parting = [one, other]
+            .into_iter()
+            .filter_map(|run| run.event_records().get(self.common))
+            .map(|it| it.at_ns)
+            .min();
         let digits = second_digits(one.sim_ns.max(other.sim_ns));
         lines.push(paint.paint(
             Style::Heading,
@@ -153,7 +156,8 @@ impl Difference<'_> {
             let fact = |(of, what, [a, b]): Fact| json!({ "of": of, "what": what, "a": a, "b": b });
             facts.into_iter().map(fact).collect()
         };
-        let next = |run: &Summary| run.event_records().get(self.common).map(|record| record_to_json(record, run));
+        let next =
+            |run: &Summary| run.event_records().get(self.common).map(|record| record_to_json(record, run));
         let [(a, one), (b, other)] = self.runs;
         json!({
             "same": self.is_none(),

@@ -58,10 +58,15 @@ fn judged(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Record {
     at(60_000_000, None, Event::Judged { judgement: judgement.into() })
 }
 
-/// A run that passed without damage, and did not judge these invariants: `S4:reason L1:reason`.
+/// A run that passed without damage, and did not judge these invariants: `S4:reason L1:500`. A number is
+/// the missing time in ms.
 pub(crate) fn with_unjudged(list: &str) -> Summary {
     let entries = list.split(' ').filter_map(|entry| entry.split_once(':'));
-    let unjudged = entries.map(|(id, reason)| Unjudged::new(id, "name", reason)).collect();
+    let entry = |(id, reason): (&str, &str)| match reason.parse::<u64>() {
+        Ok(ms) => Unjudged::new(id, "name", reason).missing(ms * 1_000_000),
+        Err(_) => Unjudged::new(id, "name", reason),
+    };
+    let unjudged = entries.map(entry).collect();
     Summary {
         verdict: Verdict::Passed,
         findings: Vec::new(),
@@ -163,9 +168,12 @@ pub(crate) fn summary() -> Summary {
     };
     let slot = |number| Slot::new(number).expect("a slot");
     let mut records = records();
-    let attribution = |id, explanation, at_ns, places| Attribution::new(id, explanation, at_ns, places, records[2].clone());
-    let weakness = attribution("S3", Explanation::Weakness("EL-05"), 26_044_000_000, vec![Place(3), Place(4)]);
-    let mut exemption = attribution("L4", Explanation::Exemption("silent-owner"), 40_000_000_000, vec![Place(0)]);
+    let attribution =
+        |id, explanation, at_ns, places| Attribution::new(id, explanation, at_ns, places, records[2].clone());
+    let weakness =
+        attribution("S3", Explanation::Weakness("EL-05"), 26_044_000_000, vec![Place(3), Place(4)]);
+    let mut exemption =
+        attribution("L4", Explanation::Exemption("silent-owner"), 40_000_000_000, vec![Place(0)]);
     exemption.count = 3;
     records.push(judged(Vec::new(), vec![weakness, exemption]));
     Summary {

@@ -319,7 +319,10 @@ impl RunReport<'_> {
         let text = VerdictText::of(self.summary).with_binaries(&self.about.binaries);
         let line = format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail());
         let next = unjudged::next_step(self.summary).map(str::to_owned);
-        wrap_all([line].into_iter().chain(text.details).chain(next).chain(self.known_weaknesses()), self.width)
+        wrap_all(
+            [line].into_iter().chain(text.details).chain(next).chain(self.known_weaknesses()),
+            self.width,
+        )
     }
 
     /// The size and speed of the run, and the command that repeats it. Only the first line differs between two runs.

@@ -1,17 +1,15 @@
 //! The invariants that a run did not judge, in words and as JSON.
 
-use rcsim_observe::{Summary, Unjudged};
+use rcsim_observe::{InvariantOutcome, Summary, Unjudged, Verdict};
 use rcsim_protocol::phrases::{agreeing, enumerated};
 use serde_json::{Value, json};
 
 /// Up to this number, the safety invariants of a group are named; more are counted.
 const NAMED: usize = 2;
 
-/// The invariants that were not judged for one reason.
+/// The invariants that were not judged for one reason. Those that only lacked time form one group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnjudgedGroup<'a> {
-    /// The reason, as a clause.
-    pub reason: &'a str,
     invariants: Vec<&'a Unjudged>,
 }
 
@@ -20,9 +18,13 @@ impl UnjudgedGroup<'_> {
     pub fn all_of(run: &Summary) -> Vec<UnjudgedGroup<'_>> {
         let mut groups: Vec<UnjudgedGroup<'_>> = Vec::new();
         for invariant in &run.judgement().unjudged {
-            match groups.iter_mut().find(|group| group.reason == invariant.reason) {
+            let is_same = |other: &Unjudged| match invariant.missing_ns {
+                Some(_) => other.missing_ns.is_some(),
+                None => other.reason == invariant.reason,
+            };
+            match groups.iter_mut().find(|group| is_same(group.invariants[0])) {
                 Some(group) => group.invariants.push(invariant),
-                None => groups.push(UnjudgedGroup { reason: &invariant.reason, invariants: vec![invariant] }),
+                None => groups.push(UnjudgedGroup { invariants: vec![invariant] }),
             }
         }
         groups
@@ -44,11 +46,21 @@ impl UnjudgedGroup<'_> {
         enumerated(&parts, "and")
     }
 
+    /// The reason as a clause; of several missing times it has the longest, rounded up to seconds.
+    pub fn reason(&self) -> String {
+        match self.invariants.iter().filter_map(|it| it.missing_ns).max() {
+            Some(missing_ns) => {
+                format!("the run ended {} s too early", missing_ns.div_ceil(1_000_000_000).max(1))
+            }
+            None => self.invariants[0].reason.clone(),
+        }
+    }
+
     /// `recovery (L1-L3, L5) was not judged, because the run ended 41 s too early`.
     pub fn clause(&self) -> String {
         let (liveness, safety) = self.by_kind();
         let was = agreeing(safety.len() + liveness.len().min(1), "was", "were");
-        format!("{} {was} not judged, because {}", self.subject(), self.reason)
+        format!("{} {was} not judged, because {}", self.subject(), self.reason())
     }
 
     fn by_kind(&self) -> (Vec<&Unjudged>, Vec<&Unjudged>) {
@@ -74,20 +86,22 @@ pub fn id_ranges(ids: &mut dyn Iterator<Item = &str>) -> String {
 
 fn follows(id: &str, earlier: &str) -> bool {
     let letters = earlier.trim_end_matches(|letter: char| letter.is_ascii_digit());
-    earlier[letters.len()..].parse::<u32>().is_ok_and(|number| id == format!("{letters}{}", u64::from(number) + 1))
+    earlier[letters.len()..]
+        .parse::<u32>()
+        .is_ok_and(|number| id == format!("{letters}{}", u64::from(number) + 1))
 }
 
 /// What the user can do to have more judged; `None` if the length of the run is not the obstacle.
 pub(crate) fn next_step(run: &Summary) -> Option<&'static str> {
-    let has = |words: &str| run.judgement().unjudged.iter().any(|it| it.reason.contains(words));
-    has("too early").then_some("next: to judge the whole run, leave out `until`, or choose a later end with `--until`")
+    let lacked_time = run.judgement().unjudged.iter().any(|it| it.missing_ns.is_some());
+    // A run that reached a limit or was interrupted did not end by its scenario.
+    (lacked_time && run.verdict != Verdict::Unknown)
+        .then_some("next: to judge the rest, end the run later with `--until`, or leave out `until`")
 }
 
 /// The value of the key `invariants`. One that was violated has a reason too if it was not judged to the end.
 pub fn outcomes_json(run: &Summary) -> Value {
-    let entry = |(id, outcome): (&str, rcsim_observe::InvariantOutcome)| {
-        json!({ "id": id, "outcome": outcome.name(), "reason": run.judgement().why_unjudged(id) })
-    };
+    let entry = |(id, outcome): (&str, InvariantOutcome)| json!({ "id": id, "outcome": outcome.name(), "reason": run.judgement().why_unjudged(id) });
     run.invariant_outcomes().into_iter().map(entry).collect()
 }
 
@@ -101,8 +115,12 @@ mod tests {
         for (ids, clauses) in [
             ("S4:a S8:b", "\"name\" (S4) was not judged, because a; \"name\" (S8) was not judged, because b"),
             ("L1:a L2:a L3:a L5:a", "recovery (L1-L3, L5) was not judged, because a"),
+            ("L1:40200 L2:3000", "recovery (L1, L2) was not judged, because the run ended 41 s too early"),
             ("S10:a L4:a", "\"name\" (S10) and \"name\" (L4) were not judged, because a"),
-            ("S1:a S2:a S9:a L9:a L10:a", "3 safety invariants (S1, S2, S9) and recovery (L9, L10) were not judged, because a"),
+            (
+                "S1:a S2:a S9:a L9:a L10:a",
+                "3 safety invariants (S1, S2, S9) and recovery (L9, L10) were not judged, because a",
+            ),
         ] {
             let run = example::with_unjudged(ids);
             let told: Vec<String> = UnjudgedGroup::all_of(&run).iter().map(UnjudgedGroup::clause).collect();
@@ -111,8 +129,19 @@ mod tests {
     }
 
     #[test]
+    fn a_later_end_is_advised_only_if_time_was_missing() {
+        assert_eq!(
+            ["L1:5", "L1:a"].map(|ids| next_step(&example::with_unjudged(ids)).is_some()),
+            [true, false]
+        );
+    }
+
+    #[test]
     fn a_range_does_not_span_two_kinds() {
-        assert_eq!(id_ranges(&mut ["S1", "S2", "L3", "L4", "L5", "expect-1"].into_iter()), "S1, S2, L3-L5, expect-1");
+        assert_eq!(
+            id_ranges(&mut ["S1", "S2", "L3", "L4", "L5", "expect-1"].into_iter()),
+            "S1, S2, L3-L5, expect-1"
+        );
     }
 
     #[test]

@@ -130,7 +130,8 @@ fn unjudged(run: &Summary) -> (Vec<String>, Vec<String>) {
 
 /// Whether the cluster never served, or a program that was to create it is stuck.
 fn lacks_cluster(run: &Summary) -> bool {
-    !run.ending.has_served || run.programs.iter().any(|it| it.waits_for_cluster(&run.ending) || it.obstacle().is_some())
+    !run.ending.has_served
+        || run.programs.iter().any(|it| it.waits_for_cluster(&run.ending) || it.obstacle().is_some())
 }
 
 /// The clauses that justify the verdict.
@@ -267,7 +268,11 @@ mod tests {
         );
         for (unjudged, is_allowed) in [("S10:a", false), ("S17:a", false), ("L1:a", true)] {
             let run = Summary { losses: run.losses.clone(), ..example::with_unjudged(unjudged) };
-            assert_eq!(lost_writes(&run).is_some_and(|text| text.contains("Redis")), is_allowed, "{unjudged}");
+            assert_eq!(
+                lost_writes(&run).is_some_and(|text| text.contains("Redis")),
+                is_allowed,
+                "{unjudged}"
+            );
         }
         run.losses[0].cause = LossCause::ManualFailover;
         assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost"));
@@ -278,7 +283,10 @@ mod tests {
         let mut run = example::with_unjudged("L1:a L2:a");
         let clause = "recovery (L1, L2) was not judged, because a";
         let text = VerdictText::of(&run);
-        assert_eq!((text.sentence(), text.style()), (format!("no invariant was violated; {clause}"), Style::Doubt));
+        assert_eq!(
+            (text.sentence(), text.style()),
+            (format!("no invariant was violated; {clause}"), Style::Doubt)
+        );
         run.verdict = Verdict::Vacuous;
         run.losses = example::summary().losses;
         assert_eq!(VerdictText::of(&run).reason, format!("the run is inconclusive: {clause}"));

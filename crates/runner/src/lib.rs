@@ -51,7 +51,9 @@ pub use nemesis::plan;
 pub use options::{Keep, KnownWeaknesses, Options};
 pub use program::{call_program, call_program_with_servers};
 pub use random_fault::{Choices, FaultGenerator, RandomFault};
-pub use rcsim_check::{Bug, Demonstration, Detector, InvariantInfo, Observed, Presence, bug, bugs, detectors, invariants};
+pub use rcsim_check::{
+    Bug, Demonstration, Detector, InvariantInfo, Observed, Presence, bug, bugs, detectors, invariants,
+};
 pub use rcsim_world::{Binary, Identity, RunningBinary, ServerError, Servers, closest_version, holds};
 pub use replay::RunReplay;
 pub use run::{run, run_observed, run_with_servers};

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `running` | `rcsim run`: formats, options, seeds, the reproduction line, standard input, broken pipes |
 //! | `judging` | one exit code after the other, each by a small scenario |
+//! | `unjudged` | invariants that were not judged, in every format and in sweeps; `--require-judged` |
 //! | `exploring` | `rcsim explore`: threads, budgets, Ctrl-C, what is kept |
 //! | `asking` | `rcsim explain` and `rcsim diff` |
 //! | `learning`, `learning_at_terminal` | `rcsim learn` |
@@ -56,4 +57,5 @@ mod serving;
 mod shrinking;
 mod texts;
 mod traces;
+mod unjudged;
 mod verdicts;

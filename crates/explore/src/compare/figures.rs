@@ -76,7 +76,13 @@ impl RunFigures {
             clients: run.availability.clone(),
             findings,
             known_weaknesses,
-            unjudged: run.judgement().unjudged.iter().map(|it| it.id.clone()).chain(unjudged_ids(report)).collect(),
+            unjudged: run
+                .judgement()
+                .unjudged
+                .iter()
+                .map(|it| it.id.clone())
+                .chain(unjudged_ids(report))
+                .collect(),
         }
     }
 

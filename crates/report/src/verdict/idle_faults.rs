@@ -14,7 +14,10 @@ const LINES_SHOWN: usize = 5;
 /// The separators between the sides of a network fault in its ledger.
 const SIGNS: [&str; 3] = ["|", "->", "<->"];
 
+const NO_EFFECT: &str = "had no effect";
 const UNFINISHED: &str = "did not finish";
+/// The kind of the ledger that stands for a nemesis without faults.
+const IDLE_NEMESIS: &str = "nemesis";
 
 /// A timeline entry without effect.
 pub(super) struct IdleFault {
@@ -35,12 +38,18 @@ pub(super) fn of(run: &Summary) -> Vec<IdleFault> {
                 stalled.push(rollout);
                 idle.push(unfinished_rollout(run, rollout));
             }
+            None if fault.kind == IDLE_NEMESIS => idle.push(IdleFault {
+                id: "the nemesis".to_owned(),
+                outcome: "drew no fault",
+                cause: "its limits leave no victim or no time".to_owned(),
+                remedy: "check `keep-majority`, which needs three masters or zones, and `nodes`, `from` and `to`",
+            }),
             None => {
                 // A diagnosis reads the whole run, and the later entries are only counted.
                 let is_shown = idle.len() < LINES_SHOWN;
                 let (cause, remedy) =
                     if is_shown { diagnose(run, number, fault) } else { Default::default() };
-                idle.push(IdleFault { id: fault.id.clone(), outcome: "had no effect", cause, remedy });
+                idle.push(IdleFault { id: fault.id.clone(), outcome: NO_EFFECT, cause, remedy });
             }
         }
     }
@@ -115,7 +124,7 @@ pub(super) fn next_steps(idle: &[IdleFault], verdict: Verdict) -> Vec<String> {
     }
     let mut lines: Vec<String> = idle.iter().take(LINES_SHOWN).map(IdleFault::statement).collect();
     lines.extend((idle.len() > LINES_SHOWN).then(|| format!("… and {} more", idle.len() - LINES_SHOWN)));
-    if idle.iter().any(|fault| fault.outcome != UNFINISHED) {
+    if idle.iter().any(|fault| fault.outcome == NO_EFFECT) {
         lines.push(
             "next: if it is fine for a fault to have no effect, give it `\"must-fire\": false`".to_owned(),
         );

@@ -66,9 +66,11 @@ fn obstacle_to_events(wanted: &EventFilter, end: &RunEnd<'_>) -> Option<String> 
 /// `id` is that of an invariant or of a known weakness.
 fn obstacle_to_finding(id: &str, end: &RunEnd<'_>) -> Option<String> {
     let detectors = || {
-        rcsim_check::detectors().filter(|it| matches!(it.explanation, Explanation::Weakness(other) if other == id))
+        rcsim_check::detectors()
+            .filter(|it| matches!(it.explanation, Explanation::Weakness(other) if other == id))
     };
-    let may_show_it = |invariant: &str| invariant == id || detectors().any(|it| it.invariants.contains(&invariant));
+    let may_show_it =
+        |invariant: &str| invariant == id || detectors().any(|it| it.invariants.contains(&invariant));
     let unjudged = end.unjudged_invariants.iter().find(|it| may_show_it(&it.id))?;
     Some(format!("{} was not checked: {}", unjudged.id, unjudged.reason))
 }

@@ -121,7 +121,8 @@ impl Collected {
             findings.shared_sort_by_key(|finding| finding.at_ns);
         }
 
-        let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec());
+        let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec())
+            .of_invariants(rcsim_check::invariants().iter().map(|invariant| invariant.id).collect());
         records.push(Record {
             at_ns: now_ns,
             place: None,
