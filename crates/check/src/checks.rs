@@ -174,22 +174,32 @@ impl Checks {
             let reason = (lacks_views
                 .then(|| "rcsim cannot look inside the real servers of this cluster".to_owned()))
             .or_else(|| self.blindness(invariant, world))
-            .or_else(|| self.attributor.doubt(invariant.id).map(str::to_owned))
-            .or_else(|| self.why_open(invariant.id, end_cause, world))?;
-            Some(Unjudged::new(invariant.id, invariant.name, reason))
+            .or_else(|| self.attributor.doubt(invariant.id).map(str::to_owned));
+            reason
+                .map(|reason| Unjudged::new(invariant.id, invariant.name, reason))
+                .or_else(|| self.still_open(invariant, end_cause, world))
         };
         invariants().iter().filter_map(entry).collect()
     }
 
-    fn why_open(&self, id: &str, end_cause: &str, world: &dyn WorldView) -> Option<String> {
-        let (_, due_ns) = self.open.iter().find(|(open, _)| *open == id)?;
-        Some(self.facts.disturbances.obstacle(world).unwrap_or_else(|| match due_ns {
-            Some(due_ns) => {
-                let tenths = due_ns.saturating_sub(world.now_ns()).div_ceil(SECOND_NS / 10);
-                format!("{end_cause} {}.{} s before its time limit", tenths / 10, tenths % 10)
+    fn still_open(
+        &self,
+        invariant: &InvariantInfo,
+        end_cause: &str,
+        world: &dyn WorldView,
+    ) -> Option<Unjudged> {
+        let (_, due_ns) = self.open.iter().find(|(open, _)| *open == invariant.id)?;
+        let because = |reason: &str| Unjudged::new(invariant.id, invariant.name, reason);
+        Some(match (self.facts.disturbances.obstacle(world), due_ns) {
+            (Some(obstacle), _) => because(&obstacle),
+            (None, Some(due_ns)) => {
+                let missing_ns = due_ns.saturating_sub(world.now_ns());
+                let tenths = missing_ns.div_ceil(SECOND_NS / 10);
+                because(&format!("{end_cause} {}.{} s too early", tenths / 10, tenths % 10))
+                    .missing(missing_ns)
             }
-            None => "it still waited for a node at the end".to_owned(),
-        }))
+            (None, None) => because("it still waited for a node at the end"),
+        })
     }
 
     /// After [`Checks::finish`]: the ids of the invariants that were still open.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rcsim_observe::BinaryReport;
 use rcsim_protocol::phrases::counted;
 use rcsim_protocol::{RuleSet, Settings, Version};
-use rcsim_scenario::{Cluster, Distribution, MemberRole, NetworkSpec, Pacing, Scenario, Span};
+use rcsim_scenario::{Cluster, Distribution, MemberRole, NetworkSpec, Pacing, RunEnd, Scenario, Span};
 
 /// Up to this number of replicas, their names are listed with their masters.
 const REPLICAS_NAMED: usize = 12;
@@ -23,7 +23,7 @@ pub(crate) fn options(
         ("seed", seed.to_string()),
         ("cluster", cluster(&scenario.cluster)),
         ("network", network(&scenario.network)),
-        ("until", format!("{} of simulated time", until.unwrap_or(scenario.until))),
+        ("until", end(scenario, until)),
     ];
     if scenario.cluster.version != Version::default()
         || scenario.cluster.nodes.iter().any(|node| node.version.is_some())
@@ -41,6 +41,16 @@ pub(crate) fn options(
         rows.insert(rows.len() - 1, ("clients", clients.collect::<Vec<_>>().join(", ")));
     }
     rows.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+fn end(scenario: &Scenario, until: Option<Span>) -> String {
+    let then = match scenario.end() {
+        _ if until.is_some() => "",
+        RunEnd::Until => "",
+        RunEnd::Judged => ", then until every invariant is judged",
+        RunEnd::Timeline => " or the end of the timeline, then until every invariant is judged",
+    };
+    format!("{} of simulated time{then}", until.unwrap_or(scenario.until))
 }
 
 /// Names the server binaries that ran, in place of the scenario's version if all nodes ran one.

@@ -26,9 +26,9 @@ rcsim lookup CODE explains any of these, in upper or lower case:
   partition             a fault or another action of a timeline          rcsim list faults
   cluster-node-timeout  a setting of redis.conf                          rcsim list settings
   isolated-master       a cause of lost writes                           docs/scenario-reference.md
-  an exemption's name   a case in which Redis gives no guarantee         rcsim lookup INVARIANT
   3, vacuous            an exit code or a verdict                        docs/exit-codes.md
 
+It also explains exemptions: the cases without a guarantee that an invariant's entry lists.
 Some codes, such as EL-11, name both a rule and an unrelated weakness. W-EL-11 is always the weakness.
 ";
 

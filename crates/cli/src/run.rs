@@ -144,7 +144,9 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             // The annotation of the run has its verdict line, and need not be repeated.
             if is_junit || unjudged.len() > UNJUDGED_REASONS_IN_LINE {
                 all.extend(
-                    unjudged.iter().map(|it| checks::skipped(it.subject(), source.file(), it.reason())),
+                    unjudged
+                        .iter()
+                        .map(|it| checks::skipped(it.subject(), source.file(), it.reason().to_owned())),
                 );
             }
             terminal.exact(&checks::written(is_junit, &scenario.name, &all))?;
@@ -173,8 +175,9 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     if !go_on() {
         let until = arguments.until.unwrap_or(scenario.until);
         let so_far = Span::from_millis(summary.sim_ns / 1_000_000);
+        let of_until = if so_far < until { format!(" of {until}") } else { String::new() };
         terminal.interrupted(&format!(
-            "the run stopped at {so_far} of {until} of virtual time; the report and all output files cover only that \
+            "the run stopped at {so_far}{of_until} of virtual time; the report and all output files cover only that \
              part of the run"
         ));
         return Ok(Exit::Interrupted);

@@ -72,7 +72,7 @@ pub fn attributions_json(run: &Summary) -> Value {
 fn in_words(run: &Summary, event: &Record) -> String {
     let lines = narrate(std::slice::from_ref(event), &run.names, &run.faults, Interest::Trace);
     let line = lines.first().expect("every event has its line");
-    let why = if line.sentence.why.is_empty() { String::new() } else { format!(" ({})", line.sentence.why) };
+    let why = if line.sentence.why.is_empty() { String::new() } else { format!(": {}", line.sentence.why) };
     format!("at {}, {}{why}", time(run, event.at_ns), line.clause())
 }
 
@@ -89,7 +89,7 @@ mod tests {
     fn only_the_finding_of_an_attribution_gets_its_cause() {
         let run = example::summary();
         let cause = cause_line(&run, &run.findings[0]).expect("a cause");
-        assert!(cause.starts_with("cause: at T+25.102s, n2 suspects n1"), "{cause}");
+        assert!(cause.starts_with("cause: at T+25.102s, n2 suspects that n1"), "{cause}");
         let later = Finding { at_ns: run.sim_ns, ..run.findings[0].clone() };
         let unexplained = Finding { known_as: None, ..run.findings[0].clone() };
         assert_eq!([cause_line(&run, &later), cause_line(&run, &unexplained)], [None, None]);

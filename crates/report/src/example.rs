@@ -63,7 +63,9 @@ fn judged(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Record {
 pub(crate) fn with_unjudged(list: &str) -> Summary {
     let entries = list.split(' ').filter_map(|entry| entry.split_once(':'));
     let entry = |(id, reason): (&str, &str)| match reason.parse::<u64>() {
-        Ok(ms) => Unjudged::new(id, "name", reason).missing(ms * 1_000_000),
+        Ok(ms) => {
+            Unjudged::new(id, "name", format!("the run ended {ms} ms too early")).missing(ms * 1_000_000)
+        }
         Err(_) => Unjudged::new(id, "name", reason),
     };
     let unjudged = entries.map(entry).collect();

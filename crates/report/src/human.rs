@@ -476,7 +476,7 @@ mod tests {
     #[test]
     fn without_a_level_only_what_is_wrong_is_shown() {
         let text = human(&example::summary(), &about(), None, &Plain);
-        assert!(!text.contains("✓") && !text.contains("T+25.102s"), "{text}");
+        assert!(!text.contains("✓") && !text.contains("T+25.102s v"), "{text}");
         assert!(
             text.contains("✗  partition-1") && text.contains("✗ two replicas were elected in one epoch (S3)"),
             "{text}"

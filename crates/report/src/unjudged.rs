@@ -46,14 +46,9 @@ impl UnjudgedGroup<'_> {
         enumerated(&parts, "and")
     }
 
-    /// The reason as a clause; of several missing times it has the longest, rounded up to seconds.
-    pub fn reason(&self) -> String {
-        match self.invariants.iter().filter_map(|it| it.missing_ns).max() {
-            Some(missing_ns) => {
-                format!("the run ended {} s too early", missing_ns.div_ceil(1_000_000_000).max(1))
-            }
-            None => self.invariants[0].reason.clone(),
-        }
+    /// The reason as a clause: that of the invariant that lacked the most time.
+    pub fn reason(&self) -> &str {
+        self.invariants.iter().max_by_key(|it| it.missing_ns).map_or("", |it| &it.reason)
     }
 
     /// `recovery (L1-L3, L5) was not judged, because the run ended 41 s too early`.
@@ -93,10 +88,11 @@ fn follows(id: &str, earlier: &str) -> bool {
 
 /// What the user can do to have more judged; `None` if the length of the run is not the obstacle.
 pub(crate) fn next_step(run: &Summary) -> Option<&'static str> {
-    let lacked_time = run.judgement().unjudged.iter().any(|it| it.missing_ns.is_some());
-    // A run that reached a limit or was interrupted did not end by its scenario.
-    (lacked_time && run.verdict != Verdict::Unknown)
-        .then_some("next: to judge the rest, end the run later with `--until`, or leave out `until`")
+    // More time is of no use to a run that reached another limit.
+    let lacked_time = |it: &Unjudged| it.missing_ns.is_some() && it.reason.starts_with("the run ended");
+    (run.verdict != Verdict::Unknown && run.judgement().unjudged.iter().any(lacked_time)).then_some(
+        "next: to judge the rest, leave out `until`, add `\"end\": \"judged\"`, or give a later `--until`",
+    )
 }
 
 /// The value of the key `invariants`. One that was violated has a reason too if it was not judged to the end.
@@ -115,7 +111,10 @@ mod tests {
         for (ids, clauses) in [
             ("S4:a S8:b", "\"name\" (S4) was not judged, because a; \"name\" (S8) was not judged, because b"),
             ("L1:a L2:a L3:a L5:a", "recovery (L1-L3, L5) was not judged, because a"),
-            ("L1:40200 L2:3000", "recovery (L1, L2) was not judged, because the run ended 41 s too early"),
+            (
+                "L1:3000 L2:40200",
+                "recovery (L1, L2) was not judged, because the run ended 40200 ms too early",
+            ),
             ("S10:a L4:a", "\"name\" (S10) and \"name\" (L4) were not judged, because a"),
             (
                 "S1:a S2:a S9:a L9:a L10:a",

@@ -42,7 +42,7 @@ fn a_run_that_its_author_ends_early_passes_and_says_what_it_did_not_judge() {
         [run(STAYS_DOWN, &[("until", "60s")]), rcsim_runner::run(&parse(STAYS_DOWN), &by_option)]
     {
         assert_eq!((summary.verdict, summary.sim_ns), (Verdict::Passed, 60 * SECOND_NS));
-        assert_eq!(why_unjudged(&summary, "L2"), Some("the run ended 16.7 s before its time limit"));
+        assert_eq!(why_unjudged(&summary, "L2"), Some("the run ended 16.7 s too early"));
         assert_eq!(why_unjudged(&summary, "S1"), None);
         rcsim_runner::require_judged(&mut summary);
         assert_eq!(summary.verdict, Verdict::Vacuous);

@@ -18,7 +18,7 @@ const CRASH: &str = r#"{
 }"#;
 
 /// The keys of the JSON object, in order, because scripts depend on them.
-const KEYS: [&str; 22] = [
+const KEYS: [&str; 24] = [
     "format",
     "scenario",
     "seed",
@@ -41,6 +41,8 @@ const KEYS: [&str; 22] = [
     "expectations",
     "ending",
     "verdict_text",
+    "invariants",
+    "attributions",
 ];
 
 const FAILOVER_KEYS: [&str; 14] = [

@@ -10,7 +10,7 @@ use crate::binary::{CommandOutput, free_path, rcsim, rcsim_reading, run_text};
 const SHORT: &str = r#"{ "name": "short", "cluster": { "replicas": 0 },
     "timeline": [{ "at": "1s", "pause": "n1", "for": "1s" }], "until": "3s" }"#;
 const CALM: &str = r#"{ "name": "calm", "cluster": { "settings": { "cluster-node-timeout": "1s" } } }"#;
-const UNJUDGED: &str = "was not judged, because the run ended ";
+const UNJUDGED: &str = " not judged, because the run ended ";
 
 fn json(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("{error}: {text}"))
