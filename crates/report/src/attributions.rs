@@ -77,7 +77,7 @@ fn in_words(run: &Summary, event: &Record) -> String {
 }
 
 fn time(run: &Summary, at_ns: u64) -> String {
-    stamp(at_ns, second_digits(run.sim_ns)).trim().to_owned()
+    stamp(at_ns, second_digits(run)).trim().to_owned()
 }
 
 #[cfg(test)]

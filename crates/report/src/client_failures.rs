@@ -126,7 +126,7 @@ pub(crate) fn requests(counts: &[(u64, &str)]) -> String {
 
 /// The lines for the story.
 pub(crate) fn story(summary: &Summary) -> Vec<StoryLine> {
-    let digits = second_digits(summary.sim_ns);
+    let digits = second_digits(summary);
     let line = |group: FailureGroup<'_>| {
         let (verb, rest) = match (group.node_names(&summary.names), group.failed + group.unknown) {
             (None, _) => ("is", format!("stuck ({})", group.why)),

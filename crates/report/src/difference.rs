@@ -61,7 +61,7 @@ impl Difference<'_> {
             .filter_map(|run| run.event_records().get(self.common))
             .map(|it| it.at_ns)
             .min();
-        let digits = second_digits(one.sim_ns.max(other.sim_ns));
+        let digits = second_digits(one).max(second_digits(other));
         lines.push(paint.paint(
             Style::Heading,
             &match parting {

@@ -89,7 +89,7 @@ impl<'a> Explanation<'a> {
             remarks.extend(crate::attributions::cause_line(run.summary, finding));
         }
         remarks.extend(shown.remarks);
-        let at = stamp(finding.at_ns, second_digits(run.sim_ns));
+        let at = stamp(finding.at_ns, second_digits(run.summary));
         let title = format!("why {}, at {at}", finding_in_words(finding));
         Explanation { run, title, remarks, happened: true, causality, refusals }
     }

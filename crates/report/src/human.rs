@@ -88,7 +88,7 @@ pub fn human_within(
 pub fn introduction(summary: &Summary, width: usize, paint: &dyn Paint) -> String {
     let page = RunReport { summary, about: &RunInfo::default(), level: Some(Interest::Story), width, paint };
     let crash = summary.records.iter().find(|record| record.event == Event::Crashed);
-    let outcomes = summary.failovers.iter().map(|it| failovers::outcome(it, second_digits(summary.sim_ns)));
+    let outcomes = summary.failovers.iter().map(|it| failovers::outcome(it, second_digits(summary)));
     joined(vec![
         page.story(crash.map_or(0, |crash| crash.at_ns)),
         page.findings(),
@@ -130,7 +130,7 @@ impl RunReport<'_> {
         if lines.is_empty() {
             return Vec::new();
         }
-        let told = fitted(&lines, second_digits(self.summary.sim_ns), self.paint, self.width);
+        let told = fitted(&lines, second_digits(self.summary), self.paint, self.width);
         [wrap_all([legend("story", &lines, self.paint)], self.width), told.concat()].concat()
     }
 
@@ -146,7 +146,7 @@ impl RunReport<'_> {
     /// The first of several similar findings, with the nodes of all.
     fn finding(&self, similar_findings: &SimilarFindings<'_>) -> Vec<String> {
         let (finding, names) = (similar_findings.first, &self.summary.names);
-        let digits = second_digits(self.summary.sim_ns);
+        let digits = second_digits(self.summary);
         let times = match similar_findings.count() {
             1 => String::new(),
             count => format!(", {count} times"),
@@ -235,7 +235,7 @@ impl RunReport<'_> {
     }
 
     fn failovers(&self) -> Vec<String> {
-        let digits = second_digits(self.summary.sim_ns);
+        let digits = second_digits(self.summary);
         let lines = self.summary.failovers.iter().flat_map(|failover| failovers::lines(failover, digits));
         self.section("failovers", lines.collect())
     }
@@ -245,7 +245,7 @@ impl RunReport<'_> {
         let wanted = |fault: &&FaultLedger| {
             self.has_details() || (!fault.fired() && (fault.must_fire || self.level.is_some()))
         };
-        let digits = second_digits(self.summary.sim_ns);
+        let digits = second_digits(self.summary);
         let faults: Vec<&FaultLedger> = self.summary.faults.iter().filter(wanted).collect();
         let rows: Vec<Vec<String>> = faults.iter().map(|fault| fault_row(fault, digits)).collect();
         let mut lines = table(&rows, &[Align::Left; 6]);
@@ -271,7 +271,7 @@ impl RunReport<'_> {
         let lost = lost_writes_in_words(clients.lost_acknowledged);
         let mut lines = vec![totals, lost.unwrap_or_else(|| "no acknowledged write was lost".to_owned())];
         lines.retain(|line| !line.is_empty());
-        let (digits, all) = (second_digits(self.summary.sim_ns), self.has_details());
+        let (digits, all) = (second_digits(self.summary), self.has_details());
         let most = if all { usize::MAX } else { FAILURES_SHOWN };
         lines.extend(client_failures::lines(self.summary, digits, most));
         if clients.unreachable_acknowledged > 0 {
@@ -287,12 +287,12 @@ impl RunReport<'_> {
     }
 
     fn losses(&self) -> Vec<String> {
-        self.section("lost writes", losses::lines(self.summary, second_digits(self.summary.sim_ns)))
+        self.section("lost writes", losses::lines(self.summary, second_digits(self.summary)))
     }
 
     fn history(&self) -> Vec<String> {
         let Some(found) = &self.summary.consistency else { return Vec::new() };
-        let (digits, all) = (second_digits(self.summary.sim_ns), self.has_details());
+        let (digits, all) = (second_digits(self.summary), self.has_details());
         let title = "client history (linearizable: the key behaved as on a single server)";
         self.section(title, history::lines(found, &self.summary.names, digits, all))
     }
@@ -318,7 +318,8 @@ impl RunReport<'_> {
     fn verdict(&self) -> Vec<String> {
         let text = VerdictText::of(self.summary).with_binaries(&self.about.binaries);
         let line = format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail());
-        let next = unjudged::next_step(self.summary).map(str::to_owned);
+        let has_advice = text.details.iter().any(|line| line.contains("a later `until`"));
+        let next = unjudged::next_step(self.summary).filter(|_| !has_advice).map(str::to_owned);
         wrap_all(
             [line].into_iter().chain(text.details).chain(next).chain(self.known_weaknesses()),
             self.width,
@@ -344,7 +345,7 @@ impl RunReport<'_> {
 
     /// Every occurrence of a known weakness. It may not count for the verdict, but is shown beside it.
     fn known_weaknesses(&self) -> Option<String> {
-        let digits = second_digits(self.summary.sim_ns);
+        let digits = second_digits(self.summary);
         let occurrence = |similar_findings: &SimilarFindings<'_>| {
             let (finding, weakness) = (similar_findings.first, similar_findings.first.known_as?);
             let times = if similar_findings.count() > 1 {

@@ -312,6 +312,6 @@ impl RecordedRun<'_> {
 
     /// A time of the run, as reports print it.
     pub(crate) fn time(self, at_ns: u64) -> String {
-        stamp(at_ns, second_digits(self.sim_ns))
+        stamp(at_ns, second_digits(self.summary))
     }
 }

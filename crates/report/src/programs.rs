@@ -21,7 +21,7 @@ const CUT_TO: usize = 80;
 
 /// A section of the report for each program that ran, or one that counts them.
 pub(crate) fn sections(summary: &Summary, level: Option<Interest>, paint: &dyn Paint) -> Vec<Vec<String>> {
-    let digits = second_digits(summary.sim_ns);
+    let digits = second_digits(summary);
     let whole = level > Some(Interest::Story);
     let programs = &summary.programs;
     let transcripts: Vec<_> =

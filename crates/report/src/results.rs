@@ -18,7 +18,7 @@ pub fn results(run: &Summary, binaries: &BinaryReport, until_ns: u64) -> Value {
     let findings = findings.iter().filter(|finding| finding.first.at_ns <= until_ns);
     let mut results = json!({
         "findings": findings.map(|finding| finding_json(finding, run, binaries)).collect::<Vec<_>>(),
-        "losses": losses::lines(run, second_digits(run.sim_ns)),
+        "losses": losses::lines(run, second_digits(run)),
         "unjudged": UnjudgedGroup::all_of(run).iter().map(UnjudgedGroup::clause).collect::<Vec<_>>(),
         "exemptions": exemption_lines(run, true),
         "programs": run.programs.iter().filter_map(|program| program_json(program, until_ns)).collect::<Vec<_>>(),
@@ -62,6 +62,15 @@ fn program_json(program: &ProgramRun, until_ns: u64) -> Option<Value> {
 mod tests {
     use super::*;
     use crate::example;
+
+    #[test]
+    fn a_page_gets_the_causes_and_what_was_not_judged() {
+        let of = |run: &Summary| results(run, &BinaryReport::default(), u64::MAX);
+        let page = of(&example::summary());
+        assert!(page["findings"][0]["cause"].is_string() && page["exemptions"][2].is_string(), "{page}");
+        let page = of(&example::with_unjudged("L1:a L2:a"));
+        assert_eq!(page["unjudged"], json!(["recovery (L1, L2) was not judged, because a"]));
+    }
 
     #[test]
     fn similar_findings_are_one_that_leads_to_the_first() {

@@ -33,7 +33,7 @@ pub struct LessonSection<'a> {
 impl LessonSection<'_> {
     /// The time of the second stop, such as `T+25.102s`.
     pub fn time(&self) -> String {
-        stamp(self.until_ns, second_digits(self.run.sim_ns)).trim().to_owned()
+        stamp(self.until_ns, second_digits(self.run)).trim().to_owned()
     }
 
     /// The events, as lines without line feed.
@@ -46,14 +46,14 @@ impl LessonSection<'_> {
         told.iter_mut().for_each(without_fault_id);
         let hidden = told.len().saturating_sub(LINES_SHOWN);
         let first = (hidden > 0).then(|| format!("  … {hidden} earlier lines"));
-        let lines = fitted(&told[hidden..], second_digits(self.run.sim_ns), paint, self.width).concat();
+        let lines = fitted(&told[hidden..], second_digits(self.run), paint, self.width).concat();
         first.into_iter().chain(lines.into_iter().map(|line| line.trim_end().to_owned())).collect()
     }
 
     /// The programs that ended, with their output, as lines without line feed.
     pub fn programs(&self, paint: &dyn Paint) -> Vec<String> {
         let told = |program: &ProgramRun| {
-            let time = stamp(program.started_ns, second_digits(self.run.sim_ns));
+            let time = stamp(program.started_ns, second_digits(self.run));
             let typed = format!(" {time}  {} $ {}", program.terminal, program.line);
             let mut lines = wrap(&typed, self.width, "      ");
             lines[0] = lines[0].replacen(&time, &paint.paint(Style::Dim, &time), 1);

@@ -1,6 +1,6 @@
 //! Formats virtual times.
 
-use rcsim_observe::summary::Millis;
+use rcsim_observe::summary::{Millis, Summary};
 use serde_json::Value;
 
 /// `T+25.102s`: seconds since the start of the run, with at least `digits` digits before the point, truncated to
@@ -10,8 +10,14 @@ pub(crate) fn stamp(at_ns: u64, digits: usize) -> String {
     format!("T+{:0digits$}.{:03}s", millis / 1000, millis % 1000)
 }
 
-/// The number of digits for the seconds of `ns`, at least two.
-pub(crate) fn second_digits(ns: u64) -> usize {
+/// The number of digits for the seconds in a report. The quiet time at the end, in which the recovery is judged, adds none.
+pub(crate) fn second_digits(run: &Summary) -> usize {
+    let last_ns = run.event_records().last().map(|it| it.at_ns).max(run.findings.last().map(|it| it.at_ns));
+    digits_for(last_ns.unwrap_or_default())
+}
+
+/// At least two.
+fn digits_for(ns: u64) -> usize {
     (ns / 1_000_000_000).to_string().len().max(2)
 }
 
@@ -44,8 +50,8 @@ mod tests {
     fn times_are_cut_to_their_unit_and_never_rounded_up() {
         assert_eq!(stamp(25_102_999_999, 2), "T+25.102s");
         assert_eq!(stamp(5_000_000_000, 3), "T+005.000s");
-        assert_eq!(second_digits(90_000_000_000), 2);
-        assert_eq!(second_digits(120_000_000_000), 3);
+        assert_eq!(digits_for(90_000_000_000), 2);
+        assert_eq!(digits_for(120_000_000_000), 3);
         assert_eq!([length(6_000_000_000), length(1_500_000_000)], ["6s", "1.5s"]);
         assert_eq!([length(38_120_900), length(40_000)], ["38.12ms", "40us"]);
         assert_eq!(millis_json(Millis(1_104_000)).to_string(), "1104");

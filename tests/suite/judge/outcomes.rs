@@ -175,7 +175,7 @@ fn generated_runs_are_judged_and_their_written_plans_replay_them() {
         let plan = parse(&rcsim_runner::plan(scenario, seed).to_json());
         let summary = rcsim_runner::run(scenario, &options);
         assert_eq!(rcsim_runner::run(&plan, &options).fingerprint, summary.fingerprint, "seed {seed}");
-        let is_too_short = |it: &rcsim_observe::Unjudged| it.reason.contains("time limit");
+        let is_too_short = |it: &rcsim_observe::Unjudged| it.missing_ns.is_some();
         assert!(!summary.judgement().unjudged.iter().any(is_too_short), "seed {seed}");
         if plan.end() == RunEnd::Timeline {
             drills += 1;

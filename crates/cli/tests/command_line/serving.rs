@@ -129,7 +129,8 @@ fn a_program_reads_nodes_events_and_verdicts_as_json() {
     let verdict = at("verdict").expect("the first cluster is judged");
     assert!(promoted < verdict, "{text}");
     assert_eq!(lines[verdict + 1], nodes, "the cluster after the reset is as the one before");
-    assert_eq!(lines.last().expect("a verdict")["verdict"], "passed");
+    let verdict = lines.last().expect("a verdict");
+    assert_eq!([&verdict["verdict"], &verdict["invariants"][0]["outcome"]], ["passed", "held"]);
 }
 
 #[test]

@@ -75,6 +75,27 @@ fn a_sweep_gives_the_share_of_its_judged_runs() {
 }
 
 #[test]
+fn a_comparison_and_an_exhaustive_search_name_what_was_not_judged() {
+    let compared =
+        rcsim_reading(SHORT, &["compare", "-", "--seeds", "1", "--vary", "cluster.masters=3,4"]).stdout;
+    assert!(compared.contains("\nNot judged in some or all runs: "), "{compared}");
+    let search = [
+        "explore",
+        "library/two-candidates-three-voters",
+        "--exhaustive",
+        "--depth",
+        "0",
+        "--require-judged",
+    ];
+    let searched = rcsim(&search);
+    assert!(
+        searched.code == 5 && searched.stdout.contains("; not judged in some or all runs: "),
+        "{}",
+        searched.stdout
+    );
+}
+
+#[test]
 fn a_resumed_or_merged_sweep_still_requires_judged_runs() {
     let root = free_path("require-judged");
     let [part, whole] = ["part", "whole"].map(|name| root.join(name).display().to_string());

@@ -10,7 +10,7 @@ const ISOLATED: &str = r#"{ "name": "isolated", "cluster": { "settings": { "clus
 fn scenario(cluster: &str, timeline: &str) -> String {
     format!(
         r#"{{ "name": "x", "cluster": {{ {cluster} "settings": {{ "cluster-node-timeout": "2s" }} }},
-              "timeline": [{timeline}], "until": "30s" }}"#
+              "timeline": [{timeline}], "until": "30s", "end": "judged" }}"#
     )
 }
 

@@ -95,7 +95,7 @@ impl Explanation<'_> {
         let mut text = wrap_all([legend("steps", &kept, paint)], limits.width);
         let mut next = 0;
         let told =
-            fitted(&kept, second_digits(self.run.sim_ns), paint, limits.width.saturating_sub(width + 2));
+            fitted(&kept, second_digits(self.run.summary), paint, limits.width.saturating_sub(width + 2));
         for (step, lines) in shown.iter().zip(told) {
             text.extend(gap(*step - next, limits.more));
             text.push(format!("  {:width$}{}", step + 1, lines[0]));
@@ -116,7 +116,7 @@ impl Explanation<'_> {
             least.map(|least| lines.remove(least));
         }
         let lines: Vec<StoryLine> = lines.into_iter().map(|(_, line)| line).collect();
-        let shown = fitted(&lines, second_digits(self.run.sim_ns), paint, limits.width.saturating_sub(2));
+        let shown = fitted(&lines, second_digits(self.run.summary), paint, limits.width.saturating_sub(2));
         let first = (hidden > 0).then(|| format!("  … {hidden} more{}", limits.more[1]));
         first.into_iter().chain(shown.concat().into_iter().map(|line| format!("  {line}"))).collect()
     }
