@@ -106,8 +106,12 @@ impl JudgementTotals {
 
     /// The clauses for the verdict of the sweep.
     pub(crate) fn clauses(&self) -> Vec<String> {
-        let incomplete = self.incomplete.map(|runs| {
-            format!("not every invariant was judged {}, {} of all", in_seeds(runs), self.share(runs.count))
+        let incomplete = self.incomplete.zip(self.unjudged_ids()).map(|(runs, ids)| {
+            format!(
+                "not every invariant was judged {}, {} of all: {ids}",
+                in_seeds(runs),
+                self.share(runs.count)
+            )
         });
         incomplete.into_iter().chain(self.unrecorded_clause()).collect()
     }
@@ -211,7 +215,7 @@ mod tests {
                 "there is no record of what was judged in 1 run (seed 2)",
             ]
         );
-        assert_eq!(totals.clauses().len(), 2);
+        assert!(totals.clauses()[0].ends_with("in 2 runs (first seed: 3), 50.0 % of all: S10, L9-L11"));
         assert_eq!(totals.exemption_lines(true)[1], "  silent-owner: 3 cases in 2 runs (first seed: 3)");
         let object = totals.to_json();
         assert_eq!((&object["all_judged"], &object["unjudged"]["S10"]["seeds"]), (&json!(1), &json!(1)));

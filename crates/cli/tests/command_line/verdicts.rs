@@ -4,7 +4,7 @@ use crate::binary::{rcsim, rcsim_reading, run_text};
 
 const ISOLATED: &str = r#"{ "name": "isolated", "cluster": { "settings": { "cluster-node-timeout": "2s" } },
     "clients": [{ "name": "app", "near": "n2", "concurrency": 500 }],
-    "timeline": [{ "at": "2s", "partition": [["n2"], ["*"]], "for": "8s" }], "until": "20s" }"#;
+    "timeline": [{ "at": "2s", "partition": [["n2"], ["*"]], "for": "8s" }], "until": "20s", "end": "judged" }"#;
 
 /// A cluster with a node timeout of 2 s, these further keys of `cluster`, and this timeline.
 fn scenario(cluster: &str, timeline: &str) -> String {
