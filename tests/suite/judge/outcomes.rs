@@ -143,7 +143,7 @@ fn a_run_waits_an_hour_at_most() {
 fn a_steered_run_says_what_it_has_not_judged_yet() {
     let mut steered = JudgedRun::steered(&parse(STAYS_DOWN), 1, None);
     steered.advance(60 * SECOND_NS, &mut (), &mut |_| false);
-    assert_eq!(why_unjudged(&steered.summary(), "L2"), Some("the run ended 16.7 s before its time limit"));
+    assert_eq!(why_unjudged(&steered.summary(), "L2"), Some("the run ended 16.7 s too early"));
     steered.advance(200 * SECOND_NS, &mut (), &mut |_| false);
     assert_eq!(steered.finish().judgement().unjudged, []);
 }
