@@ -80,7 +80,8 @@ impl NodeFiles {
     }
 }
 
-/// An invariant or an expectation that has neither passed nor failed, because a binary does not show what it needs.
+/// An invariant or an expectation that has neither passed nor failed, for example because the run ended too
+/// early, or because a binary does not show what it needs.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Unjudged {
@@ -88,14 +89,22 @@ pub struct Unjudged {
     pub id: String,
     /// The name of the invariant, or the expectation as a sentence.
     pub title: String,
-    /// The missing event or fact, the nodes that do not show it, and the cause.
+    /// Why it was not judged, as a clause.
     pub reason: String,
+    /// If the run ended before the invariant's time limit: by how much, in virtual ns.
+    pub missing_ns: Option<u64>,
 }
 
 impl Unjudged {
     /// Creates the entry.
     pub fn new(id: impl Into<String>, title: impl Into<String>, reason: impl Into<String>) -> Unjudged {
-        Unjudged { id: id.into(), title: title.into(), reason: reason.into() }
+        Unjudged { id: id.into(), title: title.into(), reason: reason.into(), missing_ns: None }
+    }
+
+    /// Notes that the run ended this long before the invariant's time limit.
+    #[must_use]
+    pub fn missing(self, missing_ns: u64) -> Unjudged {
+        Unjudged { missing_ns: Some(missing_ns), ..self }
     }
 }
 

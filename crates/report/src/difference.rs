@@ -37,7 +37,7 @@ type Fact = (String, String, [String; 2]);
 /// The number of events that are the same at the start. Events are compared in their trace format, so the index of a
 /// timeline entry does not matter.
 pub fn common_events(one: &Summary, other: &Summary) -> usize {
-    let pairs = one.records.iter().zip(&other.records);
+    let pairs = one.event_records().iter().zip(other.event_records());
     pairs.take_while(|(a, b)| record_to_json(a, one) == record_to_json(b, other)).count()
 }
 
@@ -56,9 +56,12 @@ impl Difference<'_> {
             lines.push(format!("both runs are the same, with the fingerprint {}", one.fingerprint));
             return joined(&lines);
         }
-        let parting =
-            [one, other].into_iter().filter_map(|run| run.records.get(self.common)).map(|it| it.at_ns).min();
-        let digits = second_digits(one.sim_ns.max(other.sim_ns));
+        let parting = [one, other]
+            .into_iter()
+            .filter_map(|run| run.event_records().get(self.common))
+            .map(|it| it.at_ns)
+            .min();
+        let digits = second_digits(one).max(second_digits(other));
         lines.push(paint.paint(
             Style::Heading,
             &match parting {
@@ -153,7 +156,8 @@ impl Difference<'_> {
             let fact = |(of, what, [a, b]): Fact| json!({ "of": of, "what": what, "a": a, "b": b });
             facts.into_iter().map(fact).collect()
         };
-        let next = |run: &Summary| run.records.get(self.common).map(|record| record_to_json(record, run));
+        let next =
+            |run: &Summary| run.event_records().get(self.common).map(|record| record_to_json(record, run));
         let [(a, one), (b, other)] = self.runs;
         json!({
             "same": self.is_none(),

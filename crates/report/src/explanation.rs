@@ -86,9 +86,10 @@ impl<'a> Explanation<'a> {
         let mut remarks = vec![finding.text.clone()];
         if let Some(weakness) = finding.known_as {
             remarks.push(weakness_note(weakness));
+            remarks.extend(crate::attributions::cause_line(run.summary, finding));
         }
         remarks.extend(shown.remarks);
-        let at = stamp(finding.at_ns, second_digits(run.sim_ns));
+        let at = stamp(finding.at_ns, second_digits(run.summary));
         let title = format!("why {}, at {at}", finding_in_words(finding));
         Explanation { run, title, remarks, happened: true, causality, refusals }
     }

@@ -50,7 +50,7 @@ fn a_run_that_its_author_ends_early_passes_and_says_what_it_did_not_judge() {
         [run(STAYS_DOWN, &[("until", "60s")]), rcsim_runner::run(&parse(STAYS_DOWN), &by_option)]
     {
         assert_eq!((summary.verdict, summary.sim_ns), (Verdict::Passed, 60 * SECOND_NS));
-        assert_eq!(why_unjudged(&summary, "L2"), Some("the run ended 16.7 s before its time limit"));
+        assert_eq!(why_unjudged(&summary, "L2"), Some("the run ended 16.7 s too early"));
         assert_eq!(why_unjudged(&summary, "S1"), None);
         rcsim_runner::require_judged(&mut summary);
         assert_eq!(summary.verdict, Verdict::Vacuous);
@@ -143,7 +143,7 @@ fn a_run_waits_an_hour_at_most() {
 fn a_steered_run_says_what_it_has_not_judged_yet() {
     let mut steered = JudgedRun::steered(&parse(STAYS_DOWN), 1, None);
     steered.advance(60 * SECOND_NS, &mut (), &mut |_| false);
-    assert_eq!(why_unjudged(&steered.summary(), "L2"), Some("the run ended 16.7 s before its time limit"));
+    assert_eq!(why_unjudged(&steered.summary(), "L2"), Some("the run ended 16.7 s too early"));
     steered.advance(200 * SECOND_NS, &mut (), &mut |_| false);
     assert_eq!(steered.finish().judgement().unjudged, []);
 }
@@ -173,7 +173,7 @@ fn generated_runs_are_judged_and_their_written_plans_replay_them() {
         let plan = parse(&rcsim_runner::plan(scenario, seed).to_json());
         let summary = rcsim_runner::run(scenario, &options);
         assert_eq!(rcsim_runner::run(&plan, &options).fingerprint, summary.fingerprint, "seed {seed}");
-        let is_too_short = |it: &rcsim_observe::Unjudged| it.reason.contains("time limit");
+        let is_too_short = |it: &rcsim_observe::Unjudged| it.missing_ns.is_some();
         assert!(!summary.judgement().unjudged.iter().any(is_too_short), "seed {seed}");
         if plan.end() == RunEnd::Timeline {
             drills += 1;
