@@ -1,6 +1,6 @@
 //! The read-only view of a node.
 
-use rcsim_observe::{CandidacyView, DataPoint, NodeView, PeerView, StoredValue};
+use rcsim_observe::{CandidacyView, DataDigest, DataPoint, NodeView, PeerView, StoredValue};
 use rcsim_protocol::{
     AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, Registry, RuleSet, Settings, Slot, SlotSet, Version,
 };
@@ -84,6 +84,24 @@ impl NodeView for Observed {
 
     fn replication_up(&self) -> bool {
         !self.0.cluster.am_master() && self.0.data.replication().is_master_link_up()
+    }
+
+    fn master_heard_ms(&self) -> Option<i64> {
+        let heard_s = self.0.data.replication().last_io_s;
+        (heard_s != 0).then(|| heard_s.saturating_mul(1_000))
+    }
+
+    fn is_in_full_sync(&self) -> bool {
+        self.0.data.replication().link.is_in_transfer()
+    }
+
+    fn is_denied_by_master(&self) -> bool {
+        self.0.data.replication().is_denied
+    }
+
+    fn slot_digests(&self) -> Option<Vec<(Slot, DataDigest)>> {
+        let digests = self.0.data.keyspace().slot_digests();
+        Some(digests.into_iter().map(|(slot, digest)| (slot, DataDigest(digest))).collect())
     }
 
     fn owner(&self, slot: Slot) -> Option<NodeIx> {

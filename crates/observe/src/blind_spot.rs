@@ -20,9 +20,9 @@ pub enum Fact {
     ClusterState,
     /// `accepts_write`.
     WriteAcceptance,
-    /// `offset`, `announced_offset`, `replication_up` and `is_loading`.
+    /// `offset`, `announced_offset`, `replication_up`, `is_in_full_sync` and `is_loading`.
     Replication,
-    /// `data`.
+    /// `data` and `slot_digests`.
     DataDigest,
     /// `slots_with_keys`, `key_count`, and the world's `stored_value`.
     Keys,

@@ -11,7 +11,7 @@ use rcsim_protocol::{
 
 use crate::binaries::CrashReport;
 use crate::blind_spot::BlindSpot;
-use crate::data::{DataPoint, StoredData, StoredValue};
+use crate::data::{DataDigest, DataPoint, StoredData, StoredValue};
 use crate::event::EventKind;
 use crate::history::Operation;
 use crate::key_write::KeyState;
@@ -192,6 +192,24 @@ pub trait NodeView {
     fn data(&self) -> Option<DataPoint>;
     /// Whether it is a replica with a working link to its master.
     fn replication_up(&self) -> bool;
+    /// When its replication link came up or last delivered anything, in Unix ms of this node's clock, at most a second too
+    /// early; `None` if the link was never up. The value outlasts the link.
+    fn master_heard_ms(&self) -> Option<i64> {
+        None
+    }
+    /// Whether it is receiving or loading its master's snapshot.
+    fn is_in_full_sync(&self) -> bool {
+        false
+    }
+    /// Whether a master has refused its password or its permissions since its replication link was last up.
+    fn is_denied_by_master(&self) -> bool {
+        false
+    }
+    /// The digest of each slot that has keys, in order; their wrapping sum is the part of [`NodeView::data`] that keys
+    /// make up. This reads all keys. `None` if they cannot be read.
+    fn slot_digests(&self) -> Option<Vec<(Slot, DataDigest)>> {
+        None
+    }
     /// The owner of a slot.
     fn owner(&self, slot: Slot) -> Option<NodeIx>;
     /// The first of these slots that has a different owner, or none, in its slot table.

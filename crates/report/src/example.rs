@@ -425,6 +425,12 @@ pub(crate) fn every_event() -> Vec<Event> {
         Event::ZoneRiskEnded { zone: "b".into() },
         Event::InvalidReply { client: "c1".into(), excerpt: "old-value\\r\\n".into() },
         Event::ProbeRejected { reply: "NOAUTH Authentication required.".into() },
+        Event::ReplicationError {
+            master: Some(node),
+            command: "restore".into(),
+            slot: None,
+            error: "BUSYKEY Target key name already exists.".into(),
+        },
         Event::Judged { judgement: Default::default() },
     ]
 }

@@ -259,6 +259,7 @@ pub fn fields(event: &Event, names: &Names) -> Map<String, Value> {
         ZoneRiskEnded { zone }
         InvalidReply { client, excerpt }
         ProbeRejected { reply }
+        ReplicationError { master, command, slot, error }
         Judged { judgement }
     }
     fields.map

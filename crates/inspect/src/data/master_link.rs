@@ -40,6 +40,10 @@ pub(super) struct MasterLink {
     others: LiteMap<SocketId, Download>,
     /// The link has come up since the last call of `take_came_up`.
     has_come_up: bool,
+    /// When the link came up or the server last read from it, in Unix ms.
+    pub(super) heard_ms: Option<i64>,
+    /// A master has refused the server's password or permissions since the link was last up.
+    pub(super) is_denied: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -160,6 +164,7 @@ impl MasterLink {
         match (main.stage, first_reply) {
             (Stage::Handshake, Some(SyncReply::Continue)) => self.come_up(cx),
             (Stage::Handshake, Some(_)) => main.stage = Stage::FullSync,
+            (Stage::Up, _) if count > 0 => self.heard_ms = Some(cx.clock.wall_ns / 1_000_000),
             _ => {}
         }
     }
@@ -168,6 +173,9 @@ impl MasterLink {
         let Some(main) = &mut self.main else { return };
         main.has_news = true;
         main.has_logged_success |= text.ends_with("REPLICA sync: Finished with success");
+        self.is_denied |= text.starts_with("Unable to AUTH to ")
+            || text.starts_with("Unexpected reply to PSYNC")
+                && (text.contains("-NOAUTH") || text.contains("-NOPERM"));
         let cause = LOGGED_CAUSES.iter().find(|(part, _)| text.contains(part));
         main.logged_cause = main.logged_cause.or(cause.map(|(_, cause)| *cause));
     }
@@ -211,7 +219,8 @@ impl MasterLink {
         let others = std::mem::take(&mut self.others);
         let of_snapshot = others.values().chain([&main.download]).find_map(Download::snapshot_offset);
         main.logged_cause = None;
-        self.has_come_up = true;
+        (self.has_come_up, self.is_denied) = (true, false);
+        self.heard_ms = Some(cx.clock.wall_ns / 1_000_000);
         if let Some(master) = cx.cluster.master {
             cx.emit(Event::ReplicationUp {
                 master,

@@ -9,8 +9,9 @@
 //! | `keys`, `key_changes`, `migrate` | the writes of operators, dropped keys, MIGRATE | commands and replies, INFO |
 //! | `eviction` | evicted keys | INFO, snapshots |
 //! | `slot_migration` | atomic slot migration | the log |
+//! | `stream_errors` | errors of a replica in its master's stream | the log |
 //!
-//! Apart from slot migration, the log only supplies reasons and events that no checker needs, so unknown wordings cause no
+//! Apart from the last two, the log only supplies reasons and events that no checker needs, so unknown wordings cause no
 //! wrong verdict. If a source fails, [`DataInspector::blind_spots`] says so.
 
 mod eviction;
@@ -27,12 +28,14 @@ mod slot_migration;
 mod snapshots;
 mod startup;
 mod state;
+mod stream_errors;
 mod sync_reply;
 mod view;
 
 use rcsim_binary::{Input, Output, SocketId, Wait};
 use rcsim_observe::{DataPoint, Event};
 use rcsim_protocol::SlotSet;
+use rcsim_protocol::settings::LogLevel;
 
 use crate::Start;
 use crate::commands::ClientConnections;
@@ -68,6 +71,8 @@ pub(crate) struct DataInspector {
     has_missed_load: bool,
     /// The server is a replica that may evict keys by itself, so its data may differ from its master's (EV-8).
     may_diverge: bool,
+    /// The server's log level has been `nothing`, which hides even warnings.
+    has_lost_warnings: bool,
 }
 
 impl DataInspector {
@@ -86,6 +91,7 @@ impl DataInspector {
             is_polling: false,
             has_missed_load: false,
             may_diverge: false,
+            has_lost_warnings: false,
         }
     }
 
@@ -183,6 +189,9 @@ impl DataInspector {
                 self.replicas.read_log(line.text);
                 self.saving.read_log(line.text, cx);
                 self.keys.slot_migrations.read_log(line.text, cx);
+                if let Some(error) = stream_errors::read_log(line.text, cx.cluster.master) {
+                    cx.emit(error);
+                }
             }
         }
     }
@@ -199,6 +208,7 @@ impl DataInspector {
         self.is_polling = wait.is_polling;
         self.may_diverge |=
             !cx.settings.replica_ignore_maxmemory && cx.settings.maxmemory > 0 && cx.cluster.master.is_some();
+        self.has_lost_warnings |= cx.settings.loglevel == LogLevel::Nothing;
         if let Some(startup) = &mut self.startup {
             startup.report_loading(cx);
             if !startup.is_over(wait, cx.process) {

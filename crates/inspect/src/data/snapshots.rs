@@ -30,6 +30,8 @@ pub(super) struct Keys {
     pub counts: BTreeMap<Slot, usize>,
     /// The digest that a simulated node with these keys has.
     pub digest: u64,
+    /// The part of `digest` that each slot with keys makes up.
+    pub slot_digests: BTreeMap<Slot, u64>,
 }
 
 #[derive(Clone, Debug)]
@@ -100,9 +102,12 @@ impl Snapshots {
                 .insert(record.key, KeyEntry { value: record.value, expires_at_ms: record.expires_at_ms });
         }
         for (key, entry) in &keys.entries {
-            *keys.counts.entry(key_slot(key)).or_default() += 1;
-            keys.digest =
-                keys.digest.wrapping_add(digest::of_key(digest::of_bytes(key), entry, entry.value.digest()));
+            let (slot, of_key) =
+                (key_slot(key), digest::of_key(digest::of_bytes(key), entry, entry.value.digest()));
+            *keys.counts.entry(slot).or_default() += 1;
+            for sum in [&mut keys.digest, keys.slot_digests.entry(slot).or_default()] {
+                *sum = sum.wrapping_add(of_key);
+            }
         }
         Ok(Snapshot { keys: Arc::new(keys), counters })
     }

@@ -44,6 +44,23 @@ impl DataInspector {
         self.master_link.is_up()
     }
 
+    pub(crate) fn master_heard_ms(&self) -> Option<i64> {
+        self.master_link.heard_ms
+    }
+
+    pub(crate) fn is_in_full_sync(&self) -> bool {
+        self.master_link.is_in_full_sync()
+    }
+
+    pub(crate) fn is_denied_by_master(&self) -> bool {
+        self.master_link.is_denied
+    }
+
+    pub(crate) fn slot_digests(&self, process: &dyn BinaryProcess) -> Option<Vec<(Slot, DataDigest)>> {
+        let digests = &self.state.keys(process)?.slot_digests;
+        Some(digests.iter().map(|(slot, digest)| (*slot, DataDigest(*digest))).collect())
+    }
+
     pub(crate) fn slots_with_keys(&self, process: &dyn BinaryProcess) -> Vec<Slot> {
         self.key_counts(process, Slot::FIRST, Slot::LAST).into_iter().map(|(slot, _)| slot).collect()
     }
@@ -88,6 +105,11 @@ impl DataInspector {
                 keys.evictions.has_missed_eviction(),
                 EventKind::KeyEvicted,
                 "rcsim could not tell which keys were evicted",
+            ),
+            (
+                self.has_lost_warnings,
+                EventKind::ReplicationError,
+                "CONFIG SET has switched off the server's log",
             ),
             (has_missed_job, EventKind::SlotMigration, unknown_wording),
             (has_missed_job, EventKind::SlotMigrationFailed, unknown_wording),

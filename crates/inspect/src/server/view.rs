@@ -1,7 +1,7 @@
 //! The [`NodeView`] of a server binary.
 
 use rcsim_observe::reason::SlotMark;
-use rcsim_observe::{BlindSpot, CandidacyView, DataPoint, EventKind, NodeView, PeerView};
+use rcsim_observe::{BlindSpot, CandidacyView, DataDigest, DataPoint, EventKind, NodeView, PeerView};
 use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, Settings, Slot, SlotSet, Version};
 
 use super::InspectedServer;
@@ -89,6 +89,22 @@ impl NodeView for InspectedServer {
 
     fn replication_up(&self) -> bool {
         !self.node_table().myself().is_master() && self.inspectors.data.replication_up(self.process())
+    }
+
+    fn master_heard_ms(&self) -> Option<i64> {
+        self.inspectors.data.master_heard_ms()
+    }
+
+    fn is_in_full_sync(&self) -> bool {
+        self.inspectors.data.is_in_full_sync()
+    }
+
+    fn is_denied_by_master(&self) -> bool {
+        self.inspectors.data.is_denied_by_master()
+    }
+
+    fn slot_digests(&self) -> Option<Vec<(Slot, DataDigest)>> {
+        self.inspectors.data.slot_digests(self.process())
     }
 
     fn owner(&self, slot: Slot) -> Option<NodeIx> {

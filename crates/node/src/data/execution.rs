@@ -169,21 +169,22 @@ impl Data {
     }
 
     /// Replays a command from the replication stream or the AOF: without checks, reply or propagation. Commands that do
-    /// not touch data are ignored.
-    pub(super) fn apply_write(&mut self, command: &Command, clock: Clock) {
+    /// not touch data are ignored. Returns the error, if the command has failed.
+    pub(super) fn apply_write(&mut self, command: &Command, clock: Clock) -> Option<Reply> {
         let run: DataHandler =
             match CommandTable::of(self.behaviour.version).look_up(command).map(|found| found.run) {
                 Ok(CommandHandler::Data(run)) => run,
                 Ok(_) if command.is(0, "function") => functions::replay_function,
                 Ok(_) if command.is(0, "trimslots") => trim_slots::replay_trimslots,
-                _ => return,
+                Ok(_) => return None,
+                Err(error) => return Some(error),
             };
         self.execution.replayed = true;
-        // Its reply, an error included, is dropped: the master has answered the client.
-        let _ = self.run_handler(run, command, clock);
+        let (Ok(reply) | Err(reply)) = self.run_handler(run, command, clock);
         self.execution.replayed = false;
         self.execution.instead = None;
         self.execution.pending.clear();
+        reply.is_error().then_some(reply)
     }
 
     /// Replays the commands of one AOF file, which begins in database 0.
@@ -192,7 +193,7 @@ impl Data {
         for command in commands {
             match self.selected_by(command) {
                 Some(database) => self.select(database),
-                None => self.apply_write(command, clock),
+                None => _ = self.apply_write(command, clock),
             }
         }
     }

@@ -461,6 +461,19 @@ impl Keyspace {
         of_keys.wrapping_add(self.functions.digest())
     }
 
+    /// The part of [`Keyspace::digest`] that each slot with keys makes up.
+    pub(crate) fn slot_digests(&self) -> BTreeMap<Slot, u64> {
+        let mut sums = BTreeMap::<Slot, u64>::new();
+        for database in self.databases() {
+            for (key, record) in database.entries.iter() {
+                let of_key = digest::of_key(digest::of_bytes(key), &record.entry, record.digest);
+                let sum = sums.entry(key_slot(key)).or_default();
+                *sum = sum.wrapping_add(of_key.wrapping_mul(2 * u64::from(database.id.0) + 1));
+            }
+        }
+        sums
+    }
+
     /// The total size of all keys and values, in bytes.
     pub fn total_bytes(&self) -> u64 {
         self.total(|database| database.bytes)

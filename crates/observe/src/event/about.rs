@@ -71,6 +71,7 @@ about! {
     HandedOver.replica: "the replica that takes over",
     SlotMigration.other: "the other end of the move",
     SlotMigrationFailed.other: "the other end of the move",
+    ReplicationError.master: "the master",
 }
 
 /// One row per event that has a reason: the field with it, and its type.

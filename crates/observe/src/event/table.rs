@@ -500,7 +500,7 @@ declare! {
             zone: Arc<str> = "The zone.",
         },
     }
-    /// Replies that are wrong: invalid RESP of server binaries, and replies that fail a probe.
+    /// Replies that are wrong: invalid RESP of server binaries, replies that fail a probe, and errors of replicas.
     Replies {
         /// A server binary sent bytes that are not valid RESP, so the client drops the connection.
         "invalid-reply" InvalidReply {
@@ -510,6 +510,13 @@ declare! {
         /// The node gave its liveness probe a reply that fails the check. Equal replies in a row are recorded once.
         "probe-rejected" ProbeRejected {
             reply: Arc<str> = "The error, or the line of CLUSTER INFO with the state.",
+        },
+        /// A replica could not parse or execute a command from its master, so their data may differ (rule RP-34).
+        "replication-error" ReplicationError {
+            master: Option<NodeIx> = "The master; `None` if it is not in the node table.",
+            command: Arc<str> = "The command's name in lower case; empty if the stream could not be parsed.",
+            slot: Option<Slot> = "The slot of the command's keys; `None` without keys, and for a server binary.",
+            error: Arc<str> = "The error.",
         },
         /// The run has ended, and the checkers have judged it. It is the last record, and no node or trigger sees it.
         "judged" Judged {

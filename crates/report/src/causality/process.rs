@@ -30,6 +30,11 @@ pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
         Event::ZoneAtRisk { .. } | Event::ZoneRiskEnded { .. } => {
             past.last(|record| matches!(record.event, Event::Promoted { .. } | Event::Reconfigured { .. }))
         }
+        Event::ReplicationError { slot, .. } => past.last(|record| match record.event {
+            Event::KeyArrived { slot: arrived } => slot.is_none_or(|slot| slot == arrived),
+            Event::ReplicationUp { .. } => record.place == past.effect().place,
+            _ => false,
+        }),
         Event::FaultStarted { .. } | Event::Healed | Event::InvalidReply { .. } | Event::Judged { .. } => {
             None
         }

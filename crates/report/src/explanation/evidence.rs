@@ -95,6 +95,8 @@ fn evidence(id: &str) -> Option<Evidence> {
         "S25" => Last(&[&[K::Pfail]]),
         "S26" => Last(&[&[K::ConfigSaved]]),
         "S27" => Last(&[&[K::Promoted, K::ConfigEpochChanged]]),
+        "S28" => Moment(&[K::ReplicationError]),
+        "S29" => Last(&[&[K::ReplicationDown, K::ReplicationUp, K::Promoted]]),
         "L1" | "L11" | "L12" => OF_SLOTS,
         "L2" => Last(&[&[K::StateFail, K::StateHeld], &[K::SlotsMoved]]),
         "L3" => {
@@ -112,6 +114,9 @@ fn evidence(id: &str) -> Option<Evidence> {
         "L8" => Last(&[&[K::Promoted, K::Reconfigured], &[K::MigrationDeclined]]),
         "L9" => Last(&[&[K::EpochCollision, K::ConfigEpochChanged, K::Promoted]]),
         "L10" => Last(&[&[K::NodeAdded, K::NodeRemoved, K::HandshakeCompleted]]),
+        "L13" => {
+            Last(&[&[K::ReplicationDown, K::SyncAborted, K::Reconfigured, K::Started], &[K::AddressChanged]])
+        }
         _ => return None,
     })
 }

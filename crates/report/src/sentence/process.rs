@@ -56,6 +56,10 @@ pub(super) fn process(event: &Event, faults: &[FaultLedger]) -> Sentence {
         Event::ProbeRejected { reply } => {
             say(Down, Story, "gives", "its liveness probe a failing reply", format!("`{reply}`"))
         }
+        Event::ReplicationError { command, error, .. } => {
+            let what = if command.is_empty() { "stream".to_owned() } else { command.to_uppercase() };
+            say(Down, Story, "rejects", format!("its master's {what}"), format!("`{error}`"))
+        }
         Event::Judged { .. } => say(Up, Trace, "", "the run ends", ""),
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }

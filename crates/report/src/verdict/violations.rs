@@ -38,6 +38,8 @@ pub fn violation_in_words(id: &str) -> Option<&'static str> {
         "S25" => "a node suspected a node that it had just heard from",
         "S26" => "a node did not save a change in nodes.conf",
         "S27" => "a promoted replica took the wrong config epoch",
+        "S28" => "a replica could not apply its master's replication stream",
+        "S29" => "WAIT counted a replica that did not have the write",
         "L1" => "the nodes did not agree on the slot owners in time",
         "L2" => "a node did not return to cluster_state:ok in time",
         "L3" => "a dead node was not detected in time",
@@ -50,6 +52,7 @@ pub fn violation_in_words(id: &str) -> Option<&'static str> {
         "L10" => "the nodes did not agree on the members of the cluster in time",
         "L11" => "slots stayed without a working owner",
         "L12" => "redirections did not lead clients to the owner of a slot",
+        "L13" => "a replica did not catch up with its master in time",
         _ => return None,
     })
 }

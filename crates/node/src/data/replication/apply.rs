@@ -1,11 +1,13 @@
 //! Applies the master's commands on a replica, and forwards them to its own replicas.
 //!
-//! Rules: RP-4, RP-14, CF-44. Every command is forwarded and counted in the offset, even if the replica skips it.
+//! Rules: RP-4, RP-14, RP-34, CF-44. Every command is forwarded and counted in the offset, even if the replica skips it.
 
+use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
-use rcsim_protocol::{Command, Rule};
+use rcsim_protocol::{Command, Reply, Rule, key_slot};
 
 use super::StreamChunk;
+use crate::command_table::keys_of;
 use crate::context::Context;
 use crate::data::{Data, ReplicaHost};
 
@@ -65,7 +67,10 @@ impl Data {
         } else {
             // CF-44: the replica skips a command that it does not know by this name, and so diverges from its master.
             renamed = self.settings.rename_command.with_usual_name(&sent);
-            let Some(usual) = &renamed else { return self.append_to_stream(sent) };
+            let Some(usual) = &renamed else {
+                report_error(&sent, "ERR unknown command", host, cx);
+                return self.append_to_stream(sent);
+            };
             usual
         };
         host.count_command(command, cx);
@@ -87,10 +92,20 @@ impl Data {
             if may_write {
                 self.seed_lfu_increments(cx);
                 self.select(self.replication.database);
-                self.apply_write(command, cx.clock);
+                if let Some(Reply::Error(error)) = self.apply_write(command, cx.clock) {
+                    report_error(command, &error, host, cx);
+                }
                 self.persistence.append_to_aof(&sent, self.replication.database);
             }
         }
         self.append_to_stream(sent);
     }
+}
+
+/// Records the error that a real replica logs, because its master reads no replies (RP-34).
+#[cold]
+fn report_error(command: &Command, error: &str, host: &impl ReplicaHost, cx: &mut Context<'_>) {
+    let slot = keys_of(command).and_then(|keys| keys.first().map(|key| key_slot(key)));
+    let command = String::from_utf8_lossy(command.name()).to_lowercase().into();
+    cx.emit(Event::ReplicationError { master: host.master(), command, slot, error: error.into() });
 }

@@ -127,6 +127,11 @@ impl Data {
         host: &mut impl ReplicaHost,
         cx: &mut Context<'_>,
     ) {
+        self.replication.is_denied |= match step {
+            HandshakeStep::Auth(_) => reply.is_error(),
+            HandshakeStep::Psync => is_denial(reply),
+            _ => false,
+        };
         match step {
             HandshakeStep::Ping if is_acceptable_ping_reply(reply) => {
                 let (id, port) = host.id_and_port(cx.registry);
@@ -351,6 +356,7 @@ impl Replication {
         self.link = MasterLink::Up(address);
         self.cached = None;
         self.down_since_s = 0;
+        self.is_denied = false;
         self.link_statistics.record_link_up(cx.clock.cached_s());
         self.last_io_s = cx.clock.cached_s();
         if let Some(master) = host.master() {
@@ -420,8 +426,9 @@ impl Replication {
 /// Whether the handshake continues after this reply to PING. NOAUTH and NOPERM are fine, because AUTH comes next
 /// (RP-9).
 fn is_acceptable_ping_reply(reply: &Reply) -> bool {
-    match reply {
-        Reply::Error(text) => text.starts_with("NOAUTH") || text.starts_with("NOPERM"),
-        _ => true,
-    }
+    !reply.is_error() || is_denial(reply)
+}
+
+fn is_denial(reply: &Reply) -> bool {
+    matches!(reply, Reply::Error(text) if text.starts_with("NOAUTH") || text.starts_with("NOPERM"))
 }
