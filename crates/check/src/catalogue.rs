@@ -31,7 +31,7 @@ impl Cost {
 /// The description of an invariant, and the events that its checker needs.
 #[derive(Debug, PartialEq, Eq)]
 pub struct InvariantInfo {
-    /// Its id, `S1` … `L12`.
+    /// Its id, `S1` … `L13`.
     pub id: &'static str,
     /// Its name.
     pub name: &'static str,
@@ -54,8 +54,8 @@ pub struct InvariantInfo {
 }
 
 /// Invariants that one node keeps or breaks alone, or two nodes with the same data.
-const ABOUT_SINGLE_NODES: [&str; 12] =
-    ["S1", "S2", "S3", "S5", "S6", "S7", "S14", "S15", "S17", "S21", "S26", "S27"];
+const ABOUT_SINGLE_NODES: [&str; 13] =
+    ["S1", "S2", "S3", "S5", "S6", "S7", "S14", "S15", "S17", "S21", "S26", "S27", "S28"];
 
 impl InvariantInfo {
     /// Whether it can only be judged if all members of the cluster are simulated.
@@ -64,7 +64,7 @@ impl InvariantInfo {
     }
 }
 
-static ALL: [InvariantInfo; 39] = [
+static ALL: [InvariantInfo; 42] = [
     safety::one_vote::DESCRIPTION,
     safety::durable_vote::DESCRIPTION,
     safety::elected_epoch::DESCRIPTION,
@@ -92,6 +92,8 @@ static ALL: [InvariantInfo; 39] = [
     safety::founded_pfail::DESCRIPTION,
     safety::saved_changes::DESCRIPTION,
     safety::successor_epoch::DESCRIPTION,
+    safety::sound_stream::DESCRIPTION,
+    safety::wait_count::DESCRIPTION,
     liveness::convergence::DESCRIPTION,
     liveness::state_ok::DESCRIPTION,
     liveness::detection::DESCRIPTION,
@@ -104,6 +106,7 @@ static ALL: [InvariantInfo; 39] = [
     liveness::membership::DESCRIPTION,
     liveness::orphan_slots::DESCRIPTION,
     liveness::client_routing::DESCRIPTION,
+    liveness::catch_up::DESCRIPTION,
 ];
 
 /// All invariants, safety first, by number.

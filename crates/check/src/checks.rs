@@ -216,6 +216,8 @@ fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(safety::founded_pfail::FoundedPfail),
         Box::<safety::saved_changes::SavedChanges>::default(),
         Box::<safety::successor_epoch::SuccessorEpoch>::default(),
+        Box::new(safety::sound_stream::SoundStream),
+        Box::new(safety::wait_count::WaitCount),
         Box::<WhenSettled<liveness::convergence::Convergence>>::default(),
         Box::<WhenSettled<liveness::state_ok::StateOk>>::default(),
         Box::<liveness::detection::Detection>::default(),
@@ -228,6 +230,7 @@ fn all() -> Vec<Box<dyn Invariant>> {
         Box::<liveness::membership::Membership>::default(),
         Box::<WhenSettled<liveness::orphan_slots::OrphanSlots>>::default(),
         Box::<WhenSettled<liveness::client_routing::ClientRouting>>::default(),
+        Box::<liveness::catch_up::CatchUp>::default(),
     ]
 }
 
@@ -265,7 +268,7 @@ mod tests {
         bench.finish();
         assert_eq!(
             bench.checks.unjudged(),
-            ["S12", "L1", "L2", "L3", "L4", "L5", "L6", "L8", "L9", "L10", "L11", "L12"]
+            ["S12", "L1", "L2", "L3", "L4", "L5", "L6", "L8", "L9", "L10", "L11", "L12", "L13"]
         );
     }
 

@@ -1,5 +1,6 @@
 //! State that several checkers need. It is updated with each record before the checkers see it.
 
+pub(crate) mod aborted_syncs;
 pub(crate) mod atomic_moves;
 pub(crate) mod claims;
 pub(crate) mod counted_votes;

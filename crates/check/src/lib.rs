@@ -19,8 +19,8 @@
 //! | [`mod@stale_reads`] | reads that missed an acknowledged write |
 //! | `blind_spots` | the events and facts that the server binaries of a run do not show |
 //! | `facts` | state that several checkers need: quiet periods, deaths, claims, time limits, recent events |
-//! | `safety` | what must never happen: S1 to S9, S11 to S16, S18 to S27 |
-//! | `liveness` | what must happen after the last fault: L1 to L12 |
+//! | `safety` | what must never happen: S1 to S9, S11 to S16, S18 to S29 |
+//! | `liveness` | what must happen after the last fault: L1 to L13 |
 //!
 //! Checkers never access the internals of a node or of the world. If an invariant cannot observe something, its
 //! module says so.

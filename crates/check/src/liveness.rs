@@ -1,6 +1,7 @@
 //! Liveness invariants: what must happen in time after the last fault.
 
 pub(crate) mod adoption;
+pub(crate) mod catch_up;
 pub(crate) mod client_routing;
 pub(crate) mod convergence;
 pub(crate) mod detection;

@@ -25,4 +25,6 @@ pub(crate) mod restartability;
 pub(crate) mod sane_successor;
 pub(crate) mod saved_changes;
 pub(crate) mod service_gate;
+pub(crate) mod sound_stream;
 pub(crate) mod successor_epoch;
+pub(crate) mod wait_count;

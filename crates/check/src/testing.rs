@@ -34,6 +34,9 @@ pub(crate) struct FakeNode {
     pub(crate) state_ok: bool,
     pub(crate) cluster_size: u32,
     pub(crate) replication_up: bool,
+    pub(crate) master_heard_ms: Option<i64>,
+    pub(crate) is_in_full_sync: bool,
+    pub(crate) is_denied: bool,
     pub(crate) offset: Offset,
     pub(crate) data: Option<DataPoint>,
     pub(crate) owners: Vec<Option<NodeIx>>,
@@ -158,6 +161,18 @@ impl NodeView for FakeNode {
     }
     fn replication_up(&self) -> bool {
         self.replication_up
+    }
+    fn master_heard_ms(&self) -> Option<i64> {
+        self.master_heard_ms
+    }
+    fn is_in_full_sync(&self) -> bool {
+        self.is_in_full_sync
+    }
+    fn is_denied_by_master(&self) -> bool {
+        self.is_denied
+    }
+    fn slot_digests(&self) -> Option<Vec<(Slot, rcsim_observe::DataDigest)>> {
+        Some(self.keys.iter().map(|(slot, keys)| (*slot, rcsim_observe::DataDigest(*keys as u64))).collect())
     }
     fn owner(&self, slot: Slot) -> Option<NodeIx> {
         self.owners[slot.index()]
@@ -301,6 +316,9 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         state_ok: true,
         cluster_size: masters,
         replication_up: place >= masters,
+        master_heard_ms: None,
+        is_in_full_sync: false,
+        is_denied: false,
         offset: Offset::ZERO,
         data: None,
         owners: (0..slots).map(|slot| Some(owner_of(slot))).collect(),

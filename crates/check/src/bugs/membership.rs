@@ -153,8 +153,8 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "Valkey 8.0.1",
         upstream: "valkey #965",
-        breaks: &[],
-        finds: &[],
+        breaks: &["L13"],
+        finds: &["HS-06", "L13"],
         shown: Demonstration::By("regressions/HS-06-a-new-address-that-came-by-gossip"),
     },
     Bug {

@@ -419,6 +419,8 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         happened: "MIGRATE brought keys to the node's master, from a node whose RDB version the node cannot read",
         lasts: Lasts::Until("the replica's next full sync"),
     },
+    WeaknessConditions { name: "X-40", happened: "see its detector", lasts: Lasts::Moment }, // TRANSITION
+    WeaknessConditions { name: "HS-06", happened: "see its detector", lasts: Lasts::Moment }, // TRANSITION
     WeaknessConditions {
         name: SUB_REPLICA,
         happened: "the replica's master became a replica, and no change of the slot map has reached the replica \

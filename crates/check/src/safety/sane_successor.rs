@@ -1,22 +1,20 @@
 //! S11: an elected master has the data of its shard, and the data is not too old.
 //!
 //! Every data set has a lineage, which is copied from master to replica. A node that was never a master or a
-//! synchronised replica, or that lost its data, has none. The winner of an election must have a lineage that its old
-//! master had while it was a master. Not observed: the age of the data if the connection to the master is open but
-//! nothing arrives.
+//! synchronised replica, or that lost its data, has none. The successor must have a lineage that its old master had while
+//! it was a master. Its data age from the loss of its link, or from the first PING that a silent link did not deliver.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use litemap::LiteMap;
-use rcsim_observe::reason::PromotionCause;
+use rcsim_observe::reason::{ManualFailoverKind, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::settings::DisklessLoad;
-use rcsim_protocol::{NodeFlags, NodeIx, Settings};
+use rcsim_protocol::{NodeIx, Settings};
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::facts::own_role::master_of;
+use crate::facts::aborted_syncs::has_flushed_data;
+use crate::facts::own_role::{is_master, master_of};
+use crate::facts::time_limits::SECOND_NS;
 use crate::invariant::Invariant;
-use crate::known;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -24,16 +22,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S11",
     name: "sane successor",
     kind: FindingKind::Safety,
-    sentence: "An elected replica once had the data of the master that it replaces, and its replication \
-        link has not been down for longer than cluster-replica-validity-factor allows.",
+    sentence: "A replica that replaces its master, except in a planned failover, once had that master's data. \
+        It has not missed the master's writes and PINGs for longer than cluster-replica-validity-factor allows.",
     rules: &["EL-3", "EL-4", "EL-5"],
-    weaknesses: &[
-        known::FOREIGN_CANDIDATE,
-        known::EMPTY_CANDIDATE,
-        known::EMPTY_FILE,
-        known::CLOCK_JUMP,
-        known::UNSYNCED_SUCCESSOR,
-    ],
+    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::Replication),
@@ -52,11 +44,27 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Crashed,
         EventKind::PoweredOff,
         EventKind::Exited,
+        EventKind::ClockJumped,
     ],
 };
 
 /// Ages are counted in whole seconds, with an error of one second at each end (CK-5).
 const GRANULARITY_MS: u64 = 2_000;
+
+/// The facts of a violation.
+#[derive(Clone, Copy)]
+pub(crate) struct Succession {
+    pub(crate) successor: Place,
+    pub(crate) old_master: NodeIx,
+    pub(crate) data: SuccessorData,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SuccessorData {
+    Missing,
+    Foreign,
+    Old,
+}
 
 /// The origin of data: a number for each new data set.
 type Lineage = u32;
@@ -65,18 +73,15 @@ type Lineage = u32;
 #[derive(Clone, Default)]
 pub(crate) struct SaneSuccessor {
     lineages: Lineage,
-    has: LiteMap<Place, Lineage>,
+    has: BTreeMap<Place, Lineage>,
     /// The lineage of a process that ended; the data may be on its disk.
-    had: LiteMap<Place, Lineage>,
+    had: BTreeMap<Place, Lineage>,
     /// The lineages that a node had while it was a master.
-    as_master: LiteMap<NodeIx, BTreeSet<Lineage>>,
-    /// Replicas with a new master that have not received its data yet (RP-27), with the weakness that lets
-    /// their version stand nevertheless.
-    moved: LiteMap<Place, &'static str>,
-    /// Replicas that deleted their data for a synchronisation that then broke off.
-    emptied: BTreeSet<Place>,
+    as_master: BTreeMap<NodeIx, BTreeSet<Lineage>>,
     /// Since when a place has had no replication stream, in ns.
-    lost_ns: LiteMap<Place, u64>,
+    lost_ns: BTreeMap<Place, u64>,
+    /// A value of [`NodeView::master_heard_ms`] with its true time in ns, which a jump of the clock would falsify.
+    heard: BTreeMap<Place, (i64, u64)>,
 }
 
 impl Invariant for SaneSuccessor {
@@ -86,7 +91,7 @@ impl Invariant for SaneSuccessor {
 
     fn begin(&mut self, scene: Scene<'_>) {
         let (masters, replicas): (Vec<Place>, Vec<Place>) =
-            scene.facts.places().partition(|place| is_master(*place, scene));
+            scene.facts.places().partition(|place| scene.world.node(*place).is_some_and(is_master));
         for place in masters {
             self.leads(place, scene);
         }
@@ -106,49 +111,37 @@ impl Invariant for SaneSuccessor {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
+        let node = scene.world.node(place);
         match record.event {
             Event::Promoted { cause, old_master, .. } => {
-                if let (PromotionCause::Election, Some(old_master)) = (cause, old_master) {
-                    self.judge_winner(place, old_master, scene, findings);
+                if let Some(old_master) = old_master.filter(|_| is_unplanned(cause, place, scene)) {
+                    self.judge_successor(place, old_master, scene, findings);
                 }
                 self.leads(place, scene);
             }
-            Event::Reconfigured { .. } => _ = self.moved.insert(place, moved_candidate(place, scene)),
+            // The data of a master are up to date until it is demoted.
+            Event::Reconfigured { was_master: true, .. } => {
+                self.lost_ns.insert(place, record.at_ns);
+                self.heard
+                    .extend(node.and_then(NodeView::master_heard_ms).map(|ms| (place, (ms, record.at_ns))));
+            }
+            Event::ClockJumped { by_ms } => _ = self.heard_ns(place, by_ms, scene),
             Event::ReplicationUp { master, .. } => {
-                self.moved.remove(&place);
-                self.emptied.remove(&place);
                 self.lost_ns.remove(&place);
-                if let Some(lineage) = self.of_master(master, scene) {
-                    self.has.insert(place, lineage);
-                }
+                self.has.extend(self.of_master(master, scene).map(|lineage| (place, lineage)));
             }
-            Event::ReplicationDown { .. } => {
-                self.lost_ns.entry(place).or_insert(record.at_ns);
-            }
-            Event::SyncAborted { received, .. } => {
-                let node = scene.world.node(place);
-                let direct =
-                    |node: &dyn NodeView| node.settings().repl_diskless_load != DisklessLoad::Disabled;
-                if received > 0 && node.is_some_and(direct) {
-                    self.has.remove(&place);
-                    self.emptied.insert(place);
-                }
-            }
+            Event::ReplicationDown { .. } => _ = self.lost_ns.entry(place).or_insert(record.at_ns),
+            Event::SyncAborted { .. } if has_flushed_data(record, scene.world) => _ = self.has.remove(&place),
             Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
                 self.lost_ns.entry(place).or_insert(record.at_ns);
-                self.emptied.remove(&place);
-                if let Some(lineage) = self.has.remove(&place) {
-                    self.had.insert(place, lineage);
-                }
+                self.had.extend(self.has.remove(&place).map(|lineage| (place, lineage)));
             }
-            Event::Started { .. } if is_master(place, scene) && !is_loading(place, scene) => {
+            Event::Started { .. } if node.is_some_and(|node| is_master(node) && !node.is_loading()) => {
                 self.leads(place, scene);
             }
             Event::DataLoaded { keys: 1.., .. } => {
-                if let Some(lineage) = self.had.remove(&place) {
-                    self.has.insert(place, lineage);
-                }
-                if is_master(place, scene) {
+                self.has.extend(self.had.remove(&place).map(|lineage| (place, lineage)));
+                if node.is_some_and(is_master) {
                     self.leads(place, scene);
                 }
             }
@@ -185,75 +178,76 @@ impl SaneSuccessor {
         self.has.get(&place).or_else(|| self.had.get(&place)).copied()
     }
 
-    /// Whether a lineage is that of a node which started without nodes.conf on the host of this master, or was reset to
-    /// a new ID there. Replication follows an address, not an id.
-    fn is_of_new_identity(&self, lineage: Lineage, master: NodeIx, scene: Scene<'_>) -> bool {
-        let host = scene.world.place_of(master);
-        host.is_some_and(|host| scene.facts.identity(host) != Some(master))
-            && self
-                .as_master
-                .iter()
-                .any(|(node, lineages)| lineages.contains(&lineage) && scene.world.place_of(*node) == host)
+    /// When a replica last heard its master, in ns. Its clock has just jumped by `jump_ms`.
+    fn heard_ns(&mut self, place: Place, jump_ms: i64, scene: Scene<'_>) -> Option<u64> {
+        let heard_ms = scene.world.node(place)?.master_heard_ms()?;
+        if self.heard.get(&place).is_none_or(|(known_ms, _)| *known_ms != heard_ms) {
+            let at_ns = scene.world.virtual_ns(place, heard_ms.saturating_add(jump_ms));
+            self.heard.insert(place, (heard_ms, at_ns.try_into().unwrap_or(0)));
+        }
+        Some(self.heard[&place].1)
     }
 
-    fn judge_winner(&self, place: Place, old_master: NodeIx, scene: Scene<'_>, findings: &mut dyn Findings) {
-        let Some(node) = scene.world.node(place) else { return };
-        let master = scene.name(old_master);
-        let places = scene.places_of([old_master]).into_iter().chain([place]).collect();
-        let report = |findings: &mut dyn Findings, text: String, known_as| {
-            findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
+    /// Since when the data of a replica have aged, and by how much they are too old, in ns.
+    fn excess_age(&mut self, place: Place, scene: Scene<'_>) -> Option<(u64, u64)> {
+        let settings = scene.world.node(place)?.settings();
+        // The time of the last delivery may be a second too early.
+        let pause_ns =
+            scene.facts.timing.second_ns.saturating_mul(settings.repl_ping_replica_period.unsigned_abs() + 1);
+        let missed_ns = self.heard_ns(place, 0, scene).map(|heard_ns| heard_ns.saturating_add(pause_ns));
+        let since_ns = missed_ns.into_iter().chain(self.lost_ns.get(&place).copied()).min()?;
+        let due_ns = since_ns.saturating_add(allowed_age_ms(settings)?.saturating_mul(SECOND_NS / 1_000));
+        (due_ns < scene.now_ns).then(|| (since_ns, scene.now_ns - due_ns))
+    }
+
+    fn judge_successor(
+        &mut self,
+        place: Place,
+        old_master: NodeIx,
+        scene: Scene<'_>,
+        findings: &mut dyn Findings,
+    ) {
+        let violation = |data, flaw: &str| {
+            let text =
+                format!("{} replaced {}, but {flaw}.", scene.place_name(place), scene.name(old_master));
+            let places = scene.places_of([old_master]).into_iter().chain([place]).collect();
+            Violation::new(&DESCRIPTION, places, text).with(Succession { successor: place, old_master, data })
         };
-        let factor = node.settings().cluster_replica_validity_factor;
-        let of_shard = |lineage: &Lineage| {
-            self.as_master.get(&old_master).is_some_and(|lineages| lineages.contains(lineage))
+        let violation = match self.has.get(&place) {
+            None => violation(SuccessorData::Missing, "never had that master's data, or has lost it"),
+            Some(lineage) if self.as_master.get(&old_master).is_none_or(|own| !own.contains(lineage)) => {
+                violation(SuccessorData::Foreign, "has the data of another master")
+            }
+            Some(_) => {
+                let Some((since_ns, by_ns)) = self.excess_age(place, scene) else { return };
+                let [age_ms, limit_ms] =
+                    [0, by_ns].map(|less_ns| (scene.now_ns - since_ns - less_ns) / 1_000_000);
+                let flaw = format!("its data is {age_ms} ms old; the limit is {limit_ms} ms");
+                violation(SuccessorData::Old, &flaw).late(since_ns, by_ns)
+            }
         };
-        match self.has.get(&place) {
-            None => {
-                let text = format!(
-                    "{place} was elected to replace {master}, but never had that master's data, or has \
-                     lost it.",
-                    place = scene.place_name(place)
-                );
-                let may_stand = factor == 0 || self.emptied.contains(&place);
-                return report(findings, text, may_stand.then_some(known::EMPTY_CANDIDATE));
-            }
-            Some(lineage) if !of_shard(lineage) && self.is_of_new_identity(*lineage, old_master, scene) => {
-                let text = format!(
-                    "{place} was elected to replace {master}, but has the data of a new node at that \
-                     master's address.",
-                    place = scene.place_name(place)
-                );
-                return report(findings, text, Some(known::EMPTY_FILE));
-            }
-            Some(lineage) if !of_shard(lineage) => {
-                let text = format!(
-                    "{place} was elected to replace {master}, but has the data of another shard.",
-                    place = scene.place_name(place)
-                );
-                return report(findings, text, self.moved.get(&place).copied());
-            }
-            Some(_) => (),
-        }
-        let allowed_ms = allowed_age_ms(node.settings());
-        let Some((lost_ns, allowed_ms)) = self.lost_ns.get(&place).copied().zip(allowed_ms) else { return };
-        let age_ms = (scene.now_ns - lost_ns) / 1_000_000;
-        if age_ms > allowed_ms {
-            let text = format!(
-                "{place} was elected to replace {master}, but its data is {age_ms} ms old; the limit is \
-                 {allowed_ms} ms.",
-                place = scene.place_name(place)
-            );
-            // By its own clock the data is younger by the amount that the clock was set back (EL-3).
-            let set_back_ms = scene.facts.disturbances.set_back_ms(place, lost_ns);
-            let seemed_young = age_ms.saturating_sub(set_back_ms) <= allowed_ms;
-            report(findings, text, seemed_young.then_some(known::CLOCK_JUMP));
-        }
+        findings.report(scene, violation);
     }
 }
 
-/// The weakness by which a replica that is sent to another shard now can be promoted without the data of that shard.
+/// Whether a replica is promoted without waiting for its master's offset, which S20 checks.
+fn is_unplanned(cause: PromotionCause, place: Place, scene: Scene<'_>) -> bool {
+    let kind = |record: &Record| match record.event {
+        Event::ManualFailoverRequested { kind } => Some(kind),
+        _ => None,
+    };
+    match cause {
+        PromotionCause::Election | PromotionCause::Takeover => true,
+        PromotionCause::ManualFailover => {
+            scene.facts.journal.at(place).find_map(kind) == Some(ManualFailoverKind::Force)
+        }
+        PromotionCause::Reset | PromotionCause::Update | PromotionCause::LeftMaster => false,
+    }
+}
+
+// TRANSITION
 pub(super) fn moved_candidate(place: Place, scene: Scene<'_>) -> &'static str {
-    scene.weakness_at(place, known::FOREIGN_CANDIDATE).unwrap_or(known::UNSYNCED_SUCCESSOR)
+    scene.weakness_at(place, crate::known::FOREIGN_CANDIDATE).unwrap_or(crate::known::UNSYNCED_SUCCESSOR)
 }
 
 /// The maximum age of a candidate's data, including clock errors; `None` without a limit (EL-5).
@@ -261,121 +255,68 @@ fn allowed_age_ms(settings: &Settings) -> Option<u64> {
     let factor = u64::try_from(settings.cluster_replica_validity_factor).ok().filter(|factor| *factor > 0)?;
     let period_ms = 1_000 * u64::try_from(settings.repl_ping_replica_period).ok()?;
     let timeout_ms = u64::try_from(settings.cluster_node_timeout).ok()?;
-    Some(period_ms + timeout_ms * (factor + 1) + GRANULARITY_MS)
-}
-
-/// Whether a node has not loaded its data yet.
-fn is_loading(place: Place, scene: Scene<'_>) -> bool {
-    scene.world.node(place).is_some_and(NodeView::is_loading)
-}
-
-fn is_master(place: Place, scene: Scene<'_>) -> bool {
-    let me = |node: &dyn NodeView| node.peer(node.me());
-    scene.world.node(place).and_then(me).is_some_and(|me| me.flags.any(NodeFlags::MASTER))
+    Some(timeout_ms.saturating_mul(factor + 1).saturating_add(period_ms + GRANULARITY_MS))
 }
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::{DataSource, ReconfigureCause, ReplicationDown};
+    use rcsim_observe::reason::{DataSource, ReplicationDown};
     use rcsim_protocol::Offset;
 
     use super::*;
     use crate::testing::{CheckBench, SECOND, node, promoted};
 
-    fn elected(bench: &mut CheckBench, winner: u32, old_master: u32) {
+    fn elected(bench: &mut CheckBench, winner: u32, old_master: u32) -> usize {
         bench.event(winner, promoted(PromotionCause::Election, old_master, 9));
+        bench.broken("S11")
     }
 
     fn synced(bench: &mut CheckBench, place: u32, master: u32) {
-        let offset = Offset::ZERO;
-        bench.event(place, Event::ReplicationUp { master: node(master), full: true, offset });
-    }
-
-    fn moved(factor: i32) -> CheckBench {
-        let mut bench = CheckBench::new(3, 6);
-        bench.world.places[4].node.settings.cluster_replica_validity_factor = factor;
-        bench.world.places[4].node.follow(node(4), node(0));
-        let cause = ReconfigureCause::Command;
-        bench.event(4, Event::Reconfigured { master: node(0), was_master: false, cause });
-        bench
+        bench.event(place, Event::ReplicationUp { master: node(master), full: true, offset: Offset::ZERO });
     }
 
     #[test]
     fn a_replica_of_the_shard_may_win_and_its_siblings_after_it() {
-        let mut bench = moved(10);
-        bench.crash(0);
-        elected(&mut bench, 3, 0);
-        bench.crash(3);
-        elected(&mut bench, 6, 3);
-        assert_eq!(bench.broken("S11"), 0);
+        let mut bench = CheckBench::new(3, 6);
+        assert_eq!([(3, 0), (6, 3), (4, 6)].map(|(winner, old)| elected(&mut bench, winner, old)), [0, 0, 1]);
     }
 
     #[test]
-    fn rp_27_a_replica_that_came_from_another_shard_must_have_been_synchronised() {
-        let mut bench = moved(10);
-        elected(&mut bench, 4, 0);
-        assert_eq!(bench.known("S11"), [Some(known::FOREIGN_CANDIDATE)]);
-        let mut bench = moved(10);
-        synced(&mut bench, 4, 0);
-        elected(&mut bench, 4, 0);
-        assert_eq!(bench.broken("S11"), 0);
-    }
-
-    #[test]
-    fn el_4_a_restarted_replica_has_nothing_until_it_was_synchronised_or_loaded() {
-        let restarted = |factor| {
-            let mut bench = moved(factor);
-            synced(&mut bench, 4, 0);
-            bench.crash(4);
-            bench.restart(4);
-            bench
-        };
-        let mut bench = restarted(0);
-        elected(&mut bench, 4, 0);
-        assert_eq!(bench.known("S11"), [Some(known::EMPTY_CANDIDATE)]);
-        let mut bench = restarted(10);
-        elected(&mut bench, 4, 0);
-        assert_eq!(bench.known("S11"), [None]);
-        let mut bench = restarted(0);
-        bench.event(4, Event::DataLoaded { from: DataSource::Log, keys: 3, cut: 0 });
-        elected(&mut bench, 4, 0);
-        assert_eq!(bench.broken("S11"), 0);
+    fn el_4_a_restarted_replica_has_nothing_until_it_has_synced_or_loaded() {
+        let up = Event::ReplicationUp { master: node(0), full: true, offset: Offset::ZERO };
+        let loaded = Event::DataLoaded { from: DataSource::Log, keys: 3, cut: 0 };
+        for (event, broken) in [(Event::StateOk, 1), (up, 0), (loaded, 0)] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.crash(3);
+            bench.restart(3);
+            // What the master has sent may arrive after its death.
+            bench.crash(0);
+            bench.event(3, event);
+            assert_eq!(elected(&mut bench, 3, 0), broken);
+        }
     }
 
     #[test]
     fn a_master_that_started_empty_gives_what_it_has_to_its_replicas() {
-        let mut bench = moved(10);
+        let mut bench = CheckBench::new(3, 6);
         bench.crash(0);
         bench.restart(0);
-        elected(&mut bench, 3, 0);
         synced(&mut bench, 6, 0);
-        elected(&mut bench, 6, 0);
-        assert_eq!(bench.broken("S11"), 0);
+        assert_eq!([3, 6].map(|winner| elected(&mut bench, winner, 0)), [0, 0]);
     }
 
     #[test]
-    fn what_a_master_sent_counts_also_if_it_died_meanwhile() {
-        let mut bench = moved(10);
-        bench.crash(4);
-        bench.restart(4);
-        bench.crash(0);
-        synced(&mut bench, 4, 0);
-        elected(&mut bench, 4, 0);
-        assert_eq!(bench.broken("S11"), 0);
-    }
-
-    #[test]
-    fn el_5_data_must_not_be_older_than_the_factor_allows() {
-        let run = |seconds: u64, factor| {
-            let mut bench = moved(factor);
-            synced(&mut bench, 4, 0);
-            bench.event(4, Event::ReplicationDown { why: ReplicationDown::Lost });
+    fn el_5_data_age_from_the_loss_of_the_link_or_from_the_first_missed_ping() {
+        let lost = Event::ReplicationDown { why: ReplicationDown::Lost };
+        let cases = [(&lost, 66, 10, 0), (&lost, 68, 10, 1), (&lost, 600, 0, 0)];
+        let silent = [(&Event::StateOk, 77, 10, 0), (&Event::StateOk, 79, 10, 1)];
+        for (event, seconds, factor, broken) in cases.into_iter().chain(silent) {
+            let mut bench = CheckBench::new(3, 3);
+            bench.world.places[3].node.settings.cluster_replica_validity_factor = factor;
+            bench.world.places[3].node.master_heard_ms = Some(0);
+            bench.event(3, event.clone());
             bench.advance(seconds * SECOND);
-            elected(&mut bench, 4, 0);
-            bench.known("S11")
-        };
-        assert_eq!(run(66, 10), [None; 0]);
-        assert_eq!(run(68, 10), [None]);
-        assert_eq!(run(600, 0), [None; 0]);
+            assert_eq!(elected(&mut bench, 3, 0), broken, "{seconds}");
+        }
     }
 }

@@ -1,5 +1,100 @@
-//! TRANSITION
+//! Explains successors without their master's data, replicas whose data differ, and replicas that do not catch up.
 
-use super::detector::Detector;
+mod divergence;
+mod links;
+mod successors;
 
-pub(super) const DETECTORS: &[Detector] = &[];
+use super::detector::{Detector, exemption, weakness};
+
+/// The invariants that notice a replica whose data differ from its master's.
+const DIVERGENCE: &[&str] = &["S14", "S28", "S29"];
+
+pub(super) const DETECTORS: &[Detector] = &[
+    exemption(
+        "forced-failover",
+        &["S11"],
+        "an operator promoted this replica with CLUSTER FAILOVER FORCE or TAKEOVER, which do not look at its data",
+        successors::forced,
+    ),
+    weakness(
+        "NC-02",
+        &["S11"],
+        "the successor's last sync was with a new node at its master's address",
+        successors::synced_with_new_identity,
+    ),
+    weakness(
+        "EL-03",
+        &["S11"],
+        "the successor moved to this master, and has not synced since",
+        successors::moved,
+    ),
+    weakness(
+        "X-25",
+        &["S11"],
+        "the successor moved to this master and has not synced since; it ran with offset 0, or had no link to give up \
+         when it moved, or no other replica of the master is running",
+        successors::moved_without_advantage,
+    ),
+    weakness(
+        "EL-04",
+        &["S11"],
+        "the successor has not synced since it deleted its data for a sync that failed, or, with a validity factor of 0, \
+         since it started or became a replica",
+        successors::unsynced,
+    ),
+    weakness(
+        "X-40",
+        &["S11"],
+        "the successor's link ended after a silence, and its data is too old by no more than that silence",
+        successors::silence_forgotten,
+    ),
+    weakness(
+        "X-39",
+        DIVERGENCE,
+        "an older replica refused a RESTORE for this slot; until a full sync from a node that has the key",
+        divergence::refused_keys,
+    ),
+    weakness(
+        "X-12",
+        DIVERGENCE,
+        "one of the nodes, or the source of its data, deleted this slot's keys without propagating that; until a full sync",
+        divergence::dropped_keys,
+    ),
+    weakness(
+        "EL-04",
+        DIVERGENCE,
+        "one of the nodes, or the source of its data, deleted all keys for a sync that failed; until a full sync",
+        divergence::flushed_keys,
+    ),
+    exemption(
+        "replica-obeys-maxmemory",
+        &["S28", "S29"],
+        "the replica has replica-ignore-maxmemory off, and has refused a write for lack of memory",
+        divergence::out_of_memory,
+    ),
+    weakness(
+        "HS-06",
+        &["L13"],
+        "the replica learned its master's present address from gossip, and has not connected, restarted or changed its \
+         master since",
+        links::address_from_gossip,
+    ),
+    exemption(
+        "replication-denied",
+        &["L13"],
+        "the master has refused the replica's login, and masterauth does not match requirepass or is for an ACL user",
+        links::denied,
+    ),
+    exemption(
+        "unreadable-snapshot",
+        &["L13"],
+        "a sync failed during the time limit, because the replica's version cannot read its master's snapshots",
+        links::unreadable_snapshot,
+    ),
+    exemption(
+        "replica-output-limit",
+        &["L13"],
+        "during the time limit, the master closed this replica's connection because of client-output-buffer-limit",
+        links::output_limit,
+    ),
+];

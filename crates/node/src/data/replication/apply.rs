@@ -7,7 +7,7 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::{Command, Reply, Rule, key_slot};
 
 use super::StreamChunk;
-use crate::command_table::keys_of;
+use crate::command_table::find::keys_of;
 use crate::context::Context;
 use crate::data::{Data, ReplicaHost};
 

@@ -1,0 +1,135 @@
+//! S29: WAIT counts only replicas that have the write.
+//!
+//! Operations are seen a little after their end. So only a SET or an INCR is checked whose result the master still has:
+//! a replica that has acknowledged it must have the same value. A node whose data may have been replaced since counts too.
+
+use rcsim_observe::{
+    Event, EventKind, Fact, FindingKind, Observable, Operation, OperationKind, OperationOutcome, Place,
+};
+use rcsim_protocol::key_slot;
+
+use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::own_role::{is_master, master_of};
+use crate::invariant::Invariant;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
+
+pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
+    id: "S29",
+    name: "true WAIT count",
+    kind: FindingKind::Safety,
+    sentence: "When WAIT returns a number after a client's SET or INCR, at least that many replicas have the write.",
+    rules: &["RP-14", "RP-24"],
+    weaknesses: &[],
+    cost: Cost::PerEvent,
+    needs: &[Observable::Fact(Fact::Keys)],
+    // Operations are only passed on before a record, and these are the regular ones.
+    events: &[EventKind::StreamMark],
+};
+
+#[derive(Clone)]
+pub(crate) struct WaitCount;
+
+impl Invariant for WaitCount {
+    fn description(&self) -> &'static InvariantInfo {
+        &DESCRIPTION
+    }
+
+    fn observe_operations(
+        &mut self,
+        operations: &[Operation],
+        scene: Scene<'_>,
+        findings: &mut dyn Findings,
+    ) {
+        for violation in operations.iter().filter_map(|operation| check(operation, scene)) {
+            findings.report(scene, violation);
+        }
+    }
+}
+
+fn check(operation: &Operation, scene: Scene<'_>) -> Option<Violation> {
+    let counted = operation.replicas.filter(|counted| *counted > 0)? as usize;
+    let written = match (&operation.kind, &operation.outcome) {
+        (OperationKind::Set(value), OperationOutcome::Written) => value.to_string(),
+        (OperationKind::Increment, OperationOutcome::Counted(value)) => value.to_string(),
+        _ => return None,
+    };
+    let (master, key) = (operation.answered_by?, operation.key.as_bytes());
+    let value = scene.world.value(master, key).filter(|value| *value == written.as_bytes())?;
+    let me = scene.world.node(master)?.me();
+    let (replicas, others): (Vec<Place>, Vec<Place>) =
+        (scene.facts.places().filter(|place| *place != master))
+            .partition(|place| scene.world.node(*place).and_then(master_of) == Some(me));
+    let may_have = |place: &&Place| {
+        scene.world.value(**place, key).as_ref() == Some(&value)
+            || may_have_lost_data(**place, operation.invoked_ns, scene)
+    };
+    let copies = replicas.iter().chain(&others).filter(may_have).take(counted).count();
+    (copies < counted && !may_have_lost_data(master, operation.invoked_ns, scene)).then(|| {
+        let (name, key_name) = (scene.place_name(master), &operation.key);
+        let text = format!(
+            "WAIT on {name} returned {counted} for a write to `{key_name}`, but only {copies} had it."
+        );
+        let places = [master].into_iter().chain(replicas).collect();
+        Violation::new(&DESCRIPTION, places, text).of_slot(key_slot(key)).of_key(key)
+    })
+}
+
+/// Whether the data at a place may have been replaced since a time. The world is one step ahead of the facts.
+fn may_have_lost_data(place: Place, since_ns: u64, scene: Scene<'_>) -> bool {
+    let is_changing = match scene.world.node(place) {
+        Some(node) => {
+            let was_master = scene.facts.claims.of(place).map(|claim| claim.is_master);
+            node.is_loading() || was_master != Some(is_master(node))
+        }
+        None => !scene.facts.silent.contains_key(&place),
+    };
+    is_changing
+        || scene.facts.journal.since(since_ns).filter(|record| record.place == Some(place)).any(|record| {
+            use Event::{
+                Crashed, Exited, KeyEvicted, PoweredOff, Promoted, Reconfigured, ReplicationUp, SyncAborted,
+            };
+            matches!(
+                record.event,
+                Crashed
+                    | PoweredOff
+                    | Exited { .. }
+                    | Promoted { .. }
+                    | Reconfigured { .. }
+                    | ReplicationUp { full: true, .. }
+                    | SyncAborted { .. }
+                    | KeyEvicted { .. }
+            )
+        })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{CheckBench, SECOND, operation};
+
+    #[test]
+    fn rp_24_each_counted_replica_has_the_value_unless_it_was_overwritten_or_the_replica_has_died_since() {
+        for (at_master, at_replica, crash_s, broken) in [
+            ("7", "7", None, 0),
+            ("7", "6", None, 1),
+            ("8", "6", None, 0),
+            ("7", "6", Some(3), 0),
+            ("7", "6", Some(1), 1),
+        ] {
+            let mut bench = CheckBench::new(3, 3);
+            for (place, value) in [(0, at_master), (3, at_replica)] {
+                bench.world.values.insert((Place(place), b"k".to_vec()), value.into());
+            }
+            if let Some(crash_s) = crash_s {
+                bench.advance(crash_s * SECOND);
+                bench.crash(3);
+            }
+            let write = operation((2 * SECOND, 3 * SECOND), OperationKind::Set(7), OperationOutcome::Written);
+            let write = Operation { answered_by: Some(Place(0)), replicas: Some(1), ..write };
+            bench.checks.observe_operations(&[write], &bench.world);
+            bench.advance(0);
+            assert_eq!(bench.broken("S29"), broken, "{at_master} {at_replica} {crash_s:?}");
+        }
+    }
+}

@@ -1,0 +1,231 @@
+//! Why the data of a replica differ from its master's (S14, S28, S29).
+//!
+//! The cause is an event that has changed the data of some of the nodes, but not of all. Data travel with full syncs and
+//! snapshots, and the effect of the event travels with them.
+
+use rcsim_observe::reason::{DataSource, PromotionCause};
+use rcsim_observe::{Event, Place, Record};
+use rcsim_protocol::{Change, SlotSet};
+
+use crate::facts::aborted_syncs::has_flushed_data;
+use crate::safety::equal_data::Difference;
+use crate::scene::Scene;
+use crate::violation::Violation;
+use crate::weaknesses::Mark;
+
+const UNREADABLE_PAYLOAD: &str = "DUMP payload version";
+/// Parts of the errors that a missing or a surplus key causes.
+const ERRORS_OF_KEYS: [&str; 5] = ["BUSYKEY", "WRONGTYPE", "NOGROUP", "no such key", "key to exist"];
+
+/// A master passes RESTORE on with the payload that it got (DV-68).
+pub(super) fn refused_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let refusal = |record: &Record| {
+        let Event::ReplicationError { master, slot, ref error, .. } = record.event else { return None };
+        let master = scene.world.place_of(master?).filter(|_| error.contains(UNREADABLE_PAYLOAD))?;
+        let version = |place| scene.facts.servers.version_at(place, record.at_ns);
+        if version(record.place?)?.reads_snapshots(version(master)?.snapshots()) {
+            return None;
+        }
+        // The log of a binary does not name the key.
+        let arrivals = scene.facts.journal.at(master).filter_map(|arrival| match arrival.event {
+            Event::KeyArrived { slot } if arrival.at_ns <= record.at_ns => Some(slot),
+            _ => None,
+        });
+        let slots = slot.map_or_else(|| arrivals.collect(), |slot| SlotSet::range(slot, slot));
+        Some(Mark::of(record).at_fault(master, record.at_ns).for_slots(slots))
+    };
+    violation.detail().and_then(refusal).or_else(|| find_cause(violation, scene, &refusal))
+}
+
+/// Redis 7.0 does not propagate the deletion of lost slots (SO-11), and no version that of a reset (AO-19).
+pub(super) fn dropped_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    find_cause(violation, scene, &|record| match record.event {
+        Event::Promoted { cause: PromotionCause::Reset | PromotionCause::LeftMaster, .. } => {
+            Some(Mark::of(record))
+        }
+        Event::KeysDropped { .. } => {
+            let version = scene.facts.servers.version_at(record.place?, record.at_ns)?;
+            let moment = scene.facts.journal.at(record.place?).filter(|other| other.at_ns == record.at_ns);
+            let lost = moment.fold(SlotSet::empty(), |lost, other| match &other.event {
+                Event::SlotsMoved { from: Some(_), slots, .. } => lost.union(slots),
+                _ => lost,
+            });
+            (!version.has(Change::LostKeysArePropagated)).then(|| Mark::of(record).for_slots(lost))
+        }
+        _ => None,
+    })
+}
+
+/// A replica keeps its offset when it deletes its data for a sync (RP-21).
+pub(super) fn flushed_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    find_cause(violation, scene, &|record| has_flushed_data(record, scene.world).then(|| Mark::of(record)))
+}
+
+/// EV-8.
+pub(super) fn out_of_memory(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let shortage = |record: &Record| {
+        let is_short = match &record.event {
+            Event::ReplicationError { error, .. } => {
+                error.starts_with("OOM") || error.starts_with("EXECABORT")
+            }
+            event => matches!(event, Event::MaxmemoryReached { .. } | Event::KeyEvicted { .. }),
+        };
+        let node = scene.world.node(record.place?).filter(|node| is_short && node.replication_up())?;
+        (node.settings().maxmemory > 0 && !node.settings().replica_ignore_maxmemory).then(|| Mark::of(record))
+    };
+    violation.detail().and_then(shortage).or_else(|| find_cause(violation, scene, &shortage))
+}
+
+/// The newest event that `harm` recognises, that concerns the violation's slot, and that only some of its nodes have in
+/// their history.
+fn find_cause(
+    violation: &Violation,
+    scene: Scene<'_>,
+    harm: &dyn Fn(&Record) -> Option<Mark>,
+) -> Option<Mark> {
+    let first_ns = match (violation.detail(), violation.detail::<Record>().map(|record| &record.event)) {
+        (Some(Difference::Somewhere(at_ns)), _) => *at_ns,
+        (_, Some(Event::ReplicationError { error, .. })) => {
+            ERRORS_OF_KEYS.iter().any(|part| error.contains(part)).then_some(scene.now_ns)?
+        }
+        (None, _) if violation.slot.is_none() => return None,
+        _ => scene.now_ns,
+    };
+    let times = std::iter::once(first_ns).chain(std::iter::repeat(scene.now_ns));
+    let histories: Vec<Vec<&Record>> =
+        violation.places.iter().zip(times).map(|(place, at_ns)| history(*place, at_ns, scene)).collect();
+    let is_outside_slots = matches!(violation.detail(), Some(Difference::OutsideSlots));
+    let reaches =
+        |slots: &SlotSet| !is_outside_slots && violation.slot.is_none_or(|slot| slots.contains(slot));
+    violation.places.iter().zip(&histories).find_map(|(place, records)| {
+        records.iter().find_map(|record| {
+            let mark = harm(record).filter(|mark| mark.slots.as_ref().is_none_or(reaches))?;
+            let is_shared = histories.iter().all(|other| other.iter().any(|it| std::ptr::eq(*it, *record)));
+            (!is_shared).then(|| mark.touching(*place))
+        })
+    })
+}
+
+/// The records of the nodes that have held the data which a place had at a time, newest first.
+fn history(place: Place, at_ns: u64, scene: Scene<'_>) -> Vec<&Record> {
+    let (mut holder, mut is_after_snapshot, mut has_loaded) = (Some(place), false, false);
+    let mut records = Vec::new();
+    for record in scene.facts.journal.since(0).skip_while(|record| record.at_ns > at_ns) {
+        match record.event {
+            _ if record.place != holder => (),
+            Event::FullResync { .. } => is_after_snapshot = false,
+            _ if is_after_snapshot => (),
+            Event::ReplicationUp { full: true, master, .. } => {
+                (holder, is_after_snapshot) = (scene.world.place_of(master), true);
+            }
+            // Only a snapshot restores the position in the stream (RB-4).
+            Event::DataLoaded { from: DataSource::Snapshot, .. } => has_loaded = true,
+            Event::Started { .. } if !std::mem::take(&mut has_loaded) => break,
+            _ => records.push(record),
+        }
+    }
+    records
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_observe::reason::ReplicationDown;
+    use rcsim_observe::{DataDigest, DataPoint};
+    use rcsim_protocol::settings::DisklessLoad;
+    use rcsim_protocol::{Offset, ReplicationId, Slot, Version};
+
+    use super::*;
+    use crate::testing::{CheckBench, SECOND, moved, node};
+
+    fn error(text: &str) -> Event {
+        let (master, slot) = (Some(node(0)), Some(Slot::FIRST));
+        Event::ReplicationError { master, command: "restore".into(), slot, error: text.into() }
+    }
+
+    fn drop_first_slot(bench: &mut CheckBench) {
+        bench.turn(Some(Place(0)), vec![moved(0, 1, 9, false), Event::KeysDropped { keys: 1 }]);
+    }
+
+    fn sync(bench: &mut CheckBench, replica: u32) {
+        bench.event(0, Event::FullResync { offset: Offset(1) });
+        bench.event(replica, Event::ReplicationUp { master: node(0), full: true, offset: Offset(1) });
+    }
+
+    /// The findings of S14 after two nodes have marked a new offset, at which the second has more keys in these slots.
+    fn differ(bench: &mut CheckBench, places: [u32; 2], slots: &[Slot]) -> Vec<Option<&'static str>> {
+        bench.advance(SECOND);
+        let (stream, offset) = (ReplicationId([7; 5]), Offset(bench.world.now_ns.cast_signed()));
+        for (place, slots) in places.into_iter().zip([&[], slots]) {
+            let (view, data) = (&mut bench.world.places[place as usize].node, DataDigest(slots.len() as u64));
+            view.keys = slots.iter().map(|slot| (*slot, 1)).collect();
+            view.data = Some(DataPoint { stream, offset, data });
+            bench.event(place, Event::StreamMark { stream, offset, data });
+        }
+        bench.known("S14")
+    }
+
+    #[test]
+    fn so_11_a_dropped_slot_explains_only_itself_and_hides_no_later_difference() {
+        let mut bench = CheckBench::new(3, 3);
+        drop_first_slot(&mut bench);
+        assert_eq!(differ(&mut bench, [0, 3], &[Slot::FIRST]), [Some("X-12")]);
+        assert_eq!(differ(&mut bench, [0, 3], &[Slot::FIRST, Slot::LAST]), [Some("X-12"), None]);
+        bench.event(3, error("BUSYKEY"));
+        bench.event(3, error("ERR syntax error"));
+        assert_eq!(bench.known("S28"), [Some("X-12"), None]);
+    }
+
+    #[test]
+    fn a_full_sync_copies_a_drop_and_ends_the_difference_from_its_source() {
+        let mut bench = CheckBench::new(3, 6);
+        drop_first_slot(&mut bench);
+        sync(&mut bench, 3);
+        assert_eq!(differ(&mut bench, [3, 6], &[Slot::FIRST]), [Some("X-12")]);
+        assert_eq!(differ(&mut bench, [0, 3], &[Slot::FIRST]), [Some("X-12"), None]);
+    }
+
+    #[test]
+    fn rb_4_a_drop_outlasts_a_restart_only_in_a_snapshot() {
+        for (from, expected) in [(DataSource::Snapshot, Some("X-12")), (DataSource::Log, None)] {
+            let mut bench = CheckBench::new(3, 3);
+            drop_first_slot(&mut bench);
+            bench.restart(0);
+            bench.event(0, Event::DataLoaded { from, keys: 0, cut: 0 });
+            assert_eq!(differ(&mut bench, [0, 3], &[Slot::FIRST]), [expected]);
+        }
+    }
+
+    #[test]
+    fn dv_68_a_refused_key_explains_its_slot_if_the_replica_is_older() {
+        for (version, expected) in [(Version::Redis8, Some("X-39")), (Version::Redis70, None)] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.world.places[0].node.version = version;
+            bench.restart(0);
+            bench.event(3, error("ERR DUMP payload version or checksum are wrong"));
+            assert_eq!(bench.known("S28"), [expected]);
+            assert_eq!(differ(&mut bench, [3, 0], &[Slot::FIRST]), [expected]);
+            assert_eq!(differ(&mut bench, [3, 0], &[Slot::FIRST, Slot::LAST]).last(), Some(&None));
+        }
+    }
+
+    #[test]
+    fn rp_21_a_flush_explains_all_slots_until_a_full_sync() {
+        let mut bench = CheckBench::new(3, 3);
+        bench.world.places[3].node.settings.repl_diskless_load = DisklessLoad::FlushDb;
+        bench.event(3, Event::SyncAborted { why: ReplicationDown::Lost, received: 10 });
+        assert_eq!(differ(&mut bench, [3, 0], &[Slot::FIRST, Slot::LAST]), [Some("EL-04")]);
+        sync(&mut bench, 3);
+        assert_eq!(differ(&mut bench, [3, 0], &[Slot::FIRST]), [Some("EL-04"), None]);
+    }
+
+    #[test]
+    fn ev_8_only_a_replica_that_obeys_maxmemory_may_run_out_of_it() {
+        for (ignores, text, broken) in [(false, "OOM", 0), (true, "OOM", 1), (false, "ERR syntax error", 1)] {
+            let mut bench = CheckBench::new(3, 3);
+            let settings = &mut bench.world.places[3].node.settings;
+            (settings.maxmemory, settings.replica_ignore_maxmemory) = (1, ignores);
+            bench.event(3, error(text));
+            assert_eq!((bench.broken("S28"), bench.exempted("S28").len()), (broken, 1 - broken));
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! Why a replica does not catch up with its master (L13).
+
+use rcsim_observe::reason::{AddressSource, ReplicaDropped, ReplicationDown};
+use rcsim_observe::{Event, NodeView, Record};
+
+use crate::liveness::catch_up::Lag;
+use crate::scene::Scene;
+use crate::violation::Violation;
+use crate::weaknesses::Mark;
+
+/// Gossip changes the node table, but not the address that the replication link dials (GS-10, RP-31).
+pub(super) fn address_from_gossip(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let (lag, _, master) = ends(violation, scene)?;
+    let last = scene.facts.journal.at(lag.replica).find(|record| match record.event {
+        Event::AddressChanged { node, .. } => node == master.me(),
+        Event::ReplicationUp { .. } | Event::Reconfigured { .. } | Event::Started { .. } => true,
+        _ => false,
+    })?;
+    matches!(last.event, Event::AddressChanged { source: AddressSource::Gossip, .. }).then(|| Mark::of(last))
+}
+
+/// A refused login has no event, so the cause is the one after which the replica had to log in.
+pub(super) fn denied(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let (lag, replica, master) = ends(violation, scene)?;
+    let (own, password) = (replica.settings(), &master.settings().requirepass);
+    let is_right = own.masteruser.is_empty() && !password.is_empty() && own.masterauth == *password;
+    let cause = scene.facts.journal.at(lag.replica).find(|record| {
+        matches!(
+            record.event,
+            Event::ReplicationDown { .. } | Event::Reconfigured { .. } | Event::Started { .. }
+        )
+    })?;
+    (replica.is_denied_by_master() && !is_right).then(|| Mark::of(cause))
+}
+
+/// DV-68.
+pub(super) fn unreadable_snapshot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let (lag, replica, master) = ends(violation, scene)?;
+    let cause = scene.facts.journal.since(violation.miss?.since_ns).find(|record| {
+        record.place == Some(lag.replica)
+            && matches!(record.event, Event::SyncAborted { why: ReplicationDown::Unreadable, .. })
+    })?;
+    (!replica.version().syncs_from(master.version())).then(|| Mark::of(cause))
+}
+
+/// The master's event does not name the replica, so this replica must have lost a connection after it (RP-22).
+pub(super) fn output_limit(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let (lag, since_ns) = (violation.detail::<Lag>()?, violation.miss?.since_ns);
+    let is_loss =
+        |it: &&Record| matches!(it.event, Event::SyncAborted { .. } | Event::ReplicationDown { .. });
+    let loss = scene.facts.journal.at(lag.replica).find(is_loss)?;
+    let is_drop = |record: &&Record| {
+        record.place == Some(lag.master)
+            && record.at_ns <= loss.at_ns
+            && matches!(record.event, Event::ReplicaDropped { why: ReplicaDropped::OutputLimit, .. })
+    };
+    scene.facts.journal.since(since_ns).find(is_drop).map(Mark::of)
+}
+
+/// The lag, with the replica and its master.
+fn ends<'a>(violation: &Violation, scene: Scene<'a>) -> Option<(Lag, &'a dyn NodeView, &'a dyn NodeView)> {
+    let lag = *violation.detail::<Lag>()?;
+    Some((lag, scene.running(lag.replica)?, scene.running(lag.master)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_protocol::{AddressIx, Offset, Version};
+
+    use super::*;
+    use crate::testing::{CheckBench, FakeWorld, SECOND, node};
+
+    /// The explanation for the first replica, whose link stays down after these events.
+    fn explain(change: fn(&mut FakeWorld), events: &[(u32, &Event)]) -> Option<&'static str> {
+        let mut bench = CheckBench::new(3, 6);
+        change(&mut bench.world);
+        bench.restart(3);
+        bench.world.places[3].node.replication_up = false;
+        events.iter().for_each(|(place, event)| bench.event(*place, (*event).clone()));
+        bench.advance(80 * SECOND);
+        let names = bench.known("L13").into_iter().chain(bench.exempted("L13").into_iter().map(Some));
+        let [name] = names.collect::<Vec<_>>()[..] else { panic!("one violation, not {:?}", bench.findings) };
+        name
+    }
+
+    #[test]
+    fn gs_10_gossip_explains_a_replica_that_last_heard_of_its_own_master_that_way() {
+        let heard = |of, source| Event::AddressChanged { node: node(of), address: AddressIx::BLANK, source };
+        let gossip = heard(0, AddressSource::Gossip);
+        assert_eq!(explain(|_| (), &[(3, &gossip)]), Some("HS-06"));
+        assert_eq!(explain(|world| world.places[3].node.version = Version::Valkey81, &[(3, &gossip)]), None);
+        assert_eq!(explain(|_| (), &[(6, &gossip), (3, &heard(1, AddressSource::Gossip))]), None);
+        assert_eq!(explain(|_| (), &[(3, &gossip), (3, &heard(0, AddressSource::Packet))]), None);
+    }
+
+    #[test]
+    fn a_denial_is_exempt_unless_the_password_is_right() {
+        fn deny(world: &mut FakeWorld, password: &str) {
+            world.places[0].node.settings.requirepass = "secret".into();
+            (world.places[3].node.settings.masterauth, world.places[3].node.is_denied) =
+                (password.into(), true);
+        }
+        assert_eq!(explain(|world| deny(world, "old"), &[]), Some("replication-denied"));
+        assert_eq!(explain(|world| deny(world, "secret"), &[]), None);
+    }
+
+    #[test]
+    fn dv_68_an_unreadable_snapshot_is_exempt_only_from_a_newer_master() {
+        let aborted = [(3, &Event::SyncAborted { why: ReplicationDown::Unreadable, received: 9 })];
+        assert_eq!(
+            explain(|world| world.places[0].node.version = Version::Redis8, &aborted),
+            Some("unreadable-snapshot")
+        );
+        assert_eq!(explain(|_| (), &aborted), None);
+    }
+
+    #[test]
+    fn rp_22_an_output_limit_is_exempt_only_for_the_replica_that_it_hit() {
+        let dropped = Event::ReplicaDropped { why: ReplicaDropped::OutputLimit, offset: Offset::ZERO };
+        let aborted = Event::SyncAborted { why: ReplicationDown::Lost, received: 9 };
+        assert_eq!(explain(|_| (), &[(0, &dropped), (3, &aborted)]), Some("replica-output-limit"));
+        assert_eq!(explain(|_| (), &[(0, &dropped), (6, &aborted)]), None);
+    }
+}
