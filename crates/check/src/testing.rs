@@ -36,7 +36,7 @@ pub(crate) struct FakeNode {
     pub(crate) replication_up: bool,
     pub(crate) master_heard_ms: Option<i64>,
     pub(crate) is_in_full_sync: bool,
-    pub(crate) is_denied: bool,
+    pub(crate) master_refusal: Option<&'static str>,
     pub(crate) offset: Offset,
     pub(crate) data: Option<DataPoint>,
     pub(crate) owners: Vec<Option<NodeIx>>,
@@ -168,8 +168,8 @@ impl NodeView for FakeNode {
     fn is_in_full_sync(&self) -> bool {
         self.is_in_full_sync
     }
-    fn is_denied_by_master(&self) -> bool {
-        self.is_denied
+    fn master_refusal(&self) -> Option<&str> {
+        self.master_refusal
     }
     fn slot_digests(&self) -> Option<Vec<(Slot, rcsim_observe::DataDigest)>> {
         Some(self.keys.iter().map(|(slot, keys)| (*slot, rcsim_observe::DataDigest(*keys as u64))).collect())
@@ -318,7 +318,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         replication_up: place >= masters,
         master_heard_ms: None,
         is_in_full_sync: false,
-        is_denied: false,
+        master_refusal: None,
         offset: Offset::ZERO,
         data: None,
         owners: (0..slots).map(|slot| Some(owner_of(slot))).collect(),

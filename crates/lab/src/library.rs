@@ -246,6 +246,7 @@ embedded! {
     "regressions/X-39-an-older-replica-drops-migrated-keys"
     "regressions/X-4-votes-are-asked-for-before-the-epoch-is-saved"
     "regressions/X-40-a-timeout-makes-old-data-fresh"
+    "regressions/X-41-one-failed-fsync-locks-a-master"
     "regressions/X-5-a-replica-of-a-replica-stays-one"
     "regressions/X-6-a-torn-nodes-conf-forgets-the-vote"
     "regressions/X-7-a-new-node-inherits-a-suspicion"

@@ -95,8 +95,8 @@ impl NodeView for Observed {
         self.0.data.replication().link.is_in_transfer()
     }
 
-    fn is_denied_by_master(&self) -> bool {
-        self.0.data.replication().is_denied
+    fn master_refusal(&self) -> Option<&str> {
+        self.0.data.replication().refusals.iter().find_map(Option::as_deref)
     }
 
     fn slot_digests(&self) -> Option<Vec<(Slot, DataDigest)>> {

@@ -201,9 +201,9 @@ pub trait NodeView {
     fn is_in_full_sync(&self) -> bool {
         false
     }
-    /// Whether a master has refused its password or its permissions since its replication link was last up.
-    fn is_denied_by_master(&self) -> bool {
-        false
+    /// The error with which its master has refused its present or its previous attempt to connect.
+    fn master_refusal(&self) -> Option<&str> {
+        None
     }
     /// The digest of each slot that has keys, in order; their wrapping sum is the part of [`NodeView::data`] that keys
     /// make up. This reads all keys. `None` if they cannot be read.

@@ -398,6 +398,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/X-40-a-timeout-makes-old-data-fresh"),
     },
     Bug {
+        id: "X-41",
+        title: "After one failed fsync, a master refuses writes and replicas although its disk has recovered",
+        presence: Presence::Yes,
+        cured: "none is known: restart the master",
+        upstream: "",
+        breaks: &["L13"],
+        finds: &["X-41", "L13"],
+        shown: Demonstration::By("regressions/X-41-one-failed-fsync-locks-a-master"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

@@ -420,6 +420,7 @@ pub const CONDITIONS: &[WeaknessConditions] = &[
         lasts: Lasts::Until("the replica's next full sync"),
     },
     WeaknessConditions { name: "X-40", happened: "see its detector", lasts: Lasts::Moment }, // TRANSITION
+    WeaknessConditions { name: "X-41", happened: "see its detector", lasts: Lasts::Moment }, // TRANSITION
     WeaknessConditions { name: "HS-06", happened: "see its detector", lasts: Lasts::Moment }, // TRANSITION
     WeaknessConditions {
         name: SUB_REPLICA,

@@ -122,9 +122,10 @@ impl Lag {
             let reason = format!("{replica} was still catching up with {master} after {waited_ms} ms");
             return findings.not_judged(&DESCRIPTION, reason);
         }
-        let state = match node.replication_up() {
-            true => format!("it is at offset {offset}, and {master} was at {}", self.target),
-            false => "its replication link is down".to_owned(),
+        let state = match (node.replication_up(), node.master_refusal()) {
+            (true, _) => format!("it is at offset {offset}, and {master} was at {}", self.target),
+            (false, Some(error)) => format!("{master} still refuses it with `{error}`"),
+            (false, None) => "its replication link is down".to_owned(),
         };
         let text = format!("{replica} can reach its master {master}, but after {waited_ms} ms {state}.");
         let violation = Violation::new(&DESCRIPTION, vec![self.replica, self.master], text);

@@ -71,11 +71,14 @@ impl Invariant for EqualData {
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
-        // A replica marks the end of a full sync before it says whose data it has copied, so that mark waits.
+        // A replica marks the end of a full sync before it says whose data it has copied, so that mark waits. A node
+        // that is reset marks data which it deletes in the same turn.
         let ends_sync = |event: &Event| matches!(event, Event::ReplicationUp { full: true, .. });
+        let is_early =
+            || scene.turn.later().any(|it| ends_sync(it) || matches!(it, Event::KeysDropped { .. }));
         let point = match &record.event {
             event if ends_sync(event) => scene.turn.earlier().rev().find_map(marked_point),
-            event => marked_point(event).filter(|_| !scene.turn.later().any(ends_sync)),
+            event => marked_point(event).filter(|_| !is_early()),
         };
         if let Some((place, point)) = record.place.zip(point) {
             self.compare(place, point, scene, findings);

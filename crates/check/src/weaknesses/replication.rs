@@ -79,10 +79,23 @@ pub(super) const DETECTORS: &[Detector] = &[
          master since",
         links::address_from_gossip,
     ),
+    weakness(
+        "X-41",
+        &["L13"],
+        "the master's disk has had a fault, and the master refuses the replica with the MISCONF of its append-only file, \
+         although no write to that file has failed; until the master restarts",
+        links::failed_fsync,
+    ),
+    exemption(
+        "failed-save",
+        &["L13"],
+        "the master refuses the replica with MISCONF, because its last background save has failed",
+        links::failed_save,
+    ),
     exemption(
         "replication-denied",
         &["L13"],
-        "the master has refused the replica's login, and masterauth does not match requirepass or is for an ACL user",
+        "the master refuses the replica because of a wrong masterauth, an ACL rule or a renamed command",
         links::denied,
     ),
     exemption(

@@ -33,6 +33,9 @@ const LOGGED_CAUSES: [(&str, ReplicationDown); 11] = [
     ("aborted replication with an error", ReplicationDown::Refused),
 ];
 
+/// The beginnings of the log lines that quote an error reply in the handshake.
+const LOGGED_REFUSALS: [&str; 3] = ["Error reply to PING", "Unable to AUTH to", "Unexpected reply to PSYNC"];
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct MasterLink {
     main: Option<MainConnection>,
@@ -42,8 +45,8 @@ pub(super) struct MasterLink {
     has_come_up: bool,
     /// When the link came up or the server last read from it, in Unix ms.
     pub(super) heard_ms: Option<i64>,
-    /// A master has refused the server's password or permissions since the link was last up.
-    pub(super) is_denied: bool,
+    /// The master's last error reply in the present attempt to connect, and in the previous one.
+    pub(super) refusals: [Option<Box<str>>; 2],
 }
 
 #[derive(Clone, Debug)]
@@ -170,12 +173,14 @@ impl MasterLink {
     }
 
     pub(super) fn read_log(&mut self, text: &str) {
+        if text.contains("onnecting to MASTER") || text.contains("onnecting to PRIMARY") {
+            self.refusals = [None, self.refusals[0].take()];
+        } else if LOGGED_REFUSALS.iter().any(|start| text.starts_with(start)) {
+            self.refusals[0] = text.split_once(": ").map(|(_, error)| error.trim_matches(['\'', '-']).into());
+        }
         let Some(main) = &mut self.main else { return };
         main.has_news = true;
         main.has_logged_success |= text.ends_with("REPLICA sync: Finished with success");
-        self.is_denied |= text.starts_with("Unable to AUTH to ")
-            || text.starts_with("Unexpected reply to PSYNC")
-                && (text.contains("-NOAUTH") || text.contains("-NOPERM"));
         let cause = LOGGED_CAUSES.iter().find(|(part, _)| text.contains(part));
         main.logged_cause = main.logged_cause.or(cause.map(|(_, cause)| *cause));
     }
@@ -219,7 +224,7 @@ impl MasterLink {
         let others = std::mem::take(&mut self.others);
         let of_snapshot = others.values().chain([&main.download]).find_map(Download::snapshot_offset);
         main.logged_cause = None;
-        (self.has_come_up, self.is_denied) = (true, false);
+        (self.has_come_up, self.refusals) = (true, [None, None]);
         self.heard_ms = Some(cx.clock.wall_ns / 1_000_000);
         if let Some(master) = cx.cluster.master {
             cx.emit(Event::ReplicationUp {

@@ -52,8 +52,8 @@ impl DataInspector {
         self.master_link.is_in_full_sync()
     }
 
-    pub(crate) fn is_denied_by_master(&self) -> bool {
-        self.master_link.is_denied
+    pub(crate) fn master_refusal(&self) -> Option<&str> {
+        self.master_link.refusals.iter().find_map(Option::as_deref)
     }
 
     pub(crate) fn slot_digests(&self, process: &dyn BinaryProcess) -> Option<Vec<(Slot, DataDigest)>> {

@@ -99,8 +99,8 @@ impl NodeView for InspectedServer {
         self.inspectors.data.is_in_full_sync()
     }
 
-    fn is_denied_by_master(&self) -> bool {
-        self.inspectors.data.is_denied_by_master()
+    fn master_refusal(&self) -> Option<&str> {
+        self.inspectors.data.master_refusal()
     }
 
     fn slot_digests(&self) -> Option<Vec<(Slot, DataDigest)>> {

@@ -19,18 +19,53 @@ pub(super) fn address_from_gossip(violation: &Violation, scene: Scene<'_>) -> Op
     matches!(last.event, Event::AddressChanged { source: AddressSource::Gossip, .. }).then(|| Mark::of(last))
 }
 
-/// A refused login has no event, so the cause is the one after which the replica had to log in.
+/// Only a successful fsync ends the MISCONF of a failed one, and MISCONF keeps out the writes that would cause it (AO-11).
+pub(super) fn failed_fsync(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let (lag, replica, _) = ends(violation, scene)?;
+    replica.master_refusal().filter(|error| error.starts_with("MISCONF") && error.contains("AOF"))?;
+    let repaired_ns = scene.world.disk_troubled_until_ns(lag.master);
+    // A restart ends the error, and a failed write is tried again.
+    let has_other_cause = scene.facts.journal.at(lag.master).find_map(|record| match record.event {
+        Event::Started { .. } => Some(repaired_ns < record.at_ns),
+        Event::AofError => Some(true),
+        Event::AofErrorOver => Some(false),
+        _ => None,
+    });
+    let repair =
+        scene.facts.journal.since(repaired_ns).rev().take_while(|it| it.at_ns == repaired_ns).find(|it| {
+            matches!(it.event, Event::FaultStarted { .. } | Event::FaultEnded { .. } | Event::Healed)
+        })?;
+    (has_other_cause != Some(true))
+        .then(|| Mark::of(repair).touching(lag.master).at_fault(lag.master, repaired_ns))
+}
+
+/// RB-3.
+pub(super) fn failed_save(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let (lag, replica, _) = ends(violation, scene)?;
+    replica.master_refusal().filter(|error| error.starts_with("MISCONF") && error.contains("RDB"))?;
+    let last = scene.facts.journal.at(lag.master).find(|record| {
+        matches!(record.event, Event::RdbSaveFailed | Event::RdbSaved { .. } | Event::Started { .. })
+    })?;
+    (last.event == Event::RdbSaveFailed).then(|| Mark::of(last))
+}
+
+/// A refusal has no event, so the cause is the one after which the replica had to connect.
 pub(super) fn denied(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (lag, replica, master) = ends(violation, scene)?;
-    let (own, password) = (replica.settings(), &master.settings().requirepass);
-    let is_right = own.masteruser.is_empty() && !password.is_empty() && own.masterauth == *password;
+    let (error, own, theirs) = (replica.master_refusal()?, replica.settings(), master.settings());
+    let is_denied = if ["NOAUTH", "WRONGPASS", "ERR AUTH"].iter().any(|start| error.starts_with(start)) {
+        !own.masteruser.is_empty() || theirs.requirepass.is_empty() || own.masterauth != theirs.requirepass
+    } else {
+        error.starts_with("NOPERM")
+            || error.starts_with("ERR unknown command") && !theirs.rename_command.is_empty()
+    };
     let cause = scene.facts.journal.at(lag.replica).find(|record| {
         matches!(
             record.event,
             Event::ReplicationDown { .. } | Event::Reconfigured { .. } | Event::Started { .. }
         )
     })?;
-    (replica.is_denied_by_master() && !is_right).then(|| Mark::of(cause))
+    is_denied.then(|| Mark::of(cause))
 }
 
 /// DV-68.
@@ -97,11 +132,27 @@ mod tests {
     fn a_denial_is_exempt_unless_the_password_is_right() {
         fn deny(world: &mut FakeWorld, password: &str) {
             world.places[0].node.settings.requirepass = "secret".into();
-            (world.places[3].node.settings.masterauth, world.places[3].node.is_denied) =
-                (password.into(), true);
+            world.places[3].node.settings.masterauth = password.into();
+            world.places[3].node.master_refusal = Some("WRONGPASS");
         }
         assert_eq!(explain(|world| deny(world, "old"), &[]), Some("replication-denied"));
         assert_eq!(explain(|world| deny(world, "secret"), &[]), None);
+    }
+
+    #[test]
+    fn misconf_is_explained_by_a_disk_fault_or_a_failed_save_that_nothing_has_made_good() {
+        fn refuse(world: &mut FakeWorld, error: &'static str) {
+            world.places[3].node.master_refusal = Some(error);
+        }
+        let (repaired, failed) = ((0, &Event::FaultEnded { fault: 0 }), (0, &Event::RdbSaveFailed));
+        assert_eq!(explain(|world| refuse(world, "MISCONF AOF"), &[repaired]), Some("X-41"));
+        assert_eq!(explain(|world| refuse(world, "MISCONF AOF"), &[repaired, (0, &Event::AofError)]), None);
+        assert_eq!(explain(|_| (), &[repaired, failed]), None);
+        assert_eq!(explain(|world| refuse(world, "MISCONF RDB"), &[failed]), Some("failed-save"));
+        assert_eq!(
+            explain(|world| refuse(world, "MISCONF RDB"), &[failed, (0, &Event::RdbSaved { size: 1 })]),
+            None
+        );
     }
 
     #[test]

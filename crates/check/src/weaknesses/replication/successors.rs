@@ -12,18 +12,16 @@ use crate::violation::Violation;
 use crate::weaknesses::Mark;
 
 pub(super) fn forced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let records =
-        || violation.detail().into_iter().flat_map(|it: &Succession| scene.facts.journal.at(it.successor));
-    let promotion = records().next()?;
+    let mut records = scene.facts.journal.at(violation.detail::<Succession>()?.successor);
+    let promotion = records.next()?;
     let is_request = |record: &&Record| {
         use ManualFailoverKind::{Force, Takeover};
         matches!(record.event, Event::ManualFailoverRequested { kind: Force | Takeover })
     };
-    // The request of a binary may be recorded after its effect.
     match promotion.event {
         Event::Promoted { cause: PromotionCause::Takeover, .. } => Some(Mark::of(promotion)),
         Event::Promoted { cause: PromotionCause::ManualFailover, .. } => {
-            records().find(is_request).map(Mark::of)
+            records.find(is_request).map(Mark::of)
         }
         _ => None,
     }

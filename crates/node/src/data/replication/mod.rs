@@ -79,8 +79,8 @@ pub struct Replication {
     pub(crate) down_since_s: i64,
     /// The Unix time in seconds at which data last arrived from the master.
     pub(crate) last_io_s: i64,
-    /// A master has refused this node's password or permissions since the link was last up (RP-9).
-    pub(crate) is_denied: bool,
+    /// The master's last error reply in the present attempt to connect, and in the previous one. Only observers read them.
+    pub(crate) refusals: [Option<Box<str>>; 2],
     /// The next command must be preceded by SELECT (RP-3).
     needs_select: bool,
     /// The database that the stream has selected at `offset` (DV-57).
@@ -131,7 +131,7 @@ impl Replication {
             cached: None,
             down_since_s: 0,
             last_io_s: 0,
-            is_denied: false,
+            refusals: [None, None],
             needs_select: true,
             database: DatabaseId::FIRST,
             replicated_bytes: 0,

@@ -127,11 +127,12 @@ impl Data {
         host: &mut impl ReplicaHost,
         cx: &mut Context<'_>,
     ) {
-        self.replication.is_denied |= match step {
-            HandshakeStep::Auth(_) => reply.is_error(),
-            HandshakeStep::Psync => is_denial(reply),
-            _ => false,
-        };
+        if let Reply::Error(error) = reply
+            && !matches!(step, HandshakeStep::Replconf(_))
+            && !(step == HandshakeStep::Ping && is_acceptable_ping_reply(reply))
+        {
+            self.replication.refusals[0] = Some(error.as_ref().into());
+        }
         match step {
             HandshakeStep::Ping if is_acceptable_ping_reply(reply) => {
                 let (id, port) = host.id_and_port(cx.registry);
@@ -356,7 +357,7 @@ impl Replication {
         self.link = MasterLink::Up(address);
         self.cached = None;
         self.down_since_s = 0;
-        self.is_denied = false;
+        self.refusals = [None, None];
         self.link_statistics.record_link_up(cx.clock.cached_s());
         self.last_io_s = cx.clock.cached_s();
         if let Some(master) = host.master() {
@@ -378,6 +379,7 @@ impl Replication {
     pub(super) fn connect_master(&mut self, address: SocketAddr, cx: &mut Context<'_>) {
         self.link = MasterLink::Handshake(address, HandshakeStep::Connecting, cx.clock.now_s());
         self.link_statistics.count_attempt();
+        self.refusals = [None, self.refusals[0].take()];
         cx.effects.connect_master(address);
     }
 
@@ -426,9 +428,8 @@ impl Replication {
 /// Whether the handshake continues after this reply to PING. NOAUTH and NOPERM are fine, because AUTH comes next
 /// (RP-9).
 fn is_acceptable_ping_reply(reply: &Reply) -> bool {
-    !reply.is_error() || is_denial(reply)
-}
-
-fn is_denial(reply: &Reply) -> bool {
-    matches!(reply, Reply::Error(text) if text.starts_with("NOAUTH") || text.starts_with("NOPERM"))
+    match reply {
+        Reply::Error(text) => text.starts_with("NOAUTH") || text.starts_with("NOPERM"),
+        _ => true,
+    }
 }
