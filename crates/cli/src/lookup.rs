@@ -267,7 +267,7 @@ mod tests {
             ("w-el-5", "did you mean W-EL-05?"),
             ("el5", "did you mean EL-05 or EL-5?"),
             ("promotd", "did you mean promoted?"),
-            ("L99", "the first code of this kind is L1, and the last is L12"),
+            ("L99", "the first code of this kind is L1, and the last is L13"),
             ("8", "`rcsim lookup` lists the kinds of codes"),
             ("W", "`rcsim lookup` lists the kinds of codes"),
             ("", "`rcsim lookup` lists the kinds of codes"),

@@ -38,7 +38,7 @@ impl Invariant for SoundStream {
             return;
         };
         let failure = match command.to_uppercase().as_str() {
-            "" => "parse the replication stream".to_owned(),
+            "" => "apply the replication stream".to_owned(),
             name => format!("execute {name}"),
         };
         let text = format!("{} could not {failure} from its master: `{error}`.", scene.place_name(place));

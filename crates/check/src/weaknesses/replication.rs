@@ -82,8 +82,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "X-41",
         &["L13"],
-        "the master's disk has had a fault, and the master refuses the replica with the MISCONF of its append-only file, \
-         although no write to that file has failed; until the master restarts",
+        "the master's disk has recovered from a fault, and the master still refuses the replica with MISCONF because of an \
+         I/O error of its append-only file; until the master restarts",
         links::failed_fsync,
     ),
     exemption(

@@ -21,13 +21,15 @@ pub(super) fn address_from_gossip(violation: &Violation, scene: Scene<'_>) -> Op
 
 /// Only a successful fsync ends the MISCONF of a failed one, and MISCONF keeps out the writes that would cause it (AO-11).
 pub(super) fn failed_fsync(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (lag, replica, _) = ends(violation, scene)?;
-    replica.master_refusal().filter(|error| error.starts_with("MISCONF") && error.contains("AOF"))?;
+    let (lag, replica, master) = ends(violation, scene)?;
+    replica
+        .master_refusal()
+        .filter(|error| error.starts_with("MISCONF") && error.contains("AOF file: Input/output"))?;
     let repaired_ns = scene.world.disk_troubled_until_ns(lag.master);
-    // A restart ends the error, and a failed write is tried again.
+    // A restart ends the error, and a failed write is tried again. INFO shows a failed fsync as a failed write.
     let has_other_cause = scene.facts.journal.at(lag.master).find_map(|record| match record.event {
         Event::Started { .. } => Some(repaired_ns < record.at_ns),
-        Event::AofError => Some(true),
+        Event::AofError if !master.is_binary() => Some(true),
         Event::AofErrorOver => Some(false),
         _ => None,
     });
@@ -141,12 +143,13 @@ mod tests {
 
     #[test]
     fn misconf_is_explained_by_a_disk_fault_or_a_failed_save_that_nothing_has_made_good() {
+        const AOF: &str = "MISCONF AOF file: Input/output error";
         fn refuse(world: &mut FakeWorld, error: &'static str) {
             world.places[3].node.master_refusal = Some(error);
         }
         let (repaired, failed) = ((0, &Event::FaultEnded { fault: 0 }), (0, &Event::RdbSaveFailed));
-        assert_eq!(explain(|world| refuse(world, "MISCONF AOF"), &[repaired]), Some("X-41"));
-        assert_eq!(explain(|world| refuse(world, "MISCONF AOF"), &[repaired, (0, &Event::AofError)]), None);
+        assert_eq!(explain(|world| refuse(world, AOF), &[repaired]), Some("X-41"));
+        assert_eq!(explain(|world| refuse(world, AOF), &[repaired, (0, &Event::AofError)]), None);
         assert_eq!(explain(|_| (), &[repaired, failed]), None);
         assert_eq!(explain(|world| refuse(world, "MISCONF RDB"), &[failed]), Some("failed-save"));
         assert_eq!(
