@@ -514,7 +514,7 @@ declare! {
         /// A replica could not parse or execute a command from its master, so their data may differ (rule RP-34).
         "replication-error" ReplicationError {
             master: Option<NodeIx> = "The master; `None` if it is not in the node table.",
-            command: Arc<str> = "The command's name in lower case; empty if the stream could not be parsed.",
+            command: Arc<str> = "The command's name in lower case; empty if the server does not name it.",
             slot: Option<Slot> = "The slot of the command's keys; `None` without keys, and for a server binary.",
             error: Arc<str> = "The error.",
         },
