@@ -9,6 +9,7 @@ pub(crate) mod group;
 pub(crate) mod journal;
 pub(crate) mod migration_history;
 pub(crate) mod own_role;
+pub(crate) mod power_losses;
 pub(crate) mod refused_keys;
 pub(crate) mod servers;
 pub(crate) mod setups;
@@ -35,6 +36,7 @@ use self::disturbances::Disturbances;
 use self::false_updates::FalseUpdates;
 use self::journal::Journal;
 use self::migration_history::{MigrationHistory, SilentDeletion};
+use self::power_losses::PowerLosses;
 use self::servers::Servers;
 use self::setups::Setups;
 use self::slots::Slots;
@@ -66,6 +68,7 @@ pub(crate) struct Facts {
     pub(crate) false_updates: FalseUpdates,
     pub(crate) moves: MigrationHistory,
     pub(crate) atomic_moves: AtomicMoves,
+    pub(crate) power_losses: PowerLosses,
     pub(crate) servers: Servers,
     pub(crate) setups: Setups,
     pub(crate) slots: Slots,
@@ -107,6 +110,7 @@ impl Facts {
             false_updates: FalseUpdates::default(),
             moves: MigrationHistory::default(),
             atomic_moves: AtomicMoves::default(),
+            power_losses: PowerLosses::default(),
             servers: Servers::default(),
             setups: Setups::default(),
             slots: Slots::default(),
@@ -144,6 +148,7 @@ impl Facts {
             self.servers.note_start(place, world);
             self.update_claim(place, world);
             self.end_turn(place, world);
+            self.power_losses.note_founder(place, world);
         }
     }
 
@@ -170,6 +175,7 @@ impl Facts {
         self.blind_spots.observe(record, world);
         let Some(place) = record.place.filter(|place| place.index() < self.identities.len()) else { return };
         self.note_process(place, record, world);
+        PowerLosses::observe(self, place, record, world);
         self.counted_votes.observe(place, record);
         self.unsaved_votes.observe(place, record);
         self.unsynced_promotions.observe(place, &record.event, &self.servers);

@@ -23,6 +23,8 @@ mod replication;
 
 mod slots;
 
+mod tears;
+
 pub use detector::Detector;
 pub(crate) use detector::Mark;
 
