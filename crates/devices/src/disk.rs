@@ -415,6 +415,11 @@ impl Disk {
         (bits > 0).then(|| file.flip(bit as u64))
     }
 
+    /// The faults that have not ended.
+    pub fn active_faults(&self) -> impl Iterator<Item = DiskFault> {
+        self.faults.active()
+    }
+
     /// Starts a fault.
     pub fn start_fault(&mut self, fault: DiskFault) -> DiskFaultId {
         self.faults.start_fault(fault)

@@ -123,6 +123,10 @@ impl NodeView for Observed {
         serves && self.0.cluster.is_up() && self.0.server.paused().is_none()
     }
 
+    fn snapshot_began_ms(&self) -> Option<i64> {
+        Some(self.0.data.persistence().snapshots.taken_s? * 1000)
+    }
+
     fn lacks_good_replicas(&self) -> Option<bool> {
         Some(self.0.data.lacks_good_replicas())
     }

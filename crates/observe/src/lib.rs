@@ -75,4 +75,4 @@ pub use record::{Place, Record};
 pub use snapshot::{NodeState, WorldSnapshot};
 pub use summary::{Names, Summary, Verdict};
 pub use wire::{WireAction, WireConnection, WireEvent};
-pub use world_view::{CandidacyView, NodeView, PeerView, Process, WorldView};
+pub use world_view::{CandidacyView, DiskTrouble, NodeView, PeerView, Process, WorldView};

@@ -30,6 +30,20 @@ pub enum Process {
     Off,
 }
 
+/// What a fault does to a disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum DiskTrouble {
+    /// Every fsync takes this much longer, in ns.
+    Slow(u64),
+    /// Writes or fsyncs wait or fail until the fault ends, and then succeed.
+    Blocked,
+    /// An fsync fails, and the kernel does not try its data again.
+    FsyncFails,
+    /// An fsync reports success without storing anything.
+    Lies,
+}
+
 /// The whole world at one instant.
 pub trait WorldView {
     /// Virtual time in nanoseconds since the start of the run.
@@ -71,6 +85,14 @@ pub trait WorldView {
     fn durable_last_vote_epoch(&self, place: Place) -> Option<Epoch>;
     /// How often the disk there was emptied.
     fn disk_emptied(&self, place: Place) -> u32;
+    /// How often a backup has replaced the snapshot there.
+    fn backups_restored(&self, _place: Place) -> u32 {
+        0
+    }
+    /// The faults that the disk there has now.
+    fn disk_troubles(&self, _place: Place) -> Vec<DiskTrouble> {
+        Vec::new()
+    }
     /// The end of the last fault of the disk there; now, if it still has one; 0 if it never had one.
     fn disk_troubled_until_ns(&self, place: Place) -> u64;
     /// The end of the last period in which the disk reported false fsyncs; now, if it still does; 0 if it never did.
@@ -176,6 +198,11 @@ pub trait NodeView {
     /// Whether it is loading its data set, so that its data is incomplete.
     fn is_loading(&self) -> bool {
         false
+    }
+    /// A time before which all writes are in its last saved snapshot, in Unix ms of its own clock; `None` for a server
+    /// binary, and before the first save.
+    fn snapshot_began_ms(&self) -> Option<i64> {
+        None
     }
     /// Whether the cluster is up in its view.
     fn state_ok(&self) -> bool;

@@ -59,6 +59,10 @@ impl DiskFaults {
         self.entries[fault.0 as usize].bitten
     }
 
+    pub(super) fn active(&self) -> impl Iterator<Item = DiskFault> {
+        self.entries.iter().filter(|entry| entry.lasts).map(|entry| entry.fault)
+    }
+
     /// Whether a matching fault is active.
     pub(super) fn has(&self, wanted: impl Fn(&DiskFault) -> bool) -> bool {
         self.entries.iter().any(|entry| entry.lasts && wanted(&entry.fault))

@@ -37,6 +37,8 @@ pub(crate) struct Machine {
     disk_trap: Option<DiskTrap>,
     /// The number of restarts with an empty disk.
     disk_wipes: u32,
+    /// The number of restarts from a backup.
+    restores: u32,
     /// The RDB file that the latest `backup` action copied.
     backup: Option<Vec<u8>>,
     /// Whether nodes.conf had unsynced changes at the last power loss.
@@ -138,6 +140,7 @@ impl Machine {
             disk_operations: 0,
             disk_trap: None,
             disk_wipes: 0,
+            restores: 0,
             backup: None,
             config_was_unsynced: false,
             fsync_was_interrupted: false,
@@ -294,6 +297,10 @@ impl Machine {
         self.disk_wipes
     }
 
+    pub(crate) fn restore_count(&self) -> u32 {
+        self.restores
+    }
+
     pub(crate) fn disk_operation_count(&self) -> u64 {
         self.disk_operations
     }
@@ -334,6 +341,7 @@ impl Machine {
             && let Some(snapshot) = self.backup.clone()
         {
             self.disk.install(&self.settings.dbfilename, snapshot);
+            self.restores += 1;
         }
     }
 

@@ -16,10 +16,10 @@ mod targets;
 
 use std::net::{IpAddr, SocketAddr};
 
-use rcsim_devices::HostIx;
+use rcsim_devices::{DiskFault, HostIx};
 use rcsim_engine::Nanos;
 use rcsim_observe::{
-    CrashReport, KeyState, NodeView, Operation, Place, Process, StoredData, StoredValue, WorldView,
+    CrashReport, DiskTrouble, KeyState, NodeView, Operation, Place, Process, StoredData, StoredValue, WorldView,
 };
 use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx};
 
@@ -112,6 +112,20 @@ impl WorldView for At<'_> {
 
     fn disk_emptied(&self, place: Place) -> u32 {
         self.machine(place).disk_wipe_count()
+    }
+
+    fn backups_restored(&self, place: Place) -> u32 {
+        self.machine(place).restore_count()
+    }
+
+    fn disk_troubles(&self, place: Place) -> Vec<DiskTrouble> {
+        let trouble = |fault| match fault {
+            DiskFault::Slow(extra) => DiskTrouble::Slow(extra.0),
+            DiskFault::FsyncStall | DiskFault::WriteStall | DiskFault::Full => DiskTrouble::Blocked,
+            DiskFault::FsyncFail => DiskTrouble::FsyncFails,
+            DiskFault::FsyncLie => DiskTrouble::Lies,
+        };
+        self.machine(place).disk().active_faults().map(trouble).collect()
     }
 
     fn disk_troubled_until_ns(&self, place: Place) -> u64 {

@@ -32,6 +32,8 @@ const MEMORY_PER_KEY: u64 = 64;
 pub(crate) struct Snapshots {
     /// The Unix time in seconds of the last successful save; initially the start of the process.
     pub(crate) saved_s: i64,
+    /// The Unix time in seconds at which the last successful save took its data.
+    pub(crate) taken_s: Option<i64>,
     /// The Unix time in seconds at which the last background save started.
     tried_s: i64,
     /// The last background save failed, and no save has succeeded since.
@@ -112,7 +114,7 @@ impl Data {
         let Some(child) = snapshots.child.take_if(|child| child.succeeded.is_some()) else { return };
         snapshots.took_s = Some(now_s - child.since_s);
         if child.succeeded == Some(true) {
-            self.persistence.note_successful_save(child.changes, child.size, cx);
+            self.persistence.note_successful_save(child.changes, child.size, child.since_s, cx);
         } else {
             snapshots.has_failed = true;
             cx.emit(Event::RdbSaveFailed);
@@ -139,7 +141,8 @@ impl Data {
     ) -> Option<SavePurpose> {
         let Writing { changes, size, purpose } = self.persistence.snapshots.writing.take()?;
         if result.is_ok() {
-            self.persistence.note_successful_save(changes, size, cx);
+            // No command has run since the save began.
+            self.persistence.note_successful_save(changes, size, cx.clock.now_s(), cx);
         } else {
             cx.emit(Event::RdbSaveFailed);
             self.unlink_file(TEMPORARY, cx);
@@ -318,8 +321,9 @@ impl Persistence {
         !snapshots.has_failed || clock.cached_s() - snapshots.tried_s > RETRY_S
     }
 
-    fn note_successful_save(&mut self, changes: u64, size: u64, cx: &mut Context<'_>) {
+    fn note_successful_save(&mut self, changes: u64, size: u64, taken_s: i64, cx: &mut Context<'_>) {
         let snapshots = &mut self.snapshots;
+        snapshots.taken_s = Some(taken_s);
         snapshots.changes_saved = changes;
         snapshots.saved_s = cx.clock.now_s();
         snapshots.has_failed = false;
