@@ -206,6 +206,7 @@ fn all() -> Vec<Box<dyn Invariant>> {
         Box::<safety::equal_data::EqualData>::default(),
         Box::<safety::restartability::Restartability>::default(),
         Box::<safety::closure::Closure>::default(),
+        Box::<crate::recovery::Recovery>::default(),
         Box::<safety::cycles::Cycles>::default(),
         Box::<safety::founded_fail::FoundedFail>::default(),
         Box::<safety::manual_gate::ManualGate>::default(),
@@ -242,8 +243,8 @@ mod tests {
     fn the_invariants_are_those_of_the_catalogue() {
         let ids: Vec<&str> = all().iter().map(|invariant| invariant.description().id).collect();
         let catalogue = crate::invariants().iter().map(|description| description.id);
-        // These two need the history of the clients, and are checked by the ledger and `recovery`.
-        let catalogue: Vec<&str> = catalogue.filter(|id| !["S10", "S17"].contains(id)).collect();
+        // The ledger checks S10.
+        let catalogue: Vec<&str> = catalogue.filter(|id| *id != "S10").collect();
         assert_eq!(ids, catalogue);
     }
 

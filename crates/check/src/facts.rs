@@ -3,6 +3,7 @@
 pub(crate) mod atomic_moves;
 pub(crate) mod claims;
 pub(crate) mod counted_votes;
+pub(crate) mod disk_faults;
 pub(crate) mod disturbances;
 pub(crate) mod false_updates;
 pub(crate) mod group;
@@ -10,6 +11,7 @@ pub(crate) mod journal;
 pub(crate) mod migration_history;
 pub(crate) mod own_role;
 pub(crate) mod power_losses;
+pub(crate) mod promises;
 pub(crate) mod refused_keys;
 pub(crate) mod servers;
 pub(crate) mod setups;
@@ -32,11 +34,13 @@ use rcsim_protocol::NodeIx;
 use self::atomic_moves::AtomicMoves;
 use self::claims::Claims;
 use self::counted_votes::CountedVotes;
+use self::disk_faults::DiskFaults;
 use self::disturbances::Disturbances;
 use self::false_updates::FalseUpdates;
 use self::journal::Journal;
 use self::migration_history::{MigrationHistory, SilentDeletion};
 use self::power_losses::PowerLosses;
+use self::promises::Promises;
 use self::servers::Servers;
 use self::setups::Setups;
 use self::slots::Slots;
@@ -69,6 +73,8 @@ pub(crate) struct Facts {
     pub(crate) moves: MigrationHistory,
     pub(crate) atomic_moves: AtomicMoves,
     pub(crate) power_losses: PowerLosses,
+    pub(crate) disk_faults: DiskFaults,
+    pub(crate) promises: Promises,
     pub(crate) servers: Servers,
     pub(crate) setups: Setups,
     pub(crate) slots: Slots,
@@ -111,6 +117,8 @@ impl Facts {
             moves: MigrationHistory::default(),
             atomic_moves: AtomicMoves::default(),
             power_losses: PowerLosses::default(),
+            disk_faults: DiskFaults::default(),
+            promises: Promises::default(),
             servers: Servers::default(),
             setups: Setups::default(),
             slots: Slots::default(),
@@ -149,6 +157,7 @@ impl Facts {
             self.update_claim(place, world);
             self.end_turn(place, world);
             self.power_losses.note_founder(place, world);
+            self.promises.begin(place, world);
         }
     }
 
@@ -172,10 +181,12 @@ impl Facts {
         self.disturbances.observe(record);
         self.setups.observe(record, &mut self.timing, &mut self.disturbances, world);
         self.journal.observe(record);
+        self.disk_faults.observe(record, world);
         self.blind_spots.observe(record, world);
         let Some(place) = record.place.filter(|place| place.index() < self.identities.len()) else { return };
         self.note_process(place, record, world);
         PowerLosses::observe(self, place, record, world);
+        self.promises.observe(place, record, world);
         self.counted_votes.observe(place, record);
         self.unsaved_votes.observe(place, record);
         self.unsynced_promotions.observe(place, &record.event, &self.servers);

@@ -13,7 +13,7 @@
 //! | [`mod@bugs`] | the known bugs of Redis Cluster |
 //! | [`known`] | the known weaknesses of real servers that can explain findings |
 //! | [`ledger`] | acknowledged writes that were lost, and why: S10 |
-//! | [`recovery`] | what nodes load from their append-only files: S17 |
+//! | `recovery` | what nodes load from their append-only files and snapshots: S17 |
 //! | [`service`] | which slots are served, and since when others are not |
 //! | [`history`] | whether the history of the clients is linearizable |
 //! | [`mod@stale_reads`] | reads that missed an acknowledged write |
@@ -36,13 +36,13 @@ pub mod checks;
 pub mod history;
 pub mod known;
 pub mod ledger;
-pub mod recovery;
 pub mod service;
 pub mod stale_reads;
 
 mod facts;
 mod invariant;
 mod liveness;
+mod recovery;
 mod safety;
 mod scene;
 #[cfg(test)]
@@ -56,7 +56,6 @@ pub use bugs::{Bug, Demonstration, Observed, Presence, bug, bugs};
 pub use catalogue::{Cost, InvariantInfo, describe, invariants};
 pub use checks::{Checks, Setup};
 pub use ledger::{Evictions, WriteLedger};
-pub use recovery::Recovery;
 pub use service::SlotService;
 pub use stale_reads::{StaleRead, stale_reads};
 pub use weaknesses::{Detector, detectors};

@@ -1,50 +1,35 @@
-//! S17: the data that a node loads from its append-only file is a prefix of its history, and not too short.
+//! S17: the data that a restarted master loads is a prefix of the writes that it acknowledged, and not too short.
 //!
-//! The writes that a master acknowledges without interruption form a *write history*: it starts when the node becomes
-//! master, or when its data last changed in another way, and ends with the process. Of these writes, only the last
-//! ones may be missing after the load, transactions must be complete, and everything that `appendfsync` guarantees
-//! must be there. A write that was acknowledged before another one was sent was executed before it. Not checked: keys
-//! with a time to live, writes of replicas, disks that reported false fsyncs, and gaps after a disk error and a power loss. If the disk had faults, the age
-//! is checked only with `appendfsync always` (W-AO-01), or if the host kept its power and the process had a few
-//! seconds to catch up.
+//! [`life`] knows which writes the disk had to keep, and [`writes`] which of them the node has. Each missing write is a
+//! violation of its own, so a cause that explains one hides no other.
 
-mod base_versions;
-mod dropped_keys;
-mod write_history;
+mod life;
+mod writes;
 
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{DamageCause, DataSource};
-use rcsim_observe::{
-    Event, EventKind, Fact, Finding, FindingKind, Observable, Operation, Place, Record, WorldView,
-};
-use rcsim_protocol::settings::AppendFsync;
-use rcsim_protocol::{Slot, key_slot};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Operation, Place, Record};
+use rcsim_protocol::Version;
 
 use crate::catalogue::{Cost, InvariantInfo};
-use crate::facts::own_role::is_master;
-use crate::facts::servers::Servers;
-use crate::known;
-use base_versions::BaseVersions;
-use dropped_keys::DroppedKeys;
-use write_history::{LoadResult, ProblemKind, WriteHistory};
+use crate::invariant::Invariant;
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
+pub(crate) use life::Deadline;
+use life::Life;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S17",
     name: "append-only file",
     kind: FindingKind::Safety,
-    sentence: "Loading the append-only file restores the node's writes in order up to some point, and \
-        never part of a transaction. With appendfsync always no write is missing; with everysec and a \
-        healthy disk, at most the last 2 s. The files are intact.",
-    rules: &["AO-2", "AO-5", "AO-6", "AO-10", "AO-13", "AO-15"],
-    weaknesses: &[
-        known::SWALLOWED_LOG,
-        known::TORN_BEHIND,
-        known::CLOCK_JUMP,
-        known::FOREIGN_BASE,
-        known::DROPPED_KEYS,
-    ],
+    sentence: "A master that restarts from its own disk can load its files, and gets back its writes in order up \
+        to some point, never part of a transaction. With appendfsync always or after a shutdown, the append-only \
+        file lacks no write; with everysec, at most those of the last 2 s in which the process ran. A snapshot \
+        has every write from before its start.",
+    rules: &["AO-2", "AO-5", "AO-6", "AO-10", "AO-13", "AO-15", "RB-2", "RB-7"],
+    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::Keys),
@@ -57,262 +42,215 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::DataLoaded,
         EventKind::DataDamaged,
         EventKind::AofRewritten,
-        EventKind::AofError,
+        EventKind::RdbSaved,
         EventKind::Promoted,
         EventKind::Reconfigured,
+        EventKind::IdentityChanged,
         EventKind::ReplicationUp,
-        EventKind::KeysDropped,
-        EventKind::KeysMigrated,
-        EventKind::KeysChanged,
-        EventKind::KeyEvicted,
-        EventKind::SlotsMoved,
         EventKind::Paused,
         EventKind::Resumed,
         EventKind::Crashed,
         EventKind::PoweredOff,
         EventKind::Exited,
-        EventKind::ClockJumped,
+        EventKind::FaultStarted,
+        EventKind::FaultEnded,
+        EventKind::ProgramAsked,
+        EventKind::ProgramEnded,
     ],
 };
 
-/// Checks what nodes load from their append-only files.
-#[derive(Clone, Debug, Default)]
-pub struct Recovery {
-    histories: LiteMap<Place, WriteHistory>,
-    /// Nodes whose last process had an append-only file.
-    logged: BTreeSet<Place>,
-    /// Nodes whose present process runs with `appendonly no`.
-    running_without_log: BTreeSet<Place>,
-    /// Nodes whose append-only file does not have their data yet: they synchronised with a master or switched it on, and
-    /// the rewrite is not complete (AO-14).
-    unlogged: BTreeSet<Place>,
-    /// Nodes whose append-only file was truncated at a load and has not been rewritten since (AO-15).
-    cut: BTreeSet<Place>,
-    /// When each node last completed a rewrite or lost power, in ns. Earlier failed fsyncs have no further effect.
-    settled_ns: LiteMap<Place, u64>,
-    /// Nodes that lost power during an fsync or after a disk fault, and have loaded no log since. If that hit the last
-    /// fsync of an incremental file, the file has lost its end although the next one has begun (W-X-18).
-    interrupted: BTreeSet<Place>,
-    /// Nodes that have found such a file, and not rewritten it. The failed start truncates the file without an fsync, so
-    /// the next power loss can bring the torn end back.
-    torn_behind: BTreeSet<Place>,
-    /// Nodes whose clock was set back since they started. The next fsync waits until the clock has caught up (AO-6).
-    set_back: BTreeSet<Place>,
-    /// Slots with a key that was evicted, or that got a time to live from an operator or a program.
-    ending: BTreeSet<Slot>,
-    bases: BaseVersions,
-    dropped: DroppedKeys,
-    servers: Servers,
-    found: Vec<Finding>,
+/// The detail of a violation: an acknowledged write that the loaded data lacks.
+pub(crate) struct Missing {
+    pub(crate) problem: Problem,
+    /// When the write was sent and acknowledged, in ns.
+    pub(crate) invoked_ns: u64,
+    pub(crate) told_ns: u64,
+    /// When the process that acknowledged it had loaded its data, in ns.
+    pub(crate) started_ns: u64,
+    /// The last event since the write by which something other than a simulated client may have changed its key.
+    pub(crate) changed_by: Option<Record>,
+    /// Whether the write leaves an earlier TTL of its key in place.
+    pub(crate) keeps_ttl: bool,
+    /// How many writes are missing up to this one, apart from those whose keys were changed.
+    pub(crate) rank: u64,
+    /// The bytes that this load cut from the end of the file.
+    pub(crate) cut: u64,
 }
 
-impl Recovery {
-    /// Reads the initial state, because the first event may be a power loss.
-    pub fn start(&mut self, world: &dyn WorldView) {
-        for place in (0..world.place_count()).map(Place) {
-            self.note_settings(place, world);
-            self.bases.note_start(place, world);
-            self.servers.note_start(place, world);
-            self.begin(place, 0, world);
+#[derive(Clone, Copy)]
+pub(crate) enum Problem {
+    /// The disk had to keep the write.
+    Overdue(Deadline),
+    /// A later write is there.
+    Gap,
+    /// Another part of its transaction is there.
+    PartOfTransaction,
+}
+
+/// The detail of a violation: files that cannot be loaded.
+pub(crate) struct Unloadable {
+    pub(crate) why: DamageCause,
+    pub(crate) is_log: bool,
+    /// A time, in ns, at which a version ran that may have written a file which the present one cannot read (DV-68).
+    pub(crate) foreign_ns: Option<u64>,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Recovery {
+    /// The last process of each place that has loaded its data.
+    lives: LiteMap<Place, Life>,
+    /// The places whose last process started with `appendonly yes`. One that fails to load is gone at that event.
+    loading_log: BTreeSet<Place>,
+    writes: Vec<Operation>,
+}
+
+impl Invariant for Recovery {
+    fn description(&self) -> &'static InvariantInfo {
+        &DESCRIPTION
+    }
+
+    fn begin(&mut self, scene: Scene<'_>) {
+        for (place, node) in scene.all_running() {
+            self.lives.insert(place, Life::new(place, node, scene));
+            self.loading_log.extend(node.settings().appendonly.then_some(place));
         }
     }
 
-    /// Handles a record. `operations` are all completed operations so far; `world` is the state after the record.
-    pub fn observe(&mut self, record: &Record, operations: &[Operation], world: &dyn WorldView) {
+    fn observe_operations(&mut self, operations: &[Operation], _: Scene<'_>, _: &mut dyn Findings) {
+        self.writes.extend(operations.iter().filter(|it| it.kind.is_write()).cloned());
+    }
+
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         // CONFIG SET has no event of its own, and the settings are gone with the process.
         if let Event::FaultStarted { .. }
         | Event::FaultEnded { .. }
         | Event::ProgramAsked { .. }
         | Event::ProgramEnded { .. } = record.event
         {
-            (0..world.place_count()).for_each(|place| self.note_settings(Place(place), world));
+            return self.lives.iter_mut().for_each(|(_, life)| life.read_settings(scene));
         }
         let Some(place) = record.place else { return };
-        self.note_settings(place, world);
-        self.dropped.observe(place, record, world);
-        if let Event::Started { .. } = record.event {
-            self.bases.note_start(place, world);
-            self.servers.note_start(place, world);
-        }
-        if let Event::KeysChanged { slot: Some(slot), ends: true, .. } = record.event {
-            self.ending.insert(slot);
-        }
-        if let Event::KeyEvicted { key } = &record.event {
-            self.ending.insert(key_slot(key));
-        }
-        match record.event {
-            Event::Promoted { .. }
-            | Event::KeysDropped { .. }
-            | Event::KeysMigrated { .. }
-            | Event::KeysChanged { .. } => {
-                self.begin(place, record.at_ns, world);
+        self.lives.entry(place).and_modify(|life| life.observe(&record.event, scene));
+        match (&record.event, scene.world.node(place)) {
+            (Event::Started { .. }, Some(node)) => {
+                self.loading_log.remove(&place);
+                self.loading_log.extend(node.settings().appendonly.then_some(place));
+                let is_load =
+                    |event: &Event| matches!(event, Event::LoadingStarted { .. } | Event::DataLoaded { .. });
+                if !node.is_loading() && !scene.turn.later().any(is_load) {
+                    self.judge_load(place, 0, scene, findings);
+                }
             }
-            Event::SlotsMoved { from: Some(from), .. }
-                if world.node(place).is_some_and(|node| node.me() == from) =>
+            (Event::DataLoaded { from, cut, .. }, _) => {
+                self.loading_log.extend((*from == DataSource::Log).then_some(place));
+                self.judge_load(place, *cut, scene, findings);
+            }
+            (Event::DataDamaged { why }, _) => self.judge_damage(place, *why, scene, findings),
+            _ => (),
+        }
+    }
+}
+
+impl Recovery {
+    fn judge_load(&mut self, place: Place, cut: u64, scene: Scene<'_>, findings: &mut dyn Findings) {
+        let (node, is_log) = (scene.world.node(place), self.loading_log.contains(&place));
+        let last = self.lives.remove(&place).filter(|life| life.has_promised(is_log, scene));
+        self.lives.extend(node.map(|node| (place, Life::new(place, node, scene))));
+        let Some(mut life) = last.filter(|_| !self.writes.is_empty()) else { return };
+        let name = scene.place_name(place);
+        let Some(node) = node.filter(|node| node.can_read_keys()) else {
+            return findings
+                .not_judged(&DESCRIPTION, format!("the keys that {name} loaded could not be read"));
+        };
+        life.add_stall(&self.writes);
+        // A command that is still in flight may have been executed before the process ended.
+        let in_flight = scene.world.unfinished_operations();
+        let comparison = writes::compare(&life, is_log, self.writes.iter().chain(&in_flight), node, scene);
+        let mut rank = 0;
+        for write in &comparison.missing {
+            rank += u64::from(write.changed_by.is_none());
+            let mut report = |problem, how: String| {
+                let text = format!("{name} has loaded its {} without {write}, {how}.", file_name(is_log));
+                let (invoked_ns, told_ns, started_ns) = (write.invoked_ns, write.told_ns, life.started_ns);
+                let (changed_by, keeps_ttl) = (write.changed_by.cloned(), write.keeps_ttl());
+                let mut violation = Violation::new(&DESCRIPTION, vec![place], text)
+                    .of_key(write.key.as_bytes())
+                    .of_slot(write.slot)
+                    .with(Missing {
+                        problem,
+                        invoked_ns,
+                        told_ns,
+                        started_ns,
+                        changed_by,
+                        keeps_ttl,
+                        rank,
+                        cut,
+                    });
+                if let Problem::Overdue(Deadline { by_ns, is_timed: true, .. }) = problem {
+                    violation = violation.late(told_ns, by_ns);
+                }
+                findings.report(scene, violation);
+            };
+            if write.is_torn {
+                report(Problem::PartOfTransaction, "but with another part of its transaction".to_owned());
+            }
+            if let Some(later) = comparison.newest.as_ref().filter(|it| write.told_ns < it.invoked_ns) {
+                report(Problem::Gap, format!("but with the later write {later}"));
+            }
+            if let Some((deadline, why)) =
+                life.missed_deadline(write.invoked_ns, write.told_ns, is_log, scene)
             {
-                self.begin(place, record.at_ns, world);
+                report(Problem::Overdue(deadline), why);
             }
-            Event::Reconfigured { .. } => _ = self.histories.remove(&place),
-            Event::ReplicationUp { full: true, .. } => _ = self.unlogged.insert(place),
-            Event::AofRewritten { .. } => {
-                self.cut.remove(&place);
-                self.torn_behind.remove(&place);
-                self.settled_ns.insert(place, record.at_ns);
-                self.bases.note_rewrite(place);
-                if self.unlogged.remove(&place) {
-                    self.begin(place, record.at_ns, world);
-                }
-            }
-            Event::AofError => _ = self.histories.entry(place).and_modify(WriteHistory::note_disk_error),
-            Event::ClockJumped { by_ms } if by_ms < 0 => _ = self.set_back.insert(place),
-            Event::Paused | Event::Resumed => {
-                let stopped = record.event == Event::Paused;
-                self.histories.entry(place).and_modify(|history| history.stop(record.at_ns, stopped));
-            }
-            Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
-                self.unlogged.remove(&place);
-                self.running_without_log.remove(&place);
-                let power = record.event == Event::PoweredOff;
-                if power {
-                    self.note_power_loss(place, record.at_ns, world);
-                }
-                self.histories.entry(place).and_modify(|history| history.end(record.at_ns, power));
-            }
-            Event::Started { .. } if loads_nothing(place, world) => {
-                self.judge(place, record.at_ns, operations, world);
-            }
-            Event::DataLoaded { from, cut, .. } => {
-                if from == DataSource::Log {
-                    self.judge(place, record.at_ns, operations, world);
-                }
-                if cut > 0 {
-                    self.cut.insert(place);
-                }
-            }
-            Event::DataDamaged { why } => self.judge_damage(place, why, record.at_ns, world),
-            _ => {}
         }
     }
 
-    /// The findings so far.
-    pub fn findings(&self) -> Vec<Finding> {
-        self.found.clone()
-    }
-
-    /// Notes the settings in advance, because a process that fails to load its data is gone when the event arrives.
-    fn note_settings(&mut self, place: Place, world: &dyn WorldView) {
-        let Some(node) = world.node(place) else { return };
-        if node.settings().appendonly {
-            self.logged.insert(place);
-            // The file has the data only after its first rewrite (AO-14).
-            self.unlogged.extend(self.running_without_log.take(&place));
-        } else {
-            self.logged.remove(&place);
-            self.running_without_log.insert(place);
-        }
-        if let Some(history) = self.histories.get_mut(&place) {
-            history.note_settings(place, world);
-        }
-    }
-
-    /// The server ignores a failure of an incremental file's last fsync, so a disk fault acts like an interruption.
-    fn note_power_loss(&mut self, place: Place, at_ns: u64, world: &dyn WorldView) {
-        let settled_ns = self.settled_ns.insert(place, at_ns).unwrap_or(0);
-        let may_have_failed = world.disk_troubled_until_ns(place) > settled_ns;
-        if world.fsync_was_interrupted(place) || may_have_failed || self.torn_behind.contains(&place) {
-            self.interrupted.insert(place);
-        }
-    }
-
-    /// Starts a write history: from now on everything that the master acknowledges must be in its file.
-    fn begin(&mut self, place: Place, at_ns: u64, world: &dyn WorldView) {
-        self.histories.remove(&place);
-        let Some(node) = world.node(place) else { return };
-        if is_master(node) && node.settings().appendonly && !self.unlogged.contains(&place) {
-            self.histories.insert(place, WriteHistory::new(place, at_ns, world));
-        }
-    }
-
-    fn judge(&mut self, place: Place, at_ns: u64, operations: &[Operation], world: &dyn WorldView) {
-        if let Some(history) =
-            self.histories.remove(&place).filter(|history| history.can_be_judged(place, world))
-        {
-            let load = LoadResult::look(place, &history, operations, &self.ending, world);
-            for complaint in load.problems(&history, history.allowed_ns(place, world)) {
-                let known_as = match complaint.kind {
-                    _ if self.cut.contains(&place) => Some(known::SWALLOWED_LOG),
-                    ProblemKind::TooOld if self.set_back.contains(&place) => Some(known::CLOCK_JUMP),
-                    ProblemKind::RecentGap if self.interrupted.contains(&place) => Some(known::TORN_BEHIND),
-                    _ if complaint.slots.iter().any(|slot| self.dropped.are_in_file(place, *slot)) => {
-                        Some(known::DROPPED_KEYS)
-                    }
-                    _ => None,
-                };
-                let text = format!(
-                    "{place} has loaded its append-only file {}.",
-                    complaint.text,
-                    place = world.place_name(place)
-                );
-                self.report(place, at_ns, text, known_as);
-            }
-        }
-        self.set_back.remove(&place);
-        self.dropped.note_load(place);
-        self.interrupted.remove(&place);
-        self.begin(place, at_ns, world);
-    }
-
-    /// Handles a file that cannot be loaded. The settings may refuse a truncated file.
-    fn judge_damage(&mut self, place: Place, why: DamageCause, at_ns: u64, world: &dyn WorldView) {
-        self.histories.remove(&place);
-        let lied = world.disk_lied_until_ns(place) > 0;
-        if lied || !self.logged.contains(&place) || why == DamageCause::EndsEarly {
+    fn judge_damage(&self, place: Place, why: DamageCause, scene: Scene<'_>, findings: &mut dyn Findings) {
+        let is_log = self.loading_log.contains(&place);
+        // A torn end is no damage, although the settings may refuse it. A snapshot may come from a master or a backup.
+        let is_own_snapshot = || self.lives.get(&place).is_some_and(|life| life.has_promised(false, scene));
+        if why == DamageCause::EndsEarly || !(is_log || is_own_snapshot()) {
             return;
         }
-        let is_not_last = why == DamageCause::EndsEarlyBeforeOthers;
-        let is_torn_behind = is_not_last && self.interrupted.contains(&place);
-        self.torn_behind.extend(is_torn_behind.then_some(place));
-        // A rewrite has begun a new file behind one in which the truncation left a MULTI open.
-        let is_left_open = is_not_last && !is_torn_behind && self.cut.contains(&place);
         // A real server takes a snapshot with an unknown signature for malformed commands.
-        let fits_foreign_base = matches!(why, DamageCause::Snapshot | DamageCause::BadFormat);
-        let (reason, known_as) = match self.bases.foreign(place).filter(|_| fits_foreign_base) {
-            Some((writer, reader)) => {
-                (format!("{reader} cannot read a base file that {writer} wrote"), Some(known::FOREIGN_BASE))
+        let foreign = foreign_writer(place, is_log, scene)
+            .filter(|_| matches!(why, DamageCause::Snapshot | DamageCause::BadFormat));
+        let reason = match (foreign, why) {
+            (Some((_, writer, reader)), _) => format!("{reader} cannot read the snapshot format of {writer}"),
+            (_, DamageCause::BadManifest) => "its manifest is invalid".to_owned(),
+            (_, DamageCause::MissingFile) => "a file is missing".to_owned(),
+            (_, DamageCause::EndsEarlyBeforeOthers) => {
+                "a file ends in the middle of a command, and another one follows".to_owned()
             }
-            None if is_left_open => (damage(why).to_owned(), Some(known::SWALLOWED_LOG)),
-            None => (damage(why).to_owned(), is_torn_behind.then_some(known::TORN_BEHIND)),
+            (_, DamageCause::Snapshot) => {
+                format!("{} is damaged", if is_log { "its base file" } else { "it" })
+            }
+            _ => "it contains bytes that are not a command".to_owned(),
         };
-        let text = format!("{} cannot load its append-only file: {reason}.", world.place_name(place));
-        self.report(place, at_ns, text, known_as);
-    }
-
-    fn report(&mut self, place: Place, at_ns: u64, text: String, known_as: Option<&'static str>) {
-        let (id, kind) = (DESCRIPTION.id.to_owned(), DESCRIPTION.kind);
-        let known_as = known_as.filter(|name| self.servers.may_explain(name));
-        self.found.push(Finding { id, kind, at_ns, places: vec![place], text, known_as, led_by: Vec::new() });
+        let text = format!("{} cannot load its {}: {reason}.", scene.place_name(place), file_name(is_log));
+        let detail = Unloadable { why, is_log, foreign_ns: foreign.map(|(at_ns, ..)| at_ns) };
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).with(detail));
     }
 }
 
-/// Whether a started node has an append-only file and has already finished loading.
-fn loads_nothing(place: Place, world: &dyn WorldView) -> bool {
-    world.node(place).is_some_and(|node| node.settings().appendonly && !node.is_loading())
+/// A time at which a version ran whose snapshots the present one cannot read, and both versions. Each version since the
+/// last complete save counts: a process can end between the rename and the event that reports it.
+fn foreign_writer(place: Place, is_log: bool, scene: Scene<'_>) -> Option<(u64, Version, Version)> {
+    let (journal, servers) = (&scene.facts.journal, &scene.facts.servers);
+    let save = if is_log { EventKind::AofRewritten } else { EventKind::RdbSaved };
+    let saved_ns = journal.at(place).find(|it| it.event.kind() == save).map_or(0, |it| it.at_ns);
+    let starts =
+        journal.since(saved_ns).filter(|it| it.place == Some(place) && it.event.kind() == EventKind::Started);
+    let reader = servers.version_at(place, scene.now_ns)?;
+    starts.map(|it| it.at_ns).chain([saved_ns]).find_map(|at_ns| {
+        let writer = servers.version_at(place, at_ns)?;
+        (!reader.reads_snapshots(writer.snapshots())).then_some((at_ns, writer, reader))
+    })
 }
 
-fn damage(why: DamageCause) -> &'static str {
-    match why {
-        DamageCause::BadManifest => "its manifest is invalid",
-        DamageCause::MissingFile => "a file is missing",
-        DamageCause::EndsEarly => "it ends in the middle of a command",
-        DamageCause::EndsEarlyBeforeOthers => {
-            "a file ends in the middle of a command, and another one follows"
-        }
-        DamageCause::BadFormat | DamageCause::UnknownCommand | DamageCause::Crash => {
-            "it contains bytes that are not a command"
-        }
-        DamageCause::Snapshot => "its base file is damaged",
-    }
+fn file_name(is_log: bool) -> &'static str {
+    if is_log { "append-only file" } else { "snapshot" }
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -194,6 +194,7 @@ pub(crate) struct FakePlace {
     pub(crate) emptied: u32,
     pub(crate) disk_troubled_until_ns: u64,
     pub(crate) disk_lied_until_ns: u64,
+    pub(crate) disk_troubles: Vec<rcsim_observe::DiskTrouble>,
     pub(crate) clock_error_ns: i64,
     /// Whether nodes.conf has changes that a power loss may destroy.
     pub(crate) config_unsynced: bool,
@@ -233,6 +234,7 @@ impl FakeWorld {
             emptied: 0,
             disk_troubled_until_ns: 0,
             disk_lied_until_ns: 0,
+            disk_troubles: Vec::new(),
             clock_error_ns: 0,
             config_unsynced: true,
             is_syncing: true,
@@ -360,6 +362,9 @@ impl WorldView for FakeWorld {
     }
     fn disk_troubled_until_ns(&self, place: Place) -> u64 {
         self.places[place.index()].disk_troubled_until_ns
+    }
+    fn disk_troubles(&self, place: Place) -> Vec<rcsim_observe::DiskTrouble> {
+        self.places[place.index()].disk_troubles.clone()
     }
     fn disk_lied_until_ns(&self, place: Place) -> u64 {
         self.places[place.index()].disk_lied_until_ns

@@ -1,8 +1,8 @@
-//! Runs all invariant checkers: [`Checks`], the ledger of acknowledged writes, and the recovery of append-only files.
+//! Runs all invariant checkers: [`Checks`], and the ledger of acknowledged writes.
 //!
 //! The checkers never change the world. The expectations of a scenario are not evaluated here.
 
-use rcsim_check::{BlindSpots, Checks, Recovery, Setup, SlotService, WriteLedger};
+use rcsim_check::{BlindSpots, Checks, Setup, SlotService, WriteLedger};
 use rcsim_observe::{
     Attribution, Crash, Ending, Event, Finding, Loss, Operation, Record, Unjudged, WorldView,
 };
@@ -17,11 +17,8 @@ pub(crate) struct Judge {
     checks: Checks,
     faults: ClusterFaults,
     ledger: WriteLedger,
-    recovery: Recovery,
     service: SlotService,
     findings: Vec<Finding>,
-    /// The number of findings of the recovery checker that are already in `findings`.
-    recoveries_collected: usize,
     /// The number of operations that `checks` has seen.
     operations_checked: usize,
     crashes: Vec<Crash>,
@@ -35,16 +32,13 @@ impl Judge {
             checks: Checks::new(setup),
             faults: ClusterFaults::default(),
             ledger: WriteLedger::default(),
-            recovery: Recovery::default(),
             service: SlotService::default(),
             findings: Vec::new(),
-            recoveries_collected: 0,
             operations_checked: 0,
             crashes: Vec::new(),
         };
         judge.checks.tick(view);
         judge.ledger.start(view);
-        judge.recovery.start(view);
         judge.service.start(view);
         judge
     }
@@ -69,7 +63,6 @@ impl Judge {
             self.checks.note_late_messages(until_ns);
         }
         self.ledger.observe(record, operations, view);
-        self.recovery.observe(record, operations, view);
         self.service.observe(record, view);
         if let (Event::Exited { .. }, Some(place)) = (&record.event, record.place) {
             let report = view.crash_report(place).cloned();
@@ -98,9 +91,6 @@ impl Judge {
     /// Adds the new findings of the checkers to [`Judge::findings`].
     pub(crate) fn collect_findings(&mut self) {
         self.findings.append(&mut self.checks.take_findings());
-        let recoveries = self.recovery.findings().split_off(self.recoveries_collected);
-        self.recoveries_collected += recoveries.len();
-        self.findings.extend(recoveries);
     }
 
     /// The findings so far, without lost writes.
@@ -125,15 +115,13 @@ impl Judge {
         self.checks.finish(view);
         self.count_losses(operations, view);
         self.collect_findings();
-        // Among findings of the same time, lost writes come before those of the recovery checker.
-        let (mut findings, recoveries) = (std::mem::take(&mut self.findings), self.recovery.findings());
-        findings.retain(|finding| !recoveries.contains(finding));
+        let mut findings = std::mem::take(&mut self.findings);
         self.checks.refresh_blind_spots(view);
         let is_observable = |finding: &Finding| {
             let needs = rcsim_check::describe(&finding.id).map_or(&[][..], |invariant| invariant.needs);
             self.blind_spots().obstacle(needs, Some(&finding.places), view).is_none()
         };
-        findings.extend(self.ledger.findings().into_iter().chain(recoveries).filter(is_observable));
+        findings.extend(self.ledger.findings().into_iter().filter(is_observable));
         findings.shared_sort_by_key(|finding| finding.at_ns);
         findings
     }

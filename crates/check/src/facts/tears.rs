@@ -3,6 +3,8 @@
 //! The damage is visible when the process starts: the node no longer knows some of its own slots, or the file assigns
 //! slots to a node that is not a master. Later changes have other causes.
 
+// TRANSITION: the journal and `power_losses` replace this file.
+
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;

@@ -1,6 +1,8 @@
 //! Tracks votes that were sent before nodes.conf was saved, and those that were lost because the voter then died
 //! (LP-10, W-X-20).
 
+// TRANSITION: the journal and `power_losses` replace this file.
+
 use litemap::LiteMap;
 use rcsim_observe::{Event, Place, Record};
 use rcsim_protocol::Epoch;

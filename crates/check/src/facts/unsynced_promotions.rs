@@ -1,5 +1,7 @@
 //! Promotions that were saved in nodes.conf without an fsync: the evidence for W-X-38.
 
+// TRANSITION: the journal and `power_losses` replace this file.
+
 use litemap::LiteMap;
 use rcsim_observe::reason::PromotionCause;
 use rcsim_observe::{Event, Place};

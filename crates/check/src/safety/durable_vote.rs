@@ -1,11 +1,9 @@
-//! S2: a vote is sent only after it is durable on the voter's disk. Real servers do not always ensure this
-//! (W-X-20), nor does a disk that lies about fsync (W-X-27).
+//! S2: a vote is sent only after it is durable on the voter's disk.
 
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::invariant::Invariant;
-use crate::known;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -15,7 +13,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Safety,
     sentence: "A node sends its vote only after that epoch is safely on disk, as lastVoteEpoch in nodes.conf.",
     rules: &["LP-4", "BS-6"],
-    weaknesses: &[known::UNSAVED_VOTE, known::LYING_DISK],
+    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::VoteSent)],
     events: &[EventKind::VoteSent],
@@ -40,13 +38,7 @@ impl Invariant for DurableVote {
                 "{place} sent a vote for epoch {epoch} while its disk has {disk}.",
                 place = scene.place_name(place)
             );
-            let unsaved = scene.facts.unsaved_votes.is_unsaved(place, *epoch);
-            // A vote is sent in the turn after the fsync.
-            let turn_ns = scene.facts.timing.round_trip_ns;
-            let lied_ns = scene.world.disk_lied_until_ns(place);
-            let has_lied = lied_ns > 0 && lied_ns + turn_ns >= record.at_ns;
-            let known_as = unsaved.then_some(known::UNSAVED_VOTE).or(has_lied.then_some(known::LYING_DISK));
-            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_epoch(*epoch));
         }
     }
 }
@@ -68,13 +60,5 @@ mod tests {
         assert_eq!(bench.broken("S2"), 1);
         bench.event(2, Event::VoteSent { epoch: Epoch(8) });
         assert_eq!(bench.broken("S2"), 2);
-    }
-
-    #[test]
-    fn lp_10_a_vote_that_leaves_on_a_link_that_was_writable_is_known() {
-        let mut bench = CheckBench::new(3, 1);
-        bench.event(1, Event::VoteUnsaved { epoch: Epoch(8) });
-        bench.event(1, Event::VoteSent { epoch: Epoch(8) });
-        assert_eq!(bench.known("S2"), [Some(known::UNSAVED_VOTE)]);
     }
 }

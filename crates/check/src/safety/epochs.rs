@@ -1,10 +1,9 @@
 //! S5: epochs do not go back.
 //!
-//! While a process runs, its three epochs are compared at each event. After a restart, the vote that was sent and the
+//! While a process runs, its three epochs are compared after each turn. After a restart, the votes that it sent and the
 //! contents of the durable nodes.conf are the minimum. currentEpoch may decrease after a crash, because an epoch that
-//! was learned from a message header does not cause a save (BS-7, W-X-3). A nodes.conf that was torn by a power loss
-//! can lose the vote (W-X-6). A master may only take an epoch without a vote if it has not voted in it, because
-//! another node may be elected in that epoch (EP-6).
+//! was learned from a message header does not cause a save (BS-7). A master may only take an epoch without a vote if it
+//! has not voted in it, because another node may be elected in that epoch (EP-6).
 
 use litemap::LiteMap;
 use rcsim_observe::reason::EpochCause;
@@ -12,8 +11,8 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::promises::Forgotten;
 use crate::invariant::Invariant;
-use crate::known;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -26,7 +25,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         configEpoch do not decrease. A node that takes an epoch without an election has not voted in that \
         epoch. A restart does not raise a replica's configEpoch. CLUSTER RESET HARD starts afresh.",
     rules: &["EP-1", "EP-6", "IV-5", "BS-6"],
-    weaknesses: &[known::LOWERED_EPOCH, known::TORN_FILE, known::UNSAVED_VOTE, known::LYING_DISK],
+    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::NodeTable),
@@ -57,7 +56,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     ],
 };
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+const CONFIG_EPOCH: &str = "its own configEpoch";
+
+#[derive(Clone, Copy)]
 struct Look {
     node: NodeIx,
     current: Epoch,
@@ -68,31 +69,13 @@ struct Look {
     shows_own_config: bool,
 }
 
-/// The minimum epochs after a restart.
-#[derive(Clone, Copy, Debug)]
-struct Floor {
-    node: NodeIx,
-    /// The vote in the durable nodes.conf.
-    saved: Epoch,
-    /// The same before the last save.
-    saved_before: Epoch,
-    /// The last vote that was sent.
-    sent: Epoch,
-    /// The config epoch of a master; `None` for a replica.
-    config: Option<Epoch>,
-    /// The same before the last save.
-    config_before: Option<Epoch>,
-}
+/// The detail of a violation: the config epoch of a running process has fallen.
+pub(crate) struct LoweredConfigEpoch;
 
-/// The epochs at the last event.
 #[derive(Clone, Default)]
 pub(crate) struct Epochs {
+    /// The epochs of each process after its last turn.
     last: LiteMap<Place, Look>,
-    floors: LiteMap<Place, Floor>,
-    /// When a config epoch was first seen lowered, in ns, while the event with its cause may still come (W-EP-09).
-    lowered_ns: LiteMap<Place, u64>,
-    /// The last vote of each process up to the present event. Its view may already show a later vote of the same turn.
-    votes: LiteMap<Place, Epoch>,
     /// The highest config epoch that each node has had.
     highest: LiteMap<NodeIx, Epoch>,
 }
@@ -103,111 +86,113 @@ impl Invariant for Epochs {
     }
 
     fn begin(&mut self, scene: Scene<'_>) {
-        for (place, node) in scene.all_running() {
-            self.highest.insert(node.me(), node.config_epoch());
-            self.votes.insert(place, node.last_vote_epoch());
-        }
+        self.highest.extend(scene.all_running().map(|(_, node)| (node.me(), node.config_epoch())));
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
-        if matches!(record.event, Event::Crashed | Event::PoweredOff | Event::Exited { .. }) {
-            // The next event belongs to another process.
-            self.last.remove(&place);
-            return;
-        }
-        let Some(node) = scene.world.node(place) else { return };
-        let Some(actual) = Look::at(node) else { return };
-        let mut look = actual;
-        // The view is that after the whole iteration, so a lower config epoch is judged at the event with its cause.
-        if !matches!(record.event, Event::ConfigEpochChanged { .. })
-            && let Some(before) =
-                self.last.get(&place).filter(|it| it.node == look.node && it.shows_own_config)
-            && look.config < before.config
-            && (node.is_binary()
-                || scene.facts.servers.has(place, known::LOWERED_EPOCH)
-                    && !look.is_named_by(&record.event)
-                    && *self.lowered_ns.entry(place).or_insert(record.at_ns) == record.at_ns)
+        if let Event::Started { .. } | Event::Crashed | Event::PoweredOff | Event::Exited { .. } =
+            record.event
         {
-            look.config = before.config;
-        } else {
-            self.lowered_ns.remove(&place);
+            self.last.remove(&place);
         }
-        let before = self.last.insert(place, look).filter(|before| before.node == look.node);
-        let complaint = match (&record.event, before) {
-            (Event::Started { .. }, _) => self
-                .floors
-                .get(&place)
-                .filter(|floor| floor.node == look.node)
-                .and_then(|floor| floor.above(look))
-                .or_else(|| self.raised_by_restart(look)),
-            (_, Some(before)) => look.below(before),
-            (_, None) => None,
+        let Some((node, look)) = scene.world.node(place).and_then(|node| Some((node, Look::at(node)?)))
+        else {
+            return;
         };
+        let violation = |what: String| {
+            Violation::new(&DESCRIPTION, vec![place], format!("On {}, {what}.", scene.place_name(place)))
+        };
+        let mut found = Vec::new();
         match record.event {
-            Event::VoteGranted { epoch, .. } => _ = self.votes.insert(place, epoch),
-            Event::Started { .. } | Event::IdentityChanged { .. } => _ = self.votes.insert(place, look.vote),
+            Event::Crashed | Event::PoweredOff | Event::Exited { .. } => return,
+            Event::Started { .. } => found = self.judge_start(place, node, look, scene, &violation),
+            Event::ConfigEpochChanged { epoch, cause: EpochCause::Bump | EpochCause::Collision } => {
+                let vote = scene.facts.promises.of(place).map_or(look.vote, |it| it.last_vote.min(look.vote));
+                let what = || {
+                    format!("the new configEpoch {epoch} is not higher than its last vote, in epoch {vote}")
+                };
+                found.extend((epoch <= vote).then(|| violation(what())));
+            }
             _ => (),
         }
-        let vote = self.votes.get(&place).map_or(look.vote, |vote| look.vote.min(*vote));
-        let complaint = complaint.or_else(|| look.incoherence()).or_else(|| taken(&record.event, vote));
-        if let Some(what) = complaint {
-            let text = format!("On {place}, {what}.", place = scene.place_name(place));
-            let is_start = matches!(record.event, Event::Started { .. });
-            // A torn file can lose the vote, or the last digits of its epoch.
-            let torn = scene.facts.torn.get(&place).copied().filter(|_| is_start);
-            let promised = self.floors.get(&place).map(Floor::vote);
-            let unsaved =
-                is_start && promised.is_some() && scene.facts.unsaved_votes.forgotten_by(place) == promised;
-            let is_lowered = scene.facts.servers.has(place, known::LOWERED_EPOCH)
-                && before.is_some_and(|before| look.config < before.config)
-                && look.is_named_by(&record.event);
-            let known_as = unsaved
-                .then_some(known::UNSAVED_VOTE)
-                .or(torn)
-                .or(is_lowered.then_some(known::LOWERED_EPOCH));
-            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
-            if is_start {
-                // Report a loss once: compare later restarts with the present values.
-                let config = look.is_master.then_some(look.config);
-                self.floors.insert(place, Floor { saved: look.vote, config, ..Floor::empty(look.node) });
-            }
+        // The view is that after the whole turn, so it is compared when all causes in that turn are known.
+        if !scene.turn.later().any(|event| DESCRIPTION.events.contains(&event.kind())) {
+            found.extend(self.judge_turn(place, node, look, record, scene, &violation));
         }
-        self.raise_floor(place, record, actual);
-        let highest = self.highest.entry(actual.node).or_insert(actual.config);
-        *highest = actual.config.max(*highest);
+        found.into_iter().for_each(|violation| findings.report(scene, violation));
     }
 }
 
 impl Epochs {
-    /// A replica's line in nodes.conf has the epoch of its master, which the replica must not take for its own (EP-8).
-    fn raised_by_restart(&self, look: Look) -> Option<String> {
-        let highest = self.highest.get(&look.node).filter(|highest| **highest < look.config)?;
-        (!look.is_master && look.shows_own_config)
-            .then(|| format!("its own configEpoch rose from {highest} to {} across a restart", look.config))
+    fn judge_start(
+        &self,
+        place: Place,
+        node: &dyn NodeView,
+        look: Look,
+        scene: Scene<'_>,
+        violation: &dyn Fn(String) -> Violation,
+    ) -> Vec<Violation> {
+        let changed = |name, how, was: Epoch, is: Epoch| {
+            violation(format!("{name} {how} from {was} to {is} across a restart"))
+        };
+        let mut found = Vec::new();
+        if let Some(promise) = scene.facts.promises.due(place).filter(|it| it.ids.last() == Some(&look.node))
+        {
+            let lost =
+                |vote| changed("lastVoteEpoch", "fell", vote, look.vote).in_epoch(vote).with(Forgotten::Vote);
+            found.extend(promise.lost_votes(node).map(lost));
+            let saved = promise.config_epoch.filter(|saved| look.is_master && look.config < *saved);
+            found.extend(
+                saved.map(|was| changed(CONFIG_EPOCH, "fell", was, look.config).with(Forgotten::OwnEpoch)),
+            );
+        }
+        // A replica's line in nodes.conf has the epoch of its master, which it must not take for its own (EP-8).
+        let highest = self.highest.get(&look.node).filter(|_| !look.is_master && look.shows_own_config);
+        let highest = highest.filter(|highest| **highest < look.config);
+        found.extend(
+            highest.map(|was| changed(CONFIG_EPOCH, "rose", *was, look.config).with(Forgotten::OwnEpoch)),
+        );
+        found
     }
 
-    /// Updates the minimum with what is durable or was announced to others.
-    fn raise_floor(&mut self, place: Place, record: &Record, look: Look) {
-        let floor = self.floors.entry(place).or_insert_with(|| Floor::empty(look.node));
-        if floor.node != look.node {
-            *floor = Floor::empty(look.node);
+    fn judge_turn(
+        &mut self,
+        place: Place,
+        node: &dyn NodeView,
+        mut look: Look,
+        record: &Record,
+        scene: Scene<'_>,
+        violation: &dyn Fn(String) -> Violation,
+    ) -> Vec<Violation> {
+        let mut found = Vec::new();
+        if look.shows_own_config && look.current < look.config {
+            found.push(violation(format!(
+                "currentEpoch {} is below {CONFIG_EPOCH} {}",
+                look.current, look.config
+            )));
         }
-        match record.event {
-            Event::ConfigSaved { fsync: true } => {
-                floor.saved_before = floor.saved;
-                floor.saved = floor.saved.max(look.vote);
-                floor.config_before = floor.config;
-                floor.config = look.is_master.then_some(look.config);
+        if let Some(before) = self.last.get(&place).filter(|before| before.node == look.node) {
+            let fell = |name, was: Epoch, is: Epoch| {
+                (is < was).then(|| violation(format!("{name} fell from {was} to {is}")))
+            };
+            found.extend(fell("currentEpoch", before.current, look.current));
+            found.extend(fell("lastVoteEpoch", before.vote, look.vote));
+            if look.shows_own_config && before.shows_own_config {
+                // A server binary may show the lower epoch some turns before its event.
+                let mut turn = scene.turn.earlier().chain([&record.event]);
+                if node.is_binary() && !turn.any(|event| event.kind() == EventKind::ConfigEpochChanged) {
+                    look.config = look.config.max(before.config);
+                }
+                found.extend(
+                    fell(CONFIG_EPOCH, before.config, look.config).map(|it| it.with(LoweredConfigEpoch)),
+                );
             }
-            // The state is that after the whole turn: the save before this event did not have this vote or epoch yet.
-            Event::VoteGranted { epoch, .. } if epoch == floor.saved => floor.saved = floor.saved_before,
-            Event::ConfigEpochChanged { epoch, .. } if Some(epoch) == floor.config => {
-                floor.config = floor.config_before
-            }
-            Event::VoteSent { epoch } => floor.sent = floor.sent.max(epoch),
-            _ => (),
         }
+        self.last.insert(place, look);
+        let highest = self.highest.entry(look.node).or_insert(look.config);
+        *highest = look.config.max(*highest);
+        found
     }
 }
 
@@ -223,78 +208,12 @@ impl Look {
             shows_own_config: is_master || !node.is_binary(),
         })
     }
-
-    fn below(self, before: Look) -> Option<String> {
-        let pairs = [
-            ("currentEpoch", before.current, self.current),
-            ("lastVoteEpoch", before.vote, self.vote),
-            ("its own configEpoch", before.config, self.config),
-        ];
-        let comparable = if self.shows_own_config && before.shows_own_config { 3 } else { 2 };
-        let fallen = pairs.into_iter().take(comparable).find(|(_, was, is)| is < was);
-        fallen.map(|(name, was, is)| format!("{name} fell from {was} to {is}"))
-    }
-
-    /// Whether the node hears a master say that it follows this very node now.
-    fn is_named_by(self, event: &Event) -> bool {
-        match *event {
-            Event::RoleSeen { master, was_master, .. } => was_master && master == Some(self.node),
-            Event::ConfigEpochChanged { cause, .. } => cause == EpochCause::LateMessage,
-            _ => false,
-        }
-    }
-
-    fn incoherence(self) -> Option<String> {
-        let Look { current, config, .. } = self;
-        (self.shows_own_config && current < config)
-            .then(|| format!("currentEpoch {current} is below its own configEpoch {config}"))
-    }
-}
-
-/// Reports an epoch that was taken without an election although the node has voted in it.
-fn taken(event: &Event, vote: Epoch) -> Option<String> {
-    let Event::ConfigEpochChanged { epoch, cause: EpochCause::Bump | EpochCause::Collision } = event else {
-        return None;
-    };
-    (*epoch <= vote)
-        .then(|| format!("the new configEpoch {epoch} is not higher than its last vote, in epoch {vote}"))
-}
-
-impl Floor {
-    const fn empty(node: NodeIx) -> Floor {
-        Floor {
-            node,
-            saved: Epoch::ZERO,
-            saved_before: Epoch::ZERO,
-            sent: Epoch::ZERO,
-            config: None,
-            config_before: None,
-        }
-    }
-
-    fn vote(&self) -> Epoch {
-        self.saved.max(self.sent)
-    }
-
-    fn above(self, look: Look) -> Option<String> {
-        if look.vote < self.vote() {
-            return Some(format!(
-                "lastVoteEpoch fell from {} to {} across a restart",
-                self.vote(),
-                look.vote
-            ));
-        }
-        let config = self.config.filter(|config| look.is_master && look.config < *config)?;
-        Some(format!("its own configEpoch fell from {config} to {} across a restart", look.config))
-    }
 }
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::Version;
-
     use super::*;
-    use crate::testing::{CheckBench, node};
+    use crate::testing::{CheckBench, grant, node};
 
     const SAVED: Event = Event::ConfigSaved { fsync: true };
 
@@ -322,49 +241,11 @@ mod tests {
     }
 
     #[test]
-    fn ep_9_an_epoch_may_fall_when_the_predecessor_names_its_successor() {
-        for (version, successor, known_as) in [
-            (Version::Redis74, 0, Some(known::LOWERED_EPOCH)),
-            (Version::Redis8, 0, Some(known::LOWERED_EPOCH)),
-            (Version::Redis8, 2, None),
-            (Version::Redis70, 0, None),
-            (Version::Valkey91, 0, None),
-        ] {
-            let mut bench = CheckBench::of_version(3, 0, version);
-            bench.world.places[0].node.current_epoch = Epoch(9);
-            bench.world.places[0].node.set_config_epoch(Epoch(9));
-            bench.event(0, SAVED);
-            bench.world.places[0].node.set_config_epoch(Epoch(7));
-            let master = Some(node(successor));
-            bench.event(0, Event::RoleSeen { node: node(1), master, is_master: false, was_master: true });
-            bench.advance(1);
-            bench.event(0, SAVED);
-            assert_eq!(bench.known("S5"), [known_as]);
-        }
-    }
-
-    #[test]
-    fn ep_9_the_lower_epoch_of_a_binary_is_judged_by_its_cause() {
-        for (cause, known_as) in
-            [(EpochCause::LateMessage, Some(known::LOWERED_EPOCH)), (EpochCause::Update, None)]
-        {
-            let mut bench = CheckBench::of_version(3, 0, Version::Redis8);
-            let binary = bench.run_binary(0);
-            binary.current_epoch = Epoch(9);
-            binary.set_config_epoch(Epoch(9));
-            bench.event(0, SAVED);
-            bench.world.places[0].node.set_config_epoch(Epoch(7));
-            bench.event(0, SAVED);
-            bench.event(0, Event::ConfigEpochChanged { epoch: Epoch(7), cause });
-            assert_eq!(bench.known("S5"), [known_as]);
-        }
-    }
-
-    #[test]
     fn iv_5_current_epoch_may_fall_over_a_crash_and_the_vote_may_not() {
         let mut bench = CheckBench::new(3, 0);
         bench.world.places[0].node.current_epoch = Epoch(9);
         bench.world.places[0].node.last_vote_epoch = Epoch(5);
+        bench.event(0, grant(1, 2, 5));
         bench.event(0, SAVED);
         bench.crash(0);
         bench.world.places[0].node.current_epoch = Epoch(5);
@@ -378,14 +259,6 @@ mod tests {
 
     #[test]
     fn bs_6_a_vote_that_is_given_after_the_save_may_be_forgotten() {
-        let granted = |epoch| Event::VoteGranted {
-            candidate: node(1),
-            master: node(2),
-            epoch: Epoch(epoch),
-            forced: false,
-            master_failed: true,
-            answered: true,
-        };
         for (sent, broken) in [(7, 0), (8, 1)] {
             let mut bench = CheckBench::new(3, 0);
             bench.world.places[0].node.current_epoch = Epoch(8);
@@ -393,28 +266,11 @@ mod tests {
             // One turn: the vote of epoch 7 is saved and sent, and then that of epoch 8 is given.
             bench.event(0, SAVED);
             bench.event(0, Event::VoteSent { epoch: Epoch(sent) });
-            bench.event(0, granted(8));
+            bench.event(0, grant(1, 2, 8));
             bench.crash(0);
             bench.world.places[0].node.last_vote_epoch = Epoch(7);
             bench.restart(0);
             assert_eq!(bench.broken("S5"), broken, "the vote of epoch {sent} was sent");
-        }
-    }
-
-    #[test]
-    fn nc_9_a_torn_file_that_forgets_the_vote_is_known() {
-        for (before, after) in [(2, 0), (13, 1)] {
-            let mut bench = CheckBench::new(3, 0);
-            bench.world.places[0].node.current_epoch = Epoch(before);
-            bench.world.places[0].node.last_vote_epoch = Epoch(before);
-            bench.event(0, SAVED);
-            bench.event(0, Event::PoweredOff);
-            bench.world.places[0].node.last_vote_epoch = Epoch(after);
-            bench.restart(0);
-            assert_eq!(bench.known("S5"), [Some(known::TORN_FILE)]);
-            bench.crash(0);
-            bench.restart(0);
-            assert_eq!(bench.broken("S5"), 1, "it is told once");
         }
     }
 

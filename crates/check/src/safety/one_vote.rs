@@ -1,7 +1,7 @@
 //! S1: each voter sends at most one vote per epoch, even after restarts.
 //!
-//! Votes are counted by node id: CLUSTER RESET HARD creates a new id, and the count starts again. A voter may have
-//! lost the record of its vote because its nodes.conf was torn (W-X-6), or because it died before saving it (W-X-20).
+//! Votes are counted by node id: CLUSTER RESET HARD creates a new id, and the count starts again. The voter is the
+//! first place of a violation.
 
 use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
@@ -9,7 +9,6 @@ use rcsim_protocol::{Epoch, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::invariant::Invariant;
-use crate::known;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -20,11 +19,16 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A node sends at most one vote in each epoch, also across restarts. After CLUSTER RESET \
         HARD it counts as a new node.",
     rules: &["EL-14.3", "EL-17", "EP-10", "IV-1"],
-    weaknesses: &[known::TORN_FILE, known::UNSAVED_VOTE, known::LYING_DISK],
+    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::VoteSent)],
     events: &[EventKind::VoteGranted, EventKind::VoteSent],
 };
+
+/// The detail of a violation.
+pub(crate) struct FirstVote {
+    pub(crate) at_ns: u64,
+}
 
 /// Votes that were sent.
 #[derive(Clone, Default)]
@@ -61,11 +65,8 @@ impl Invariant for OneVote {
                         place = scene.place_name(place)
                     );
                     let concerned = scene.places_of([Some(voter), before, candidate].into_iter().flatten());
-                    let forgot =
-                        scene.facts.torn.get(&place).filter(|_| at_ns < scene.facts.awake_since(place));
-                    let unsaved = scene.facts.unsaved_votes.has_forgotten(place, epoch);
-                    let known_as = unsaved.then_some(known::UNSAVED_VOTE).or(forgot.copied());
-                    findings.report(scene, Violation::new(&DESCRIPTION, concerned, text).known_as(known_as));
+                    let violation = Violation::new(&DESCRIPTION, concerned, text).in_epoch(epoch);
+                    findings.report(scene, violation.with(FirstVote { at_ns }));
                 }
             }
             _ => (),
@@ -94,35 +95,5 @@ mod tests {
         bench.restart(1);
         vote(&mut bench, 1, 3, 8);
         assert_eq!(bench.known("S1"), [None]);
-    }
-
-    #[test]
-    fn lp_10_a_vote_that_was_not_saved_when_the_voter_died_is_known_and_a_saved_one_is_not() {
-        for (saved, known_as) in [(false, Some(known::UNSAVED_VOTE)), (true, None)] {
-            let mut bench = CheckBench::new(3, 2);
-            bench.event(1, grant(3, 0, 7));
-            bench.event(1, Event::VoteUnsaved { epoch: Epoch(7) });
-            bench.event(1, Event::VoteSent { epoch: Epoch(7) });
-            if saved {
-                bench.event(1, Event::ConfigSaved { fsync: true });
-            }
-            bench.event(1, Event::Crashed);
-            bench.restart(1);
-            vote(&mut bench, 1, 4, 7);
-            assert_eq!(bench.known("S1"), [known_as]);
-        }
-    }
-
-    #[test]
-    fn nc_9_a_vote_forgotten_by_a_torn_file_is_known_and_one_forgotten_in_a_life_is_not() {
-        let mut bench = CheckBench::new(3, 2);
-        vote(&mut bench, 1, 3, 7);
-        bench.event(1, Event::PoweredOff);
-        bench.advance(1);
-        bench.restart(1);
-        vote(&mut bench, 1, 4, 7);
-        assert_eq!(bench.known("S1"), [Some(known::TORN_FILE)]);
-        vote(&mut bench, 1, 3, 7);
-        assert_eq!(bench.known("S1").last(), Some(&None));
     }
 }

@@ -13,7 +13,6 @@ use rcsim_protocol::NodeFlags;
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::invariant::Invariant;
-use crate::known;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -22,9 +21,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "changes are saved",
     kind: FindingKind::Safety,
     sentence: "A node saves nodes.conf within 3 cron periods after a change of roles, slot owners, open slots, \
-        members or its config epoch. It fsyncs the file after a failover, and after it has taken a new epoch.",
+        members or its config epoch. It fsyncs the file after a failover, and after it has taken a new epoch. \
+        The time starts again after a pause, a stall or a load, and a disk fault extends it by its own delay.",
     rules: &["BS-4", "BS-6"],
-    weaknesses: &[known::UNSYNCED_PROMOTION],
+    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::ConfigSaved)],
     events: &[
@@ -55,13 +55,13 @@ enum Save {
     Fsync,
 }
 
-/// The oldest change that waits for a save.
+/// The oldest change that waits for a save. It is the detail of a violation.
 #[derive(Clone, Copy)]
-struct UnsavedChange {
+pub(crate) struct UnsavedChange {
     /// The change, in words that follow "after".
     what: &'static str,
-    at_ns: u64,
-    known_as: Option<&'static str>,
+    pub(crate) at_ns: u64,
+    pub(crate) needs_fsync: bool,
 }
 
 /// The changes that each node has not saved yet.
@@ -95,19 +95,12 @@ impl Invariant for SavedChanges {
                 self.unsaved.remove(&(place, save));
                 self.saved_ns.insert((place, save), record.at_ns);
             }
-            if let Some(change) = self.unsaved.get_mut(&(place, Save::Fsync)) {
-                change.known_as =
-                    scene.facts.unsynced_promotions.contains(place).then_some(known::UNSYNCED_PROMOTION);
-            }
         } else if let Some((save, what)) = required_save(&record.event)
             && !is_replicated_mark(record, scene)
             && !self.may_have_saved_first(place, save, scene)
         {
-            self.unsaved.entry((place, save)).or_insert(UnsavedChange {
-                what,
-                at_ns: record.at_ns,
-                known_as: None,
-            });
+            let change = UnsavedChange { what, at_ns: record.at_ns, needs_fsync: save == Save::Fsync };
+            self.unsaved.entry((place, save)).or_insert(change);
         }
     }
 
@@ -127,10 +120,19 @@ impl SavedChanges {
     }
 
     fn judge_place(&mut self, place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
+        let facts = scene.facts;
+        let limit_ns = 3 * facts.timing.cron_ns + facts.timing.round_trip_ns;
         for save in [Save::Write, Save::Fsync] {
             let Some(change) = self.unsaved.get(&(place, save)).copied() else { continue };
             let loaded_ns = self.loaded_ns.get(&place).copied().unwrap_or(0);
-            if !scene.has_run_freely(place, change.at_ns.max(loaded_ns)) {
+            let since_ns = [loaded_ns, facts.awake_since(place), scene.without_cron_until_ns(place)]
+                .into_iter()
+                .fold(change.at_ns, u64::max);
+            let delay_ns =
+                facts.disk_faults.delay(place, since_ns, limit_ns).map_or(0, |(delay_ns, _)| delay_ns);
+            if scene.running(place).is_none()
+                || scene.now_ns <= (since_ns + limit_ns).saturating_add(delay_ns)
+            {
                 continue;
             }
             self.unsaved.remove(&(place, save));
@@ -141,7 +143,7 @@ impl SavedChanges {
                 change.what,
                 change.at_ns / 1_000_000
             );
-            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(change.known_as));
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).with(change));
         }
     }
 }

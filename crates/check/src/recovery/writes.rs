@@ -1,0 +1,248 @@
+//! Compares the writes of one process with the data that the next one has loaded.
+//!
+//! A write counts as missing only if nothing that the clients did explains the state of its key, and as present only if
+//! no earlier state of the key looks the same.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
+
+use rcsim_observe::{Event, NodeView, Operation, OperationKind, OperationOutcome, Record};
+use rcsim_protocol::{Change, SharedSort, Slot, SlotSet, key_slot};
+
+use super::life::Life;
+use crate::change::{ChangeKind, Contents, KeyUses, ValueChange};
+use crate::scene::Scene;
+
+/// What an operation did to one key.
+pub(super) struct Write<'a> {
+    pub(super) key: &'a str,
+    pub(super) slot: Slot,
+    kind: &'a OperationKind,
+    change: ValueChange,
+    pub(super) invoked_ns: u64,
+    /// `u64::MAX` without a reply.
+    pub(super) told_ns: u64,
+    /// Whether another part of its transaction is there.
+    pub(super) is_torn: bool,
+    pub(super) changed_by: Option<&'a Record>,
+}
+
+impl Write<'_> {
+    pub(super) fn keeps_ttl(&self) -> bool {
+        !matches!(self.kind, OperationKind::Set(_)) && self.change.for_ms.is_none()
+    }
+}
+
+impl fmt::Display for Write<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {} = {}", self.kind.name(), self.key, self.change.value)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Comparison<'a> {
+    /// Oldest first.
+    pub(super) missing: Vec<Write<'a>>,
+    /// Of the writes that are there, the one that was sent last.
+    pub(super) newest: Option<Write<'a>>,
+}
+
+pub(super) fn compare<'a>(
+    life: &Life,
+    is_log: bool,
+    operations: impl Iterator<Item = &'a Operation> + Clone,
+    node: &dyn NodeView,
+    scene: Scene<'a>,
+) -> Comparison<'a> {
+    let operations = operations.filter(|it| it.invoked_ns <= life.ended_ns);
+    let mut keys: BTreeMap<&str, Key> = BTreeMap::new();
+    for operation in operations.clone() {
+        let load = |key: &str| scene.world.stored_value(life.place, key.as_bytes());
+        for (key, kind, outcome) in parts(operation) {
+            let new = || Key {
+                contents: load(key).map(|it| Contents::of(&it)).unwrap_or_default(),
+                ..Key::default()
+            };
+            keys.entry(key).or_insert_with(new).note(operation, kind, outcome, life);
+        }
+    }
+    let (changes, mut comparison) = (OtherChanges::of(life, scene), Comparison::default());
+    let clock_ns = scene.now_ns.saturating_add(life.clock_skew_ns(scene));
+    // Later versions delete the keys of foreign slots right after the load (BT-7).
+    let is_shown =
+        |slot| !node.version().has(Change::ForeignKeysAreDeleted) || node.owner(slot) == Some(node.me());
+    for operation in operations.filter(|it| it.invoked_ns >= life.master_ns) {
+        let is_told = operation.answered_by == Some(life.place) && operation.outcome.is_ok();
+        let (invoked_ns, told_ns) =
+            (operation.invoked_ns, if is_told { operation.told_ns } else { u64::MAX });
+        // Even a transaction without a reply must be whole.
+        let is_open = operation.unanswered && parts(operation).nth(1).is_some();
+        if !(is_told || is_open) || is_log && !life.has_logged(invoked_ns, told_ns) {
+            continue;
+        }
+        let (first_missing, mut is_there) = (comparison.missing.len(), false);
+        for (key, kind, outcome) in parts(operation).filter(|part| is_open || part.2.is_ok()) {
+            let slot = key_slot(key.as_bytes());
+            let Some(change) = ValueChange::of(kind, outcome).filter(|_| is_shown(slot)) else { continue };
+            let last_change = changes.last(key, slot);
+            let changed_by = last_change.filter(|record| record.at_ns >= invoked_ns);
+            let write = Write { key, slot, kind, change, invoked_ns, told_ns, is_torn: false, changed_by };
+            match keys[&**key].has(&write, last_change.is_some(), clock_ns) {
+                Some(false) => comparison.missing.push(write),
+                Some(true) => {
+                    is_there = true;
+                    if is_told && comparison.newest.as_ref().is_none_or(|it| it.invoked_ns < invoked_ns) {
+                        comparison.newest = Some(write);
+                    }
+                }
+                None => (),
+            }
+        }
+        comparison.missing[first_missing..].iter_mut().for_each(|write| write.is_torn = is_there);
+    }
+    comparison.missing.shared_sort_by_key(|write| write.told_ns);
+    comparison
+}
+
+/// The keys of an operation, each with what it does and the outcome.
+fn parts(operation: &Operation) -> impl Iterator<Item = (&Arc<str>, &OperationKind, &OperationOutcome)> {
+    let parts: &[_] = match &operation.kind {
+        OperationKind::Together(parts) | OperationKind::Transaction(parts) => parts,
+        _ => &[],
+    };
+    let outcome = |index: usize| match &operation.outcome {
+        OperationOutcome::Parts(outcomes) => outcomes.get(index).unwrap_or(&OperationOutcome::Unknown),
+        outcome => outcome,
+    };
+    let single = parts.is_empty().then_some((&operation.key, &operation.kind, &operation.outcome));
+    parts.iter().enumerate().map(move |(index, part)| (&part.key, &part.kind, outcome(index))).chain(single)
+}
+
+/// A loaded key, and what the clients did that can undo a write to it.
+#[derive(Default)]
+struct Key {
+    contents: Contents,
+    uses: KeyUses,
+    /// The clients that set its value. The numbers of different clients have no order.
+    setters: BTreeSet<u32>,
+    /// Numbers that were sent without getting a reply. They may have been written twice, or after greater ones.
+    strays: BTreeSet<u64>,
+    /// Elements and tokens that were removed, or may have been.
+    removed: BTreeSet<u64>,
+    /// Whether a pop got no reply. It may have taken the head of the list.
+    has_stray_pop: bool,
+    /// When the oldest element that is still in the list was acknowledged, in ns.
+    head_ns: Option<u64>,
+    /// The first time at which an EXPIRE may have ended it, in ns.
+    expires_ns: Option<u64>,
+}
+
+impl Key {
+    fn note(&mut self, operation: &Operation, kind: &OperationKind, outcome: &OperationOutcome, life: &Life) {
+        self.uses.note(kind);
+        // What the command does if it succeeds.
+        let change = ValueChange::of(kind, if *kind == OperationKind::Pop { outcome } else { &SUCCESS });
+        match (kind, change) {
+            (OperationKind::Expire { for_ms }, _) => {
+                // The clock of another process may differ by any amount.
+                let is_own =
+                    operation.answered_by == Some(life.place) && operation.invoked_ns >= life.master_ns;
+                let at_ns = if is_own { expiry_ns(operation.invoked_ns, *for_ms) } else { 0 };
+                self.expires_ns = Some(self.expires_ns.map_or(at_ns, |first_ns| first_ns.min(at_ns)));
+            }
+            (_, Some(change)) if change.kind.is_removal() => {
+                self.removed.extend((change.kind == ChangeKind::Removed).then_some(change.value));
+            }
+            (_, Some(change)) if change.kind != ChangeKind::Count => {
+                self.setters.extend((change.kind == ChangeKind::Number).then_some(operation.client));
+                if operation.unanswered {
+                    self.strays.insert(change.value);
+                } else if matches!(kind, OperationKind::Append(_)) && self.contents.has(&change) {
+                    self.head_ns =
+                        Some(self.head_ns.map_or(operation.told_ns, |ns| ns.min(operation.told_ns)));
+                }
+            }
+            _ => (),
+        }
+        self.has_stray_pop |=
+            *kind == OperationKind::Pop && operation.unanswered && operation.ended_ns >= life.started_ns;
+    }
+
+    /// Whether the write is there; `None` if the key cannot tell. `clock_ns` is the latest time that the node's clock
+    /// may have shown.
+    fn has(&self, write: &Write<'_>, was_changed: bool, clock_ns: u64) -> Option<bool> {
+        let change = &write.change;
+        if self.uses.is_mixed() || self.setters.len() > 1 || self.expires_ns.is_some_and(|ns| ns <= clock_ns)
+        {
+            return None;
+        }
+        let number = self.contents.number_of(change.field.as_deref());
+        if self.contents.has(change) {
+            return match change.kind {
+                ChangeKind::Number => number == Some(change.value),
+                // A counter that was deleted and began again has had this count before.
+                ChangeKind::Count => !was_changed,
+                ChangeKind::Added => true,
+                ChangeKind::Removed | ChangeKind::Processed => false,
+            }
+            .then_some(true);
+        }
+        let is_expired = change.for_ms.is_some_and(|ms| expiry_ns(write.invoked_ns, ms) <= clock_ns);
+        let is_undone = match change.kind {
+            ChangeKind::Number => number.map_or(is_expired, |older| self.strays.contains(&older)),
+            ChangeKind::Added => {
+                let may_be_popped =
+                    self.has_stray_pop && self.head_ns.is_none_or(|ns| write.invoked_ns <= ns);
+                is_expired || may_be_popped || self.removed.contains(&change.value)
+            }
+            ChangeKind::Removed => self.strays.contains(&change.value),
+            ChangeKind::Count | ChangeKind::Processed => false,
+        };
+        (!is_undone).then_some(false)
+    }
+}
+
+const SUCCESS: OperationOutcome = OperationOutcome::Counted(1);
+
+fn expiry_ns(invoked_ns: u64, for_ms: u64) -> u64 {
+    invoked_ns.saturating_add(for_ms.saturating_mul(1_000_000))
+}
+
+/// The last events by which something other than a simulated client changed keys of the process. Only an eviction names
+/// its key; the others name slots.
+#[derive(Default)]
+struct OtherChanges<'a> {
+    keys: BTreeMap<&'a [u8], &'a Record>,
+    slots: BTreeMap<Slot, &'a Record>,
+    ranges: Vec<(SlotSet, &'a Record)>,
+}
+
+impl<'a> OtherChanges<'a> {
+    fn of(life: &Life, scene: Scene<'a>) -> OtherChanges<'a> {
+        let (mut changes, me) = (OtherChanges::default(), Some(life.node));
+        let records = scene.facts.journal.since(life.started_ns).rev();
+        for record in records.filter(|it| it.place == Some(life.place) && it.at_ns <= life.ended_ns) {
+            match &record.event {
+                Event::KeyEvicted { key } => _ = changes.keys.insert(key, record),
+                Event::KeysChanged { slot: Some(slot), .. }
+                | Event::KeysMigrated { slot, left: 1.., .. }
+                | Event::KeyArrived { slot } => _ = changes.slots.insert(*slot, record),
+                Event::KeysChanged { slot: None, gone: 1.., .. } => {
+                    changes.ranges.push((SlotSet::range(Slot::FIRST, Slot::LAST), record));
+                }
+                Event::SlotsMoved { from, slots, .. } if *from == me => {
+                    changes.ranges.push((slots.0.clone(), record));
+                }
+                _ => (),
+            }
+        }
+        changes
+    }
+
+    fn last(&self, key: &str, slot: Slot) -> Option<&'a Record> {
+        let range = self.ranges.iter().rfind(|(slots, _)| slots.contains(slot)).map(|(_, record)| record);
+        let all = [self.keys.get(key.as_bytes()), self.slots.get(&slot), range];
+        all.into_iter().flatten().copied().max_by_key(|record| record.at_ns)
+    }
+}
