@@ -7,9 +7,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_check::Recovery;
+use rcsim_check::{Checks, Setup};
 use rcsim_engine::{Engine, Nanos};
-use rcsim_observe::{Event, Operation, OperationKind, OperationOutcome, Place, WorldView};
+use rcsim_observe::{Event, Operation, OperationKind, OperationOutcome, Place, Record, WorldView};
 use rcsim_world::{DiskTrap, World};
 
 const N1: Place = Place(0);
@@ -49,15 +49,14 @@ fn run(policy: &str, trap: Option<DiskTrap>) -> CrashRun {
         engine.parts().0.set_crash_at_disk_operation(N1, trap);
     }
     let (mut died_ns, mut exited, mut restarted) = (None, false, None);
-    let (mut history, mut recovery) = (Vec::new(), Recovery::default());
+    let (mut history, mut checks) = (Vec::new(), Checks::new(Setup::default()));
+    checks.tick(&engine.parts().0.at(0));
     let end = Nanos::from_millis(END_MS);
     while engine.next_at().is_some_and(|at| at <= end) {
         engine.step();
         let now = engine.now().0;
         let world = engine.parts().0;
-        history.extend(world.take_operations());
-        let records = world.take_records();
-        records.iter().for_each(|record| recovery.observe(record, &history, &world.at(now)));
+        let records = observe(&mut checks, &mut history, world, now);
         for record in records.iter().filter(|record| record.place == Some(N1)) {
             match record.event {
                 Event::Crashed | Event::PoweredOff => died_ns = Some(now),
@@ -75,13 +74,28 @@ fn run(policy: &str, trap: Option<DiskTrap>) -> CrashRun {
         }
         _ => Vec::new(),
     };
-    wrong.extend(unexplained(&recovery));
+    wrong.extend(unexplained(&mut checks));
     CrashRun { died_ns, exited, operations, wrong }
 }
 
+/// Shows the checkers what the last step did, and returns its records.
+pub(crate) fn observe(
+    checks: &mut Checks,
+    history: &mut Vec<Operation>,
+    world: &mut World,
+    now_ns: u64,
+) -> Vec<Record> {
+    let (operations, records) = (world.take_operations(), world.take_records());
+    checks.observe_operations(&operations, &world.at(now_ns));
+    (0..records.len()).for_each(|index| checks.observe(&records, index, &world.at(now_ns)));
+    history.extend(operations);
+    records
+}
+
 /// What S17 says of the loads of a run, weaknesses of 7.0.15 aside.
-pub(crate) fn unexplained(recovery: &Recovery) -> impl Iterator<Item = String> {
-    recovery.findings().into_iter().filter(|finding| finding.known_as.is_none()).map(|finding| finding.text)
+pub(crate) fn unexplained(checks: &mut Checks) -> impl Iterator<Item = String> {
+    let findings = checks.take_findings().into_iter();
+    findings.filter(|finding| finding.id == "S17" && finding.known_as.is_none()).map(|finding| finding.text)
 }
 
 fn held(world: &World, now_ns: u64, history: &[Operation]) -> BTreeMap<String, Option<u64>> {

@@ -6,12 +6,12 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_check::Recovery;
+use rcsim_check::{Checks, Setup};
 use rcsim_engine::{Engine, Nanos};
 use rcsim_observe::{Event, Operation, OperationKind, OperationOutcome, Place, WorldView};
 use rcsim_world::{DiskTrap, World};
 
-use crate::crash_walk::unexplained;
+use crate::crash_walk::{observe, unexplained};
 
 const N1: Place = Place(0);
 const END_MS: u64 = 8_000;
@@ -65,15 +65,14 @@ fn run(policy: &str, trap: Option<DiskTrap>) -> (u64, bool, usize, Vec<String>) 
         engine.parts().0.set_crash_at_disk_operation(N1, trap);
     }
     let (mut died_ns, mut history, mut wrong) = (None, Vec::new(), Vec::new());
-    let (mut is_back, mut held, mut recovery) = (false, 0, Recovery::default());
+    let (mut is_back, mut held, mut checks) = (false, 0, Checks::new(Setup::default()));
+    checks.tick(&engine.parts().0.at(0));
     let end = Nanos::from_millis(END_MS);
     while engine.next_at().is_some_and(|at| at <= end) {
         engine.step();
         let now_ns = engine.now().0;
         let world = engine.parts().0;
-        history.extend(world.take_operations());
-        let records = world.take_records();
-        records.iter().for_each(|record| recovery.observe(record, &history, &world.at(now_ns)));
+        let records = observe(&mut checks, &mut history, world, now_ns);
         for record in records.iter().filter(|record| record.place == Some(N1)) {
             match record.event {
                 Event::Crashed | Event::PoweredOff => died_ns = Some(now_ns),
@@ -94,7 +93,7 @@ fn run(policy: &str, trap: Option<DiskTrap>) -> (u64, bool, usize, Vec<String>) 
     if died_ns.is_some_and(|died| died < RESTART_NS) && !is_back {
         wrong.push("it is not back".to_owned());
     }
-    wrong.extend(unexplained(&recovery));
+    wrong.extend(unexplained(&mut checks));
     (engine.parts().0.disk_operations(N1), died_ns.is_some(), held, wrong)
 }
 

@@ -1,1 +1,195 @@
+//! Each cause explains the writes that it reached, and no others.
 
+use rcsim_observe::{OperationKind, OperationOutcome};
+use rcsim_protocol::settings::AppendFsync::{Always, EverySec, No};
+use rcsim_protocol::{Version, key_slot};
+
+use super::*;
+use crate::testing::{CheckBench, MS, moved, moved_slots};
+
+fn set_troubles(bench: &mut CheckBench, second: u64, troubles: &[DiskTrouble]) {
+    bench.at_second(second).world.places[0].disk_troubles = troubles.to_vec();
+    bench.world_event(Event::FaultStarted { fault: 0 });
+}
+
+fn lose_slot(slot: Slot) -> Event {
+    let mut event = moved(0, 1, 9, false);
+    if let Event::SlotsMoved { slots, .. } = &mut event {
+        *slots = moved_slots([slot.number()]);
+    }
+    event
+}
+
+/// The weaknesses and exemptions of S17; `-` for an unexplained finding.
+fn causes(bench: &CheckBench) -> String {
+    let known = bench.known("S17").into_iter().map(|it| it.unwrap_or("-"));
+    known.chain(bench.exempted("S17")).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_change_by_others_explains_only_earlier_writes_to_its_key_or_slot() {
+    let changes: [fn(&str) -> Event; 5] = [
+        |key| Event::KeysChanged { slot: Some(key_slot(key.as_bytes())), gone: 1, ends: false },
+        |key| Event::KeysMigrated { slot: key_slot(key.as_bytes()), left: 1, stay: 0 },
+        |key| Event::KeyArrived { slot: key_slot(key.as_bytes()) },
+        |key| Event::KeyEvicted { key: key.as_bytes().into() },
+        |key| lose_slot(key_slot(key.as_bytes())),
+    ];
+    for change in changes {
+        for (key, later, expected) in
+            [("k", None, "key-changed"), ("b", None, "-"), ("k", Some(3), "- key-changed")]
+        {
+            let mut bench = CheckBench::logging(Always);
+            bench.append([1]);
+            bench.event(0, change(key));
+            bench.append(later);
+            bench.fails_with(Event::Crashed, "");
+            assert_eq!(causes(&bench), expected, "{:?}", change(key));
+        }
+    }
+}
+
+#[test]
+fn an_operators_ttl_explains_no_set_and_no_other_slot() {
+    use OperationKind::{Increment, Set};
+    for (key, kind, expected) in
+        [(b"k", Increment, "operator-ttl"), (b"b", Increment, "-"), (b"k", Set(1), "-")]
+    {
+        let mut bench = CheckBench::logging(Always);
+        bench.event(0, Event::KeysChanged { slot: Some(key_slot(key)), gone: 0, ends: true });
+        bench.answer(kind, OperationOutcome::Counted(1));
+        bench.fails_with(Event::Crashed, "");
+        assert_eq!(causes(&bench), expected);
+    }
+}
+
+#[test]
+fn a_disk_fault_explains_a_write_in_its_time_and_by_its_size() {
+    use DiskTrouble::{Blocked, FsyncFails, Lies, Slow};
+    // The missing write is that of second 4.
+    for (policy, trouble, (from, to), end, expected) in [
+        (EverySec, Blocked, (5, 9), Event::PoweredOff, "slow-disk"),
+        (EverySec, Blocked, (5, 6), Event::PoweredOff, "-"),
+        (EverySec, Blocked, (7, 9), Event::PoweredOff, "-"),
+        (Always, Blocked, (3, 9), Event::PoweredOff, "-"),
+        (EverySec, Slow(2000 * MS), (3, 9), Event::PoweredOff, "slow-disk"),
+        (EverySec, Slow(MS), (3, 9), Event::PoweredOff, "-"),
+        (EverySec, FsyncFails, (5, 6), Event::PoweredOff, "failed-fsync"),
+        (EverySec, FsyncFails, (1, 2), Event::PoweredOff, "-"),
+        (EverySec, FsyncFails, (5, 6), Event::Crashed, "-"),
+        (Always, Lies, (3, 5), Event::PoweredOff, "lying-disk"),
+        (Always, Lies, (1, 2), Event::PoweredOff, "-"),
+        (Always, Lies, (5, 9), Event::PoweredOff, "-"),
+        (Always, Lies, (3, 5), Event::Crashed, "-"),
+    ] {
+        let mut bench = CheckBench::logging(policy);
+        for second in 1..10 {
+            bench.append((second == 4).then_some(4));
+            (second == from).then(|| set_troubles(&mut bench, second, &[trouble]));
+            (second == to).then(|| set_troubles(&mut bench, second, &[]));
+        }
+        bench.fails_with(end, "");
+        assert_eq!(causes(&bench), expected, "{policy:?} {trouble:?} {from}");
+    }
+}
+
+#[test]
+fn ao_6_a_clock_that_is_set_back_puts_the_next_fsync_off_by_as_much() {
+    for (policy, by_ms, expected) in [(EverySec, -9000, "FD-07"), (EverySec, -1, "-"), (Always, -9000, "-")] {
+        let mut bench = CheckBench::logging(policy);
+        bench.append([4]);
+        bench.event(0, Event::ClockJumped { by_ms });
+        bench.fails_with(Event::PoweredOff, "");
+        assert_eq!(causes(&bench), expected);
+    }
+}
+
+#[test]
+fn ao_15_an_earlier_cut_explains_only_what_this_load_has_cut() {
+    for (first, second, value, expected) in
+        [(5, 99, "", "AO-15"), (5, 25, "", "AO-15 -"), (0, 99, "", "-"), (5, 99, "3 ", "- AO-15")]
+    {
+        let mut bench = CheckBench::logging(Always);
+        bench.crash(0);
+        bench.load("", first);
+        bench.append([2, 3]);
+        bench.crash(0);
+        bench.load(value, second);
+        assert_eq!(causes(&bench), expected, "{first} {second}");
+    }
+}
+
+#[test]
+fn ao_13_an_interrupted_fsync_explains_a_gap_but_no_overdue_write() {
+    for (policy, is_syncing, expected) in [(No, true, "X-18"), (No, false, "-"), (EverySec, true, "X-18 -")] {
+        let mut bench = CheckBench::logging(policy);
+        bench.append([1, 9]);
+        bench.world.places[0].is_syncing = is_syncing;
+        bench.event(0, Event::PoweredOff);
+        bench.load("9 ", 0);
+        assert_eq!(causes(&bench), expected);
+    }
+}
+
+#[test]
+fn ao_15_damage_needs_a_cause_since_the_last_load() {
+    use DamageCause::{EndsEarly, EndsEarlyBeforeOthers, MissingFile};
+    for (why, has_lied, has_loaded, expected) in [
+        (EndsEarlyBeforeOthers, false, None, "X-18"),
+        (EndsEarlyBeforeOthers, false, Some(0), "-"),
+        (EndsEarlyBeforeOthers, false, Some(5), "AO-15"),
+        (MissingFile, false, None, "-"),
+        (MissingFile, true, None, "lying-disk"),
+        (MissingFile, true, Some(5), "-"),
+        (EndsEarly, false, None, ""),
+    ] {
+        let mut bench = CheckBench::logging(EverySec);
+        has_lied.then(|| set_troubles(&mut bench, 1, &[DiskTrouble::Lies]));
+        bench.at_second(2).event(0, Event::PoweredOff);
+        has_loaded.inspect(|cut| bench.load("", *cut));
+        bench.at_second(3).event(0, Event::DataDamaged { why });
+        assert_eq!(causes(&bench), expected, "{why:?} {has_lied} {has_loaded:?}");
+    }
+}
+
+#[test]
+fn so_11_dropped_keys_explain_their_slot_until_the_second_rewrite() {
+    for (key, rewrites, expected) in [(b"k", 1, "X-12"), (b"b", 1, "-"), (b"k", 2, "-")] {
+        let mut bench = CheckBench::logging(Always);
+        bench.turn(Some(Place(0)), vec![lose_slot(key_slot(key)), Event::KeysDropped { keys: 1 }]);
+        (1..=rewrites).for_each(|second| bench.at_second(second).event(0, Event::AofRewritten { size: 1 }));
+        bench.append([4]);
+        bench.fails_with(Event::Crashed, "");
+        assert_eq!(causes(&bench), expected);
+    }
+}
+
+#[test]
+fn dv_68_an_unreadable_snapshot_is_explained_only_if_a_later_version_may_have_written_it() {
+    let (old, new) = (Version::Redis70, Version::Valkey81);
+    for (is_log, cause) in [(true, "X-23"), (false, "newer-snapshot")] {
+        // Each version in turn saves the file, but the last one fails to load it.
+        for (versions, expected) in [(&[new, old][..], cause), (&[old, new], "-"), (&[new, old, old], "-")] {
+            let mut bench = CheckBench::logging(EverySec);
+            bench.world.places[0].node.settings.appendonly = is_log;
+            for version in versions {
+                bench.advance(MS);
+                bench.event(
+                    0,
+                    if is_log { Event::AofRewritten { size: 1 } } else { Event::RdbSaved { size: 1 } },
+                );
+                bench.crash(0);
+                bench.advance(MS);
+                bench.world.places[0].node.version = *version;
+                bench.world.places[0].process = rcsim_observe::Process::Running;
+                let started = Event::Started { node: crate::testing::node(0), fresh: false };
+                bench.turn(Some(Place(0)), vec![started, Event::LoadingStarted { bytes: 1 }]);
+                if !std::ptr::eq(version, &versions[versions.len() - 1]) {
+                    bench.load("", 0);
+                }
+            }
+            bench.event(0, Event::DataDamaged { why: DamageCause::Snapshot });
+            assert_eq!(causes(&bench), expected, "{versions:?}");
+        }
+    }
+}
