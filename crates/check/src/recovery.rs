@@ -73,6 +73,8 @@ pub(crate) struct Missing {
     pub(crate) keeps_ttl: bool,
     /// How many writes are missing up to this one, apart from those whose keys were changed.
     pub(crate) rank: u64,
+    /// Whether no write of the process was found.
+    pub(crate) is_all_gone: bool,
     /// The bytes that this load cut from the end of the file.
     pub(crate) cut: u64,
 }
@@ -171,25 +173,23 @@ impl Recovery {
             rank += u64::from(write.changed_by.is_none());
             let mut report = |problem, how: String| {
                 let text = format!("{name} has loaded its {} without {write}, {how}.", file_name(is_log));
-                let (invoked_ns, told_ns, started_ns) = (write.invoked_ns, write.told_ns, life.started_ns);
-                let (changed_by, keeps_ttl) = (write.changed_by.cloned(), write.keeps_ttl());
-                let mut violation = Violation::new(&DESCRIPTION, vec![place], text)
-                    .of_key(write.key.as_bytes())
-                    .of_slot(write.slot)
-                    .with(Missing {
-                        problem,
-                        invoked_ns,
-                        told_ns,
-                        started_ns,
-                        changed_by,
-                        keeps_ttl,
-                        rank,
-                        cut,
-                    });
+                let missing = Missing {
+                    problem,
+                    invoked_ns: write.invoked_ns,
+                    told_ns: write.told_ns,
+                    started_ns: life.started_ns,
+                    changed_by: write.changed_by.cloned(),
+                    keeps_ttl: write.keeps_ttl(),
+                    rank,
+                    is_all_gone: comparison.newest.is_none(),
+                    cut,
+                };
+                let mut violation =
+                    Violation::new(&DESCRIPTION, vec![place], text).of_slot(write.slot).with(missing);
                 if let Problem::Overdue(Deadline { by_ns, is_timed: true, .. }) = problem {
-                    violation = violation.late(told_ns, by_ns);
+                    violation = violation.late(write.told_ns, by_ns);
                 }
-                findings.report(scene, violation);
+                findings.report(scene, violation.of_key(write.key.as_bytes()));
             };
             if write.is_torn {
                 report(Problem::PartOfTransaction, "but with another part of its transaction".to_owned());

@@ -13,6 +13,8 @@ use crate::violation::Violation;
 
 /// No write takes fewer bytes in an append-only file.
 const SHORTEST_COMMAND: u64 = 20;
+/// The bytes of a MULTI, and of the SELECT with which the next process begins.
+const OPEN_TRANSACTION: u64 = 38;
 /// The kernel writes a dirty page back after this time.
 const WRITE_BACK_NS: u64 = 30 * SECOND_NS;
 
@@ -51,7 +53,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "AO-15",
         &["S17"],
-        "the load before this one cut the file, and this one cut enough bytes to hold the missing writes, or found a file \
+        "the load before this one cut the file, and this one cut enough bytes to hold all writes since, or found a file \
          that ends early before the last one",
         swallowed,
     ),
@@ -153,7 +155,7 @@ fn swallowed(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let load = last_load(scene, place).filter(|it| matches!(it.event, Event::DataLoaded { cut: 1.., .. }))?;
     let is_swallowed = match violation.detail::<Missing>() {
         Some(missing) => {
-            matches!(missing.problem, Problem::Overdue(_)) && missing.rank * SHORTEST_COMMAND <= missing.cut
+            missing.is_all_gone && OPEN_TRANSACTION + missing.rank * SHORTEST_COMMAND <= missing.cut
         }
         None => ends_early(violation),
     };

@@ -115,7 +115,7 @@ pub const PROOFS: &[Proof] = &[
     at(&[Rule::IdsMustMatch], "library/empty-restart", 1, "L10"),
     at(&[Rule::AddressesAreFollowed], "library/restart-with-new-address", 1, EXPECTATION),
     at(&[Rule::ConfigIsSynced], "everysec", 1, "S2"),
-    at(&[Rule::CutAfterSync], "shards", 10, "S15"),
+    at(&[Rule::CutAfterSync], "shards", 1, "S15"),
     at(&[Rule::BlankLinesAreSkipped], "regressions/NC-03-a-blank-line-keeps-a-node-down", 1, "S15"),
     at(&[Rule::OldStreamEnds], "regressions/DW-09-a-replica-goes-on-in-a-stream-that-has-parted", 1, "S14"),
     at(&[Rule::StreamsAreToldApart], "operators", 2, "S14"),

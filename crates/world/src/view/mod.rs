@@ -19,7 +19,8 @@ use std::net::{IpAddr, SocketAddr};
 use rcsim_devices::{DiskFault, HostIx};
 use rcsim_engine::Nanos;
 use rcsim_observe::{
-    CrashReport, DiskTrouble, KeyState, NodeView, Operation, Place, Process, StoredData, StoredValue, WorldView,
+    CrashReport, DiskTrouble, KeyState, NodeView, Operation, Place, Process, StoredData, StoredValue,
+    WorldView,
 };
 use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx};
 

@@ -107,7 +107,7 @@ fn ao_6_a_clock_that_is_set_back_puts_the_next_fsync_off_by_as_much() {
 #[test]
 fn ao_15_an_earlier_cut_explains_only_what_this_load_has_cut() {
     for (first, second, value, expected) in
-        [(5, 99, "", "AO-15"), (5, 25, "", "AO-15 -"), (0, 99, "", "-"), (5, 99, "3 ", "- AO-15")]
+        [(5, 99, "", "AO-15"), (5, 60, "", "AO-15 -"), (0, 99, "", "-"), (5, 99, "3 ", "-")]
     {
         let mut bench = CheckBench::logging(Always);
         bench.crash(0);
