@@ -8,7 +8,8 @@ fn power_loss(workload: &str) -> String {
         r#"{{
             "name": "{workload} and a power loss",
             "cluster": {{ "replicas": 0, "settings": {{ "appendonly": "yes", "appendfsync": "always" }} }},
-            "clients": [{{ "name": "c1", "workload": "{workload}", "rate": "200/s", "reads": "1/5", "life": "1h" }}],
+            "clients": [{{ "name": "c1", "workload": "{workload}", "rate": "200/s", "reads": "1/5", "life": "1h",
+                "load": "5s", "concurrency": 30 }}],
             "timeline": [
                 {{ "at": "3s", "pause": "c1" }},
                 {{ "at": "3500ms", "command": {{ "node": "n1", "argv": ["SET", "b", "1"] }}, "reply": "OK" }},
