@@ -1,257 +1,183 @@
-//! Tests of S17.
+//! Tests of S17, and a bench that the tests of its detectors share.
 
 use std::sync::Arc;
 
-use rcsim_observe::reason::PromotionCause;
-use rcsim_observe::{OperationKind, OperationOutcome, Part, Process};
-use rcsim_protocol::Version;
+use rcsim_observe::reason::{ExitCause, PromotionCause};
+use rcsim_observe::{
+    FieldWrite, OperationKind as Kind, OperationOutcome as Outcome, Part, Process, StoredValue,
+};
+use rcsim_protocol::Offset;
+use rcsim_protocol::settings::AppendFsync::{self, Always, EverySec, No};
 
 use super::*;
-use crate::testing::{FakeWorld, SECOND, node, operation, promoted};
+use crate::testing::{CheckBench, SECOND, node, operation, promoted};
 
-/// Three masters and three replicas with append-only files. The first master has acknowledged some writes.
-struct RecoveryBench {
-    recovery: Recovery,
-    world: FakeWorld,
-    operations: Vec<Operation>,
-}
-
-impl RecoveryBench {
-    fn new(policy: AppendFsync) -> RecoveryBench {
-        let mut world = FakeWorld::new(3, 3);
-        world.everywhere(|node| {
-            node.settings.appendonly = true;
-            node.settings.appendfsync = policy;
-        });
-        let mut desk = RecoveryBench { recovery: Recovery::default(), world, operations: Vec::new() };
-        desk.recovery.start(&desk.world);
-        desk
+/// The helpers act on the first master, and on the key `k`.
+impl CheckBench {
+    pub(crate) fn logging(policy: AppendFsync) -> CheckBench {
+        let mut bench = CheckBench::new(3, 3);
+        bench.world.everywhere(|node| (node.settings.appendonly, node.settings.appendfsync) = (true, policy));
+        bench.restart(0);
+        bench
     }
 
-    fn event(&mut self, at_ns: u64, place: u32, event: Event) {
-        self.world.now_ns = at_ns;
-        let process = match event {
-            Event::Crashed => Process::Down,
-            Event::PoweredOff => Process::Off,
-            _ => Process::Running,
-        };
-        self.world.places[place as usize].process = process;
-        let record = Record { at_ns, place: Some(Place(place)), event };
-        self.recovery.observe(&record, &self.operations, &self.world);
+    pub(crate) fn at_second(&mut self, second: u64) -> &mut CheckBench {
+        self.advance(second * SECOND - self.world.now_ns);
+        self
     }
 
-    fn acknowledge(&mut self, at_ns: u64, kind: OperationKind, outcome: OperationOutcome) {
-        let plain = operation((at_ns, at_ns + 1), kind, outcome);
-        self.operations.push(Operation { key: "a".into(), answered_by: Some(Place(0)), ..plain });
+    pub(crate) fn answer(&mut self, kind: Kind, outcome: Outcome) {
+        self.advance(2);
+        let (now_ns, unanswered) = (self.world.now_ns, outcome == Outcome::Unknown);
+        let plain = operation((now_ns - 1, now_ns), kind, outcome);
+        let answered = Operation { answered_by: Some(Place(0)), unanswered, ..plain };
+        self.checks.observe_operations(&[answered], &self.world);
     }
 
-    fn append(&mut self, at_ns: u64, value: u64) {
-        self.acknowledge(at_ns, OperationKind::Append(value), OperationOutcome::Counted(1));
+    /// Appends each number at that second.
+    pub(crate) fn append(&mut self, seconds: impl IntoIterator<Item = u64>) {
+        seconds.into_iter().for_each(|second| self.at_second(second).answer(Kind::Append(second), ONE));
     }
 
-    fn holds(&mut self, key: &str, value: &str) {
-        self.world.values.insert((Place(0), key.as_bytes().to_vec()), value.as_bytes().to_vec());
+    /// Starts the node with a value in `k`: a list if it has a space.
+    pub(crate) fn load(&mut self, value: &str, cut: u64) {
+        self.advance(1);
+        self.world.values.insert((Place(0), b"k".to_vec()), value.into());
+        self.world.places[0].process = Process::Running;
+        let is_log = self.world.places[0].node.settings.appendonly;
+        let from = if is_log { DataSource::Log } else { DataSource::Snapshot };
+        let started = Event::Started { node: node(0), fresh: false };
+        self.turn(Some(Place(0)), vec![started, Event::DataLoaded { from, keys: 1, cut }]);
     }
 
-    /// The first node dies and loads what it holds. Returns the texts of the findings.
-    fn dies(&mut self, ended: Event) -> Vec<String> {
-        self.event(10 * SECOND, 0, ended);
-        self.event(11 * SECOND, 0, Event::DataLoaded { from: DataSource::Log, keys: 1, cut: 0 });
-        self.recovery.findings().into_iter().map(|finding| finding.text).collect()
+    /// Ends the process at 10 s without an interrupted fsync, and returns whether S17 fails with this value.
+    pub(crate) fn fails_with(&mut self, end: Event, value: &str) -> bool {
+        self.world.places[0].is_syncing = false;
+        self.at_second(10).event(0, end);
+        self.load(value, 0);
+        self.known("S17").contains(&None)
     }
 }
+
+const ONE: Outcome = Outcome::Counted(1);
+const SHUTDOWN: Event = Event::Exited { why: ExitCause::Shutdown };
 
 #[test]
 fn ao_10_how_much_may_be_missing_depends_on_the_policy_and_the_death() {
-    for (policy, ended, missing_from_s, expected) in [
-        (AppendFsync::Always, Event::PoweredOff, 11, 0),
-        (AppendFsync::Always, Event::PoweredOff, 9, 1),
-        (AppendFsync::Always, Event::Crashed, 9, 1),
-        (AppendFsync::EverySec, Event::PoweredOff, 8, 0),
-        (AppendFsync::EverySec, Event::PoweredOff, 7, 1),
-        (AppendFsync::No, Event::PoweredOff, 1, 0),
-        (AppendFsync::No, Event::Crashed, 9, 1),
+    for (policy, end, value, fails) in [
+        (Always, Event::PoweredOff, "1 7 9", false),
+        (Always, Event::PoweredOff, "1 7", true),
+        (EverySec, Event::PoweredOff, "1 7", false),
+        (EverySec, Event::PoweredOff, "1 ", true),
+        (EverySec, SHUTDOWN, "1 7", true),
+        (No, Event::PoweredOff, "", false),
+        (No, Event::PoweredOff, "1 9", true),
+        (No, Event::Crashed, "1 7", true),
     ] {
-        let mut desk = RecoveryBench::new(policy);
-        (1..10).for_each(|second| desk.append(second * SECOND, second));
-        let there: Vec<String> = (1..missing_from_s).map(|value| value.to_string()).collect();
-        desk.holds("a", &there.join(" "));
-        let found = desk.dies(ended.clone());
-        assert_eq!(found.len(), expected, "{policy:?} {ended:?} {missing_from_s}: {found:?}");
+        let mut bench = CheckBench::logging(policy);
+        bench.append([1, 7, 9]);
+        assert_eq!(bench.fails_with(end.clone(), value), fails, "{policy:?} {end:?} {value}");
     }
 }
 
 #[test]
-fn a_process_that_is_stopped_syncs_nothing() {
-    for (resumed_s, expected) in [(None, 0), (Some(7), 0), (Some(6), 1)] {
-        let mut desk = RecoveryBench::new(AppendFsync::EverySec);
-        desk.append(4 * SECOND, 4);
-        desk.event(5 * SECOND, 0, Event::Paused);
-        if let Some(resumed_s) = resumed_s {
-            desk.event(resumed_s * SECOND, 0, Event::Resumed);
-        }
-        desk.event(8 * SECOND, 0, Event::PoweredOff);
-        desk.event(11 * SECOND, 0, Event::DataLoaded { from: DataSource::Log, keys: 1, cut: 0 });
-        assert_eq!(desk.recovery.findings().len(), expected, "{resumed_s:?}");
+fn ao_5_every_kind_of_write_must_be_there_unless_the_clients_undid_it() {
+    let (session, lock) =
+        (|for_ms| Kind::SetFor { value: 2, for_ms }, Kind::Lock { token: 2, for_ms: 99_000 });
+    let (append, lost) = (|value| (Kind::Append(value), ONE), Outcome::Unknown);
+    for (writes, value, fails) in [
+        (vec![(Kind::Set(2), ONE)], "1", true),
+        (vec![(Kind::Set(2), ONE), (Kind::Set(1), lost.clone())], "1", false),
+        (vec![(session(99_000), ONE)], "", true),
+        (vec![(session(10), ONE)], "", false),
+        (vec![(session(10), ONE)], "1", true),
+        (vec![(Kind::Increment, ONE), (Kind::Expire { for_ms: 99_000 }, ONE)], "", true),
+        (vec![(Kind::Increment, ONE), (Kind::Expire { for_ms: 10 }, ONE)], "", false),
+        (vec![(lock.clone(), ONE)], "", true),
+        (vec![(lock.clone(), ONE), (Kind::Unlock(2), lost.clone())], "", false),
+        (vec![(lock, ONE), (Kind::Unlock(2), ONE)], "2", true),
+        (vec![append(1), append(2), (Kind::Pop, Outcome::Read(Some(1)))], "2 ", false),
+        (vec![append(1), append(2), (Kind::Pop, Outcome::Read(Some(1)))], "1 2", true),
+        (vec![append(1), append(2), (Kind::Pop, lost.clone())], "2 ", false),
+        (vec![append(1), append(2), (Kind::Pop, lost)], "1 ", true),
+    ] {
+        let mut bench = CheckBench::logging(Always);
+        writes.iter().cloned().for_each(|(kind, outcome)| bench.answer(kind, outcome));
+        assert_eq!(bench.fails_with(Event::Crashed, value), fails, "{writes:?} {value}");
     }
-}
-
-#[test]
-fn ao_1_nothing_is_promised_of_a_disk_in_trouble_and_nothing_at_all_of_one_that_lied() {
-    for (lied, values, expected) in [(false, "1", 0), (false, "1 9", 1), (true, "1 9", 0)] {
-        let mut desk = RecoveryBench::new(AppendFsync::EverySec);
-        desk.world.places[0].disk_troubled_until_ns = SECOND;
-        desk.world.places[0].disk_lied_until_ns = u64::from(lied) * SECOND;
-        (1..10).for_each(|second| desk.append(second * SECOND, second));
-        desk.holds("a", values);
-        assert_eq!(desk.dies(Event::PoweredOff).len(), expected);
-    }
-}
-
-#[test]
-fn ao_15_what_is_missing_comes_last_except_behind_a_log_that_was_torn() {
-    for (cut, is_syncing, expected) in
-        [(0, false, None), (5, false, Some(known::SWALLOWED_LOG)), (0, true, Some(known::TORN_BEHIND))]
-    {
-        let mut desk = RecoveryBench::new(AppendFsync::No);
-        desk.world.places[0].is_syncing = is_syncing;
-        desk.event(SECOND, 0, Event::PoweredOff);
-        desk.event(2 * SECOND, 0, Event::DataLoaded { from: DataSource::Log, keys: 0, cut });
-        (3..10).for_each(|second| desk.append(second * SECOND, second));
-        desk.holds("a", "3 5 6");
-        let found = desk.dies(Event::PoweredOff);
-        assert!(
-            found.len() == 1
-                && found[0].contains("without RPUSH a = 4, but with the later write RPUSH a = 6"),
-            "{found:?}"
+    for (field, fails) in [("a", false), ("b", true)] {
+        let mut bench = CheckBench::logging(Always);
+        bench.answer(
+            Kind::SetField(Arc::new(FieldWrite { field: "a".into(), value: 1, for_ms: 99_000 })),
+            ONE,
         );
-        assert_eq!(desk.recovery.findings()[0].known_as, expected);
+        let hash = StoredValue::Hash(vec![(field.into(), "1".into())]);
+        bench.world.collections.insert((Place(0), b"k".to_vec()), hash);
+        assert_eq!(bench.fails_with(Event::Crashed, ""), fails);
     }
 }
 
 #[test]
-fn ao_4_a_transaction_is_there_as_a_whole_or_not_at_all() {
-    for (there, expected) in [("0", 0), ("1", 1)] {
-        let mut desk = RecoveryBench::new(AppendFsync::No);
-        let part = |key: &str| Part { key: key.into(), kind: OperationKind::Set(1) };
-        let parts: Arc<[Part]> = Arc::new([part("a"), part("b")]);
-        let outcomes =
-            OperationOutcome::Parts(Arc::new([OperationOutcome::Written, OperationOutcome::Written]));
-        desk.acknowledge(SECOND, OperationKind::Transaction(parts), outcomes);
-        desk.holds("a", there);
-        assert_eq!(desk.dies(Event::PoweredOff).len(), expected);
-    }
-}
-
-#[test]
-fn expired_keys_and_late_writes_prove_nothing() {
-    let mut desk = RecoveryBench::new(AppendFsync::Always);
-    desk.acknowledge(SECOND, OperationKind::Set(5), OperationOutcome::Written);
-    desk.holds("a", "4");
-    let mut late = desk.operations[0].clone();
-    (late.kind, late.outcome, late.unanswered) = (OperationKind::Set(4), OperationOutcome::Unknown, true);
-    desk.operations.push(late);
-    assert_eq!(desk.dies(Event::Crashed), [""; 0]);
-    let mut desk = RecoveryBench::new(AppendFsync::Always);
-    desk.acknowledge(SECOND, OperationKind::Set(5), OperationOutcome::Written);
-    desk.acknowledge(2 * SECOND, OperationKind::Expire { for_ms: 10 }, OperationOutcome::Written);
-    assert_eq!(desk.dies(Event::Crashed), [""; 0]);
-}
-
-#[test]
-fn ao_14_a_copied_data_set_is_in_the_log_when_it_was_rewritten() {
-    for (rewritten, expected) in [(false, 0), (true, 1)] {
-        let mut desk = RecoveryBench::new(AppendFsync::Always);
-        let offset = rcsim_protocol::Offset(1);
-        desk.event(SECOND, 0, Event::ReplicationUp { master: node(1), full: true, offset });
-        desk.event(2 * SECOND, 0, promoted(PromotionCause::Election, 1, 9));
-        if rewritten {
-            desk.event(3 * SECOND, 0, Event::AofRewritten { size: 1 });
+fn ao_4_a_transaction_is_whole_even_without_a_reply() {
+    for outcome in [Outcome::Parts(Arc::new([ONE, ONE])), Outcome::Unknown] {
+        for (value, fails) in [("", false), ("1", true)] {
+            let mut bench = CheckBench::logging(No);
+            let parts = ["k", "other"].map(|key| Part { key: key.into(), kind: Kind::Set(1) });
+            bench.answer(Kind::Transaction(Arc::new(parts)), outcome.clone());
+            assert_eq!(bench.fails_with(Event::PoweredOff, value), fails);
         }
-        desk.append(4 * SECOND, 1);
-        assert_eq!(desk.dies(Event::Crashed).len(), expected);
     }
 }
 
 #[test]
-fn a_missing_log_is_reported_at_the_start_but_not_after_the_disk_was_emptied() {
-    for (emptied, expected) in [(0, 1), (1, 0)] {
-        let mut desk = RecoveryBench::new(AppendFsync::Always);
-        desk.append(SECOND, 1);
-        desk.event(10 * SECOND, 0, Event::Crashed);
-        desk.world.places[0].emptied = emptied;
-        desk.event(11 * SECOND, 0, Event::Started { node: node(0), fresh: false });
-        assert_eq!(desk.recovery.findings().len(), expected);
+fn ao_6_a_paused_process_syncs_nothing() {
+    for (resumed, fails) in [(9, false), (8, true)] {
+        let mut bench = CheckBench::logging(EverySec);
+        bench.append([4]);
+        bench.at_second(5).event(0, Event::Paused);
+        bench.at_second(resumed).event(0, Event::Resumed);
+        assert_eq!(bench.fails_with(Event::PoweredOff, ""), fails);
     }
 }
 
 #[test]
-fn ao_13_the_files_of_a_log_are_whole() {
-    for (why, lied, expected) in [
-        (DamageCause::MissingFile, 0, 1),
-        (DamageCause::BadManifest, 0, 1),
-        (DamageCause::MissingFile, 1, 0),
-        (DamageCause::EndsEarly, 0, 0),
-    ] {
-        let mut desk = RecoveryBench::new(AppendFsync::EverySec);
-        desk.world.places[0].disk_lied_until_ns = lied;
-        desk.event(10 * SECOND, 0, Event::PoweredOff);
-        desk.event(11 * SECOND, 0, Event::DataDamaged { why });
-        assert_eq!(desk.recovery.findings().len(), expected, "{why:?}");
+fn ao_9_a_weaker_policy_frees_the_disk_only_of_later_writes() {
+    for (value, fails) in [("1 ", false), ("", true)] {
+        let mut bench = CheckBench::logging(Always);
+        bench.append([1]);
+        bench.at_second(2).world_event(Event::FaultStarted { fault: 0 });
+        bench.world.places[0].node.settings.appendfsync = No;
+        bench.append([3]);
+        bench.world_event(Event::FaultEnded { fault: 0 });
+        assert_eq!(bench.fails_with(Event::PoweredOff, value), fails);
     }
 }
 
 #[test]
-fn ao_6_a_clock_that_is_set_back_puts_the_next_fsync_off() {
-    for (by_ms, expected) in [(-9_000, Some(known::CLOCK_JUMP)), (9_000, None)] {
-        let mut desk = RecoveryBench::new(AppendFsync::EverySec);
-        (1..10).for_each(|second| desk.append(second * SECOND, second));
-        desk.event(SECOND, 0, Event::ClockJumped { by_ms });
-        desk.holds("a", "1 2");
-        assert_eq!(desk.dies(Event::PoweredOff).len(), 1);
-        assert_eq!(desk.recovery.findings()[0].known_as, expected, "{by_ms}");
+fn ao_14_nothing_is_promised_before_the_rewrite_after_a_full_sync_or_of_a_new_disk() {
+    for (is_rewritten, emptied, fails) in [(false, 0, false), (true, 0, true), (true, 1, false)] {
+        let mut bench = CheckBench::logging(Always);
+        bench.event(0, Event::ReplicationUp { master: node(1), full: true, offset: Offset(1) });
+        bench.event(0, promoted(PromotionCause::Election, 1, 9));
+        is_rewritten.then(|| bench.event(0, Event::AofRewritten { size: 1 }));
+        bench.append([4]);
+        bench.world.places[0].emptied = emptied;
+        assert_eq!(bench.fails_with(Event::Crashed, ""), fails);
     }
 }
 
 #[test]
-fn ao_15_a_file_that_is_torn_behind_the_next_one_is_a_weakness_only_if_power_was_lost_during_an_fsync() {
-    for (ended, is_syncing, expected) in [
-        (Event::PoweredOff, true, Some(known::TORN_BEHIND)),
-        (Event::PoweredOff, false, None),
-        (Event::Crashed, true, None),
-    ] {
-        let mut desk = RecoveryBench::new(AppendFsync::EverySec);
-        desk.world.places[0].is_syncing = is_syncing;
-        desk.event(10 * SECOND, 0, ended);
-        desk.event(11 * SECOND, 0, Event::DataDamaged { why: DamageCause::EndsEarlyBeforeOthers });
-        assert_eq!(desk.recovery.findings()[0].known_as, expected);
-    }
-}
-
-#[test]
-fn dv_68_an_unreadable_base_is_a_weakness_only_if_another_version_may_have_written_it() {
-    let (old, new) = (Version::Redis70, Version::Valkey81);
-    // Each version in turn rewrites the file, but the last one fails to load it.
-    for (versions, expected) in
-        [(&[new, old][..], Some(known::FOREIGN_BASE)), (&[old, new], None), (&[new, old, old], None)]
+fn rb_2_a_snapshot_has_the_writes_from_before_its_start() {
+    let saved = Event::RdbSaved { size: 1 };
+    for (is_final, value, fails) in
+        [(false, "1 ", false), (false, "", true), (true, "1 ", true), (true, "1 3", false)]
     {
-        let mut desk = RecoveryBench::new(AppendFsync::EverySec);
-        for version in versions {
-            desk.event(SECOND, 0, Event::AofRewritten { size: 1 });
-            desk.event(SECOND, 0, Event::Crashed);
-            desk.world.places[0].node.version = *version;
-            desk.event(SECOND, 0, Event::Started { node: node(0), fresh: false });
-        }
-        desk.event(SECOND, 0, Event::DataDamaged { why: DamageCause::Snapshot });
-        assert_eq!(desk.recovery.findings()[0].known_as, expected, "{versions:?}");
+        let mut bench = CheckBench::new(3, 3);
+        bench.append([1]);
+        bench.at_second(2).event(0, saved.clone());
+        bench.append([3]);
+        let events = [saved.clone()].into_iter().chain(is_final.then_some(SHUTDOWN));
+        bench.at_second(4).turn(Some(Place(0)), events.collect());
+        assert_eq!(bench.fails_with(Event::PoweredOff, value), fails, "{is_final} {value}");
     }
-}
-
-#[test]
-fn ao_5_with_always_no_write_may_be_missing_even_if_the_disk_was_slow() {
-    let mut desk = RecoveryBench::new(AppendFsync::Always);
-    (1..4).for_each(|second| desk.append(second * SECOND, second));
-    desk.world.places[0].disk_troubled_until_ns = 10 * SECOND;
-    desk.holds("a", "1 2");
-    assert_eq!(desk.dies(Event::PoweredOff).len(), 1);
 }
