@@ -14,6 +14,8 @@ pub(crate) mod refused_keys;
 pub(crate) mod servers;
 pub(crate) mod setups;
 pub(crate) mod slot_bitmap;
+pub(crate) mod slot_history;
+pub(crate) mod slot_maps;
 pub(crate) mod slots;
 pub(crate) mod tears;
 pub(crate) mod time_limits;

@@ -37,6 +37,10 @@ pub(crate) struct Claims {
     by_place: Vec<Option<Claim>>,
     /// Pairs of places that claim the same slot, the smaller place first.
     overlaps: BTreeSet<(Place, Place)>,
+    /// The last claims of the node IDs that another ID has replaced at their place.
+    former: Vec<Claim>,
+    /// The slots that a master has ever claimed.
+    pub(crate) ever_claimed: SlotSet,
 }
 
 impl Claims {
@@ -77,6 +81,10 @@ impl Claims {
             since_ns: world.now_ns(),
         };
         let before = self.by_place[place.index()].as_ref();
+        self.former.extend(before.filter(|before| before.node != claim.node).cloned());
+        if is_master && !claim.added.is_empty() {
+            self.ever_claimed = self.ever_claimed.union(&claim.added);
+        }
         if let Some(same) =
             before.filter(|before| before.slots == claim.slots && before.is_master == is_master)
         {
@@ -100,6 +108,11 @@ impl Claims {
     /// The present or last claim of the node at a place.
     pub(crate) fn of(&self, place: Place) -> Option<&Claim> {
         self.by_place.get(place.index())?.as_ref()
+    }
+
+    /// The present or last claim of a node ID.
+    pub(crate) fn of_node(&self, node: NodeIx) -> Option<&Claim> {
+        self.by_place.iter().flatten().chain(self.former.iter().rev()).find(|claim| claim.node == node)
     }
 
     /// All nodes that claim to be masters with slots, dead or alive.

@@ -1,0 +1,70 @@
+//! Why a slot is half open (L11).
+
+use rcsim_observe::reason::{CloseCause, SlotMark};
+use rcsim_observe::{Event, Record};
+use rcsim_protocol::Change;
+
+use crate::facts::own_role::is_master;
+use crate::facts::slot_history::replacements;
+use crate::liveness::orphan_slots::{FoundKeys, LostMark};
+use crate::scene::Scene;
+use crate::violation::Violation;
+use crate::weaknesses::Mark;
+
+pub(super) fn found_keys(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
+    Some(Mark::of(&violation.detail::<FoundKeys>()?.0).for_slot(violation.slot?))
+}
+
+pub(super) fn unsynced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let lost: &LostMark = violation.detail()?;
+    scene.find_running(lost.node)?;
+    let end = later(lost, scene)
+        .find(|it| matches!(it.event, Event::PoweredOff | Event::ConfigSaved { fsync: true }))?;
+    (end.event == Event::PoweredOff).then(|| Mark::of(end).for_slot(lost.history.slot))
+}
+
+pub(super) fn failed_over(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let lost: &LostMark = violation.detail()?;
+    let promotion = replacements(lost.node, scene).next();
+    let cause = match scene.find_running(lost.node) {
+        Some((_, node)) if is_master(node) => demotion(lost)?,
+        _ => demotion(lost).or(promotion.map(|(_, record)| record))?,
+    };
+    // A master of Valkey shares its marks, but only with replicas of Valkey (DV-23).
+    let mut shard = promotion.map(|(heir, _)| heir).into_iter().chain([lost.place]);
+    let keeps_to_itself = |place: &_| {
+        scene
+            .facts
+            .servers
+            .version_at(*place, lost.set_ns)
+            .is_some_and(|it| !it.has(Change::SetslotReplicatesFirst))
+    };
+    Some(Mark::of(cause).for_slot(lost.history.slot).at_fault(shard.find(keeps_to_itself)?, lost.set_ns))
+}
+
+pub(super) fn both_marks(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let lost: &LostMark = violation.detail()?;
+    let (slot, (_, node)) = (lost.history.slot, scene.find_running(lost.node)?);
+    let has_both = lost.mark == SlotMark::Importing && node.migrating().iter().any(|(open, _)| *open == slot);
+    let start = later(lost, scene).find(|it| matches!(it.event, Event::Started { .. }))?;
+    has_both.then(|| Mark::of(start).for_slot(slot))
+}
+
+pub(super) fn dissolved_shard(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let lost: &LostMark = violation.detail()?;
+    let (cause, (_, node)) = demotion(lost).zip(scene.find_running(lost.node))?;
+    (!is_master(node) && replacements(lost.node, scene).next().is_none())
+        .then(|| Mark::of(cause).for_slot(lost.history.slot))
+}
+
+/// The record of the mark's loss, if the node lost it by becoming a replica (SO-6).
+fn demotion(lost: &LostMark) -> Option<&Record> {
+    let mut steps = lost.history.steps_at(lost.place).take_while(|it| it.at_ns >= lost.set_ns);
+    steps.find(|it| matches!(it.event, Event::SlotClosed { mark, cause: CloseCause::Demoted, .. } if mark == lost.mark))
+}
+
+/// The node's records since it got the mark, oldest first.
+fn later<'a>(lost: &LostMark, scene: Scene<'a>) -> impl Iterator<Item = &'a Record> + use<'a> {
+    let place = Some(lost.place);
+    scene.facts.journal.since(lost.set_ns).rev().filter(move |record| record.place == place)
+}

@@ -1,0 +1,260 @@
+//! Why a master has keys of a slot that belongs to another one (S12).
+//!
+//! Only a master deletes the keys of a slot that it loses (SO-11). So the detectors follow the keys back through the
+//! promotions at which they were already out of place, and ask what happened to the slot before each of them.
+
+use std::ops::Range;
+
+use rcsim_observe::reason::{BindCause, CloseCause, ReconfigureCause, SlotMark};
+use rcsim_observe::{Event, Place, Record};
+use rcsim_protocol::Change;
+
+use super::lost_claims::is_by_flag;
+use crate::facts::slot_history::Move;
+use crate::safety::key_placement::{Handover, StrayKeys};
+use crate::scene::Scene;
+use crate::violation::Violation;
+use crate::weaknesses::Mark;
+
+pub(super) const FROM_ANOTHER_SHARD: &str = "a replica moved to another shard, and was promoted with these keys before it \
+    had synchronised there; the shard has not owned the slot since";
+
+/// The data set of a node between two full synchronisations.
+#[derive(Clone)]
+struct DataSet {
+    place: Place,
+    life_ns: Range<u64>,
+}
+
+/// A promotion at which a replica had the keys without the slot.
+struct Inheritance<'a> {
+    keys: &'a StrayKeys,
+    scene: Scene<'a>,
+    promotion: &'a Record,
+    handover: &'a Handover,
+    heir: DataSet,
+    /// The data of the master that it last synchronised with.
+    master: DataSet,
+}
+
+impl DataSet {
+    fn at(place: Place, at_ns: u64, scene: Scene<'_>) -> DataSet {
+        let mut life_ns = 0..u64::MAX;
+        for sync in scene
+            .facts
+            .journal
+            .at(place)
+            .filter(|it| matches!(it.event, Event::ReplicationUp { full: true, .. }))
+        {
+            if sync.at_ns <= at_ns {
+                life_ns.start = sync.at_ns;
+                break;
+            }
+            life_ns.end = sync.at_ns;
+        }
+        DataSet { place, life_ns }
+    }
+
+    fn has(&self, record: &Record) -> bool {
+        record.place == Some(self.place) && self.life_ns.contains(&record.at_ns)
+    }
+
+    /// The last move by which its node began or stopped claiming the slot.
+    fn own_move<'a>(&self, keys: &'a StrayKeys) -> Option<&'a Move> {
+        keys.history.moves.iter().find(|it| it.taker.or(it.loser).is_some() && self.has(&it.record))
+    }
+
+    /// The last step of a migration, unless its node has taken the slot after it.
+    fn last_step<'a>(&self, keys: &'a StrayKeys) -> Option<&'a Record> {
+        let gain = keys.history.moves.iter().find(|it| it.taker.is_some() && self.has(&it.record));
+        keys.history
+            .steps
+            .iter()
+            .find(|it| self.has(it))
+            .filter(|step| gain.is_none_or(|it| it.at_ns <= step.at_ns))
+    }
+}
+
+impl<'a> Inheritance<'a> {
+    /// The promotion by which a node came to serve this data set before a time, if it has not owned the slot since.
+    fn of(heir: DataSet, before_ns: u64, keys: &'a StrayKeys, scene: Scene<'a>) -> Option<Inheritance<'a>> {
+        let mut records = scene.facts.journal.at(heir.place).skip_while(|it| it.at_ns > before_ns);
+        let promotion =
+            records.find(|it| matches!(it.event, Event::Promoted { .. })).filter(|it| heir.has(it))?;
+        let handover = handover_at(keys, promotion).filter(|it| it.inherited.contains(keys.history.slot))?;
+        if heir.own_move(keys).is_some_and(|it| it.at_ns > promotion.at_ns) {
+            return None;
+        }
+        // A replica that has never synchronised in this run began with the data of its first master.
+        let (master, copied_ns) = records
+            .fold(None, |found, record| match (found, &record.event) {
+                (None | Some((_, 0)), Event::ReplicationUp { master, .. }) => Some((*master, record.at_ns)),
+                (None | Some((_, 0)), Event::Promoted { old_master: Some(master), .. }) => Some((*master, 0)),
+                _ => found,
+            })
+            .or(match promotion.event {
+                Event::Promoted { old_master, .. } => old_master.map(|master| (master, 0)),
+                _ => None,
+            })?;
+        let master = DataSet::at(scene.world.place_of(master)?, copied_ns, scene);
+        Some(Inheritance { keys, scene, promotion, handover, heir, master })
+    }
+
+    /// The heir's records before its promotion, newest first.
+    fn before(&self) -> impl Iterator<Item = &'a Record> + use<'a> {
+        let at_ns = self.promotion.at_ns;
+        self.scene.facts.journal.at(self.heir.place).skip_while(move |it| it.at_ns > at_ns)
+    }
+
+    /// The move by which the heir's view took the slot from its shard.
+    fn last_move(&self) -> Option<&'a Move> {
+        self.keys.history.moves_at(self.heir.place).find(|it| it.at_ns <= self.promotion.at_ns)
+    }
+
+    /// Whether the heir had not received the stream up to the point at which its master gave up the slot.
+    fn was_behind(&self) -> bool {
+        let Some(loss) = self.master.own_move(self.keys).filter(|it| it.loser.is_some()) else { return true };
+        let link = self
+            .before()
+            .find(|it| matches!(it.event, Event::ReplicationUp { .. } | Event::Reconfigured { .. }));
+        // Offsets can only be compared within one stream.
+        link.is_some_and(|it| matches!(it.event, Event::Reconfigured { .. }))
+            || loss.at_ns >= self.promotion.at_ns
+            || handover_at(self.keys, &loss.record)
+                .is_some_and(|gave_up| self.handover.offset < gave_up.offset)
+    }
+}
+
+fn handover_at<'a>(keys: &'a StrayKeys, record: &Record) -> Option<&'a Handover> {
+    keys.handovers.iter().rfind(|it| (Some(it.place), it.at_ns) == (record.place, record.at_ns))
+}
+
+/// Asks each inheritance of the keys, newest first.
+fn trace(
+    violation: &Violation,
+    scene: Scene<'_>,
+    find: fn(&Inheritance<'_>) -> Option<Mark>,
+) -> Option<Mark> {
+    let keys: &StrayKeys = violation.detail()?;
+    let last = Inheritance::of(DataSet::at(keys.holder, scene.now_ns, scene), scene.now_ns, keys, scene);
+    let earlier = |it: &Inheritance<'_>| {
+        Inheritance::of(it.master.clone(), it.promotion.at_ns.checked_sub(1)?, keys, scene)
+    };
+    let mark = std::iter::successors(last, earlier).find_map(|it| find(&it))?;
+    Some(mark.for_slots(keys.history.slots.clone()))
+}
+
+pub(super) fn from_another_shard(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    trace(violation, scene, |it| {
+        let moved = it.before().find(|record| match record.event {
+            Event::Reconfigured { cause, .. } => cause != ReconfigureCause::SlotsTaken,
+            Event::Promoted { .. } => record.at_ns < it.promotion.at_ns,
+            Event::ReplicationUp { .. } => true,
+            _ => false,
+        })?;
+        matches!(moved.event, Event::Reconfigured { .. }).then(|| Mark::of(moved))
+    })
+}
+
+pub(super) fn abandoned_import(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    fn abandoned(data: &DataSet, keys: &StrayKeys) -> Option<Mark> {
+        let step = data.last_step(keys)?;
+        // A slot that went elsewhere was given to another node while its keys were still arriving (DV-12).
+        matches!(
+            step.event,
+            Event::SlotClosed {
+                mark: SlotMark::Importing,
+                cause: CloseCause::Stable | CloseCause::Elsewhere,
+                ..
+            }
+        )
+        .then(|| Mark::of(step).for_slots(keys.history.slots.clone()))
+    }
+    let keys: &StrayKeys = violation.detail()?;
+    abandoned(&DataSet::at(keys.holder, scene.now_ns, scene), keys)
+        .or_else(|| trace(violation, scene, |it| abandoned(&it.master, it.keys)))
+}
+
+pub(super) fn lost_import(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    trace(violation, scene, |it| {
+        let is_import = |step: &&Record| {
+            matches!(
+                step.event,
+                Event::SlotOpened { mark: SlotMark::Importing, .. }
+                    | Event::SlotClosed { mark: SlotMark::Importing, .. }
+            )
+        };
+        let step =
+            [&it.master, &it.heir].into_iter().find_map(|data| data.last_step(it.keys).filter(is_import))?;
+        // If the heir has heard that its master completed the import, it has lost the slot for another reason.
+        let was_known = it.last_move().is_some_and(|last| {
+            last.at_ns >= step.at_ns && last.from.and_then(|from| it.scene.world.place_of(from)) == step.place
+        });
+        // A master of Valkey shares its marks, but only with replicas of Valkey (DV-23).
+        let is_old = |place: &Place| {
+            it.scene
+                .facts
+                .servers
+                .version_at(*place, step.at_ns)
+                .is_some_and(|it| !it.has(Change::SetslotReplicatesFirst))
+        };
+        let at_fault = [it.master.place, it.heir.place].into_iter().find(is_old)?;
+        (!was_known).then(|| Mark::of(it.promotion).at_fault(at_fault, step.at_ns))
+    })
+}
+
+pub(super) fn missed_deletions(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    trace(violation, scene, |it| {
+        let (Event::SlotOpened { mark, .. }
+        | Event::SlotClosed { mark, .. }
+        | Event::SlotMigration { mark, .. }
+        | Event::SlotMigrationFailed { mark, .. }) = it.master.last_step(it.keys)?.event
+        else {
+            return None;
+        };
+        (mark == SlotMark::Migrating && it.was_behind()).then(|| Mark::of(it.promotion))
+    })
+}
+
+pub(super) fn released(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    trace(violation, scene, |it| {
+        let last =
+            it.last_move().filter(|last| last.cause == BindCause::OwnerDemoted && last.to.is_none())?;
+        Some(Mark::of(&last.record))
+    })
+}
+
+pub(super) fn stolen(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    trace(violation, scene, |it| Some(Mark::of(&it.last_move().filter(|last| is_by_flag(last))?.record)))
+}
+
+pub(super) fn dropped(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    trace(violation, scene, |it| {
+        let loss = it.master.own_move(it.keys).filter(|loss| loss.loser.is_some() && loss.is_by_packet())?;
+        let version = it.scene.facts.servers.version_at(loss.place, loss.at_ns)?;
+        let mut turn = it.scene.facts.journal.at(loss.place).filter(|record| record.at_ns == loss.at_ns);
+        let deletion = turn.find(|record| matches!(record.event, Event::KeysDropped { .. }))?;
+        (!version.has(Change::LostKeysArePropagated)).then(|| Mark::of(deletion))
+    })
+}
+
+pub(super) fn reassigned(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    trace(violation, scene, |it| {
+        let taker = it.last_move()?.to?;
+        let mut gains = it.keys.history.own_moves(taker).filter(|gain| gain.taker.is_some());
+        let gain = gains.find(|gain| gain.at_ns <= it.promotion.at_ns)?;
+        (gain.cause == BindCause::Command && it.was_behind()).then(|| Mark::of(&gain.record))
+    })
+}
+
+/// Redis deletes the keys of a failed import only after a client pause (DV-60).
+pub(super) fn paused_cleanup(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let keys: &StrayKeys = violation.detail()?;
+    let (node, failure) =
+        scene.running(keys.holder).zip(keys.history.atomic_step(keys.holder, SlotMark::Importing, scene))?;
+    let own = node.peer(node.me())?.slots.iter().next()?;
+    (matches!(failure.event, Event::SlotMigrationFailed { .. })
+        && node.state_ok()
+        && !node.accepts_write(own))
+    .then(|| Mark::of(failure).for_slots(keys.history.slots.clone()))
+}
