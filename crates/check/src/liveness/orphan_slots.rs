@@ -105,18 +105,17 @@ fn report_held_by_the_dead(scene: Scene<'_>, findings: &mut dyn Findings) {
     }
 }
 
-/// Whether a promoted node took over any slots (DV-20), still runs, and has not been reset or lost its ID since.
+/// Whether a promoted node took over any slots (DV-20), still runs, and has not been reset, lost its ID or yielded to
+/// its old master since.
 fn is_running_heir(promotion: &Record, scene: Scene<'_>) -> bool {
-    let is_reset = |it: &Record| {
-        it.place == promotion.place
-            && matches!(
-                it.event,
-                Event::NodeRemoved { why: Departure::Reset, .. } | Event::Started { fresh: true, .. }
-            )
+    let Event::Promoted { slots: 1.., old_master, .. } = promotion.event else { return false };
+    let undoes_it = |record: &Record| match record.event {
+        Event::NodeRemoved { why: Departure::Reset, .. } | Event::Started { fresh: true, .. } => true,
+        Event::Reconfigured { master, was_master: true, .. } => Some(master) == old_master,
+        _ => false,
     };
-    matches!(promotion.event, Event::Promoted { slots: 1.., .. })
-        && promotion.place.is_some_and(|place| scene.running(place).is_some())
-        && !scene.facts.journal.since(promotion.at_ns).any(is_reset)
+    promotion.place.is_some_and(|place| scene.running(place).is_some())
+        && !scene.facts.journal.since(promotion.at_ns).filter(|it| it.place == promotion.place).any(undoes_it)
 }
 
 fn marks(node: &dyn NodeView, mark: SlotMark) -> Vec<(Slot, NodeIx)> {

@@ -54,12 +54,21 @@ impl Invariant for Downgrade {
             return;
         };
         let Some((place, view)) = scene.node_of(record) else { return };
-        let recorded = |node: NodeIx| view.peer(node).map(|seen| seen.config_epoch);
+        // CLUSTER NODES prints the master's epoch on a replica's line (EP-8), so a binary hides that of a demoted owner.
+        let is_shown =
+            |node: NodeIx| !view.is_binary() || view.peer(node).is_some_and(|it| it.master.is_none());
+        let recorded =
+            |node: NodeIx| view.peer(node).filter(|_| is_shown(node)).map(|seen| seen.config_epoch);
         if let Some(recorded) = recorded(to).filter(|recorded| *recorded < to_epoch) {
             findings.report(scene, unrecorded(place, to, to_epoch, recorded, scene));
         }
         if to_epoch > from_epoch {
             return;
+        }
+        if view.is_binary() && !scene.turn.is_master(view, from) {
+            let reason =
+                "a server binary does not show the config epoch of a demoted master that still has slots";
+            return findings.not_judged(&DESCRIPTION, reason.to_owned());
         }
         let held = if abandoned { slots.intersection(&long_claimed(from, scene)) } else { slots.0.clone() };
         for history in histories(held, scene).iter().filter(|it| !it.is_granted(place, to, scene)) {
@@ -126,5 +135,15 @@ mod tests {
             bench.event(1, moved(0, 3, claimed, abandoned));
             assert_eq!(bench.known("S8"), vec![None; broken], "{after_s} {claimed} {recorded}");
         }
+    }
+
+    #[test]
+    fn ep_8_a_binary_hides_the_epoch_of_a_demoted_owner() {
+        let mut bench = CheckBench::new(3, 1);
+        let view = bench.run_binary(1);
+        view.follow(node(0), node(3));
+        view.set_epoch(node(3), Epoch(1));
+        bench.event(1, moved(0, 3, 1, false));
+        assert_eq!(bench.broken("S8"), 0);
     }
 }

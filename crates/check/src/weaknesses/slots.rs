@@ -151,7 +151,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     exemption(
         "unannounced-promotion",
         &["L11"],
-        "the successor restarted without its promotion, of which no running node has heard",
+        "the successor restarted without its promotion, of which no other node had heard",
         ask!(lost_claims::unannounced_promotion),
     ),
     weakness(

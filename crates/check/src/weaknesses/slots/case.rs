@@ -1,7 +1,7 @@
 //! A dispute about a slot, with the questions that most detectors ask.
 
-use rcsim_observe::{NodeView, Place, Record};
-use rcsim_protocol::{Epoch, NodeIx, Slot};
+use rcsim_observe::{Event, NodeView, Place, Record};
+use rcsim_protocol::{Change, Epoch, NodeIx, Slot};
 
 use crate::facts::claims::Claim;
 use crate::facts::slot_history::{Dispute, Move, SlotHistory};
@@ -111,4 +111,26 @@ impl<'a> Case<'a> {
     fn is_member(&self, node: NodeIx) -> bool {
         self.sides.is_empty() || self.sides.iter().any(|side| side.view.peer(node).is_some())
     }
+}
+
+/// Whether the server at a place shared SETSLOT with its shard at this time, as Valkey does (DV-23).
+pub(super) fn shares_marks(place: Place, at_ns: u64, scene: Scene<'_>) -> bool {
+    scene.facts.servers.version_at(place, at_ns).is_some_and(|it| it.has(Change::SetslotReplicatesFirst))
+}
+
+/// Whether a replica had its replication link at this time. The replicas of a ready cluster begin with one.
+pub(super) fn is_linked(replica: Place, at_ns: u64, scene: Scene<'_>) -> bool {
+    let mut before = scene.facts.journal.at(replica).skip_while(|it| it.at_ns > at_ns);
+    let last = before.find_map(|it| match it.event {
+        Event::ReplicationUp { .. } => Some(true),
+        Event::ReplicationDown { .. }
+        | Event::Reconfigured { .. }
+        | Event::Promoted { .. }
+        | Event::Started { .. }
+        | Event::Crashed
+        | Event::PoweredOff
+        | Event::Exited { .. } => Some(false),
+        _ => None,
+    });
+    last.unwrap_or(true)
 }

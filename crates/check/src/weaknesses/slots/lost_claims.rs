@@ -2,10 +2,10 @@
 
 use rcsim_observe::reason::{BindCause, OpenCause, SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, Place, Record};
-use rcsim_protocol::{Change, Epoch, NodeIx};
+use rcsim_protocol::{Epoch, NodeIx};
 
-use super::case::{Case, Side};
-use crate::facts::own_role::is_master;
+use super::case::{Case, Side, is_linked, shares_marks};
+
 use crate::facts::slot_history::{Move, replacements};
 use crate::scene::Scene;
 use crate::violation::Violation;
@@ -147,30 +147,12 @@ pub(super) fn unshared_assignment(case: &Case<'_>) -> Option<Mark> {
 
 /// Whether a master had to send this SETSLOT to a replica before it executed it (DV-23). ADDSLOTS is never propagated.
 fn was_replicated(gain: &Move, replica: Place, scene: Scene<'_>) -> bool {
-    let shares = |place| {
-        scene
-            .facts
-            .servers
-            .version_at(place, gain.at_ns)
-            .is_some_and(|it| it.has(Change::SetslotReplicatesFirst))
-    };
-    let link =
-        scene.facts.journal.at(replica).filter(|it| it.at_ns <= gain.at_ns).find_map(|it| match it.event {
-            Event::ReplicationUp { master, .. } => Some(Some(master) == gain.taker),
-            Event::ReplicationDown { .. }
-            | Event::Reconfigured { .. }
-            | Event::Promoted { .. }
-            | Event::Started { .. }
-            | Event::Crashed
-            | Event::PoweredOff
-            | Event::Exited { .. } => Some(false),
-            _ => None,
-        });
+    let shares = |place| shares_marks(place, gain.at_ns, scene);
     gain.cause == BindCause::Command
         && gain.from.is_some()
         && shares(gain.place)
         && shares(replica)
-        && link != Some(false)
+        && is_linked(replica, gain.at_ns, scene)
 }
 
 pub(super) fn failed_assignment(case: &Case<'_>) -> Option<Mark> {
@@ -209,11 +191,11 @@ fn unheard<'a>(case: &Case<'a>) -> Option<&'a Move> {
         let (gain, _) = assignments(case).find(|(_, taker)| *taker == rival)?;
         let (kept, epoch) = (side.owner?, case.scene.facts.claims.of_node(rival)?.epoch);
         let is_outranked = side.epoch_of(kept) >= Some(epoch) && (case.serves(kept) || case.is_gone(kept));
+        // An UPDATE about the dead owner is ignored if the view knows its epoch (PK-24).
+        let is_silenced = case.is_gone(rival) && (!case.serves(kept) || side.epoch_of(rival) >= Some(epoch));
         let was_heard =
             case.history.moves_at(side.place).any(|it| it.to == Some(rival) && it.at_ns >= gain.at_ns);
-        let is_unheard =
-            case.is_gone(rival) && !was_heard && (!case.serves(kept) || side.epoch_of(rival) >= Some(epoch));
-        ((is_outranked || is_unheard) && has_done_its_part(case, gain, epoch)).then_some(gain)
+        ((is_outranked || is_silenced) && !was_heard && has_done_its_part(case, gain, epoch)).then_some(gain)
     })
 }
 
@@ -278,11 +260,8 @@ pub(super) fn deleted_by_its_owner(case: &Case<'_>) -> Option<Mark> {
 /// Such a promotion has not happened; the missing failover is for L4 to judge.
 pub(super) fn unannounced_promotion(case: &Case<'_>) -> Option<Mark> {
     let gain = case.last_gain().filter(|gain| gain.cause == BindCause::Promotion)?;
-    let heir = gain.taker?;
-    let is_known = case.scene.all_running().any(|(_, view)| view.owner(case.slot) == Some(heir));
-    let is_undone = case.history.own_moves(heir).next().is_some_and(|last| last.taker.is_some())
-        && case.scene.find_running(heir).is_some_and(|(_, view)| !is_master(view));
-    let mut later = case.records_of(heir).take_while(|it| it.at_ns > gain.at_ns);
-    let start = later.find(|it| matches!(it.event, Event::Started { .. }))?;
-    (is_undone && !is_known).then(|| case.mark(start))
+    let is_known =
+        case.since_last_gain().any(|it| it.at_ns > gain.at_ns && [it.from, it.to].contains(&gain.taker));
+    let mut later = case.records_of(gain.taker?).take_while(|it| it.at_ns > gain.at_ns);
+    later.find(|it| matches!(it.event, Event::Started { .. }) && !is_known).map(|start| case.mark(start))
 }

@@ -1,9 +1,9 @@
 //! Why a slot is half open (L11).
 
 use rcsim_observe::reason::{CloseCause, SlotMark};
-use rcsim_observe::{Event, Record};
-use rcsim_protocol::Change;
+use rcsim_observe::{Event, Place, Record};
 
+use super::case::shares_marks;
 use crate::facts::own_role::is_master;
 use crate::facts::slot_history::replacements;
 use crate::liveness::orphan_slots::{FoundKeys, LostMark};
@@ -32,13 +32,7 @@ pub(super) fn failed_over(violation: &Violation, scene: Scene<'_>) -> Option<Mar
     };
     // A master of Valkey shares its marks, but only with replicas of Valkey (DV-23).
     let mut shard = promotion.map(|(heir, _)| heir).into_iter().chain([lost.place]);
-    let keeps_to_itself = |place: &_| {
-        scene
-            .facts
-            .servers
-            .version_at(*place, lost.set_ns)
-            .is_some_and(|it| !it.has(Change::SetslotReplicatesFirst))
-    };
+    let keeps_to_itself = |place: &Place| !shares_marks(*place, lost.set_ns, scene);
     Some(Mark::of(cause).for_slot(lost.history.slot).at_fault(shard.find(keeps_to_itself)?, lost.set_ns))
 }
 

@@ -9,6 +9,7 @@ use rcsim_observe::reason::{BindCause, CloseCause, ReconfigureCause, SlotMark};
 use rcsim_observe::{Event, Place, Record};
 use rcsim_protocol::Change;
 
+use super::case::{is_linked, shares_marks};
 use super::lost_claims::is_by_flag;
 use crate::facts::slot_history::Move;
 use crate::safety::key_placement::{Handover, StrayKeys};
@@ -114,14 +115,16 @@ impl<'a> Inheritance<'a> {
     /// Whether the heir had not received the stream up to the point at which its master gave up the slot.
     fn was_behind(&self) -> bool {
         let Some(loss) = self.master.own_move(self.keys).filter(|it| it.loser.is_some()) else { return true };
-        let link = self
-            .before()
-            .find(|it| matches!(it.event, Event::ReplicationUp { .. } | Event::Reconfigured { .. }));
         // Offsets can only be compared within one stream.
-        link.is_some_and(|it| matches!(it.event, Event::Reconfigured { .. }))
+        let was_linked = is_linked(self.heir.place, loss.at_ns, self.scene);
+        let has_synced = self
+            .before()
+            .take_while(|it| it.at_ns > loss.at_ns)
+            .any(|it| matches!(it.event, Event::ReplicationUp { .. }));
+        !was_linked && !has_synced
             || loss.at_ns >= self.promotion.at_ns
             || handover_at(self.keys, &loss.record)
-                .is_some_and(|gave_up| self.handover.offset < gave_up.offset)
+                .is_none_or(|gave_up| self.handover.offset < gave_up.offset)
     }
 }
 
@@ -190,14 +193,7 @@ pub(super) fn lost_import(violation: &Violation, scene: Scene<'_>) -> Option<Mar
         let was_known = it.last_move().is_some_and(|last| {
             last.at_ns >= step.at_ns && last.from.and_then(|from| it.scene.world.place_of(from)) == step.place
         });
-        // A master of Valkey shares its marks, but only with replicas of Valkey (DV-23).
-        let is_old = |place: &Place| {
-            it.scene
-                .facts
-                .servers
-                .version_at(*place, step.at_ns)
-                .is_some_and(|it| !it.has(Change::SetslotReplicatesFirst))
-        };
+        let is_old = |place: &Place| !shares_marks(*place, step.at_ns, it.scene);
         let at_fault = [it.master.place, it.heir.place].into_iter().find(is_old)?;
         (!was_known).then(|| Mark::of(it.promotion).at_fault(at_fault, step.at_ns))
     })
