@@ -1,1 +1,22 @@
-//! TRANSITION
+//! A slot without an owner is only explained by what happened to that slot.
+
+use super::{findings, run};
+
+const REVERTED_MOVE: &str =
+    include_str!("../../../scenarios/regressions/SL-02-an-update-reverts-a-move.json");
+const TWO_OPERATORS: &str = include_str!("../../../scenarios/library/two-operators-at-once.json");
+
+fn about_owners(text: &str, set: &[(&str, &str)]) -> Vec<String> {
+    findings(&run(text, set)).into_iter().filter(|finding| finding.starts_with("L1")).collect()
+}
+
+#[test]
+fn a_valkey_replica_that_repeats_an_import_is_no_second_operator() {
+    assert_eq!(about_owners(REVERTED_MOVE, &[("cluster.version", "valkey-8.1")]), ["L1", "L11", "L12"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn two_operators_explain_every_slot_that_they_both_moved() {
+    assert_eq!(about_owners(TWO_OPERATORS, &[]), ["L1 X-16", "L11 X-16", "L12 X-16"]);
+}

@@ -175,14 +175,16 @@ fn unaccepted<'a>(case: &Case<'a>) -> Option<&'a Move> {
     })
 }
 
-/// A claim that was made before the assignment, and has a higher epoch, took the slot from its new owner.
+/// An earlier claim with a higher epoch took the slot from the node to which it was assigned, or handed back.
 fn taken_back<'a>(case: &Case<'a>) -> Option<&'a Move> {
     let gain = case.last_gain().filter(|gain| is_assignment(gain))?;
-    let loss = case.since_last_gain().find(|it| it.loser == gain.taker && it.is_by_packet())?;
-    (loss.to_epoch > loss.from_epoch
-        && was_truthful(case, loss)
-        && has_done_its_part(case, gain, loss.from_epoch))
-    .then_some(gain)
+    let end = case.since_last_gain().find(|it| it.loser.is_some() && it.loser == gain.taker)?;
+    let loss = match end.cause {
+        BindCause::Command => case.history.own_moves(end.to?).next().filter(|it| it.at_ns >= end.at_ns)?,
+        _ => end,
+    };
+    let is_outranked = loss.is_by_packet() && loss.to_epoch > loss.from_epoch && was_truthful(case, loss);
+    (is_outranked && has_done_its_part(case, gain, end.from_epoch)).then_some(gain)
 }
 
 /// A view keeps another owner, because the assigned one does not have a higher epoch, or died before it was heard.

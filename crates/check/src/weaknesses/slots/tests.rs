@@ -29,6 +29,7 @@ fn tell(version: Version, slot: u16, id: &str, events: &dyn Fn(&mut Story)) -> S
     let mut story = Story { bench: CheckBench::of_version(3, 3, version), slot };
     story.bench.advance(20 * SECOND);
     events(&mut story);
+    story.bench.world_event(Event::Healed);
     story.bench.advance(120 * SECOND);
     story.bench.finish();
     let known = story.bench.known(id).into_iter().map(|it| it.unwrap_or("?"));
