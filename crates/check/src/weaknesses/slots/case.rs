@@ -1,6 +1,7 @@
 //! A dispute about a slot, with the questions that most detectors ask.
 
-use rcsim_observe::{Event, NodeView, Place, Record};
+use rcsim_observe::reason::BindCause;
+use rcsim_observe::{Event, EventKind, NodeView, Place, Record};
 use rcsim_protocol::{Change, Epoch, NodeIx, Slot};
 
 use crate::facts::claims::Claim;
@@ -62,7 +63,18 @@ impl<'a> Case<'a> {
 
     /// The last move by which a node took the slot. What happened before it is over.
     pub(super) fn last_gain(&self) -> Option<&'a Move> {
-        self.history.moves.iter().find(|it| it.taker.is_some_and(|taker| self.is_member(taker)))
+        self.history.moves.iter().find(|it| self.is_gain(it))
+    }
+
+    /// Whether a member took the slot by this move. A command has no effect if the process dies before saving it.
+    pub(super) fn is_gain(&self, moved: &Move) -> bool {
+        let later =
+            self.scene.facts.journal.since(moved.at_ns).rev().filter(|it| it.place == Some(moved.place));
+        let mut ends = later
+            .map(|it| it.event.kind())
+            .filter(|it| matches!(it, EventKind::ConfigSaved | EventKind::Crashed));
+        moved.taker.is_some_and(|taker| self.is_member(taker))
+            && (moved.cause != BindCause::Command || ends.next() != Some(EventKind::Crashed))
     }
 
     /// The moves that may have left the slot without a running owner, newest first: none if it has one.

@@ -167,7 +167,7 @@ fn unaccepted<'a>(case: &Case<'a>) -> Option<&'a Move> {
     commands.find(|command| {
         command.to.is_some_and(|named| {
             let has_taken = case.history.was_claimed_by(named, command.at_ns, case.scene)
-                || case.history.own_moves(named).any(|it| it.taker.is_some() && it.at_ns >= command.at_ns);
+                || case.history.own_moves(named).any(|it| it.at_ns >= command.at_ns && case.is_gain(it));
             let has_yielded =
                 |it: &Move| it.loser.is_some() && it.to == Some(named) && it.at_ns >= command.at_ns;
             !has_taken && (case.is_stuck_on(named) || case.since_last_gain().any(has_yielded))

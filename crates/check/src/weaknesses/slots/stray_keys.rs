@@ -86,17 +86,19 @@ impl<'a> Inheritance<'a> {
         if heir.own_move(keys).is_some_and(|it| it.at_ns > promotion.at_ns) {
             return None;
         }
-        // A replica that has never synchronised in this run began with the data of its first master.
-        let (master, copied_ns) = records
-            .fold(None, |found, record| match (found, &record.event) {
-                (None | Some((_, 0)), Event::ReplicationUp { master, .. }) => Some((*master, record.at_ns)),
-                (None | Some((_, 0)), Event::Promoted { old_master: Some(master), .. }) => Some((*master, 0)),
-                _ => found,
-            })
-            .or(match promotion.event {
-                Event::Promoted { old_master, .. } => old_master.map(|master| (master, 0)),
-                _ => None,
-            })?;
+        // A replica that has never synchronised in this run began with the data of the first master that it replaced.
+        let mut source = None;
+        for record in std::iter::once(promotion).chain(records) {
+            match record.event {
+                Event::Promoted { old_master: Some(master), .. } => source = Some((master, 0)),
+                Event::ReplicationUp { master, .. } => {
+                    source = Some((master, record.at_ns));
+                    break;
+                }
+                _ => (),
+            }
+        }
+        let (master, copied_ns) = source?;
         let master = DataSet::at(scene.world.place_of(master)?, copied_ns, scene);
         Some(Inheritance { keys, scene, promotion, handover, heir, master })
     }

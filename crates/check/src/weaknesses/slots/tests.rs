@@ -116,12 +116,10 @@ impl Story {
     /// An ordinary migration from node 0 to node 1.
     fn migrates(&mut self) -> &mut Story {
         self.opens(1, Importing).opens(0, Migrating).closes(1, Importing, CloseCause::Given);
-        self.moves(1, (0, 1), (1, 4), Command).closes(0, Migrating, CloseCause::Given).moves(
-            0,
-            (0, 1),
-            (1, 4),
-            Command,
-        )
+        self.moves(1, (0, 1), (1, 4), Command)
+            .at(1, Event::ConfigSaved { fsync: false })
+            .closes(0, Migrating, CloseCause::Given)
+            .moves(0, (0, 1), (1, 4), Command)
     }
 
     fn opens(&mut self, place: u32, mark: SlotMark) -> &mut Story {
@@ -155,11 +153,16 @@ impl Story {
 #[test]
 fn so_3_a_stale_flag_steals_a_slot() {
     explains_circle(Version::Redis70, "SL-01", &|it| _ = it.moves(0, (0, 1), (1, 1), Claim));
-    explains("SL-01", &["S8", "S13"], &|it| {
-        it.moves(2, (0, 1), (1, 2), Claim).slot = 0;
-        it.bench.advance(MS);
-        it.bench.turn(Some(Place(0)), vec![it.moved((0, 1), (1, 1), Claim), Event::KeysDropped { keys: 1 }]);
-    });
+    for (id, place) in [("S8", 2), ("S13", 0)] {
+        explains("SL-01", &[id], &|it| {
+            it.moves(2, (0, 1), (1, 2), Claim).slot = 0;
+            it.bench.advance(MS);
+            it.bench.turn(
+                Some(Place(place)),
+                vec![it.moved((0, 1), (1, 1), Claim), Event::KeysDropped { keys: 1 }],
+            );
+        });
+    }
 }
 
 #[test]
@@ -217,6 +220,12 @@ fn mig_8_an_assignment_by_hand_fails() {
             (0, 5),
             Claim,
         );
+    });
+    explains_circle(Version::Redis8, "SL-04", &|it| {
+        it.moves(0, (0, 1), (1, 2), Command)
+            .moves(1, (0, 1), (1, 2), Command)
+            .at(1, Event::Crashed)
+            .restarts(1);
     });
     explains("SL-04", &["L1"], &|it| {
         it.bench.world.everywhere(|view| view.set_epoch(node(0), Epoch(5)));
