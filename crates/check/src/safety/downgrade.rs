@@ -18,9 +18,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "no downgrade",
     kind: FindingKind::Safety,
     sentence: "A cluster bus message moves a slot to a new owner only if the slot had no owner, the old \
-        owner's latest packet did not claim it, or the new owner has a higher epoch. A claim that is younger than a heartbeat round may not have arrived yet. \
-        The node records the new epoch. The source of an \
-        atomic migration in Valkey accepts the claim of the target at any epoch.",
+        owner's latest packet did not claim it, or the new owner has a higher epoch. A claim that is younger than a \
+        heartbeat round may not have arrived yet. The node records the new epoch. The source of an atomic migration in \
+        Valkey accepts the claim of the target at any epoch.",
     rules: &["SO-2", "SO-3", "SO-4", "EP-5", "IV-3", "DV-58"],
     weaknesses: &[],
     cost: Cost::PerEvent,
