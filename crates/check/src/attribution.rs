@@ -92,6 +92,7 @@ impl Attributor {
         for Waiting { mut violation, explanation, mark, noticed_ns, .. } in ended {
             let disturbances = &scene.facts.disturbances;
             let is_undisturbed = disturbances.is_quiet() && disturbances.disturbed_ns() <= noticed_ns;
+            let is_undisturbed = is_undisturbed || violation.is_due_despite_faults;
             if is_undisturbed && violation.persists.as_ref().is_some_and(|persists| persists(scene)) {
                 violation.miss.iter_mut().for_each(|miss| miss.by_ns += scene.now_ns - noticed_ns);
                 self.attribute(violation, scene);

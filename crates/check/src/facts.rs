@@ -10,6 +10,7 @@ pub(crate) mod journal;
 pub(crate) mod migration_history;
 pub(crate) mod own_role;
 pub(crate) mod power_losses;
+pub(crate) mod quorum;
 pub(crate) mod refused_keys;
 pub(crate) mod servers;
 pub(crate) mod setups;
@@ -176,7 +177,7 @@ impl Facts {
         let Some(place) = record.place.filter(|place| place.index() < self.identities.len()) else { return };
         self.note_process(place, record, world);
         PowerLosses::observe(self, place, record, world);
-        self.counted_votes.observe(place, record);
+        self.counted_votes.observe(place, record, &self.claims);
         self.unsaved_votes.observe(place, record);
         self.unsynced_promotions.observe(place, &record.event, &self.servers);
         // The process that created the new ID may have died before it was up.

@@ -9,7 +9,6 @@ pub(crate) mod downgrade;
 pub(crate) mod durable_vote;
 pub(crate) mod elected_epoch;
 pub(crate) mod election_order;
-mod electorate;
 pub(crate) mod epochs;
 pub(crate) mod equal_data;
 pub(crate) mod founded_fail;

@@ -32,6 +32,7 @@ pub(crate) struct FakeNode {
     pub(crate) current_epoch: Epoch,
     pub(crate) last_vote_epoch: Epoch,
     pub(crate) state_ok: bool,
+    pub(crate) are_writes_paused: bool,
     pub(crate) cluster_size: u32,
     pub(crate) replication_up: bool,
     pub(crate) offset: Offset,
@@ -175,7 +176,7 @@ impl NodeView for FakeNode {
         self.keys.get(&slot).copied().unwrap_or_default()
     }
     fn accepts_write(&self, slot: Slot) -> bool {
-        self.state_ok && self.owner(slot) == Some(self.me)
+        self.state_ok && !self.are_writes_paused && self.owner(slot) == Some(self.me)
     }
     fn table(&self) -> Vec<NodeIx> {
         self.peers.keys().copied().collect()
@@ -299,6 +300,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         blind_spots: Vec::new(),
         guessed: None,
         state_ok: true,
+        are_writes_paused: false,
         cluster_size: masters,
         replication_up: place >= masters,
         offset: Offset::ZERO,

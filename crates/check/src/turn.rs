@@ -1,7 +1,13 @@
-//! One turn of a node's event loop: the state before it, its events, and the state after it.
+//! A node's events in one step of the world, with the state before and after them.
 //!
-//! A checker gets the events one by one, but the world only after the whole turn; a server binary shows no more than
-//! that. [`Turn`] undoes the later events, to tell the state at the present one.
+//! A checker gets the events one by one, but the world only after the whole step. [`Turn`] undoes the later events, to tell
+//! the state at the present one. A step is usually one iteration of a node's event loop, but not always:
+//!
+//! * A simulated node that reads several inputs in one iteration ends the step after each input that has an event.
+//! * If it blocks, as in an fsync, its state already includes the whole input, but the remaining events come in a later
+//!   step. That step may also hold the next iteration.
+//! * A server binary runs until it blocks, which may take several iterations. Its events show only the net changes of each.
+//! * A timeline entry may act on several nodes in one step.
 
 use rcsim_observe::{Event, NodeView, Record};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot, SlotSet};
@@ -47,9 +53,23 @@ impl<'a> Turn<'a> {
         })
     }
 
-    /// Whether another node is a master just after the present event.
+    /// Whether a node is flagged FAIL just after the present event.
+    pub(crate) fn has_failed(self, view: &dyn NodeView, node: NodeIx) -> bool {
+        let undone = self.later().find_map(|event| match event {
+            Event::Fail { subject, .. } | Event::FailReceived { subject, .. } if *subject == node => {
+                Some(false)
+            }
+            Event::FailCleared { subject, .. } if *subject == node => Some(true),
+            _ => None,
+        });
+        undone.unwrap_or_else(|| view.peer(node).is_some_and(|seen| seen.flags.any(NodeFlags::FAIL)))
+    }
+
+    /// Whether a node, possibly the view's own, is a master just after the present event.
     pub(crate) fn is_master(self, view: &dyn NodeView, other: NodeIx) -> bool {
         let undone = self.later().find_map(|event| match event {
+            Event::Reconfigured { was_master, .. } if other == view.me() => Some(*was_master),
+            Event::Promoted { .. } if other == view.me() => Some(false),
             Event::RoleSeen { node, was_master, .. } if *node == other => Some(*was_master),
             _ => None,
         });
@@ -79,5 +99,42 @@ impl OwnState {
             config_epoch: view.config_epoch(),
             last_vote_epoch: view.last_vote_epoch(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_observe::Place;
+    use rcsim_observe::reason::{FailCleared, PromotionCause};
+
+    use super::*;
+    use crate::testing::{FakeWorld, moved, node, promoted, role_seen};
+
+    #[test]
+    fn the_later_events_of_the_same_node_are_undone() {
+        let events = [
+            (0, Event::StateOk),
+            (1, moved(1, 0, 9, false)),
+            (0, moved(2, 0, 9, false)),
+            (0, role_seen(1, None)),
+            (0, Event::FailCleared { subject: node(2), why: FailCleared::NobodyServesItsSlots }),
+            (0, promoted(PromotionCause::Election, 2, 9)),
+        ];
+        let records = events.map(|(place, event)| Record { at_ns: 0, place: Some(Place(place)), event });
+        let (world, slot) = (FakeWorld::new(3, 0), Slot::new(0).expect("a slot"));
+        let view = &world.places[0].node;
+        for (index, is_done) in [(0, false), (5, true)] {
+            let turn = Turn::at(&records, index);
+            assert_eq!(turn.owner(view, slot), Some(node(if is_done { 0 } else { 2 })));
+            assert_eq!([0, 2].map(|it| turn.slots(view, node(it)).contains(slot)), [is_done, !is_done]);
+            assert_eq!([0, 1].map(|it| turn.is_master(view, node(it))), [is_done; 2]);
+            assert_eq!(turn.has_failed(view, node(2)), !is_done);
+            assert_eq!((turn.earlier().count(), turn.later().count()), if is_done { (4, 0) } else { (0, 4) });
+        }
+    }
+
+    #[test]
+    fn a_deadline_has_no_events() {
+        assert_eq!(Turn::default().earlier().chain(Turn::default().later()).count(), 0);
     }
 }

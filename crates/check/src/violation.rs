@@ -38,6 +38,8 @@ pub(crate) struct Violation {
     pub(crate) miss: Option<Miss>,
     /// Set for a state that may end by itself.
     pub(crate) persists: Option<Condition>,
+    /// Whether the time limit also runs during faults, so that no fault excuses a state that persists.
+    pub(crate) is_due_despite_faults: bool,
     /// Whether another text at the same places is another finding.
     pub(crate) is_unique_by_text: bool,
     detail: Option<Arc<dyn Any + Send + Sync>>,
@@ -65,6 +67,7 @@ impl Violation {
             epoch: None,
             miss: None,
             persists: None,
+            is_due_despite_faults: false,
             is_unique_by_text: false,
             detail: None,
             known_as: None, // TRANSITION
@@ -105,6 +108,10 @@ impl Violation {
         persists: impl Fn(Scene<'_>) -> bool + Send + Sync + 'static,
     ) -> Violation {
         Violation { persists: Some(Arc::new(persists)), ..self.late(since_ns, 0) }
+    }
+
+    pub(crate) fn despite_faults(self) -> Violation {
+        Violation { is_due_despite_faults: true, ..self }
     }
 
     pub(crate) fn unique_by_text(self) -> Violation {

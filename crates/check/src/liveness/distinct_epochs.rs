@@ -1,7 +1,7 @@
 //! L9: masters that know each other get distinct config epochs.
 
 use litemap::LiteMap;
-use rcsim_observe::{EventKind, Fact, FindingKind, Observable, Place, Record};
+use rcsim_observe::{EventKind, Fact, FindingKind, Observable, Place};
 use rcsim_protocol::Epoch;
 
 use crate::catalogue::{Cost, InvariantInfo};
@@ -9,7 +9,6 @@ use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::own_role::is_master;
 use crate::invariant::Invariant;
-use crate::known;
 use crate::liveness::once::{Once, settling};
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
@@ -21,7 +20,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "Running masters that know each other get distinct config epochs, within one heartbeat \
         round for each master that shares an epoch.",
     rules: &["EP-6", "EP-7"],
-    weaknesses: &[known::LOWERED_EPOCH],
+    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::EpochCollision],
@@ -41,8 +40,6 @@ impl Invariant for DistinctEpochs {
         &DESCRIPTION
     }
 
-    fn observe(&mut self, _: &Record, _: Scene<'_>, _: &mut dyn Findings) {}
-
     fn due_ns(&self, facts: &Facts) -> Option<u64> {
         let start_ns = settling(facts);
         self.once.due_ns(facts, start_ns, facts.timing.heartbeats() * self.rounds(start_ns))
@@ -60,8 +57,7 @@ impl Invariant for DistinctEpochs {
         for (epoch, places) in shared {
             let names: Vec<String> = places.iter().map(|place| scene.place_name(*place)).collect();
             let text = format!("{} still share configEpoch {epoch}.", names.join(", "));
-            let known_as = places.iter().find_map(|place| unnoticed_fall(*place, epoch, &places, scene));
-            findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
+            findings.report(scene, Violation::new(&DESCRIPTION, places, text).in_epoch(epoch));
         }
     }
 
@@ -74,13 +70,6 @@ impl DistinctEpochs {
     fn rounds(&self, start_ns: u64) -> u64 {
         self.colliding.filter(|(judged_ns, _)| *judged_ns == start_ns).map_or(1, |(_, count)| count)
     }
-}
-
-/// The known weakness by which a master's epoch fell to `epoch`. A rival that remembers the higher one sees no collision.
-fn unnoticed_fall(place: Place, epoch: Epoch, rivals: &[Place], scene: Scene<'_>) -> Option<&'static str> {
-    let node = scene.facts.identity(place)?;
-    let mut seen = rivals.iter().filter_map(|rival| scene.running(*rival)?.peer(node));
-    scene.past_weakness_at(place, known::LOWERED_EPOCH).filter(|_| seen.any(|seen| seen.config_epoch > epoch))
 }
 
 /// Epochs that several masters of a group have.

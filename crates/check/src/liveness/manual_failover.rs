@@ -1,10 +1,12 @@
 //! L7: a manual failover ends, and blocked writers are released.
 //!
-//! Both sides are checked: the replica from the request on, the master from the pause of its clients on. Time in
-//! which a process is stopped, stalled or loading does not count, and the limit starts again afterwards. The end of the time limit
+//! Both sides are checked: the replica from the request on, the master from the pause of its clients on. A repeated request of
+//! the same replica starts the limit again (MF-14), and so does the end of a stop, a stall or a load. The end of the time limit
 //! is noticed by clusterCron, which a disk may delay by almost a period without a stall, so two periods and a round trip
-//! are added. A master that gives up must accept writes again;
-//! this is judged only if nothing else can have paused them since the request.
+//! are added.
+//!
+//! A master that gives up must accept writes again. CLIENT PAUSE has no event, so if any command has run meanwhile, the pause
+//! of the failover is recognised by its length.
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{Departure, ManualFailoverKind};
@@ -14,8 +16,8 @@ use rcsim_protocol::{NodeIx, Slot};
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::own_role::master_of;
+use crate::facts::time_limits::TimeLimits;
 use crate::invariant::Invariant;
-use crate::known;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -24,10 +26,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "manual failover ends",
     kind: FindingKind::Liveness,
     sentence: "A manual failover succeeds or is aborted within its timeout (5 s by default) + 2 cron \
-        periods, and paused clients continue by then. The time starts again only if the process was paused, \
-        stalled or loading its data.",
+        periods, and paused clients continue by then. The time starts again only if the same replica asks again, \
+        or the process was paused, stalled or loading its data.",
     rules: &["MF-2", "MF-3", "MF-11", "MF-12", "MF-13", "CR-9"],
-    weaknesses: &[known::TWO_REQUESTS, known::CLOCK_JUMP],
+    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Event(EventKind::ManualFailoverRequested),
@@ -56,26 +58,35 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     ],
 };
 
-/// A manual failover that has not ended on one of its two nodes.
+/// A manual failover that has not ended on one of its two nodes. Times are in ns.
 #[derive(Clone, Copy)]
-struct PendingFailover {
-    /// When it was requested, in ns.
+struct Pending {
     asked_ns: u64,
-    /// The start of its time limit, in ns.
+    /// The start of its time limit.
     since_ns: u64,
-    /// Whether this node is the master, which blocks its clients.
-    is_master: bool,
-    stopped: bool,
+    /// The end of the last AOF rewrite, which delays the cron with several fsyncs, each too short to count as a stall.
+    rewritten_ns: u64,
+    /// On the master, the replica that asked.
+    replica: Option<NodeIx>,
+    is_stopped: bool,
+}
+
+/// A master that accepted writes for a slot when its replica was told to take over. Times are in ns.
+#[derive(Clone, Copy)]
+struct Writable {
+    slot: Slot,
+    may_have_client_pause: bool,
+    /// When the pause of the failover would end by itself (MF-11).
+    pause_end_ns: u64,
+    /// When to look at a pause that has outlasted the failover.
+    due_ns: Option<u64>,
 }
 
 /// Manual failovers in progress.
 #[derive(Clone, Default)]
 pub(crate) struct ManualFailoverEnds {
-    pending: LiteMap<Place, PendingFailover>,
-    /// For each master: the last replica that was told to take over, when, and when another one was told before.
-    requests: LiteMap<NodeIx, (Place, u64, Option<u64>)>,
-    /// Masters that accepted writes when their replica was told to take over, each with one of its slots.
-    serving: LiteMap<Place, Slot>,
+    pending: LiteMap<Place, Pending>,
+    writable: LiteMap<Place, Writable>,
 }
 
 impl Invariant for ManualFailoverEnds {
@@ -84,135 +95,138 @@ impl Invariant for ManualFailoverEnds {
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
-        if let Event::FaultStarted { .. }
-        | Event::ProgramAsked { .. }
-        | Event::ShutdownWaits
-        | Event::SlotMigration { .. } = record.event
-        {
-            return self.serving.clear();
+        if let Event::FaultStarted { .. } | Event::ProgramAsked { .. } = record.event {
+            return self.writable.iter_mut().for_each(|(_, it)| it.may_have_client_pause = true);
         }
-        let Some(place) = record.place else { return };
+        let (Some(place), now_ns) = (record.place, record.at_ns) else { return };
         match record.event {
-            Event::ManualFailoverTimedOut => {
-                if self.pending.remove(&place).is_some_and(|pending| pending.is_master) {
-                    self.judge_release(place, scene, findings);
-                }
-            }
             Event::ManualFailoverRequested { kind: ManualFailoverKind::Takeover } => (),
             Event::ManualFailoverRequested { .. } => {
-                self.note_request(place, record.at_ns, scene);
-                self.begin(place, record.at_ns, false);
+                self.note_writable_master(place, scene);
+                self.begin(place, None, now_ns);
             }
-            Event::ManualFailoverPaused { .. } => self.begin(place, record.at_ns, true),
-            Event::Paused => {
-                self.pending.entry(place).and_modify(|pending| pending.stopped = true);
+            Event::ManualFailoverPaused { replica } => {
+                let timeout_ms =
+                    scene.world.node(place).map_or(0, |it| it.settings().cluster_manual_failover_timeout);
+                let end_ns = now_ns.saturating_add(timeout_ms.unsigned_abs().saturating_mul(2_000_000));
+                self.writable.entry(place).and_modify(|it| (it.pause_end_ns, it.due_ns) = (end_ns, None));
+                self.begin(place, Some(replica), now_ns);
             }
-            // The end of a rewrite stalls the process with several fsyncs in a row, each too short to count alone.
-            Event::Resumed | Event::AofRewritten { .. } => {
-                self.pending.entry(place).and_modify(|pending| {
-                    (pending.since_ns, pending.stopped) = (record.at_ns, false);
-                });
-            }
-            Event::ManualFailoverEnded => {
-                // A new request ends the previous one at the same instant (MF-14).
-                self.pending.retain(|at, pending| *at != place || pending.asked_ns == record.at_ns);
-            }
-            Event::NodeRemoved { why, .. } if why != Departure::Reset => (),
-            _ => {
+            Event::ManualFailoverTimedOut => {
                 self.pending.remove(&place);
+                self.judge_release(place, scene, findings);
             }
+            // A new request ends the previous one (MF-14).
+            Event::ManualFailoverEnded if scene.turn.later().any(is_start) => (),
+            Event::ManualFailoverEnded => self.pending.retain(|at, it| *at != place || it.asked_ns == now_ns),
+            Event::Paused => _ = self.pending.entry(place).and_modify(|it| it.is_stopped = true),
+            Event::Resumed => {
+                _ = self.pending.entry(place).and_modify(|it| (it.since_ns, it.is_stopped) = (now_ns, false))
+            }
+            Event::AofRewritten { .. } => {
+                _ = self.pending.entry(place).and_modify(|it| it.rewritten_ns = now_ns)
+            }
+            // These pause writes too.
+            Event::ShutdownWaits | Event::SlotMigration { .. } => _ = self.writable.remove(&place),
+            Event::NodeRemoved { why, .. } if why != Departure::Reset => (),
+            _ => _ = (self.pending.remove(&place), self.writable.remove(&place)),
         }
     }
 
     fn due_ns(&self, facts: &Facts) -> Option<u64> {
-        let running = self.pending.values().filter(|pending| !pending.stopped);
-        running.map(|pending| pending.due_ns(facts)).min()
+        let ends = self.pending.values().filter_map(|pending| pending.due_ns(facts.timing));
+        ends.chain(self.writable.values().filter_map(|it| it.due_ns)).min()
     }
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
-        for (place, pending) in self.pending.iter_mut() {
-            pending.since_ns = pending.since_ns.max(scene.without_cron_until_ns(*place));
+        let is_due = |due_ns: Option<u64>| due_ns.is_some_and(|due_ns| due_ns <= scene.now_ns);
+        for (place, mut pending) in std::mem::take(&mut self.pending) {
+            pending.since_ns = pending.since_ns.max(scene.without_cron_until_ns(place));
+            match is_due(pending.due_ns(scene.facts.timing)) {
+                true => findings.report(scene, pending.violation(place, scene)),
+                false => _ = self.pending.insert(place, pending),
+            }
         }
-        let over =
-            |pending: &PendingFailover| !pending.stopped && pending.due_ns(scene.facts) <= scene.now_ns;
-        let late: Vec<(Place, PendingFailover)> = self
-            .pending
-            .iter()
-            .filter(|(_, pending)| over(pending))
-            .map(|(place, pending)| (*place, *pending))
-            .collect();
-        for (place, pending) in late {
-            self.pending.remove(&place);
-            self.report(place, pending, scene, findings);
+        for (place, _) in self.writable.clone().into_iter().filter(|(_, it)| is_due(it.due_ns)) {
+            self.judge_release(place, scene, findings);
         }
     }
 }
 
 impl ManualFailoverEnds {
-    fn begin(&mut self, place: Place, at_ns: u64, is_master: bool) {
-        self.pending
-            .insert(place, PendingFailover { asked_ns: at_ns, since_ns: at_ns, is_master, stopped: false });
+    fn begin(&mut self, place: Place, replica: Option<NodeIx>, now_ns: u64) {
+        let rival = self.pending.get(&place).filter(|it| it.replica.is_some() && it.replica != replica);
+        let since_ns = rival.map_or(now_ns, |it| it.since_ns);
+        self.pending.insert(
+            place,
+            Pending { asked_ns: now_ns, since_ns, rewritten_ns: 0, replica, is_stopped: false },
+        );
     }
 
-    fn note_request(&mut self, place: Place, at_ns: u64, scene: Scene<'_>) {
-        let Some(node) = scene.world.node(place) else { return };
-        let Some(master) = master_of(node) else { return };
-        let before = self.requests.get(&master);
-        let rival_ns = before.and_then(|(other, at, rival)| if *other == place { *rival } else { Some(*at) });
-        self.requests.insert(master, (place, at_ns, rival_ns));
-        let Some((home, view)) = scene.find_running(master) else { return };
-        let slot = view.peer(master).and_then(|itself| itself.slots.iter().next());
-        slot.filter(|slot| view.accepts_write(*slot)).and_then(|slot| self.serving.insert(home, slot));
+    fn note_writable_master(&mut self, replica: Place, scene: Scene<'_>) -> Option<Writable> {
+        let (place, master) = scene.find_running(master_of(scene.world.node(replica)?)?)?;
+        let slot =
+            master.peer(master.me())?.slots.iter().next().filter(|slot| master.accepts_write(*slot))?;
+        self.writable
+            .insert(place, Writable { slot, may_have_client_pause: false, pause_end_ns: 0, due_ns: None })
     }
 
-    /// Checks that a master which has given up a manual failover accepts writes again (MF-3).
+    /// Checks that a master which has given up a manual failover accepts writes again (MF-3). A pause that may be another one
+    /// is looked at again just before and just after the time at which that of the failover ends.
     fn judge_release(&mut self, place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
-        let Some((slot, node)) = self.serving.remove(&place).zip(scene.world.node(place)) else { return };
-        if node.state_ok() && node.owner(slot) == Some(node.me()) && !node.accepts_write(slot) {
-            let name = scene.place_name(place);
-            let text = format!("{name} gave up a manual failover, but its clients' writes are still paused.");
-            let places = vec![place];
-            findings.report(scene, Violation::new(&DESCRIPTION, places, text));
+        let Some((writable, node)) = self.writable.remove(&place).zip(scene.running(place)) else { return };
+        if !node.state_ok() || node.owner(writable.slot) != Some(node.me()) {
+            return;
         }
-    }
-
-    fn report(&self, place: Place, pending: PendingFailover, scene: Scene<'_>, findings: &mut dyn Findings) {
-        let ms = (scene.now_ns - pending.since_ns) / 1_000_000;
-        let text = if pending.is_master {
-            format!(
-                "{place} paused its clients for a manual failover and has not ended it after {ms} ms.",
-                place = scene.place_name(place)
-            )
-        } else {
-            format!(
-                "{place} was told to take over and has neither won nor given up after {ms} ms.",
-                place = scene.place_name(place)
-            )
-        };
-        let timing = scene.facts.timing;
-        let limit_ns = timing.manual_failover_ns + timing.cron_ns;
-        let recent = |at: u64| scene.now_ns.saturating_sub(at) <= timing.manual_failover_ns + limit_ns;
-        // Only explained by two requests for the same master, at this node or its master.
-        let node = scene.world.node(place);
-        let master = node.and_then(|node| if pending.is_master { Some(node.me()) } else { master_of(node) });
-        let requests = master.and_then(|master| self.requests.get(&master));
-        let rivals = requests.is_some_and(|(_, at, rival)| recent(*at) && rival.is_some_and(recent));
-        let jumped = scene.facts.disturbances.jumped(&[place], scene.now_ns, scene.now_ns - pending.asked_ns);
-        let known_as = match (rivals, jumped) {
-            (_, true) => Some(known::CLOCK_JUMP),
-            (true, false) => Some(known::TWO_REQUESTS),
-            (false, false) => None,
-        };
-        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
+        let (name, slack_ns) = (scene.place_name(place), 2 * scene.facts.timing.cron_ns);
+        let looks_ns =
+            [writable.pause_end_ns.saturating_sub(slack_ns), writable.pause_end_ns.saturating_add(slack_ns)];
+        let is_paused = !node.accepts_write(writable.slot);
+        if is_paused && writable.may_have_client_pause {
+            match looks_ns.into_iter().find(|at_ns| *at_ns > scene.now_ns) {
+                None => findings
+                    .not_judged(&DESCRIPTION, format!("a command may have paused the writes of {name}")),
+                due_ns => _ = self.writable.insert(place, Writable { due_ns, ..writable }),
+            }
+        } else if is_paused || writable.due_ns == Some(looks_ns[1]) {
+            let text = format!("{name} gave up a manual failover, but kept its clients' writes paused.");
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
+        }
     }
 }
 
-impl PendingFailover {
-    fn due_ns(self, facts: &Facts) -> u64 {
-        self.since_ns
-            + facts.timing.manual_failover_ns
-            + 2 * facts.timing.cron_ns
-            + facts.timing.round_trip_ns
+impl Pending {
+    fn due_ns(self, timing: TimeLimits) -> Option<u64> {
+        let end_ns = self.rewritten_ns.max(self.since_ns + timing.manual_failover_ns);
+        (!self.is_stopped).then_some(end_ns + 2 * timing.cron_ns + timing.round_trip_ns)
+    }
+
+    fn violation(self, place: Place, scene: Scene<'_>) -> Violation {
+        let (name, ms) = (scene.place_name(place), (scene.now_ns - self.since_ns) / 1_000_000);
+        let text = match self.replica {
+            Some(_) => {
+                format!("{name} paused its clients for a manual failover and has not ended it after {ms} ms.")
+            }
+            None => format!("{name} was told to take over and has neither won nor given up after {ms} ms."),
+        };
+        let due_ns = scene.now_ns;
+        let persists = move |scene: Scene<'_>| {
+            let mut later = scene.facts.journal.since(due_ns).filter(|it| it.place == Some(place));
+            scene.has_run_freely(place, 0)
+                && scene.facts.awake_since(place) < due_ns
+                && !later.any(|it| {
+                    is_start(&it.event)
+                        || matches!(it.event, Event::ManualFailoverEnded | Event::ManualFailoverTimedOut)
+                })
+        };
+        Violation::new(&DESCRIPTION, vec![place], text).overdue(self.since_ns, persists).despite_faults()
+    }
+}
+
+fn is_start(event: &Event) -> bool {
+    match event {
+        Event::ManualFailoverRequested { kind } => *kind != ManualFailoverKind::Takeover,
+        _ => matches!(event, Event::ManualFailoverPaused { .. }),
     }
 }
 
@@ -258,12 +272,24 @@ mod tests {
     }
 
     #[test]
-    fn mf_14_two_replicas_of_one_master_disturb_each_other() {
-        let mut bench = CheckBench::new(3, 6);
-        bench.event(3, REQUESTED);
-        bench.event(6, REQUESTED);
-        bench.event(6, Event::ManualFailoverEnded);
-        bench.advance(6 * SECOND);
-        assert_eq!(bench.known("L7"), [Some(known::TWO_REQUESTS); 2]);
+    fn mf_3_after_a_command_the_pause_of_the_failover_is_recognised_by_its_length() {
+        for (has_command, paused_s, broken, unjudged) in
+            [(false, 7, 1, 0), (true, 7, 0, 0), (true, 10, 1, 0), (true, 30, 0, 1)]
+        {
+            let mut bench = CheckBench::new(3, 3);
+            bench.event(3, REQUESTED);
+            bench.event(0, Event::ManualFailoverPaused { replica: node(3) });
+            bench.world.places[0].node.are_writes_paused = true;
+            if has_command {
+                bench.world_event(Event::FaultStarted { fault: 1 });
+            }
+            bench.advance(5 * SECOND);
+            [0, 3].into_iter().for_each(|place| bench.event(place, Event::ManualFailoverTimedOut));
+            bench.advance((paused_s - 5) * SECOND);
+            bench.world.places[0].node.are_writes_paused = false;
+            bench.advance(60 * SECOND);
+            let result = (bench.broken("L7"), bench.checks.unobservable(&bench.world).len());
+            assert_eq!(result, (broken, unjudged), "{has_command} {paused_s}");
+        }
     }
 }

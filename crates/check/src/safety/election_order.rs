@@ -1,8 +1,9 @@
 //! S24: a replica lets a sibling with more data go first.
 //!
 //! A replica that schedules an election sends its offset to its siblings (EL-6), and a sibling that is behind postpones
-//! its own election (EL-7). So a replica is judged only if such a message must have reached it: the network was calm,
-//! and both processes ran without a stall. Redis does not promise that the better replica wins.
+//! its own election (EL-7). So a replica is judged only if it has read a packet from the sibling since, or if that message
+//! must have reached it: the network was calm, and both processes ran without a stall. The delay is measured by the replica's
+//! own clock. Redis does not promise that the better replica wins.
 
 use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
@@ -37,7 +38,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Started,
         EventKind::Promoted,
         EventKind::Reconfigured,
-        EventKind::ClockJumped,
     ],
 };
 
@@ -109,7 +109,8 @@ impl ElectionOrder {
                 && seen.master == Some(own.master)
                 && !seen.flags.any(NodeFlags::NOFAILOVER);
             let is_ahead = theirs.offset.min(sibling.announced_offset()) > offset;
-            (is_rival && is_ahead && theirs.has_reached(*other, place, scene)).then(|| {
+            let is_heard = || theirs.was_read(sibling.me(), place, scene) || theirs.has_reached(*other, place, scene);
+            (is_rival && is_ahead && is_heard()).then(|| {
                 let text = format!(
                     "{} asked for votes at offset {offset} after only {waited_ms} ms, although {} had announced \
                      the higher offset {}.",
@@ -133,6 +134,18 @@ impl Schedule {
         };
         let told = node.table().into_iter().filter_map(linked_sibling).collect();
         Some(Schedule { at_ns: scene.now_ns, local_ns: scene.local_ns(place), master, offset, told })
+    }
+
+    /// Whether `receiver` has read a packet from `sender` since this schedule and before the present turn. Every packet has the
+    /// offset, but while a PING is overdue it may be an old one.
+    fn was_read(&self, sender: NodeIx, receiver: Place, scene: Scene<'_>) -> bool {
+        let Some(view) = scene.running(receiver) else { return false };
+        let ns = |unix_ms| scene.world.virtual_ns(receiver, unix_ms);
+        let (now_ns, round_trip_ns) =
+            (scene.now_ns.cast_signed(), scene.facts.timing.round_trip_ns.cast_signed());
+        let since_schedule = self.at_ns.cast_signed() - 1_000_000..now_ns - 1_000_000;
+        view.data_received_ms(sender).is_some_and(|read| since_schedule.contains(&ns(read)))
+            && view.ping_sent_ms(sender).is_none_or(|sent| now_ns - ns(sent) <= round_trip_ns)
     }
 
     /// Whether the offset that `sender` sent at this schedule must have been read at `receiver` by now.
@@ -184,6 +197,16 @@ mod tests {
         assert_eq!(start_first(101, 700, |_| ()), 1);
         assert_eq!(start_first(101, 1500, |_| ()), 0);
         assert_eq!(start_first(100, 700, |_| ()), 0);
+    }
+
+    #[test]
+    fn el_7_neither_a_clock_step_nor_a_fault_elsewhere_hides_a_short_delay() {
+        assert_eq!(start_first(101, 700, |bench| bench.event(3, Event::ClockJumped { by_ms: 1 })), 1);
+        let read_despite_fault = |bench: &mut CheckBench| {
+            bench.world_event(Event::FaultStarted { fault: 1 });
+            bench.world.places[3].node.data_received_ms = Some(60_001);
+        };
+        assert_eq!(start_first(101, 700, read_despite_fault), 1);
     }
 
     #[test]

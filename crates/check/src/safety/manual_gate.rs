@@ -2,21 +2,18 @@
 //!
 //! This is checked when the replica requests votes and when it is promoted: it must have the offset that its master
 //! had when it paused its clients, and the master must not have continued. Writes that the master acknowledges later,
-//! before it learns of its successor, are covered by S10 (b). A master that has given up continues, and its replica
-//! may not have noticed (W-X-14). Equal offsets prove nothing if both are 0 (W-X-26), or if the announcement is left
-//! over from the master's own manual failover (W-X-33).
+//! before it learns of its successor, are covered by S10 (b). A violation names the master first.
 
-use std::collections::BTreeSet;
+use std::collections::VecDeque;
 
 use litemap::LiteMap;
-use rcsim_observe::reason::{Departure, ManualFailoverKind, PromotionCause};
+use rcsim_observe::reason::{ManualFailoverKind, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{Change, NodeIx, Offset};
+use rcsim_protocol::Offset;
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::master_of;
 use crate::invariant::Invariant;
-use crate::known;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -28,7 +25,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         offset that its paused master announced. The master then accepts no write until it becomes a \
         replica or its pause times out.",
     rules: &["MF-8", "MF-9", "MF-12", "MF-13"],
-    weaknesses: &[known::MASTER_GAVE_UP, known::EMPTY_HANDOVER, known::STALE_PAUSE, known::CLOCK_JUMP],
+    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::Replication),
@@ -40,43 +37,44 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ManualFailoverRequested,
         EventKind::ManualFailoverPaused,
         EventKind::ManualFailoverOffset,
-        EventKind::ManualFailoverTimedOut,
         EventKind::KeysDropped,
         EventKind::SlotMigration,
         EventKind::SlotMigrationFailed,
-        EventKind::NodeRemoved,
-        EventKind::Started,
-        EventKind::Reconfigured,
         EventKind::ElectionStarted,
         EventKind::Promoted,
     ],
 };
 
-/// A default manual failover, by the replica that got the command.
-#[derive(Clone, Copy)]
-struct RequestedFailover {
-    master: Option<NodeIx>,
-    /// The offset that the paused master announced.
-    announced: Option<Offset>,
-    /// The master has propagated commands of its own since the request, so a higher offset does not prove a write: the
-    /// deletion of a lost slot's keys (DV-105), or in Redis the state of an atomic slot migration.
-    has_own_commands: bool,
-    /// The master has given up the pause that it announced, even if it has paused again for another request.
-    is_outdated: bool,
+/// How many [`Mismatch::landmarks`] are kept.
+const LANDMARKS: usize = 32;
+
+/// The detail of a violation in which one of the nodes is not at the announced offset.
+pub(crate) struct Mismatch {
+    pub(crate) announced: Offset,
+    pub(crate) reached: Offset,
+    /// The master's latest pauses, promotions, deletions of slots and steps of slot migrations, each with its offset
+    /// afterwards; newest first.
+    pub(crate) landmarks: VecDeque<(Record, Offset)>,
+    /// The pause or promotion at which the master had the announced offset.
+    pub(crate) source: Option<Record>,
 }
 
-/// Manual failovers in progress.
+/// The detail of a violation in which both are at offset 0 with different data: the announcement of that offset.
+pub(crate) struct Unsynced(pub(crate) Record);
+
+/// A default manual failover.
+#[derive(Clone)]
+struct Handover {
+    master: Place,
+    /// The replica's record of the offset that its master announced, and that offset.
+    announced: Option<(Record, Offset)>,
+}
+
 #[derive(Clone, Default)]
 pub(crate) struct ManualGate {
-    asked: LiteMap<Place, RequestedFailover>,
-    /// Nodes that gave up their last manual failover.
-    gave_up: BTreeSet<Place>,
-    /// The offset at which each master paused last.
-    paused_at: LiteMap<Place, Offset>,
-    /// When a master gave up its pause at an offset, in ns. A slow packet can announce that offset during a later pause.
-    given_up_ns: LiteMap<(Place, Offset), u64>,
-    /// The offset at which an operator last promoted each node, if the node announced that with the PAUSED bit (EL-18).
-    promoted_at: LiteMap<Place, Offset>,
+    /// By the replica that got the command.
+    handovers: LiteMap<Place, Handover>,
+    landmarks: LiteMap<Place, VecDeque<(Record, Offset)>>,
 }
 
 impl Invariant for ManualGate {
@@ -85,199 +83,128 @@ impl Invariant for ManualGate {
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
-        let Some(place) = record.place else { return };
-        if let Event::Promoted { cause: PromotionCause::ManualFailover | PromotionCause::Takeover, .. } =
-            record.event
-            && scene.facts.servers.has(place, known::STALE_PAUSE)
-        {
-            scene.world.node(place).and_then(|node| self.promoted_at.insert(place, node.offset()));
-        }
-        let has = |change| scene.world.node(place).is_some_and(|node| node.version().has(change));
-        match record.event {
-            Event::ManualFailoverRequested { kind: ManualFailoverKind::Default } => {
-                let master = scene.world.node(place).and_then(master_of);
-                // A repeated request can be answered by a PING that the master sent for the first one.
-                let first = self.asked.get(&place).filter(|_| !self.gave_up.contains(&place));
-                let has_own_commands = first.is_some_and(|it| it.master == master && it.has_own_commands);
-                self.asked.insert(
-                    place,
-                    RequestedFailover { master, announced: None, has_own_commands, is_outdated: false },
-                );
+        let Some((place, node)) = scene.node_of(record) else { return };
+        let violation = match record.event {
+            Event::ManualFailoverRequested { kind } => {
+                let master = master_of(node).and_then(|master| scene.world.place_of(master));
+                return match master.filter(|_| kind == ManualFailoverKind::Default) {
+                    Some(master) => _ = self.handovers.insert(place, Handover { master, announced: None }),
+                    None => _ = self.handovers.remove(&place),
+                };
             }
-            Event::ManualFailoverRequested { .. } => _ = self.asked.remove(&place),
-            Event::ManualFailoverPaused { .. } => {
-                self.gave_up.remove(&place);
-                scene.world.node(place).and_then(|node| self.paused_at.insert(place, node.offset()));
+            Event::ManualFailoverOffset { offset } => {
+                self.handovers.entry(place).and_modify(|it| it.announced = Some((record.clone(), offset)));
+                None
             }
-            Event::ManualFailoverTimedOut => self.note_give_up(place, scene),
-            // A restart or a demotion ends the pause, but not the failover that a replica is still in.
-            Event::Started { .. } | Event::Reconfigured { was_master: true, .. } => {
-                // The new process may have another ID.
-                let mut masters = self.asked.values().filter_map(|asked| scene.world.place_of(asked.master?));
-                if masters.any(|master| master == place) {
-                    self.note_give_up(place, scene);
-                }
+            Event::ElectionStarted { manual, .. } => {
+                manual.then(|| self.judge_request(place, node, scene)).flatten()
             }
-            // CLUSTER RESET ends the pause (CM-22).
-            Event::NodeRemoved { why: Departure::Reset, .. } => self.note_give_up(place, scene),
-            Event::KeysDropped { .. } if has(Change::LostKeysArePropagated) => {
-                self.note_own_commands(place, scene);
+            Event::Promoted { cause, .. } => {
+                self.note_landmark(place, record, node.offset());
+                let handover =
+                    self.handovers.remove(&place).filter(|_| cause == PromotionCause::ManualFailover);
+                handover.and_then(|handover| self.judge_promotion(place, &handover, scene))
             }
-            Event::SlotMigration { .. } | Event::SlotMigrationFailed { .. }
-                if has(Change::TargetsFetchSlots) =>
-            {
-                self.note_own_commands(place, scene);
-            }
-            Event::ManualFailoverOffset { offset } => self.note_announcement(place, offset, scene),
-            Event::ElectionStarted { manual: true, .. } => self.judge_request(place, scene, findings),
-            Event::Promoted { cause: PromotionCause::ManualFailover, .. } => {
-                self.judge_promotion(place, scene, findings);
-                self.asked.remove(&place);
-            }
-            Event::Promoted { .. } => _ = self.asked.remove(&place),
-            _ => (),
-        }
+            _ => return self.note_landmark(place, record, node.offset()),
+        };
+        violation.into_iter().for_each(|violation| findings.report(scene, violation));
     }
 }
 
 impl ManualGate {
-    fn note_give_up(&mut self, master: Place, scene: Scene<'_>) {
-        self.gave_up.insert(master);
-        self.paused_at.get(&master).and_then(|at| self.given_up_ns.insert((master, *at), scene.now_ns));
-        for (_, asked) in self.asked.iter_mut().filter(|(_, asked)| asked.announced.is_some()) {
-            asked.is_outdated |= asked.master.and_then(|node| scene.world.place_of(node)) == Some(master);
+    fn note_landmark(&mut self, place: Place, record: &Record, offset: Offset) {
+        let landmarks = self.landmarks.entry(place).or_default();
+        landmarks.push_front((record.clone(), offset));
+        landmarks.truncate(LANDMARKS);
+    }
+
+    fn judge_request(&self, place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Option<Violation> {
+        let (handover, name) = (self.handovers.get(&place)?, scene.place_name(place));
+        let Some((record, announced)) = &handover.announced else {
+            let text = format!("{name} asks for votes before its master announced an offset.");
+            return Some(Violation::new(&DESCRIPTION, vec![handover.master, place], text));
+        };
+        let reached = without_first_ping(node.announced_offset(), *announced);
+        if reached == *announced {
+            return (reached == Offset::ZERO).then(|| judge_keys(handover.master, place, record, scene))?;
         }
+        let text = format!(
+            "{name} asks for votes at offset {reached}, but its paused master announced offset {announced}."
+        );
+        self.mismatch(place, handover, reached, text, scene)
     }
 
-    fn note_announcement(&mut self, replica: Place, offset: Offset, scene: Scene<'_>) {
-        let Some(asked) = self.asked.get_mut(&replica) else { return };
-        let master = asked.master.and_then(|master| scene.world.place_of(master));
-        asked.announced = Some(offset);
-        let may_be_under_way = |at_ns: &u64| {
-            !scene.facts.is_calm(scene.now_ns) || scene.now_ns <= at_ns + scene.facts.timing.round_trip_ns
-        };
-        asked.is_outdated = master.is_some_and(|master| {
-            let is_of_last_pause = self.paused_at.get(&master) == Some(&offset);
-            self.gave_up.contains(&master)
-                || !is_of_last_pause && self.given_up_ns.get(&(master, offset)).is_some_and(may_be_under_way)
-        });
-    }
-
-    fn note_own_commands(&mut self, master: Place, scene: Scene<'_>) {
-        let of_master =
-            self.asked.iter_mut().filter(|(_, asked)| asked.master == scene.facts.identity(master));
-        of_master.for_each(|(_, asked)| asked.has_own_commands = true);
-    }
-
-    fn judge_request(&self, place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
-        let Some(asked) = self.asked.get(&place) else { return };
-        let Some(stands_at) =
-            scene.world.node(place).map(|node| asked.without_first_ping(node.announced_offset()))
-        else {
-            return;
-        };
-        let text = match asked.announced {
-            Some(Offset::ZERO) if stands_at == Offset::ZERO => {
-                return judge_keys(place, *asked, scene, findings);
-            }
-            Some(announced) if announced == stands_at || announced < stands_at && asked.has_own_commands => {
-                return;
-            }
-            Some(announced) => {
-                format!(
-                    "{place} asks for votes at offset {stands_at}, but its paused master announced \
-                     offset {announced}.",
-                    place = scene.place_name(place)
-                )
-            }
-            None => format!(
-                "{place} asks for votes before its master announced an offset.",
-                place = scene.place_name(place)
-            ),
-        };
-        self.report(place, *asked, text, scene, findings);
-    }
-
-    fn judge_promotion(&self, place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
-        let Some(asked) = self.asked.get(&place) else { return };
-        let master = asked.master.and_then(|master| scene.world.place_of(master));
+    fn judge_promotion(&self, place: Place, handover: &Handover, scene: Scene<'_>) -> Option<Violation> {
         // The offset of a master that a rival has replaced grows with that rival's writes.
-        let went_to = master
-            .filter(|master| scene.facts.claims.of(*master).is_some_and(|claim| claim.is_master))
-            .and_then(|master| scene.world.node(master))
-            .map(|node| asked.without_first_ping(node.offset()));
-        let Some((announced, went_to)) = asked.announced.zip(went_to) else { return };
-        if went_to > announced && !asked.has_own_commands {
-            let text = format!(
-                "{place} took over at the announced offset {announced}, but its master kept writing up \
-                 to offset {went_to}.",
-                place = scene.place_name(place)
-            );
-            self.report(place, *asked, text, scene, findings);
-        }
+        scene.facts.claims.of(handover.master).filter(|claim| claim.is_master)?;
+        let announced = handover.announced.as_ref()?.1;
+        let reached = without_first_ping(scene.world.node(handover.master)?.offset(), announced);
+        let text = format!(
+            "{} took over at the announced offset {announced}, but its master kept writing up to offset {reached}.",
+            scene.place_name(place)
+        );
+        (reached > announced).then(|| self.mismatch(place, handover, reached, text, scene))?
     }
 
-    fn report(
+    fn mismatch(
         &self,
         place: Place,
-        asked: RequestedFailover,
+        handover: &Handover,
+        reached: Offset,
         text: String,
         scene: Scene<'_>,
-        findings: &mut dyn Findings,
-    ) {
-        let master = asked.master.and_then(|master| scene.world.place_of(master));
-        let gave_up = asked.is_outdated || master.is_some_and(|master| self.gave_up.contains(&master));
-        let promoted_at = master.and_then(|master| self.promoted_at.get(&master).copied());
-        let is_stale = promoted_at.is_some() && promoted_at == asked.announced;
-        // The pause ends at once if the cached time is still from before a jump back (CK-2).
-        let jumped = master.is_some_and(|master| {
-            scene.world.node(master).is_some_and(|it| !it.version().has(Change::TimeIsCachedEachTurn))
-                && scene.facts.disturbances.jumped(&[master], scene.now_ns, 0)
+    ) -> Option<Violation> {
+        let (announcement, announced) = handover.announced.as_ref()?;
+        let landmarks = self.landmarks.get(&handover.master).cloned().unwrap_or_default();
+        let is_pause = |record: &Record| matches!(record.event, Event::ManualFailoverPaused { .. });
+        let earlier = || landmarks.iter().filter(|(record, _)| record.at_ns <= announcement.at_ns);
+        let exact = earlier().find(|(record, offset)| {
+            offset == announced && (is_pause(record) || matches!(record.event, Event::Promoted { .. }))
         });
-        let known_as = gave_up
-            .then_some(known::MASTER_GAVE_UP)
-            .or(is_stale.then_some(known::STALE_PAUSE))
-            .or(jumped.then_some(known::CLOCK_JUMP));
-        let places = master.into_iter().chain([place]).collect();
-        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
+        // A command of the master itself may have moved the offset between the pause and the announcement.
+        let source =
+            exact.or_else(|| earlier().find(|(record, offset)| is_pause(record) && offset < announced));
+        let source = source.map(|(record, _)| record.clone());
+        let mut violation = Violation::new(&DESCRIPTION, vec![handover.master, place], text);
+        if let Some(pause) = source.as_ref().filter(|it| is_pause(it) && reached > *announced) {
+            // The pause is set for twice the timeout (MF-11).
+            let end_ns = pause.at_ns + 2 * scene.facts.timing.manual_failover_ns;
+            violation = violation.early(pause.at_ns, end_ns.saturating_sub(scene.now_ns));
+        }
+        Some(violation.with(Mismatch { announced: *announced, reached, landmarks, source }))
     }
 }
 
-impl RequestedFailover {
-    /// Takes back the PING with which a paused master of Valkey 9.1 leaves offset 0 (DV-37). No write is as short.
-    fn without_first_ping(&self, offset: Offset) -> Offset {
-        const PING: Offset = Offset(b"*1\r\n$4\r\nPING\r\n".len() as i64);
-        if self.announced == Some(Offset::ZERO) && offset == PING { Offset::ZERO } else { offset }
-    }
+/// Takes back the PING with which a paused master of Valkey 9.1 leaves offset 0 (DV-37). No write is as short.
+fn without_first_ping(offset: Offset, announced: Offset) -> Offset {
+    const PING: Offset = Offset(b"*1\r\n$4\r\nPING\r\n".len() as i64);
+    if (announced, offset) == (Offset::ZERO, PING) { Offset::ZERO } else { offset }
 }
 
 /// A master that has had no replica since its start is at offset 0 whatever data it has (RP-2), and so is a replica that
 /// has not synchronised.
-fn judge_keys(place: Place, asked: RequestedFailover, scene: Scene<'_>, findings: &mut dyn Findings) {
-    let Some((home, master)) = asked.master.and_then(|master| scene.find_running(master)) else { return };
-    let Some(replica) = scene.world.node(place).filter(|replica| !replica.replication_up()) else { return };
+fn judge_keys(master: Place, replica: Place, announcement: &Record, scene: Scene<'_>) -> Option<Violation> {
     let keys =
         |node: &dyn NodeView| node.slots_with_keys().into_iter().map(|slot| node.key_count(slot)).sum();
-    let (mine, theirs): (usize, usize) = (keys(replica), keys(master));
-    if mine != theirs {
-        let text = format!(
-            "{} asks for votes before it has synchronised: it has {mine} keys and its master {} has {theirs}, but both \
-             are at offset 0.",
-            scene.place_name(place),
-            scene.place_name(home)
-        );
-        let (places, known_as) = (vec![home, place], Some(known::EMPTY_HANDOVER));
-        findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
-    }
+    let mine: usize = keys(scene.world.node(replica).filter(|replica| !replica.replication_up())?);
+    let theirs: usize = keys(scene.running(master)?);
+    let text = format!(
+        "{} asks for votes before it has synchronised: it has {mine} keys and its master {} has {theirs}, but both \
+         are at offset 0.",
+        scene.place_name(replica),
+        scene.place_name(master)
+    );
+    (mine != theirs).then(|| {
+        Violation::new(&DESCRIPTION, vec![master, replica], text).with(Unsynced(announcement.clone()))
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::{SlotMark, SlotMigrationStage};
-    use rcsim_protocol::{Epoch, Version};
+    use rcsim_protocol::Epoch;
 
     use super::*;
-    use crate::testing::{CheckBench, moved_slots, node, promoted};
+    use crate::testing::{CheckBench, node};
 
     const ASKS: Event = Event::ElectionStarted { epoch: Epoch(9), manual: true };
 
@@ -313,54 +240,5 @@ mod tests {
         bench.event(3, Event::ManualFailoverRequested { kind: ManualFailoverKind::Default });
         bench.event(3, ASKS);
         assert_eq!(bench.known("S20"), [None]);
-    }
-
-    #[test]
-    fn x_33_an_offset_may_be_left_over_from_the_promotion_of_the_master() {
-        for (version, promoted_at, known_as) in [
-            (Version::Redis70, 50, Some(known::STALE_PAUSE)),
-            (Version::Redis70, 49, None),
-            (Version::Valkey91, 50, None),
-        ] {
-            let mut bench = CheckBench::of_version(3, 3, version);
-            bench.world.places[0].node.offset = Offset(promoted_at);
-            bench.event(0, promoted(PromotionCause::Takeover, 4, 8));
-            bench.event(3, Event::ManualFailoverRequested { kind: ManualFailoverKind::Default });
-            bench.event(3, Event::ManualFailoverOffset { offset: Offset(50) });
-            bench.world.places[0].node.offset = Offset(60);
-            bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
-            assert_eq!(bench.known("S20"), [known_as], "{version:?} {promoted_at}");
-        }
-    }
-
-    #[test]
-    fn a_paused_redis_master_tells_its_replicas_of_a_slot_migration() {
-        for (version, broken) in [(Version::Redis8, 0), (Version::Valkey91, 1)] {
-            let mut bench = CheckBench::of_version(3, 3, version);
-            bench.event(3, Event::ManualFailoverRequested { kind: ManualFailoverKind::Default });
-            bench.event(3, Event::ManualFailoverOffset { offset: Offset(50) });
-            let (mark, stage) = (SlotMark::Migrating, SlotMigrationStage::Started);
-            let slots = moved_slots([0]);
-            bench.event(0, Event::SlotMigration { mark, other: node(1), slots, count: 1, first: 0, stage });
-            bench.world.places[0].node.offset = Offset(264);
-            bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
-            assert_eq!(bench.broken("S20"), broken, "{version:?}");
-        }
-    }
-
-    #[test]
-    fn mf_13_a_master_that_went_on_is_known_if_it_had_given_up() {
-        for (gave_up, went_to, expected) in
-            [(false, 50, vec![]), (false, 51, vec![None]), (true, 51, vec![Some(known::MASTER_GAVE_UP)])]
-        {
-            let mut bench = announced(ManualFailoverKind::Default);
-            bench.event(3, ASKS);
-            if gave_up {
-                bench.event(0, Event::ManualFailoverTimedOut);
-            }
-            bench.world.places[0].node.offset = Offset(went_to);
-            bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
-            assert_eq!(bench.known("S20"), expected);
-        }
     }
 }

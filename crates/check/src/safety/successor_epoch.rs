@@ -40,8 +40,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 #[derive(Clone, Default)]
 pub(crate) struct SuccessorEpoch {
     elections: LiteMap<Place, Epoch>,
-    /// When each node last took an epoch without an election, in ns.
-    bumped_ns: LiteMap<Place, u64>,
 }
 
 impl Invariant for SuccessorEpoch {
@@ -54,24 +52,23 @@ impl Invariant for SuccessorEpoch {
         match record.event {
             Event::Started { .. } => _ = self.elections.remove(&place),
             Event::ElectionStarted { epoch, .. } => _ = self.elections.insert(place, epoch),
-            Event::ConfigEpochChanged { cause: EpochCause::Bump, .. } => {
-                _ = self.bumped_ns.insert(place, record.at_ns)
-            }
             _ => (),
         }
+        let elected = self.elections.get(&place).copied();
+        let mismatch =
+            |elected, epoch| format!("was elected in epoch {elected}, but took the config epoch {epoch}");
         let problem = match record.event {
             Event::ConfigEpochChanged { epoch, cause: EpochCause::Election } => {
-                let elected = self.elections.get(&place).filter(|elected| **elected != epoch);
-                elected.map(|elected| {
-                    format!("was elected in epoch {elected}, but took the config epoch {epoch}")
-                })
+                elected.filter(|elected| *elected != epoch).map(|elected| mismatch(elected, epoch))
             }
-            // After a bump, a higher epoch of the former master is news from later in the same iteration.
+            Event::Promoted {
+                cause: PromotionCause::Election | PromotionCause::ManualFailover,
+                epoch,
+                ..
+            } => elected.filter(|elected| *elected > epoch).map(|elected| mismatch(elected, epoch)),
             Event::Promoted {
                 cause: PromotionCause::Takeover, old_master: Some(old_master), epoch, ..
-            } if self.bumped_ns.get(&place) != Some(&record.at_ns) => {
-                outranked(place, epoch, old_master, scene)
-            }
+            } => outranked(place, epoch, old_master, scene),
             _ => None,
         };
         if let Some(problem) = problem {
@@ -82,8 +79,12 @@ impl Invariant for SuccessorEpoch {
 }
 
 fn outranked(place: Place, epoch: Epoch, old_master: NodeIx, scene: Scene<'_>) -> Option<String> {
-    let old_epoch = scene.world.node(place)?.peer(old_master)?.config_epoch;
-    (epoch < old_epoch).then(|| {
+    let node = scene.world.node(place)?;
+    let old_epoch = node.peer(old_master)?.config_epoch;
+    // A bump exceeds all known epochs, so a higher one is news from later in a binary's turn.
+    let is_bump = |it: &Event| matches!(it, Event::ConfigEpochChanged { cause: EpochCause::Bump, .. });
+    let is_news = node.is_binary() && scene.turn.earlier().any(is_bump);
+    (epoch < old_epoch && !is_news).then(|| {
         let name = scene.name(old_master);
         format!("took over with the config epoch {epoch}, although its master {name} had {old_epoch}")
     })
@@ -101,6 +102,16 @@ mod tests {
             bench.event(3, Event::ElectionStarted { epoch: Epoch(7), manual: false });
             bench.event(3, Event::ConfigEpochChanged { epoch: Epoch(taken), cause: EpochCause::Election });
             assert_eq!(bench.broken("S27"), expected, "{taken}");
+        }
+    }
+
+    #[test]
+    fn el_18_a_winner_keeps_only_a_higher_epoch() {
+        for (kept, expected) in [(8, 0), (6, 1)] {
+            let mut bench = CheckBench::new(3, 1);
+            bench.event(3, Event::ElectionStarted { epoch: Epoch(7), manual: false });
+            bench.event(3, promoted(PromotionCause::Election, 0, kept));
+            assert_eq!(bench.broken("S27"), expected, "{kept}");
         }
     }
 

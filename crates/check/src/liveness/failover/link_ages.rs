@@ -3,16 +3,24 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::CannotFailover;
-use rcsim_observe::{Event, Place};
+use rcsim_observe::{Event, Place, Record};
 
 use crate::scene::Scene;
+
+/// A replica's report that its data is too old. The event is not repeated.
+#[derive(Clone)]
+pub(crate) struct Refusal {
+    pub(crate) record: Record,
+    pub(super) limit_ms: i64,
+    /// For how long the cluster had been undisturbed, in ns.
+    pub(crate) quiet_ns: u64,
+}
 
 #[derive(Clone, Default)]
 pub(super) struct LinkAges {
     /// The last time at which each replica's link to its present master was certainly up, in ns of the replica's clock.
     up_ns: LiteMap<Place, i64>,
-    /// The replicas that have found their data too old, each with the time in ns and its limit in ms. The event is not repeated.
-    refusals: LiteMap<Place, (u64, i64)>,
+    refusals: LiteMap<Place, Refusal>,
 }
 
 impl LinkAges {
@@ -21,40 +29,47 @@ impl LinkAges {
         linked.for_each(|(place, _)| _ = self.up_ns.insert(place, scene.local_ns(place)));
     }
 
-    pub(super) fn observe(&mut self, place: Place, event: &Event, scene: Scene<'_>) {
-        match event {
+    pub(super) fn observe(&mut self, place: Place, record: &Record, scene: Scene<'_>) {
+        let (local_ns, disturbances) = (scene.local_ns(place), &scene.facts.disturbances);
+        match record.event {
             Event::CannotFailover { why: CannotFailover::DataAge { limit_ms, .. } } => {
-                self.refusals.insert(place, (scene.now_ns, *limit_ms));
+                let quiet_since_ns =
+                    if disturbances.is_quiet() { disturbances.disturbed_ns() } else { u64::MAX };
+                let quiet_ns = record.at_ns.saturating_sub(quiet_since_ns);
+                self.refusals.insert(place, Refusal { record: record.clone(), limit_ms, quiet_ns });
             }
-            Event::CannotFailover { .. }
-            | Event::ElectionStarted { .. }
-            | Event::ReplicationUp { .. }
-            | Event::ReplicationDown { .. }
-            | Event::Started { .. } => _ = self.refusals.remove(&place),
-            _ => (),
-        }
-        match event {
-            Event::ReplicationUp { .. } => _ = self.up_ns.insert(place, scene.local_ns(place)),
-            // After a pause or a stall, the server notes an earlier time from its cached clock.
-            Event::ReplicationDown { .. } if scene.has_run_freely(place, 0) => {
-                self.up_ns.get_mut(&place).into_iter().for_each(|up_ns| *up_ns = scene.local_ns(place));
+            Event::CannotFailover { .. } | Event::ElectionStarted { .. } => _ = self.refusals.remove(&place),
+            Event::ReplicationUp { .. } => {
+                _ = (self.refusals.remove(&place), self.up_ns.insert(place, local_ns))
             }
-            Event::Started { .. }
-            | Event::Promoted { .. }
-            | Event::Reconfigured { .. }
-            | Event::ClockJumped { .. } => _ = self.up_ns.remove(&place),
+            // After a pause, a stall or a jump, the server notes an earlier time from its cached clock.
+            Event::ReplicationDown { .. }
+                if scene.has_run_freely(place, 0) && !has_just_jumped(place, scene) =>
+            {
+                self.up_ns.entry(place).and_modify(|up_ns| *up_ns = local_ns);
+            }
+            Event::ClockJumped { .. } => {
+                _ = self.up_ns.entry(place).and_modify(|up_ns| *up_ns = local_ns.min(*up_ns))
+            }
+            Event::Started { .. } | Event::Promoted { .. } => {
+                _ = (self.refusals.remove(&place), self.up_ns.remove(&place))
+            }
+            Event::Reconfigured { .. } => _ = self.up_ns.remove(&place),
             _ => (),
         }
     }
 
-    /// The replicas that have found their data too old since this time, each with its limit in ms.
-    pub(super) fn too_old_since(&self, since_ns: u64) -> Vec<(Place, i64)> {
-        let recent = self.refusals.iter().filter(|(_, (at_ns, _))| *at_ns >= since_ns);
-        recent.map(|(place, (_, limit_ms))| (*place, *limit_ms)).collect()
+    pub(super) fn refusal(&self, place: Place) -> Option<&Refusal> {
+        self.refusals.get(&place)
     }
 
     /// The greatest possible age of the replica's data, in ms; `None` if there is no bound.
     pub(super) fn greatest_age_ms(&self, place: Place, scene: Scene<'_>) -> Option<i64> {
         self.up_ns.get(&place).map(|up_ns| (scene.local_ns(place) - up_ns) / 1_000_000)
     }
+}
+
+fn has_just_jumped(place: Place, scene: Scene<'_>) -> bool {
+    let mut recent = scene.facts.journal.since(scene.now_ns.saturating_sub(2 * scene.facts.timing.cron_ns));
+    recent.any(|it| it.place == Some(place) && matches!(it.event, Event::ClockJumped { .. }))
 }

@@ -1,5 +1,7 @@
 //! Tests of partitions in which both sides serve (S9).
 
+use rcsim_observe::reason::PromotionCause;
+
 use super::*;
 use crate::testing::{CheckBench, MS, SECOND, node, promoted};
 
@@ -100,34 +102,15 @@ fn el_18_a_new_master_may_bring_the_majority_back() {
 }
 
 #[test]
-fn mf_6_an_epoch_without_consent_is_excused() {
+fn a_master_that_hears_its_successor_stops_within_two_heartbeat_rounds() {
     let mut bench = CheckBench::new(3, 1);
-    bench.world.cut_off(0);
-    bench.world_event(Event::FaultStarted { fault: 0 });
     bench.world.take_over(3, 0, Epoch(9));
     bench.event(3, promoted(PromotionCause::Takeover, 0, 9));
-    bench.advance(60 * SECOND);
+    bench.advance(17 * SECOND);
     assert_eq!(bench.broken("S9"), 0);
-}
-
-#[test]
-fn mf_6_a_node_that_missed_a_takeover_counts_a_different_majority() {
-    for (hearers, known_as) in
-        [(&[][..], None), (&[0], Some(known::TAKEOVER)), (&[3], Some(known::TAKEOVER)), (&[0, 3], None)]
-    {
-        let mut bench = CheckBench::new(3, 3);
-        bench.world.take_over(4, 1, Epoch(8));
-        bench.event(4, promoted(PromotionCause::Takeover, 1, 8));
-        for hearer in hearers {
-            bench.world.places[*hearer].node.move_slots(1, 4, Epoch(8));
-        }
-        bench.world.cut_off(0);
-        bench.world_event(Event::FaultStarted { fault: 0 });
-        bench.world.take_over(3, 0, Epoch(9));
-        bench.event(3, promoted(PromotionCause::Election, 0, 9));
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.known("S9"), [known_as]);
-    }
+    bench.world.everywhere(|view| view.data_received_ms = Some(17_000));
+    bench.advance(SECOND);
+    assert_eq!(bench.known("S9"), [None]);
 }
 
 #[test]

@@ -1,0 +1,404 @@
+//! Each detector explains its own case, and not what another bug would do after the same event.
+
+use rcsim_observe::Event;
+use rcsim_observe::reason::{
+    Arrival, BindCause, CannotFailover, EpochCause, ManualFailoverKind, PromotionCause, ReconfigureCause,
+    VoteDenied,
+};
+use rcsim_protocol::{Epoch, NodeFlags, Offset, Slot, SlotSet, Version};
+
+use crate::testing::{CheckBench, MS, SECOND, grant, moved_slots, node, promoted, role_seen};
+
+const SCHEDULED: Event = Event::ElectionScheduled { delay_ms: 500, rank: 0, offset: Offset(1) };
+const SAVED: Event = Event::ConfigSaved { fsync: true };
+const FAULT: Event = Event::FaultStarted { fault: 0 };
+const REQUESTED: Event = Event::ManualFailoverRequested { kind: ManualFailoverKind::Default };
+const TOO_OLD: Event =
+    Event::CannotFailover { why: CannotFailover::DataAge { age_ms: 1 << 40, limit_ms: 60_000 } };
+
+/// The exemptions and findings of an invariant, with `?` for an unexplained one.
+fn outcome(bench: &CheckBench, id: &str) -> String {
+    let findings = bench.known(id).into_iter().map(|it| it.unwrap_or("?"));
+    bench.exempted(id).into_iter().chain(findings).collect::<Vec<_>>().join(" ")
+}
+
+fn asks(epoch: u64) -> Event {
+    Event::ElectionStarted { epoch: Epoch(epoch), manual: false }
+}
+
+fn win(bench: &mut CheckBench, winner: u32, voters: &[u32]) {
+    for voter in voters {
+        bench.event(*voter, grant(winner, 0, 7));
+        bench.event(winner, Event::VoteReceived { from: node(*voter), votes: 1, epoch: Epoch(7) });
+    }
+    bench.event(winner, Event::ElectionWon { epoch: Epoch(7), votes: 2, needed: 2 });
+}
+
+fn promote(bench: &mut CheckBench, cause: PromotionCause, winner: u32, loser: u32, epoch: u64) {
+    bench.world.take_over(winner, loser, Epoch(epoch));
+    bench.event(winner, promoted(cause, loser, epoch));
+}
+
+fn slots_moved(from: u32, to: Option<u32>, slots: SlotSet, cause: BindCause) -> Event {
+    let (from, to, slots) = (Some(node(from)), to.map(node), moved_slots(slots.iter().map(Slot::number)));
+    let (from_epoch, to_epoch) = (Epoch(1), Epoch(1));
+    Event::SlotsMoved { from, to, slots, count: 1, first: 0, from_epoch, to_epoch, abandoned: false, cause }
+}
+
+/// Removes the slots of a master from a view, and returns them.
+fn unassign(bench: &mut CheckBench, place: u32, master: u32) -> SlotSet {
+    let view = &mut bench.world.places[place as usize].node;
+    let slots = std::mem::take(&mut view.peers.get_mut(&node(master)).expect("a peer").slots);
+    slots.iter().for_each(|slot| view.owners[slot.index()] = None);
+    slots
+}
+
+fn release(bench: &mut CheckBench, place: u32, master: u32, cause: BindCause) {
+    let slots = unassign(bench, place, master);
+    bench.event(place, slots_moved(master, None, slots, cause));
+}
+
+fn jump(bench: &mut CheckBench, place: u32, by_ms: i64) {
+    bench.world.places[place as usize].clock_error_ns += by_ms * 1_000_000;
+    bench.event(place, Event::ClockJumped { by_ms });
+}
+
+#[test]
+fn an_uncounted_master_explains_one_master_less() {
+    fn tear(bench: &mut CheckBench) {
+        bench.event(4, Event::PoweredOff);
+        unassign(bench, 4, 3);
+        bench.restart(4);
+    }
+    let causes: [(&str, fn(&mut CheckBench)); 8] = [
+        ("SL-03", |bench| release(bench, 4, 3, BindCause::OwnerDemoted)),
+        ("EL-15", |bench| release(bench, 4, 3, BindCause::OwnerForgotten)),
+        ("changed-electorate", |bench| release(bench, 4, 3, BindCause::Command)),
+        ("changed-electorate", |bench| {
+            unassign(bench, 4, 3);
+            bench.event(4, Event::NodeAdded { node: node(3), how: Arrival::Gossip });
+        }),
+        ("?", |bench| {
+            unassign(bench, 4, 3);
+            bench.event(4, Event::NodeAdded { node: node(2), how: Arrival::Gossip });
+        }),
+        ("SL-10", |bench| {
+            bench.world.places[4].node.follow(node(3), node(2));
+            bench.event(4, role_seen(3, Some(2)));
+        }),
+        ("X-6", tear),
+        ("X-27", |bench| {
+            bench.advance(SECOND);
+            bench.world.places[4].disk_lied_until_ns = SECOND;
+            bench.event(4, SAVED);
+            tear(bench);
+        }),
+    ];
+    for (name, cause) in causes {
+        for (voters, expected) in [(&[1, 2][..], name), (&[1], "?")] {
+            let version = if name == "SL-10" { Version::Valkey91 } else { Version::Redis70 };
+            let mut bench = CheckBench::of_version(4, 1, version);
+            cause(&mut bench);
+            bench.event(4, SAVED);
+            win(&mut bench, 4, voters);
+            assert_eq!(outcome(&bench, "S4"), expected, "{name}");
+        }
+    }
+}
+
+#[test]
+fn old_votes_explain_only_themselves() {
+    let late = || Event::VoteReceived { from: node(1), votes: 1, epoch: Epoch(6) };
+    for (events, voters, expected) in [
+        ([SCHEDULED, late()], &[2][..], "X-13"),
+        ([SCHEDULED, late()], &[], "?"),
+        ([late(), SCHEDULED], &[2], "?"),
+    ] {
+        let mut bench = CheckBench::new(3, 1);
+        events.into_iter().for_each(|event| bench.event(3, event));
+        win(&mut bench, 3, voters);
+        assert_eq!(outcome(&bench, "S4"), expected);
+    }
+    for (between, expected) in [(SAVED, "X-1"), (asks(7), "?")] {
+        let mut bench = CheckBench::new(3, 1);
+        win(&mut bench, 3, &[1, 2]);
+        bench.event(3, between);
+        win(&mut bench, 3, &[]);
+        assert_eq!(outcome(&bench, "S4"), expected);
+    }
+}
+
+#[test]
+fn a_shard_that_votes_twice_explains_two_majorities() {
+    for (cause, name) in [(PromotionCause::Election, "X-15"), (PromotionCause::Takeover, "DW-07")] {
+        for (voters, expected) in [(&[2, 4][..], name), (&[4], "?"), (&[2, 1], "?")] {
+            let mut bench = CheckBench::new(3, 3);
+            win(&mut bench, 3, &[0, 1]);
+            promote(&mut bench, cause, 4, if voters.contains(&1) { 2 } else { 1 }, 3);
+            win(&mut bench, 5, voters);
+            assert_eq!(outcome(&bench, "S3"), expected, "{voters:?}");
+        }
+    }
+    for (last, expected) in [(Event::StateOk, "X-20"), (SAVED, "?")] {
+        let mut bench = CheckBench::new(3, 3);
+        win(&mut bench, 3, &[0, 1]);
+        [Event::VoteUnsaved { epoch: Epoch(7) }, last, Event::Crashed]
+            .into_iter()
+            .for_each(|it| bench.event(1, it));
+        bench.restart(1);
+        win(&mut bench, 5, &[1, 2]);
+        assert_eq!(outcome(&bench, "S3"), expected);
+    }
+}
+
+#[test]
+fn a_move_explains_a_vote_only_for_its_own_slots() {
+    let all = || CheckBench::new(3, 1).world.places[0].node.peers[&node(0)].slots.clone();
+    let one = || moved_slots([0]).0;
+    for (cause, slots, waited_s, expected) in [
+        (BindCause::Update, all(), 0, "SL-01"),
+        (BindCause::Update, one(), 0, "SL-01 ?"),
+        (BindCause::Claim, all(), 0, "?"),
+        (BindCause::Command, all(), 0, "unconfirmed-assignment"),
+        (BindCause::Command, one(), 0, "unconfirmed-assignment ?"),
+        (BindCause::Command, all(), 9, "?"),
+    ] {
+        let mut bench = CheckBench::new(3, 1);
+        let voter = &mut bench.world.places[1].node;
+        voter.flag(node(0), NodeFlags::FAIL);
+        voter.set_epoch(node(0), Epoch(6));
+        (voter.current_epoch, voter.data_received_ms) = (Epoch(7), Some(0));
+        bench.event(1, slots_moved(2, Some(0), slots, cause));
+        bench.advance(waited_s * SECOND);
+        bench.event(3, asks(7));
+        bench.event(1, grant(3, 0, 7));
+        assert_eq!(outcome(&bench, "S6"), expected, "{cause:?}");
+    }
+}
+
+#[test]
+fn a_split_is_explained_only_while_the_old_master_cannot_know() {
+    use PromotionCause::{Election, Takeover};
+    // The successor of node 0, the promotion of node 4, the epoch, and the nodes that are cut off.
+    for (cause, second, epoch, cut, expected) in [
+        (Takeover, None, 9, &[3][..], "epoch-without-vote"),
+        (Takeover, None, 9, &[0], "?"),
+        (Election, None, 9, &[3], "successor-out-of-reach"),
+        (Election, None, 9, &[], "?"),
+        (Takeover, None, 1, &[3], "EP-01"),
+        (Takeover, None, 1, &[], "?"),
+        (Election, None, 1, &[3], "?"),
+        (Election, Some(Election), 9, &[3, 4], "X-32"),
+        (Election, Some(Election), 9, &[0], "?"),
+        (Election, Some(Takeover), 9, &[3, 4], "DW-07"),
+        (Election, Some(Takeover), 9, &[0], "?"),
+    ] {
+        let mut bench = CheckBench::new(3, 3);
+        bench.world.everywhere(|view| view.data_received_ms = Some(60_000));
+        cut.iter().for_each(|place| bench.world.cut_off(*place));
+        bench.world_event(FAULT);
+        if let Some(second) = second {
+            bench.world.places[4].node.state_ok = false;
+            promote(&mut bench, second, 4, 1, 8);
+        }
+        promote(&mut bench, cause, 3, 0, epoch);
+        bench.advance(60 * SECOND);
+        assert_eq!(outcome(&bench, "S9"), expected, "{cause:?} {second:?} {epoch} {cut:?}");
+    }
+}
+
+#[test]
+fn clocks_explain_an_isolated_master_for_their_own_size() {
+    for (place, by_ms, late_ms, expected) in [
+        (1, 300, 200, "FD-05"),
+        (1, 300, 400, "?"),
+        (0, 300, 200, "?"),
+        (0, -300, 200, "FD-07"),
+        (0, -1, 200, "?"),
+    ] {
+        let mut bench = CheckBench::new(3, 1);
+        bench.world.cut_off(0);
+        bench.world_event(FAULT);
+        promote(&mut bench, PromotionCause::Election, 3, 0, 9);
+        jump(&mut bench, place, by_ms);
+        bench.advance((7700 + late_ms) * MS);
+        bench.crash(0);
+        bench.advance(SECOND);
+        assert_eq!(outcome(&bench, "S9"), expected, "{place} {by_ms} {late_ms}");
+    }
+}
+
+#[test]
+fn a_fallen_epoch_explains_a_collision_that_the_rival_cannot_see() {
+    for (has_fallen, remembered, expected) in [(true, 9, "EP-09"), (true, 1, "?"), (false, 9, "?")] {
+        let mut bench = CheckBench::of_version(3, 0, Version::Redis8);
+        let epoch = Epoch(if has_fallen { 9 } else { 1 });
+        bench.event(1, Event::ConfigEpochChanged { epoch, cause: EpochCause::Collision });
+        bench.world.places[1].node.set_config_epoch(Epoch(1));
+        bench.world.places[0].node.set_epoch(node(1), Epoch(remembered));
+        bench.advance(60 * SECOND);
+        assert_eq!(outcome(&bench, "L9"), expected);
+    }
+}
+
+#[test]
+fn a_master_beyond_its_announced_offset_needs_a_cause_in_that_pause() {
+    let paused = || Event::ManualFailoverPaused { replica: node(3) };
+    let (gave_up, dropped) = (|| Event::ManualFailoverTimedOut, || Event::KeysDropped { keys: 1 });
+    let (took_over, back) =
+        (|| promoted(PromotionCause::Takeover, 4, 8), |by_ms| Event::ClockJumped { by_ms });
+    // The master's events with its offsets. It announces 50, and reaches 60.
+    for (version, events, expected) in [
+        (Version::Redis70, [(paused(), 50), (gave_up(), 50)], "X-14"),
+        (Version::Redis70, [(gave_up(), 50), (paused(), 50)], "?"),
+        (Version::Redis70, [(took_over(), 50), (paused(), 55)], "X-33"),
+        (Version::Redis70, [(took_over(), 49), (paused(), 50)], "?"),
+        (Version::Valkey91, [(took_over(), 50), (paused(), 55)], "?"),
+        (Version::Valkey91, [(paused(), 50), (dropped(), 60)], "own-commands"),
+        (Version::Valkey91, [(paused(), 50), (dropped(), 55)], "?"),
+        (Version::Redis70, [(paused(), 50), (dropped(), 60)], "?"),
+        (Version::Redis70, [(back(-20_000), 50), (paused(), 50)], "FD-07"),
+        (Version::Redis70, [(back(-1), 50), (paused(), 50)], "?"),
+    ] {
+        let mut bench = CheckBench::of_version(3, 3, version);
+        bench.event(3, REQUESTED);
+        for (event, offset) in events.clone() {
+            bench.advance(MS);
+            bench.world.places[0].node.offset = Offset(offset);
+            bench.event(0, event);
+        }
+        bench.event(3, Event::ManualFailoverOffset { offset: Offset(50) });
+        bench.world.places[0].node.offset = Offset(60);
+        bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
+        assert_eq!(outcome(&bench, "S20"), expected, "{events:?}");
+    }
+}
+
+#[test]
+fn neither_offset_zero_nor_a_timeout_explains_a_replica_that_did_not_catch_up() {
+    for (announced, expected) in [(Offset::ZERO, "X-26"), (Offset(50), "?")] {
+        let mut bench = CheckBench::new(3, 3);
+        let master = &mut bench.world.places[0].node;
+        (master.offset, master.keys) = (announced, [(Slot::new(0).expect("a slot"), 1)].into());
+        bench.world.places[3].node.replication_up = false;
+        bench.event(3, REQUESTED);
+        bench.event(0, Event::ManualFailoverPaused { replica: node(3) });
+        bench.event(3, Event::ManualFailoverOffset { offset: announced });
+        bench.advance(MS);
+        bench.event(0, Event::ManualFailoverTimedOut);
+        bench.event(3, Event::ElectionStarted { epoch: Epoch(9), manual: true });
+        assert_eq!(outcome(&bench, "S20"), expected);
+    }
+}
+
+#[test]
+fn a_second_request_explains_a_pause_until_its_own_timeout() {
+    for (lasts_s, expected) in [(5, "MF-05"), (6, "?")] {
+        let mut bench = CheckBench::new(3, 6);
+        bench.world_event(FAULT);
+        for (replica, seconds) in [(3, 3), (6, lasts_s)] {
+            bench.event(0, Event::ManualFailoverPaused { replica: node(replica) });
+            bench.advance(seconds * SECOND);
+        }
+        bench.event(0, Event::ManualFailoverTimedOut);
+        bench.advance(SECOND);
+        assert_eq!(outcome(&bench, "L7"), expected);
+    }
+}
+
+/// The outcome after node 0 has crashed.
+fn vacancy(mut bench: CheckBench, story: impl Fn(&mut CheckBench)) -> String {
+    bench.crash(0);
+    story(&mut bench);
+    bench.advance(900 * SECOND);
+    outcome(&bench, "L4")
+}
+
+fn deny(bench: &mut CheckBench, candidate: u32, why: VoteDenied) {
+    bench.event(2, Event::VoteDenied { candidate: node(candidate), why });
+}
+
+#[test]
+fn an_obstacle_of_one_candidate_does_not_explain_its_sibling() {
+    let obstacles: [(&str, fn(&mut CheckBench)); 4] = [
+        ("EL-11", |bench| {
+            bench.crash(3);
+            bench.restart(3);
+            bench.event(3, TOO_OLD);
+        }),
+        ("SL-03", |bench| release(bench, 3, 0, BindCause::OwnerDemoted)),
+        ("EL-05", |bench| {
+            bench
+                .world
+                .views_of(|view, place| view.set_epoch(node(0), Epoch(if place == 3 { 1 } else { 8 })));
+            let slot = Slot::new(0).expect("a slot");
+            deny(bench, 3, VoteDenied::SlotEpoch { slot, owner: Epoch(8), request: Epoch(1) });
+        }),
+        ("X-1", |bench| {
+            let cause = ReconfigureCause::SlotsTaken;
+            bench.event(3, Event::Reconfigured { master: node(0), was_master: false, cause });
+            win(bench, 3, &[]);
+            bench.event(3, TOO_OLD);
+        }),
+    ];
+    for (name, story) in obstacles {
+        assert_eq!([3, 6].map(|replicas| vacancy(CheckBench::new(3, replicas), story)), [name, "?"]);
+    }
+}
+
+#[test]
+fn a_new_id_explains_only_a_master_that_is_not_flagged() {
+    for (flag, expected) in [(NodeFlags::PFAIL, "NC-02"), (NodeFlags::FAIL, "?")] {
+        let story = |bench: &mut CheckBench| {
+            bench.rename(0, 20);
+            bench.world.places[0].node.release_slots();
+            bench.event(0, Event::Started { node: node(20), fresh: true });
+            bench.world.everywhere(|view| view.flag(node(0), flag));
+        };
+        assert_eq!(vacancy(CheckBench::new(3, 3), story), expected);
+    }
+}
+
+#[test]
+fn a_rival_explains_only_the_elections_that_it_took_votes_from() {
+    for (version, rivals_master, name) in
+        [(Version::Redis70, 1, "EL-06"), (Version::Redis70, 0, "EL-07"), (Version::Valkey91, 0, "X-21")]
+    {
+        for (asks_again, expected) in [(false, name), (true, "?")] {
+            let story = |bench: &mut CheckBench| {
+                bench.event(3, asks(7));
+                bench.event(2, grant(4, rivals_master, 7));
+                deny(bench, 3, VoteDenied::AlreadyVoted { epoch: Epoch(7) });
+                asks_again.then(|| bench.event(3, asks(8)));
+            };
+            assert_eq!(vacancy(CheckBench::of_version(3, 3, version), story), expected);
+        }
+    }
+}
+
+#[test]
+fn old_data_does_not_explain_a_candidate_that_had_its_chance() {
+    for noise_at_s in [50, 70] {
+        let story = |bench: &mut CheckBench| {
+            for second in 0..=70 {
+                (second == noise_at_s).then(|| jump(bench, 4, 1));
+                (second == 64).then(|| bench.event(3, TOO_OLD));
+                bench.advance(SECOND);
+            }
+        };
+        assert_eq!(vacancy(CheckBench::new(3, 3), story), "?", "{noise_at_s}");
+    }
+}
+
+#[test]
+fn a_clock_jump_explains_a_missing_failover_for_its_own_size() {
+    for (place, by_ms, is_too_old, expected) in
+        [(3, 60_000, true, "FD-07"), (3, 1, true, "?"), (1, -3_600_000, false, "FD-07"), (1, -1, false, "?")]
+    {
+        let story = |bench: &mut CheckBench| {
+            jump(bench, place, by_ms);
+            is_too_old.then(|| bench.event(3, TOO_OLD));
+        };
+        assert_eq!(vacancy(CheckBench::new(3, 3), story).split(' ').next_back(), Some(expected), "{by_ms}");
+    }
+}
