@@ -129,7 +129,10 @@ impl Invariant for ManualFailoverEnds {
             // These pause writes too.
             Event::ShutdownWaits | Event::SlotMigration { .. } => _ = self.writable.remove(&place),
             Event::NodeRemoved { why, .. } if why != Departure::Reset => (),
-            _ => _ = (self.pending.remove(&place), self.writable.remove(&place)),
+            _ => {
+                self.pending.remove(&place);
+                self.writable.remove(&place);
+            }
         }
     }
 

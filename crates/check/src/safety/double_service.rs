@@ -271,8 +271,13 @@ fn report(
             new.epoch,
             ms_since(conflict.since_ns)
         );
-        let violation = Violation::new(&DESCRIPTION, vec![lower, higher], text);
-        violation.overdue(conflict.limit_ns.0, persists).despite_faults().with(Standoff { is_isolated: isolation.is_some() })
+        // A conflict may begin after the end of its limit.
+        let (start_ns, end_ns) = conflict.limit_ns;
+        Violation::new(&DESCRIPTION, vec![lower, higher], text)
+            .overdue(start_ns, persists)
+            .late(start_ns, scene.now_ns - end_ns)
+            .despite_faults()
+            .with(Standoff { is_isolated: isolation.is_some() })
     });
 }
 

@@ -40,7 +40,8 @@ impl LinkAges {
             }
             Event::CannotFailover { .. } | Event::ElectionStarted { .. } => _ = self.refusals.remove(&place),
             Event::ReplicationUp { .. } => {
-                _ = (self.refusals.remove(&place), self.up_ns.insert(place, local_ns))
+                self.refusals.remove(&place);
+                self.up_ns.insert(place, local_ns);
             }
             // After a pause, a stall or a jump, the server notes an earlier time from its cached clock.
             Event::ReplicationDown { .. }
@@ -52,7 +53,8 @@ impl LinkAges {
                 _ = self.up_ns.entry(place).and_modify(|up_ns| *up_ns = local_ns.min(*up_ns))
             }
             Event::Started { .. } | Event::Promoted { .. } => {
-                _ = (self.refusals.remove(&place), self.up_ns.remove(&place))
+                self.refusals.remove(&place);
+                self.up_ns.remove(&place);
             }
             Event::Reconfigured { .. } => _ = self.up_ns.remove(&place),
             _ => (),

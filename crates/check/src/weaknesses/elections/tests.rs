@@ -9,6 +9,8 @@ use rcsim_protocol::{Epoch, NodeFlags, Offset, Slot, SlotSet, Version};
 
 use crate::testing::{CheckBench, MS, SECOND, grant, moved_slots, node, promoted, role_seen};
 
+type Story = fn(&mut CheckBench);
+
 const SCHEDULED: Event = Event::ElectionScheduled { delay_ms: 500, rank: 0, offset: Offset(1) };
 const SAVED: Event = Event::ConfigSaved { fsync: true };
 const FAULT: Event = Event::FaultStarted { fault: 0 };
@@ -70,7 +72,7 @@ fn an_uncounted_master_explains_one_master_less() {
         unassign(bench, 4, 3);
         bench.restart(4);
     }
-    let causes: [(&str, fn(&mut CheckBench)); 8] = [
+    let causes: [(&str, Story); 8] = [
         ("SL-03", |bench| release(bench, 4, 3, BindCause::OwnerDemoted)),
         ("EL-15", |bench| release(bench, 4, 3, BindCause::OwnerForgotten)),
         ("changed-electorate", |bench| release(bench, 4, 3, BindCause::Command)),
@@ -138,6 +140,16 @@ fn a_shard_that_votes_twice_explains_two_majorities() {
             win(&mut bench, 5, voters);
             assert_eq!(outcome(&bench, "S3"), expected, "{voters:?}");
         }
+    }
+    for (voted_again, expected) in [(1, "X-6"), (0, "?")] {
+        let mut bench = CheckBench::new(3, 3);
+        bench.world.places[1].node.last_vote_epoch = Epoch(7);
+        win(&mut bench, 3, &[0, 1]);
+        bench.event(1, Event::PoweredOff);
+        bench.world.places[1].node.last_vote_epoch = Epoch::ZERO;
+        bench.restart(1);
+        win(&mut bench, 5, &[voted_again, 2]);
+        assert_eq!(outcome(&bench, "S3"), expected);
     }
     for (last, expected) in [(Event::StateOk, "X-20"), (SAVED, "?")] {
         let mut bench = CheckBench::new(3, 3);
@@ -225,6 +237,22 @@ fn clocks_explain_an_isolated_master_for_their_own_size() {
         bench.crash(0);
         bench.advance(SECOND);
         assert_eq!(outcome(&bench, "S9"), expected, "{place} {by_ms} {late_ms}");
+    }
+}
+
+#[test]
+fn a_conflict_that_begins_after_the_limit_is_late_by_that_much() {
+    for (by_ms, expected) in [(3000, "FD-05"), (300, "?")] {
+        let mut bench = CheckBench::new(3, 1);
+        bench.world.cut_off(0);
+        bench.world_event(FAULT);
+        jump(&mut bench, 1, by_ms);
+        bench.advance(9 * SECOND);
+        promote(&mut bench, PromotionCause::Election, 3, 0, 9);
+        bench.advance(MS);
+        bench.crash(0);
+        bench.advance(9 * SECOND);
+        assert_eq!(outcome(&bench, "S9"), expected);
     }
 }
 
@@ -320,7 +348,7 @@ fn deny(bench: &mut CheckBench, candidate: u32, why: VoteDenied) {
 
 #[test]
 fn an_obstacle_of_one_candidate_does_not_explain_its_sibling() {
-    let obstacles: [(&str, fn(&mut CheckBench)); 4] = [
+    let obstacles: [(&str, Story); 4] = [
         ("EL-11", |bench| {
             bench.crash(3);
             bench.restart(3);
