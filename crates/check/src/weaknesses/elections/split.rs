@@ -79,13 +79,21 @@ pub(super) fn pong_from_the_future(violation: &Violation, scene: Scene<'_>) -> O
     };
     let own_jumps = || journal.at(split.lower).take_while(|it| it.at_ns >= since_ns).map(jump_ns);
     let own_error_ns = scene.world.clock_error_ns(split.lower) - own_jumps().sum::<i64>();
-    let others = scene.facts.places().filter(|place| *place != split.lower);
+    let longest_ns = timing.nodes * (timing.ping_interval_ns + AHEAD_NS);
+    // A clock that stays far ahead hides nothing: its owner suspects a node before that node's PONG time is acceptable.
+    let is_believed = |place: &Place| {
+        scene.world.clock_error_ns(*place) - own_error_ns <= (longest_ns + timing.suspicion()).cast_signed()
+            || journal
+                .at(*place)
+                .take_while(|it| it.at_ns + timing.suspicion() >= since_ns)
+                .any(|it| jump_ns(it) != 0)
+    };
+    let others = scene.facts.places().filter(|place| *place != split.lower).filter(is_believed);
     let (error_ns, leader) = others.map(|place| (highest_error_ns(place), place)).max()?;
     let lead_ns = u64::try_from(error_ns - own_error_ns).ok().filter(|it| *it > 0)?;
     // Its own jumps back during the limit add to the delay.
-    let size_ns = lead_ns.min(timing.nodes * (timing.ping_interval_ns + AHEAD_NS))
-        + own_jumps().map(|it| it.min(0).unsigned_abs()).sum::<u64>();
-    // A drift has no event, so the cause is then the successor's claim.
+    let size_ns = lead_ns.min(longest_ns) + own_jumps().map(|it| it.min(0).unsigned_abs()).sum::<u64>();
+    // A drift or an initial offset has no event, so the cause is then the successor's claim.
     let jump =
         journal.since(0).find(|it| jump_ns(it) != 0 && [Some(leader), Some(split.lower)].contains(&it.place));
     let cause = jump.or_else(|| split.origin())?;
