@@ -101,9 +101,13 @@ impl Attributor {
         }
     }
 
-    /// Ends the run: the marks that have not ended explain their violations.
+    /// Ends the run: the marks that have not ended explain their violations. An exemption would hide its violation, so
+    /// that invariant is not judged.
     pub(crate) fn finish(&mut self, scene: Scene<'_>) {
         for Waiting { violation, explanation, mark, noticed_ns, .. } in std::mem::take(&mut self.waiting) {
+            if let Explanation::Exemption(name) = explanation {
+                self.not_judged(violation.invariant, format!("the run ended during an extra wait ({name})"));
+            }
             self.add(violation, Some((explanation, mark)), noticed_ns, scene);
         }
     }

@@ -4,6 +4,7 @@ pub(crate) mod atomic_moves;
 pub(crate) mod claims;
 pub(crate) mod counted_votes;
 pub(crate) mod disturbances;
+pub(crate) mod failure_flags;
 pub(crate) mod false_updates;
 pub(crate) mod group;
 pub(crate) mod journal;

@@ -43,6 +43,8 @@ pub(crate) struct FakeNode {
     pub(crate) keys: BTreeMap<Slot, usize>,
     /// When it last heard from any peer, in Unix ms.
     pub(crate) data_received_ms: Option<i64>,
+    /// When it sent an unanswered PING to every peer, in Unix ms.
+    pub(crate) ping_sent_ms: Option<i64>,
 }
 
 impl FakeNode {
@@ -129,6 +131,9 @@ impl NodeView for FakeNode {
     fn data_received_ms(&self, _: NodeIx) -> Option<i64> {
         self.data_received_ms
     }
+    fn ping_sent_ms(&self, _: NodeIx) -> Option<i64> {
+        self.ping_sent_ms
+    }
     fn can_read_keys(&self) -> bool {
         !self.blind_spots.iter().any(|spot| spot.hides(Observable::Fact(Fact::Keys)))
     }
@@ -208,6 +213,8 @@ pub(crate) struct FakeWorld {
     mute: BTreeSet<Place>,
     /// Hosts with a new address that no node knows.
     pub(crate) moved: BTreeSet<Place>,
+    /// When a message from one place to another was last dropped, in ns.
+    pub(crate) drops: BTreeMap<(Place, Place), u64>,
     /// The data of each place. The elements of a list are adjacent.
     /// Strings; those with spaces are lists.
     pub(crate) values: BTreeMap<(Place, Vec<u8>), Vec<u8>>,
@@ -243,6 +250,7 @@ impl FakeWorld {
             unreachable: BTreeSet::new(),
             mute: BTreeSet::new(),
             moved: BTreeSet::new(),
+            drops: BTreeMap::new(),
             values: BTreeMap::new(),
             collections: BTreeMap::new(),
             under_way: Vec::new(),
@@ -309,6 +317,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         importing: BTreeMap::new(),
         keys: BTreeMap::new(),
         data_received_ms: None,
+        ping_sent_ms: None,
     };
     for master in 0..masters {
         let peer = view.peer_mut(node(master));
@@ -375,6 +384,9 @@ impl WorldView for FakeWorld {
     }
     fn reaches(&self, from: Place, to: Place) -> bool {
         !self.unreachable.contains(&from) && !self.unreachable.contains(&to) && !self.mute.contains(&from)
+    }
+    fn last_drop_ns(&self, from: Place, to: Place) -> Option<u64> {
+        self.drops.get(&(from, to)).copied()
     }
     fn has_address(&self, place: Place, _: AddressIx) -> bool {
         !self.moved.contains(&place)

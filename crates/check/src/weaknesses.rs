@@ -6,6 +6,7 @@
 mod detector;
 
 mod clocks;
+mod crashes;
 
 mod data_files;
 
@@ -16,6 +17,8 @@ mod elections;
 mod losses;
 
 mod membership;
+mod past_events;
+mod roles;
 
 mod node_files;
 
@@ -46,6 +49,8 @@ pub fn detectors() -> impl Iterator<Item = &'static Detector> {
         detection::DETECTORS,
         //
         membership::DETECTORS,
+        roles::DETECTORS,
+        crashes::DETECTORS,
         // Last, because a jump only explains a delay that has no other cause.
         clocks::DETECTORS,
     ];

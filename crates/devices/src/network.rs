@@ -226,6 +226,7 @@ impl<P: Clone> Network<P> {
     ) -> Sent {
         let (source, target) = self.hosts_of(conn, from);
         if self.rules.drops(source, target, parcel.class) {
+            self.rules.last_drops.insert((source, target), schedule.now());
             return Sent::Dropped;
         }
         self.dispatch(conn, from, parcel, schedule)
@@ -392,9 +393,9 @@ impl<P: Clone> Network<P> {
         self.rules.effect(rule)
     }
 
-    /// Whether a rule that covers this path, active or not, has dropped messages.
-    pub fn has_dropped(&self, from: HostIx, to: HostIx) -> bool {
-        self.rules.has_dropped(from, to)
+    /// When a rule last dropped a message on this path.
+    pub fn last_drop(&self, from: HostIx, to: HostIx) -> Option<Nanos> {
+        self.rules.last_drops.get(&(from, to)).copied()
     }
 
     /// Whether a packet sent now reaches the other host: the path is open and both have power.

@@ -100,8 +100,12 @@ pub trait WorldView {
         false
     }
     /// Whether a fault on the path from one place to the other has dropped single messages, which TCP never does.
-    fn has_dropped_messages(&self, _from: Place, _to: Place) -> bool {
-        false
+    fn has_dropped_messages(&self, from: Place, to: Place) -> bool {
+        self.last_drop_ns(from, to).is_some()
+    }
+    /// When a fault last dropped a single message on that path, in ns.
+    fn last_drop_ns(&self, _from: Place, _to: Place) -> Option<u64> {
+        None
     }
     /// Whether this is the address of the host there now.
     fn has_address(&self, place: Place, address: AddressIx) -> bool;

@@ -1,5 +1,5 @@
-//! L8: an orphaned master gets a replica from a master with replicas to spare, and no replica migrates twice for one
-//! fault.
+//! L8: an orphaned master gets a replica from a master with replicas to spare, and no replica migrates twice in a
+//! row.
 //!
 //! The checker asks whether any replica had to migrate: a replica of a master with the most replicas, more than the
 //! migration barrier, which sees an orphaned master and itself as the selected replica (RM-2, RM-4, RM-5). Each
@@ -14,11 +14,11 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
+use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
 use crate::facts::group::{ClusterGroup, groups};
-use crate::known;
-use crate::liveness::once::state_ok_bound;
+use crate::facts::own_role::master_of;
+use crate::liveness::once::{settling, state_ok_bound};
 use crate::liveness::settled::SettledState;
-use crate::safety::replica_migration::ORPHANED_FOR_NS;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -28,21 +28,28 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Liveness,
     sentence: "A master with slots that has lost all its replicas gets one by replica migration, if \
         another master has more than cluster-migration-barrier. The limit is that of L2 + 5 s + 2 cron \
-        periods + one heartbeat round. No replica migrates twice without a new fault.",
+        periods + one heartbeat round. No replica migrates twice in a row.",
     rules: &["RM-1", "RM-2", "RM-3", "RM-4", "RM-5", "RM-6", "CR-10"],
-    weaknesses: &[known::DEAD_CANDIDATE, known::RUNAWAY_REPLICA, known::CLOCK_JUMP],
+    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[
         Observable::Fact(Fact::NodeTable),
         Observable::Fact(Fact::ClusterState),
         Observable::Reason(EventKind::Reconfigured),
     ],
-    events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::FailCleared, EventKind::ReplicationUp],
+    events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::Started, EventKind::ReplicationUp],
 };
 
 /// The cron skips masters with these flags when it counts replicas (CR-6). The migration skips none (RM-5).
 const PASSED_OVER: NodeFlags = NodeFlags(NodeFlags::FAIL.0 | NodeFlags::NOADDR.0 | NodeFlags::HANDSHAKE.0);
-const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
+
+/// The detail of a violation. Its first place is the replica that decides.
+pub(crate) enum Misadoption {
+    /// An orphaned master gets no replica, and this one is selected to migrate.
+    Missing { candidate: NodeIx },
+    /// The replica has migrated again. Each move has its time in ns, and its target.
+    Repeated { moves: [(u64, NodeIx); 2] },
+}
 
 /// Orphaned masters, and replicas that migrated.
 #[derive(Clone, Default)]
@@ -50,10 +57,8 @@ pub(crate) struct Adoption {
     /// Promoted masters that have had no replica since, with the time of the promotion and the nodes that knew
     /// their master then. For these nodes they are a target (RM-3).
     promoted: LiteMap<NodeIx, (u64, Vec<NodeIx>)>,
-    /// When each node was last promoted, in ns.
-    promoted_ns: LiteMap<NodeIx, u64>,
-    /// When each replica last migrated, in ns, and whether its new master had just been promoted.
-    moved: LiteMap<NodeIx, (u64, bool)>,
+    /// For each replica whose last change of master was a migration: its time in ns, and its target.
+    moved: LiteMap<NodeIx, (u64, NodeIx)>,
 }
 
 impl SettledState for Adoption {
@@ -69,21 +74,22 @@ impl SettledState for Adoption {
                 let nodes = scene.all_running().map(|(_, node)| node);
                 let witnesses = nodes.filter(|node| node.peer(me).is_some_and(|seen| seen.master.is_some()));
                 self.promoted.insert(me, (record.at_ns, witnesses.map(|node| node.me()).collect()));
-                self.promoted_ns.insert(me, record.at_ns);
             }
             Event::Reconfigured { master, cause, .. } => {
                 self.promoted.remove(&master);
                 self.promoted.remove(&me);
-                if cause == ReconfigureCause::Migration {
-                    self.judge_move(place, me, master, scene, findings);
+                if cause != ReconfigureCause::Migration {
+                    self.moved.remove(&me);
+                } else if let Some(first) = self.moved.insert(me, (record.at_ns, master)) {
+                    let text =
+                        format!("{} migrates to a master without replicas again.", scene.place_name(place));
+                    let detail = Misadoption::Repeated { moves: [first, (record.at_ns, master)] };
+                    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).with(detail));
                 }
             }
             // This replica may have followed the master since before its demotion, and so was never reconfigured.
             Event::ReplicationUp { master, .. } => _ = self.promoted.remove(&master),
-            // The new master's own replica is back, so the migrated replica is a spare one again (RM-2).
-            Event::FailCleared { subject, .. } if is_sibling(subject, place, scene) => {
-                self.moved.remove(&me);
-            }
+            Event::Started { .. } => _ = self.moved.remove(&me),
             _ => (),
         }
     }
@@ -94,60 +100,48 @@ impl SettledState for Adoption {
 
     fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for group in groups(scene) {
-            for (place, orphan) in orphans(&group) {
-                if let Some((mover, text, known_as)) = self.problem(&group, orphan, scene) {
-                    let text = format!(
-                        "{place} has slots and no replica, and {text}.",
-                        place = scene.place_name(place)
-                    );
-                    let places = vec![place, mover];
-                    findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
+            let orphans = orphans(&group);
+            for (place, node) in group.members.iter().filter(|_| !orphans.is_empty()) {
+                if let Some(violation) = self.judge_replica(*place, *node, &orphans, scene) {
+                    findings.report(scene, violation);
                 }
             }
         }
     }
 }
 
-/// The replica that should have migrated, the problem, and the weakness that explains it.
-type AdoptionProblem = (Place, String, Option<&'static str>);
-
 impl Adoption {
-    /// Why an orphaned master got no replica although one was available.
-    fn problem(&self, group: &ClusterGroup<'_>, orphan: NodeIx, scene: Scene<'_>) -> Option<AdoptionProblem> {
-        group.members.iter().find_map(|(place, node)| {
-            let sight = MigrationView::of(*node, |master| self.is_target(*place, *node, master, scene))?;
-            if sight.target != Some(orphan) || !sight.may_leave(*node) {
-                return None;
-            }
-            let smallest = sight.candidates.iter().copied().chain([node.me()]);
-            let candidate = smallest.min_by_key(|replica| scene.world.id(*replica))?;
-            if candidate == node.me() {
-                // The time since it was orphaned is measured with the wall clock (RM-6).
-                let window_ns = scene.facts.timing.heartbeats() + ORPHANED_FOR_NS;
-                let jumped = scene.facts.disturbances.jumped(&[*place], scene.now_ns, window_ns);
-                let known_as = jumped.then_some(known::CLOCK_JUMP);
-                return Some((
-                    *place,
-                    format!(
-                        "{place}, which should migrate to it, does not",
-                        place = scene.place_name(*place)
-                    ),
-                    known_as,
-                ));
-            }
-            // A running candidate decides by its own view, but the replica of a failed master never migrates (CR-6).
-            let master = node.peer(candidate).and_then(|seen| node.peer(seen.master?));
-            let is_there = scene.find_running(candidate).is_some()
-                && !master.is_some_and(|master| master.flags.any(NodeFlags::FAIL));
-            (!is_there).then(|| {
-                let name = scene.name(candidate);
-                let text = format!(
-                    "{place} expects {name} to migrate to it, but that replica or its master is down",
-                    place = scene.place_name(*place)
-                );
-                (*place, text, Some(known::DEAD_CANDIDATE))
-            })
-        })
+    /// The violation if a spare replica sees one of the orphaned masters, and no replica will migrate there.
+    fn judge_replica(
+        &self,
+        place: Place,
+        node: &dyn NodeView,
+        orphans: &[(Place, NodeIx)],
+        scene: Scene<'_>,
+    ) -> Option<Violation> {
+        let sight = MigrationView::of(node, |master| self.is_target(place, node, master, scene))?;
+        let (home, orphan) =
+            *orphans.iter().find(|it| sight.target == Some(it.1) && sight.may_leave(node))?;
+        let candidates = sight.candidates.iter().copied().chain([node.me()]);
+        let candidate = candidates.min_by_key(|replica| scene.world.id(*replica))?;
+        let name = scene.place_name(place);
+        // A running candidate decides by its own view, but the replica of a failed master never migrates (CR-6).
+        let master = node.peer(candidate).and_then(|seen| node.peer(seen.master?));
+        let what = if candidate == node.me() {
+            format!("{name}, which should migrate to it, does not")
+        } else if scene.find_running(candidate).is_none()
+            || master.is_some_and(|it| it.flags.any(NodeFlags::FAIL))
+        {
+            let candidate = scene.name(candidate);
+            format!("{name} expects {candidate} to migrate to it, but that replica or its master is down")
+        } else {
+            return None;
+        };
+        let text = format!("{} has slots and no replica, and {what}.", scene.place_name(home));
+        let persists =
+            move |scene: Scene<'_>| scene.all_running().all(|(_, it)| master_of(it) != Some(orphan));
+        let violation = Violation::new(&DESCRIPTION, vec![place, home], text);
+        Some(violation.with(Misadoption::Missing { candidate }).overdue(settling(scene.facts), persists))
     }
 
     /// Whether replicas may migrate to this master. A promoted master counts for every node that was running and knew
@@ -161,42 +155,6 @@ impl Adoption {
                 .get(&master)
                 .is_some_and(|(at_ns, witnesses)| awake_since <= *at_ns && witnesses.contains(&node.me()))
     }
-
-    /// Checks a migration.
-    fn judge_move(
-        &mut self,
-        place: Place,
-        me: NodeIx,
-        master: NodeIx,
-        scene: Scene<'_>,
-        findings: &mut dyn Findings,
-    ) {
-        // The replicas of a new master need this long to announce themselves; after that it must be orphaned for 5 s.
-        let fresh_ns = scene.now_ns.saturating_sub(ORPHANED_FOR_NS + scene.facts.timing.heartbeats());
-        let was_fresh = self.promoted_ns.get(&master).is_some_and(|at_ns| *at_ns >= fresh_ns);
-        let before = self.moved.insert(me, (scene.now_ns, was_fresh));
-        let disturbances = &scene.facts.disturbances;
-        let Some((_, before_fresh)) =
-            before.filter(|(at_ns, _)| disturbances.is_quiet() && disturbances.disturbed_ns() < *at_ns)
-        else {
-            return;
-        };
-        let known_as = (was_fresh || before_fresh).then_some(known::RUNAWAY_REPLICA);
-        let text = format!(
-            "{place} migrates to a master without replicas again, with no new fault since its last \
-             migration.",
-            place = scene.place_name(place)
-        );
-        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as));
-    }
-}
-
-/// Whether the replica at a place sees `other` as a replica of its own master.
-fn is_sibling(other: NodeIx, place: Place, scene: Scene<'_>) -> bool {
-    scene.world.node(place).is_some_and(|node| {
-        let master_of = |replica| node.peer(replica)?.master;
-        master_of(other).is_some() && master_of(other) == master_of(node.me())
-    })
 }
 
 /// The masters of a group that have slots but no running replica, according to the nodes themselves.
@@ -336,51 +294,5 @@ mod tests {
         };
         assert_eq!(end(true), [None]);
         assert_eq!(end(false), [None; 0]);
-    }
-
-    #[test]
-    fn rm_5_a_dead_candidate_is_waited_for_in_vain() {
-        let mut bench = CheckBench::new(3, 9);
-        let dead = [4, 5, 7, 8, 10, 11];
-        let smallest = dead
-            .into_iter()
-            .min_by_key(|replica| rcsim_observe::WorldView::id(&bench.world, node(*replica)))
-            .expect("there are six");
-        // Its master and the other one have two working replicas each.
-        let other = if smallest % 3 == 1 { 5 } else { 4 };
-        for replica in [3, 6, 9, smallest, other] {
-            bench.crash(replica);
-            bench.world.everywhere(|view| view.flag(node(replica), NodeFlags::FAIL));
-        }
-        bench.world.everywhere(|view| view.flag(node(0), NodeFlags::MIGRATE_TO));
-        bench.advance(150 * SECOND);
-        assert_eq!(bench.known("L8"), [Some(known::DEAD_CANDIDATE)]);
-    }
-
-    #[test]
-    fn rm_4_no_replica_moves_twice_for_one_fault() {
-        let moves = |new_fault: bool, promotion: bool| {
-            let mut bench = CheckBench::new(3, 6);
-            let moves_to = |master| {
-                let (master, cause) = (node(master), ReconfigureCause::Migration);
-                Event::Reconfigured { master, was_master: false, cause }
-            };
-            bench.advance(20 * SECOND);
-            bench.crash(3);
-            bench.advance(20 * SECOND);
-            bench.event(4, moves_to(0));
-            bench.advance(10 * SECOND);
-            if new_fault {
-                bench.crash(6);
-            }
-            if promotion {
-                bench.event(5, promoted(PromotionCause::Election, 2, 9));
-            }
-            bench.event(4, moves_to(if promotion { 5 } else { 2 }));
-            bench.known("L8")
-        };
-        assert_eq!(moves(false, false), [None]);
-        assert_eq!(moves(false, true), [Some(known::RUNAWAY_REPLICA)]);
-        assert_eq!(moves(true, false), [None; 0]);
     }
 }

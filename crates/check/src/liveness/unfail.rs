@@ -1,16 +1,17 @@
 //! L5: FAIL is cleared from a node that responds again.
 //!
 //! There are two time limits: one for replicas and masters without slots, and a longer one for masters whose slots
-//! were not taken over. The time starts again when a running node is marked FAIL.
+//! were not taken over. The time starts again when a running node is marked FAIL. The places of a violation are the
+//! node with the flag, and the marked one.
 
-use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, PeerView, Place, Record};
-use rcsim_protocol::{Change, NodeFlags};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Record};
+use rcsim_protocol::NodeFlags;
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
-use crate::facts::group::groups;
+pub(super) use crate::facts::failure_flags::wait_for_ping_ns; // TRANSITION
+use crate::facts::failure_flags::{has_flag, wrong_flags};
 use crate::invariant::Invariant;
-use crate::known;
 use crate::liveness::once::Once;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
@@ -21,9 +22,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Liveness,
     sentence: "The FAIL flag of a node that responds again is cleared in time: for a replica or a master \
         without slots within one heartbeat round + a round trip; for a master that kept its slots, within \
-        2 node timeouts + one heartbeat round. A node whose PING gossip may have put off gets a second round.",
+        2 node timeouts + one heartbeat round.",
     rules: &["FD-14"],
-    weaknesses: &[known::PING_NOT_REPEATED, known::CLOCK_JUMP],
+    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[
         Observable::Fact(Fact::NodeTable),
@@ -69,10 +70,18 @@ impl Invariant for Unfail {
             if due_ns.is_none_or(|due_ns| due_ns > scene.now_ns) {
                 continue;
             }
-            if once.close_or_extend(start_ns, scene.now_ns, wait_for_ping_ns(with_slots, scene)) {
-                for (place, marked) in wrong_flags(with_slots, scene) {
-                    report(place, marked, scene, findings);
-                }
+            once.close(start_ns);
+            for (place, marked) in wrong_flags(with_slots, scene) {
+                let (name, marked_name) = (scene.place_name(place), scene.place_name(marked));
+                let text = format!("{name} still marks {marked_name} as FAIL although that node responds.");
+                let persists = move |scene: Scene<'_>| {
+                    scene
+                        .facts
+                        .identity(marked)
+                        .is_some_and(|node| has_flag(place, node, NodeFlags::FAIL, scene))
+                };
+                let violation = Violation::new(&DESCRIPTION, vec![place, marked], text);
+                findings.report(scene, violation.overdue(start_ns, persists));
             }
         }
     }
@@ -89,74 +98,9 @@ impl Unfail {
     }
 }
 
-/// The FAIL flags on running nodes, with or without slots in the view that has the flag: each viewer and marked node.
-fn wrong_flags(with_slots: bool, scene: Scene<'_>) -> Vec<(Place, Place)> {
-    let wrong = |seen: &PeerView| {
-        let serves = seen.flags.any(NodeFlags::MASTER) && !seen.slots.is_empty();
-        seen.flags.any(NodeFlags::FAIL) && serves == with_slots
-    };
-    let mut flags = Vec::new();
-    for group in groups(scene) {
-        for (place, view) in &group.members {
-            let marked = group.members.iter().filter(|(other, node)| {
-                other != place
-                    && scene.connected(*place, *other)
-                    && view.peer(node.me()).is_some_and(|seen| wrong(&seen))
-            });
-            flags.extend(marked.map(|(other, _)| (*place, *other)));
-        }
-    }
-    flags
-}
-
-/// Another heartbeat round, in ns, if gossip may have kept a node with a wrong FAIL flag from pinging the marked node. Only a PONG
-/// clears the flag, and the gossip of nodes that have cleared theirs can put the PING off for any time (GS-9, DV-101).
-pub(super) fn wait_for_ping_ns(with_slots: bool, scene: Scene<'_>) -> Option<u64> {
-    let is_put_off = |(place, marked): (Place, Place)| {
-        let Some((view, subject)) = scene.running(place).zip(scene.facts.identity(marked)) else {
-            return false;
-        };
-        let recent_ns = scene.now_ns.saturating_sub(scene.facts.timing.round_trip_ns).cast_signed();
-        let is_overdue = view
-            .ping_sent_ms(subject)
-            .is_some_and(|sent_ms| scene.world.virtual_ns(place, sent_ms) < recent_ns);
-        let has_cleared = |(other, node): (Place, &dyn NodeView)| {
-            other != marked && node.peer(subject).is_some_and(|seen| !seen.flags.any(NodeFlags::FAIL))
-        };
-        !view.version().has(Change::SilentNodesNeedOwnPong)
-            && !is_overdue
-            && scene.all_running().any(has_cleared)
-    };
-    wrong_flags(with_slots, scene).into_iter().any(is_put_off).then(|| scene.facts.timing.heartbeats())
-}
-
-fn report(place: Place, marked: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
-    let text = format!(
-        "{place} still marks {marked} as FAIL although that node responds.",
-        marked = scene.place_name(marked),
-        place = scene.place_name(place)
-    );
-    let window_ns = scene.facts.timing.pardon(true);
-    let jumped = scene.facts.disturbances.jumped(&[place, marked], scene.now_ns, window_ns);
-    let known_as = lost_ping(place, marked, scene).or(jumped.then_some(known::CLOCK_JUMP));
-    findings.report(scene, Violation::new(&DESCRIPTION, vec![place, marked], text).known_as(known_as));
-}
-
-/// The weakness by which a node still waits for the PONG to a PING from the time when a fault dropped messages, or
-/// from before its own stall or the peer's power loss. It sends no other PING meanwhile (CR-5, CR-6.3).
-pub(super) fn lost_ping(place: Place, peer: Place, scene: Scene<'_>) -> Option<&'static str> {
-    let world = scene.world;
-    let sent_ms = scene.running(place)?.ping_sent_ms(scene.running(peer)?.me())?;
-    let sent_ns = world.virtual_ns(place, sent_ms);
-    let is_half_open =
-        scene.facts.powered_off_ns.get(&peer).is_some_and(|off_ns| sent_ns <= off_ns.cast_signed());
-    let is_old = sent_ns <= scene.facts.disturbances.mended_ns().cast_signed();
-    let was_dropped = world.has_dropped_messages(place, peer) || world.has_dropped_messages(peer, place);
-    // A node that did not run has not replaced the link, so the PING waits for the next retransmission.
-    let was_stalled = world.stalled_until_ns(place).max(scene.facts.awake_since(place)).cast_signed()
-        > sent_ns
-        && scene.now_ns <= scene.facts.disturbances.retransmitted_ns();
-    (is_old && (was_dropped || was_stalled) || is_half_open).then_some(known::PING_NOT_REPEATED)
+// TRANSITION: the detector of X-28 has replaced it.
+pub(super) fn lost_ping(_: Place, _: Place, _: Scene<'_>) -> Option<&'static str> {
+    None
 }
 
 #[cfg(test)]
@@ -169,22 +113,12 @@ mod tests {
         let mut bench = CheckBench::new(3, 3);
         bench.world.places[1].node.flag(node(0), NodeFlags::FAIL);
         bench.world.places[1].node.flag(node(3), NodeFlags::FAIL);
-        bench.advance(25 * SECOND);
-        assert_eq!(bench.broken("L5"), 0, "the gossip of the others may have put the PING off");
+        bench.advance(12 * SECOND);
+        assert_eq!(bench.broken("L5"), 0);
         bench.advance(SECOND);
         assert_eq!(bench.broken("L5"), 1);
         bench.advance(10 * SECOND);
         assert_eq!(bench.broken("L5"), 2);
-    }
-
-    #[test]
-    fn fd_14_there_is_no_second_round_if_no_node_has_cleared_the_flag() {
-        let mut bench = CheckBench::new(3, 3);
-        for place in [0, 1, 2, 4, 5] {
-            bench.world.places[place].node.flag(node(3), NodeFlags::FAIL);
-        }
-        bench.advance(13 * SECOND);
-        assert_eq!(bench.broken("L5"), 5);
     }
 
     #[test]

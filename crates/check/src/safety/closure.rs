@@ -2,9 +2,10 @@
 //!
 //! Nodes that are connected by a chain of MEETs form one group. Gossip may only add nodes of the same group, and no
 //! node that was forgotten here and is still banned. Node ids are tracked, not processes: after a reset a node is
-//! alone. Valkey trusts the gossip in the MEET of a stranger before the handshake is complete (HS-5). Not observed: which node sent the gossip.
+//! alone. Valkey trusts the gossip in a MEET before the handshake is complete (HS-5), so there the MEET itself joins the
+//! two groups. Not observed: which node sent the gossip.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{Arrival, Departure};
@@ -50,8 +51,8 @@ pub(crate) struct Closure {
     company: LiteMap<NodeIx, NodeIx>,
     /// For a place and a forgotten node, the end of the ban.
     bans: BTreeMap<(Place, NodeIx), BanEnd>,
-    /// For a node of Valkey, the temporary id of the last stranger that sent it a MEET, and when, in ns.
-    met_by: LiteMap<Place, (NodeIx, u64)>,
+    /// The nodes that got CLUSTER MEET, with their places.
+    meeting: BTreeSet<(Place, NodeIx)>,
 }
 
 /// When a ban ends, by the clock of the node that keeps it (CK-1).
@@ -108,11 +109,10 @@ impl Invariant for Closure {
                 self.bans.retain(|(at, _), _| *at != place);
             }
             Event::NodeAdded { node, how: Arrival::Gossip } => {
-                if let Some(me) = scene.facts.identity(place).filter(|_| self.trusts_a_stranger(place, scene))
-                {
-                    self.bring_together(me, node);
-                }
-                self.judge_gossip(place, node, scene, findings);
+                self.judge_gossip(place, node, scene, findings)
+            }
+            Event::NodeAdded { how: Arrival::Meet, .. } => {
+                self.meeting.extend(scene.facts.identity(place).map(|me| (place, me)));
             }
             Event::NodeAdded { node, how: Arrival::MetBy }
                 if scene
@@ -120,7 +120,7 @@ impl Invariant for Closure {
                     .node(place)
                     .is_some_and(|view| view.version().has(Change::StrangerIsBound)) =>
             {
-                self.met_by.insert(place, (node, record.at_ns));
+                self.join_sender(place, node, scene);
             }
             Event::HandshakeCompleted { node, .. } => {
                 if let Some(me) = scene.facts.identity(place) {
@@ -159,12 +159,17 @@ impl Closure {
         self.company.insert(one.max(other), one.min(other));
     }
 
-    /// Whether the node takes gossip from a stranger that sent a MEET and is still in handshake.
-    fn trusts_a_stranger(&self, place: Place, scene: Scene<'_>) -> bool {
-        self.met_by.get(&place).is_some_and(|(stranger, at_ns)| {
-            *at_ns == scene.now_ns
-                || scene.world.node(place).is_some_and(|view| view.peer(*stranger).is_some())
-        })
+    /// Joins the group of the node whose MEET has begun a handshake. If its address no longer tells which node that was,
+    /// it may be any that got CLUSTER MEET.
+    fn join_sender(&mut self, place: Place, handshake: NodeIx, scene: Scene<'_>) {
+        let Some(view) = scene.world.node(place) else { return };
+        let address = view.peer(handshake).map(|seen| seen.address);
+        let home = scene.facts.places().find(|at| address.is_some_and(|it| scene.world.has_address(*at, it)));
+        let meeting = self.meeting.iter().filter(|(at, _)| home.is_none_or(|home| home == *at));
+        let senders: Vec<NodeIx> = meeting.map(|(_, node)| *node).collect();
+        for sender in senders.into_iter().chain(home.and_then(|home| scene.facts.identity(home))) {
+            self.bring_together(view.me(), sender);
+        }
     }
 
     fn judge_gossip(&self, place: Place, node: NodeIx, scene: Scene<'_>, findings: &mut dyn Findings) {
@@ -204,9 +209,7 @@ fn judge_identity(place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
             other = scene.place_name(other),
             place = scene.place_name(place)
         );
-        // No fault copies a disk, which would explain two processes with one id (W-HS-05).
-        let places = vec![place, other];
-        findings.report(scene, Violation::new(&DESCRIPTION, places, text));
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place, other], text));
     }
 }
 
@@ -230,6 +233,19 @@ mod tests {
         assert_eq!(bench.broken("S16"), 0);
         hears_of(&mut bench, 2, NodeIx(78));
         assert_eq!(bench.known("S16"), [None]);
+    }
+
+    #[test]
+    fn hs_5_valkey_trusts_only_the_group_of_the_node_that_sent_a_meet() {
+        let mut bench = CheckBench::of_version(3, 0, rcsim_protocol::Version::Valkey91);
+        bench.rename(2, 77);
+        bench.event(2, Event::IdentityChanged { node: STRANGER });
+        bench.event(2, Event::NodeAdded { node: NodeIx(90), how: Arrival::Meet });
+        bench.event(0, Event::NodeAdded { node: NodeIx(91), how: Arrival::MetBy });
+        hears_of(&mut bench, 0, STRANGER);
+        assert_eq!(bench.broken("S16"), 0);
+        hears_of(&mut bench, 0, NodeIx(78));
+        assert_eq!(bench.broken("S16"), 1);
     }
 
     #[test]

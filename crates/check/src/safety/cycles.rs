@@ -2,18 +2,15 @@
 //!
 //! The time does not count while the members do not run or cannot reach the node with the view, because H is the time
 //! in which all nodes exchange heartbeats. So an outdated view, which ends with the next packet of a member, is never
-//! reported (W-EP-05).
+//! reported.
 
 use litemap::LiteMap;
-use petgraph::algo::tarjan_scc;
-use petgraph::graphmap::DiGraphMap;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeIx, SharedSort};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::invariant::Invariant;
-use crate::known;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -24,11 +21,14 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "No node sees running, connected replicas replicate each other in a cycle for longer than \
         one heartbeat round.",
     rules: &["PK-14", "SO-10"],
-    weaknesses: &[known::CIRCLE, known::TORN_FILE, known::LYING_DISK, known::UNSYNCED_PROMOTION],
+    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::RoleSeen)],
     events: &[EventKind::RoleSeen, EventKind::Reconfigured, EventKind::Promoted, EventKind::Started],
 };
+
+/// The detail of a violation: a member of the cycle.
+pub(crate) struct Replica(pub(crate) NodeIx);
 
 /// A cycle in one view.
 #[derive(Clone, Copy)]
@@ -118,27 +118,7 @@ fn report(place: Place, cycle: &[NodeIx], scene: Scene<'_>, findings: &mut dyn F
         place = scene.place_name(place)
     );
     let places = scene.places_of(cycle.iter().copied()).into_iter().chain([place]).collect();
-    let known_as = cause_of_circle(cycle[0], scene);
-    findings.report(scene, Violation::new(&DESCRIPTION, places, text).known_as(known_as));
-}
-
-/// The known weakness by which a node is part of a real cycle, in which each member follows the next in its own view: a
-/// command created it, or a member lost its promotion with its nodes.conf.
-pub(crate) fn cause_of_circle(start: NodeIx, scene: Scene<'_>) -> Option<&'static str> {
-    let mut members = vec![start];
-    loop {
-        let at = members[members.len() - 1];
-        let master = scene.find_running(at).and_then(|(_, node)| node.peer(at)?.master);
-        match master {
-            Some(master) if master == start => break,
-            Some(master) if !members.contains(&master) => members.push(master),
-            _ => return None,
-        }
-    }
-    if members.iter().any(|member| scene.facts.commanded.contains(member)) {
-        return Some(known::CIRCLE);
-    }
-    scene.places_of(members).into_iter().find_map(|place| scene.facts.tears.lost_promotion(place))
+    findings.report(scene, Violation::new(&DESCRIPTION, places, text).with(Replica(cycle[0])));
 }
 
 fn heard(place: Place, node: NodeIx, scene: Scene<'_>) -> bool {
@@ -147,25 +127,20 @@ fn heard(place: Place, node: NodeIx, scene: Scene<'_>) -> bool {
 
 /// The cycle that is reached from `start` by going from replica to master, if there is one.
 fn cycle_from(view: &dyn NodeView, start: NodeIx) -> Option<Vec<NodeIx>> {
-    let mut follows = DiGraphMap::<NodeIx, ()>::new();
-    let mut at = start;
-    while let Some(master) = view.peer(at).and_then(|seen| seen.master) {
-        if follows.add_edge(at, master, ()).is_some() {
-            break;
+    let mut chain = vec![start];
+    loop {
+        let master = view.peer(*chain.last()?)?.master?;
+        if let Some(first) = chain.iter().position(|node| *node == master) {
+            let mut cycle = chain.split_off(first);
+            cycle.shared_sort();
+            return Some(cycle);
         }
-        at = master;
+        chain.push(master);
     }
-    let is_cycle = |members: &Vec<NodeIx>| members.len() > 1 || follows.contains_edge(members[0], members[0]);
-    let mut cycle = tarjan_scc(&follows).into_iter().find(is_cycle)?;
-    cycle.shared_sort();
-    Some(cycle)
 }
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::ReconfigureCause;
-
-    use super::*;
     use crate::testing::{CheckBench, SECOND, node, role_seen};
 
     fn circle() -> CheckBench {
@@ -183,29 +158,6 @@ mod tests {
         assert_eq!(bench.broken("S18"), 0);
         bench.advance(SECOND);
         assert_eq!(bench.known("S18"), [None]);
-    }
-
-    #[test]
-    fn a_real_circle_that_a_command_closed_is_known_and_one_of_a_view_alone_is_not() {
-        let run = |commanded: bool, is_real: bool| {
-            let mut bench = CheckBench::new(3, 3);
-            let cause = if commanded { ReconfigureCause::Command } else { ReconfigureCause::SlotsTaken };
-            for (place, master) in [(3, 4), (4, 3)] {
-                if is_real {
-                    bench.world.places[place as usize].node.follow(node(place), node(master));
-                }
-                bench.event(place, Event::Reconfigured { master: node(master), was_master: true, cause });
-            }
-            bench.world.places[1].node.follow(node(3), node(4));
-            bench.world.places[1].node.follow(node(4), node(3));
-            bench.event(1, role_seen(4, Some(3)));
-            bench.advance(60 * SECOND);
-            assert!(bench.broken("S18") > 0);
-            bench.known("S18")
-        };
-        assert!(run(true, true).iter().all(|known| *known == Some(known::CIRCLE)));
-        assert!(run(false, true).iter().all(Option::is_none));
-        assert!(run(true, false).iter().all(Option::is_none));
     }
 
     #[test]

@@ -1,8 +1,7 @@
 //! S25: a node does not suspect a peer that it has just heard from.
 //!
-//! Any packet proves that its sender is alive, even while the PONGs are missing (FD-2). Redis waits for a whole node
-//! timeout of silence. The checker demands only half of it, because it learns a little late when a server binary has
-//! read a packet.
+//! Any packet proves that its sender is alive, even while the PONGs are missing (FD-2). The silence is measured by the
+//! node's own clock.
 
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
@@ -16,7 +15,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "founded PFAIL",
     kind: FindingKind::Safety,
     sentence: "A node does not flag a peer as PFAIL if it has read a packet from that peer within the last \
-        half node timeout.",
+        node timeout. A packet of the same millisecond does not count, and a server binary may be 3 cron periods early.",
     rules: &["FD-2", "CR-6"],
     weaknesses: &[],
     cost: Cost::PerEvent,
@@ -47,7 +46,10 @@ impl Invariant for FoundedPfail {
         let is_order_unknown = silence_ms <= 1
             || node.is_binary() && scene.world.stalled_until_ns(place).cast_signed() >= heard_ns;
         let timeout_ms = node.settings().cluster_node_timeout;
-        if is_order_unknown || silence_ms >= timeout_ms / 2 {
+        // When a binary has read a packet is known only at the end of that turn.
+        let slack_ms =
+            i64::from(node.is_binary()) * 3 * scene.facts.timing.cron_ns.cast_signed() / MILLISECOND_NS;
+        if is_order_unknown || silence_ms + slack_ms.min(timeout_ms / 2) >= timeout_ms {
             return;
         }
         let text = format!(
@@ -80,14 +82,14 @@ mod tests {
 
     #[test]
     fn fd_2_a_packet_proves_life() {
-        assert_eq!([0, 2, 900, 2001].map(|silence_ms| violations(silence_ms, |_| ())), [0, 1, 1, 0]);
+        assert_eq!([0, 2, 1999, 2001].map(|silence_ms| violations(silence_ms, |_| ())), [0, 1, 1, 0]);
     }
 
     #[test]
     fn a_binary_is_not_judged_if_its_flag_may_have_come_before_the_packet() {
         assert_eq!(
-            [0, 900].map(|silence_ms| violations(silence_ms, |bench| _ = bench.run_binary(1))),
-            [0, 1]
+            [0, 1600, 1800].map(|silence_ms| violations(silence_ms, |bench| _ = bench.run_binary(1))),
+            [0, 1, 0]
         );
         let stalled = |bench: &mut CheckBench| {
             bench.run_binary(1);

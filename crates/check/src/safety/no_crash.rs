@@ -2,14 +2,13 @@
 //!
 //! The world has a crash report for each binary that died of an assertion or a signal, or that the watchdog ended. It has
 //! none for a crash that a DEBUG command ordered, or for a server that gives up on its disk on purpose. The model has no
-//! reports: where a real server is known to crash, it ends with an event. That is a finding if the crash is a known weakness.
+//! reports: where a real server is known to crash, it ends with an event.
 
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, FindingKind, Record};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::invariant::Invariant;
-use crate::known;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -20,12 +19,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A server never dies from a failed assertion or a signal, and never loops forever, unless \
         a DEBUG command asks for that. A server never sends a client invalid RESP.",
     rules: &["IV-6"],
-    weaknesses: &[
-        known::CRASH_WHILE_PAUSED,
-        known::SETSLOT_IN_TRANSACTION,
-        known::IMPORT_INTO_USED_SLOT,
-        known::PAUSED_IMPORT,
-    ],
+    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[],
     events: &[EventKind::Exited, EventKind::InvalidReply],
@@ -48,35 +42,25 @@ impl Invariant for NoCrash {
             let violation = Violation::new(&DESCRIPTION, vec![place], text);
             return findings.report(scene, violation);
         }
-        let known = find_known_crash(&record.event);
         let signature = scene.world.crash_report(place).map(|report| report.signature.as_str());
-        let Some(cause) = signature.or(known.map(|(_, cause)| cause)) else { return };
-        let text = format!("{} crashed: {cause}.", scene.place_name(place));
-        let known_as = known.and_then(|(weakness, _)| scene.weakness_at(place, weakness));
-        let violation = Violation::new(&DESCRIPTION, vec![place], text).known_as(known_as);
-        findings.report(scene, violation.unique_by_text());
+        let text = match (signature, failed_assertion(&record.event)) {
+            (Some(signature), _) => signature.to_owned(),
+            (None, Some(reason)) => format!("an assertion failed, because {reason}"),
+            (None, None) => return,
+        };
+        let text = format!("{} crashed: {text}.", scene.place_name(place));
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).unique_by_text());
     }
 }
 
-/// The known weakness behind an exit, and a description of the crash for nodes without a crash report.
-fn find_known_crash(event: &Event) -> Option<(&'static str, &'static str)> {
-    match event {
-        Event::Exited { why: ExitCause::DeletionWhilePaused } => Some((
-            known::CRASH_WHILE_PAUSED,
-            "an assertion failed, because it lost a slot with keys while writes were paused",
-        )),
-        Event::Exited { why: ExitCause::WaitInTransaction } => Some((
-            known::SETSLOT_IN_TRANSACTION,
-            "an assertion failed, because CLUSTER SETSLOT cannot wait for replicas in a transaction",
-        )),
-        Event::Exited { why: ExitCause::ImportIntoUsedSlot } => Some((
-            known::IMPORT_INTO_USED_SLOT,
-            "an assertion failed, because it had to import a slot in which it already has a key",
-        )),
-        Event::Exited { why: ExitCause::ImportFailedWhilePaused } => Some((
-            known::PAUSED_IMPORT,
-            "an assertion failed, because a slot import failed while writes were paused",
-        )),
+/// Why an assertion failed, for nodes without a crash report.
+fn failed_assertion(event: &Event) -> Option<&'static str> {
+    let Event::Exited { why } = event else { return None };
+    match why {
+        ExitCause::DeletionWhilePaused => Some("it lost a slot with keys while writes were paused"),
+        ExitCause::WaitInTransaction => Some("CLUSTER SETSLOT cannot wait for replicas in a transaction"),
+        ExitCause::ImportIntoUsedSlot => Some("it had to import a slot in which it already has a key"),
+        ExitCause::ImportFailedWhilePaused => Some("a slot import failed while writes were paused"),
         _ => None,
     }
 }

@@ -1,20 +1,21 @@
 //! S23: a replica migrates only if it is spare, chosen, and has waited.
 //!
-//! The replica is judged by its own node table, right after the move. It must have left enough working replicas behind
+//! The replica is judged by its own node table and its own clock. It must have left enough working replicas behind
 //! (RM-2), none of which has a smaller node ID (RM-5). A real server keeps the time at which it first saw a master
-//! orphaned even if that master has had a replica since (RM-6), so the wait is measured from the first event that can
-//! have orphaned the master in that table.
+//! orphaned even if that master has had a replica since (RM-6), so the wait is measured from the first time at which the
+//! replica was spare and its table showed that master without a working replica.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::ReconfigureCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{Gather, NodeFlags, NodeIx};
+use rcsim_protocol::{NodeFlags, NodeIx, SharedSort};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
 use crate::facts::own_role::master_of;
-use crate::facts::time_limits::{CRON_NS, SECOND_NS};
+use crate::facts::time_limits::CRON_NS;
 use crate::invariant::Invariant;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
@@ -39,6 +40,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Reconfigured,
         EventKind::Fail,
         EventKind::FailReceived,
+        EventKind::FailCleared,
         EventKind::IdMismatch,
         EventKind::RoleSeen,
         EventKind::SlotsMoved,
@@ -48,19 +50,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     ],
 };
 
-/// How long a master must have been orphaned (RM-6), in ns.
-pub(crate) const ORPHANED_FOR_NS: u64 = 5 * SECOND_NS;
-
-/// The history of one process's node table. Times are in ns of that node's clock.
+/// The history of one process's node table.
 #[derive(Clone, Default)]
 struct TableHistory {
     /// The node's own master.
     master: Option<NodeIx>,
-    /// The first change that can have orphaned any master.
-    first_change_ns: Option<i64>,
-    /// For each master, the first FAIL of one of its replicas, or the start if it had no working replica then.
+    /// The earliest reading of the node's clock since it first saw a master orphaned, in ns.
     orphaned_ns: BTreeMap<NodeIx, i64>,
-    has_clock_jumped: bool,
 }
 
 /// The facts that a migration is judged by.
@@ -78,7 +74,9 @@ impl Invariant for ReplicaMigration {
         // A server binary has run before time 0, and may have been waiting since.
         for (place, node) in scene.all_running() {
             let since_ns = scene.local_ns(place) - ORPHANED_FOR_NS.cast_signed();
-            self.tables.insert(place, TableHistory::at_start(node, since_ns));
+            let table = self.tables.entry(place).or_default();
+            table.master = master_of(node);
+            table.note_orphans(node, since_ns);
         }
     }
 
@@ -86,73 +84,65 @@ impl Invariant for ReplicaMigration {
         let Some((place, node)) = scene.node_of(record) else { return };
         let (table, local_ns) = (self.tables.entry(place).or_default(), scene.local_ns(place));
         match record.event {
-            Event::Started { .. } => *table = TableHistory::at_start(node, local_ns),
-            Event::ClockJumped { .. } => table.has_clock_jumped = true,
-            Event::Fail { subject, .. } | Event::FailReceived { subject, .. } => {
-                if let Some(master) = node.peer(subject).and_then(|seen| seen.master) {
-                    table.orphaned_ns.entry(master).or_insert(local_ns);
-                }
+            Event::Started { .. } => {
+                *table = TableHistory { master: master_of(node), ..TableHistory::default() }
             }
-            // A master can become a target of migrations with its first slot (RM-3).
-            Event::SlotsMoved { to, .. } => {
-                to.into_iter().for_each(|to| _ = table.orphaned_ns.entry(to).or_insert(local_ns))
+            Event::ClockJumped { .. } => {
+                table.orphaned_ns.values_mut().for_each(|it| *it = local_ns.min(*it))
             }
             Event::Reconfigured { master, cause, .. } => {
                 if cause == ReconfigureCause::Migration
                     && let Some(why) =
-                        table.short_wait(master, local_ns).or_else(|| table.wrong_choice(place, node, scene))
+                        table.short_wait(master, local_ns).or_else(|| table.wrong_choice(node, scene))
                 {
                     let text =
                         format!("{} migrated to {} {why}.", scene.place_name(place), scene.name(master));
-                    let places = vec![place];
-                    findings.report(scene, Violation::new(&DESCRIPTION, places, text));
+                    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
                 }
                 table.master = Some(master);
-                table.first_change_ns.get_or_insert(local_ns);
             }
-            _ => _ = table.first_change_ns.get_or_insert(local_ns),
+            _ => (),
         }
+        table.note_orphans(node, local_ns);
     }
 }
 
 impl TableHistory {
-    /// A master that has no working replica in nodes.conf is orphaned from the start.
-    fn at_start(node: &dyn NodeView, local_ns: i64) -> TableHistory {
-        let table = node.table();
-        let working =
-            table.iter().filter_map(|peer| node.peer(*peer)).filter(|it| !it.flags.any(NodeFlags::FAIL));
-        let followed: BTreeSet<NodeIx> = working.filter_map(|seen| seen.master).gather();
-        let is_master =
-            |peer: &NodeIx| node.peer(*peer).is_some_and(|seen| seen.flags.any(NodeFlags::MASTER));
-        let alone = table.into_iter().filter(|peer| !followed.contains(peer) && is_master(peer));
-        TableHistory {
-            master: master_of(node),
-            orphaned_ns: alone.map(|peer| (peer, local_ns)).gather(),
-            ..TableHistory::default()
+    fn note_orphans(&mut self, node: &dyn NodeView, local_ns: i64) {
+        let Some(own_master) = master_of(node) else { return };
+        let peers = || node.table().into_iter().filter_map(|peer| Some((peer, node.peer(peer)?)));
+        let working = peers().filter(|(_, seen)| !seen.flags.any(NodeFlags::FAIL));
+        let mut followed: Vec<NodeIx> = working.filter_map(|(_, seen)| seen.master).collect();
+        if followed.iter().filter(|master| **master == own_master).count() < 2 {
+            return;
+        }
+        followed.shared_sort();
+        for (master, _) in peers().filter(|(_, seen)| seen.flags.any(NodeFlags::MASTER)) {
+            if followed.binary_search(&master).is_err() {
+                self.orphaned_ns.entry(master).or_insert(local_ns);
+            }
         }
     }
 
     fn short_wait(&self, orphan: NodeIx, local_ns: i64) -> Option<String> {
-        let since_ns =
-            self.orphaned_ns.get(&orphan).copied().into_iter().chain(self.first_change_ns).min()?;
-        let waited_ns = local_ns - since_ns;
-        (!self.has_clock_jumped && waited_ns < (ORPHANED_FOR_NS - CRON_NS).cast_signed())
+        let waited_ns = self.orphaned_ns.get(&orphan).map_or(0, |since_ns| local_ns - since_ns);
+        (waited_ns < (ORPHANED_FOR_NS - CRON_NS).cast_signed())
             .then(|| format!("only {} ms after that master had lost its last replica", waited_ns / 1_000_000))
     }
 
-    fn wrong_choice(&self, place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Option<String> {
-        // A process that catches up reads many packets in one iteration, so its table is no longer that of the move.
-        let resumed_ns = scene.facts.awake_since(place).max(scene.without_cron_until_ns(place));
-        let old_master = self.master.filter(|_| resumed_ns + CRON_NS < scene.now_ns)?;
+    fn wrong_choice(&self, node: &dyn NodeView, scene: Scene<'_>) -> Option<String> {
+        let old_master = self.master?;
+        // A node that changed later in the turn may or may not have counted. A binary's events have no certain order.
+        let unordered = scene.turn.earlier().filter(|_| node.is_binary());
+        let changed: Vec<NodeIx> = scene.turn.later().chain(unordered).filter_map(changed_node).collect();
         let is_working_sibling = |peer: &NodeIx| {
-            node.peer(*peer).is_some_and(|seen| {
-                seen.master == Some(old_master) && !seen.flags.any(NodeFlags::PFAIL | NodeFlags::FAIL)
-            })
+            node.peer(*peer).is_some_and(|seen| seen.master == Some(old_master) && !seen.flags.any(SILENT))
+                && !changed.contains(peer)
         };
         let left: Vec<NodeIx> = node.table().into_iter().filter(is_working_sibling).collect();
         let (name, barrier) = (scene.name(old_master), node.settings().cluster_migration_barrier);
-        if (left.len() as i64) < i64::from(barrier) {
-            let count = left.len();
+        let count = left.len() + changed.len();
+        if (count as i64) < i64::from(barrier) {
             return Some(format!(
                 "although {name} keeps only {count} working replicas, and cluster-migration-barrier is {barrier}"
             ));
@@ -162,10 +152,23 @@ impl TableHistory {
     }
 }
 
+/// The node whose role or failure flags an event has changed.
+fn changed_node(event: &Event) -> Option<NodeIx> {
+    match *event {
+        Event::Pfail { subject }
+        | Event::PfailCleared { subject }
+        | Event::Fail { subject, .. }
+        | Event::FailReceived { subject, .. }
+        | Event::FailCleared { subject, .. } => Some(subject),
+        Event::RoleSeen { node, .. } | Event::NodeRemoved { node, .. } => Some(node),
+        _ => None,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, MS, node};
+    use crate::testing::{CheckBench, MS, node, role_seen};
 
     /// The replicas of node 1 fail, and one of the two replicas of node 0 migrates there. Returns the findings.
     fn migrate(is_smallest: bool, waited_ms: u64, barrier: i32) -> Vec<String> {
@@ -173,7 +176,13 @@ mod tests {
         let mut siblings = [3, 6];
         siblings.sort_by_key(|place| rcsim_observe::WorldView::id(&bench.world, node(*place)));
         let mover = siblings[usize::from(!is_smallest)];
+        // Neither an unrelated change nor a small step of the clock shortens the wait.
+        bench.event(mover, role_seen(5, Some(2)));
+        bench.event(mover, Event::ClockJumped { by_ms: 1 });
         bench.advance(60_000 * MS);
+        [4, 7]
+            .into_iter()
+            .for_each(|it| bench.world.places[mover as usize].node.flag(node(it), NodeFlags::FAIL));
         bench.event(mover, Event::FailReceived { subject: node(4), from: node(0) });
         bench.advance(waited_ms * MS);
         let view = &mut bench.world.places[mover as usize].node;

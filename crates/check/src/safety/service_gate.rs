@@ -1,9 +1,9 @@
 //! S22: a master serves clients only when it may.
 //!
 //! Three gates keep a replaced master from acknowledging writes: the cluster state, the delay after a start (ST-2), and
-//! the delay after a return from the minority (ST-7). The delays are measured by the node's own clock, and are not
-//! judged across a jump of that clock. A node evaluates its state only in clusterCron, so the end of a minority is known
-//! only for a node that was neither stopped nor stalled then.
+//! the delay after a return from the minority (ST-7). The delays are measured by the node's own clock, from the earliest
+//! reading at which they can have begun. A node evaluates its state only in clusterCron, so a minority is known to last
+//! only while the process runs freely.
 
 mod stale_state;
 
@@ -19,7 +19,7 @@ use crate::facts::time_limits::SECOND_NS;
 use crate::invariant::Invariant;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
-use stale_state::StaleStates;
+use stale_state::{StaleStates, lacks_majority};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S22",
@@ -44,6 +44,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Started,
         EventKind::DataLoaded,
         EventKind::Paused,
+        EventKind::Resumed,
         EventKind::ClockJumped,
         EventKind::Reconfigured,
         EventKind::PfailCleared,
@@ -58,26 +59,37 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 };
 
 /// The delay after a start, in ns (ST-2).
-const BOOT_NS: u64 = 2 * SECOND_NS;
+const BOOT_NS: i64 = 2 * SECOND_NS.cast_signed();
 /// The bounds of the delay after a minority, in ms (ST-7).
 const REJOIN_MS: (i64, i64) = (500, 5000);
 
-/// The reason why a master must not see the cluster as up yet. Times are in ns of the master's clock.
-#[derive(Clone, Copy)]
+/// Why a master must not see the cluster as up yet.
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Hold {
-    /// It started, or had loaded its data, at this time.
-    Boot(i64),
-    /// It reaches no majority, and nothing in its node table has improved since.
+    /// It has started. `is_late`: a stall may have delayed the event.
+    Boot { is_late: bool },
+    /// Its table shows no majority.
     Minority,
-    /// It reached no majority at least until this time.
-    Rejoin(i64),
+    /// Its table has shown a majority again.
+    Rejoin,
 }
 
-/// The nodes that see the cluster as down.
+/// The cluster state of one process. Signed times are readings of its own clock, in ns.
+#[derive(Clone, Copy, Default)]
+struct Gate {
+    down_since_ns: Option<u64>,
+    /// The delay that runs, and its earliest start.
+    hold: Option<(Hold, i64)>,
+    /// The latest end of the delay after the start, during which a master does not evaluate its state.
+    booted_ns: Option<i64>,
+    /// When the clock last jumped, and by how much it had jumped ahead in the cron periods up to then.
+    jumped_ns: (u64, i64),
+}
+
+/// The cluster states of all nodes.
 #[derive(Clone, Default)]
 pub(crate) struct ServiceGate {
-    down_since_ns: LiteMap<Place, u64>,
-    holds: LiteMap<Place, Hold>,
+    gates: LiteMap<Place, Gate>,
     stale_states: StaleStates,
 }
 
@@ -86,51 +98,58 @@ impl Invariant for ServiceGate {
         &DESCRIPTION
     }
 
+    fn begin(&mut self, scene: Scene<'_>) {
+        for (place, _) in scene.all_running().filter(|(_, node)| node.state_ok()) {
+            self.gates.entry(place).or_default().booted_ns = Some(scene.local_ns(place) + BOOT_NS);
+        }
+    }
+
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         if let Some(what) = self.stale_states.observe(place, &record.event, scene) {
             report(place, &what, scene, findings);
         }
+        let (gate, local_ns) = (self.gates.entry(place).or_default(), scene.local_ns(place));
         match record.event {
-            Event::Pfail { .. } | Event::Fail { .. } | Event::FailReceived { .. } => (),
             Event::Started { .. } => {
-                self.down_since_ns.remove(&place);
-                self.holds.remove(&place);
-                // The first save of nodes.conf may have delayed this event.
-                if is_master(node) && !node.state_ok() && !was_just_stalled(place, scene) {
-                    self.holds.insert(place, Hold::Boot(scene.local_ns(place)));
-                }
+                let hold = Hold::Boot { is_late: was_just_stalled(place, scene) };
+                let hold = (is_master(node) && !node.state_ok()).then_some((hold, local_ns));
+                *gate = Gate { hold, ..Gate::default() };
             }
             // The delay begins when the data is loaded. That event may be late on a server binary, or on a faulty disk.
             Event::DataLoaded { .. } => {
-                let is_prompt = !node.is_binary() && scene.world.disk_troubled_until_ns(place) == 0;
-                if let Some(Hold::Boot(since_ns)) = self.holds.get_mut(&place).filter(|_| is_prompt) {
-                    *since_ns = scene.local_ns(place);
+                let is_disk_sound =
+                    scene.world.disk_troubled_until_ns(place) <= scene.facts.awake_since(place);
+                if matches!(gate.hold, Some((Hold::Boot { .. }, _))) && is_disk_sound && !node.is_binary() {
+                    gate.hold = Some((Hold::Boot { is_late: was_just_stalled(place, scene) }, local_ns));
                 }
             }
             Event::StateFail { cause } => {
-                self.down_since_ns.insert(place, record.at_ns);
-                // During the delay after its start, a master does not evaluate its state.
-                let awake_ns = scene.facts.awake_since(place);
-                let has_booted = awake_ns == 0 || awake_ns + 2 * BOOT_NS <= record.at_ns;
+                gate.down_since_ns = Some(record.at_ns);
                 // For a server binary, an unknown cause is reported as a minority whatever the counts are.
                 let is_minority =
                     matches!(cause, StateCause::Minority { reachable, needed } if reachable < needed);
-                if is_minority && is_master(node) && has_booted {
-                    self.holds.insert(place, Hold::Minority);
-                }
+                // After a stall, the node's own time for this event is unknown.
+                let since_ns = match was_just_stalled(place, scene) {
+                    true => i64::MIN,
+                    false => local_ns - cron_slack_ns(scene).cast_signed(),
+                };
+                gate.hold = (is_minority && is_master(node)).then_some((Hold::Minority, since_ns));
+                gate.follow_minority(place, node, scene);
             }
             Event::StateOk => {
-                self.down_since_ns.remove(&place);
-                let hold = self.holds.remove(&place).filter(|_| is_master(node));
-                if let Some(what) = hold.and_then(|hold| hold.shortfall(place, node, scene)) {
-                    report(place, &what, scene, findings);
+                gate.down_since_ns = None;
+                gate.booted_ns.get_or_insert(local_ns + if is_master(node) { 0 } else { BOOT_NS });
+                if let Some((hold, since_ns)) = gate.hold.take().filter(|_| is_master(node)) {
+                    hold.judge(local_ns.saturating_sub(since_ns), place, node, scene, findings);
                 }
             }
-            Event::Paused | Event::ClockJumped { .. } | Event::Reconfigured { .. } => {
-                self.holds.remove(&place);
+            Event::Reconfigured { .. } => gate.hold = None,
+            Event::ClockJumped { by_ms } => {
+                gate.jumped_ns = (record.at_ns, gate.recent_jumps_ns(scene) + by_ms.max(0) * 1_000_000);
+                gate.hold.iter_mut().for_each(|hold| hold.1 = hold.1.min(local_ns));
             }
-            _ => self.end_minority(place, scene),
+            _ => gate.follow_minority(place, node, scene),
         }
     }
 
@@ -148,12 +167,13 @@ impl Invariant for ServiceGate {
         scene: Scene<'_>,
         findings: &mut dyn Findings,
     ) {
-        if self.down_since_ns.is_empty() {
-            return;
-        }
         for operation in operations {
             let Some(place) = operation.answered_by else { continue };
-            let was_down = self.down_since_ns.get(&place).is_some_and(|since| *since < operation.invoked_ns);
+            let was_down = self
+                .gates
+                .get(&place)
+                .and_then(|gate| gate.down_since_ns)
+                .is_some_and(|since| since < operation.invoked_ns);
             if was_down && has_written(operation) {
                 let what = format!("acknowledged {} while it saw the cluster as down", operation.kind.name());
                 report(place, &what, scene, findings);
@@ -162,37 +182,59 @@ impl Invariant for ServiceGate {
     }
 }
 
-impl ServiceGate {
-    /// Notes a change of the node table that may have given a master its majority back.
-    fn end_minority(&mut self, place: Place, scene: Scene<'_>) {
-        if !matches!(self.holds.get(&place), Some(Hold::Minority)) {
-            return;
-        }
-        if was_just_stalled(place, scene) {
-            self.holds.remove(&place);
-        } else {
-            self.holds.insert(place, Hold::Rejoin(scene.local_ns(place)));
-        }
+impl Gate {
+    /// Moves the start of the delay up to the last cron run in the minority, and notes the end of that minority.
+    fn follow_minority(&mut self, place: Place, node: &dyn NodeView, scene: Scene<'_>) {
+        let Some((Hold::Minority, since_ns)) = self.hold else { return };
+        let cron_ns =
+            scene.local_ns(place) - cron_slack_ns(scene).cast_signed() - self.recent_jumps_ns(scene);
+        let was_running = scene.facts.silent.get(&place).is_none_or(|it| it.since_ns == scene.now_ns);
+        let has_evaluated = was_running
+            && scene.has_had_iterations(place, scene.facts.awake_since(place))
+            && !node.is_loading()
+            && self.booted_ns.is_some_and(|booted_ns| booted_ns <= cron_ns);
+        let hold = if lacks_majority(node) { Hold::Minority } else { Hold::Rejoin };
+        self.hold = Some((hold, if has_evaluated { cron_ns } else { since_ns }));
+    }
+
+    /// By how much the clock may have jumped ahead since the last cron run, in ns.
+    fn recent_jumps_ns(&self, scene: Scene<'_>) -> i64 {
+        let (at_ns, ahead_ns) = self.jumped_ns;
+        if scene.now_ns <= at_ns + cron_slack_ns(scene) { ahead_ns } else { 0 }
     }
 }
 
 impl Hold {
-    /// Describes by how much the delay was too short, if it was.
-    fn shortfall(self, place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Option<String> {
-        let (since_ns, delay_ns, cause) = match self {
-            Hold::Boot(since_ns) => (since_ns, BOOT_NS.cast_signed(), "its start"),
-            Hold::Rejoin(since_ns) => {
+    fn judge(
+        self,
+        waited_ns: i64,
+        place: Place,
+        node: &dyn NodeView,
+        scene: Scene<'_>,
+        findings: &mut dyn Findings,
+    ) {
+        let (delay_ms, cause) = match self {
+            Hold::Boot { .. } => (BOOT_NS / 1_000_000, "its start"),
+            Hold::Minority | Hold::Rejoin => {
                 let delay_ms = node.settings().cluster_node_timeout.clamp(REJOIN_MS.0, REJOIN_MS.1);
-                (since_ns, delay_ms * 1_000_000, "it had rejoined the majority")
+                (delay_ms, "it had rejoined the majority")
             }
-            // A server binary's events of one iteration may come in another order than their causes.
-            Hold::Minority => return None,
         };
-        let waited_ns = scene.local_ns(place) - since_ns;
-        (waited_ns + cron_slack_ns(scene).cast_signed() < delay_ns).then(|| {
-            let (waited_ms, delay_ms) = (waited_ns / 1_000_000, delay_ns / 1_000_000);
-            format!("began to serve clients {waited_ms} ms after {cause}, but must wait {delay_ms} ms")
-        })
+        // The start of the delay after a minority already lies one cron run back.
+        let slack_ns = if matches!(self, Hold::Boot { .. }) { cron_slack_ns(scene).cast_signed() } else { 0 };
+        if waited_ns >= delay_ms * 1_000_000 - slack_ns {
+            return;
+        }
+        if self == (Hold::Boot { is_late: true }) {
+            let reason =
+                format!("a stall hid when {} began its delay after the start", scene.place_name(place));
+            return findings.not_judged(&DESCRIPTION, reason);
+        }
+        let waited_ms = waited_ns / 1_000_000;
+        let what = format!(
+            "began to serve clients at most {waited_ms} ms after {cause}, but must wait {delay_ms} ms"
+        );
+        report(place, &what, scene, findings);
     }
 }
 
@@ -224,6 +266,7 @@ fn report(place: Place, what: &str, scene: Scene<'_>, findings: &mut dyn Finding
 mod tests {
     use rcsim_observe::OperationKind;
     use rcsim_observe::reason::DataSource;
+    use rcsim_protocol::NodeFlags;
 
     use super::*;
     use crate::testing::{CheckBench, MS, SECOND, node, operation};
@@ -247,6 +290,8 @@ mod tests {
         for (waited_ms, broken) in [(2000, 0), (500, 1)] {
             let mut bench = CheckBench::new(3, 3);
             bench.world.places[0].node.state_ok = false;
+            bench.world.places[0].disk_troubled_until_ns = SECOND;
+            bench.advance(2 * SECOND);
             bench.restart(0);
             bench.advance(3 * SECOND);
             bench.event(0, Event::DataLoaded { from: DataSource::Snapshot, keys: 1, cut: 0 });
@@ -256,17 +301,50 @@ mod tests {
         }
     }
 
+    fn step(bench: &mut CheckBench, by_ms: i64) {
+        bench.world.places[0].clock_error_ns += by_ms * 1_000_000;
+        bench.event(0, Event::ClockJumped { by_ms });
+    }
+
+    /// The violations if a master serves this long after a minority. `meanwhile` happens at the start of that time.
+    fn rejoin(waited_ms: u64, meanwhile: fn(&mut CheckBench)) -> usize {
+        let mut bench = CheckBench::new(3, 3);
+        let healthy = bench.world.places[0].node.peers.clone();
+        [1, 2].into_iter().for_each(|peer| bench.world.places[0].node.flag(node(peer), NodeFlags::PFAIL));
+        bench.event(0, MINORITY);
+        bench.advance(20 * SECOND);
+        meanwhile(&mut bench);
+        bench.world.places[0].node.peers = healthy;
+        bench.event(0, Event::PfailCleared { subject: node(1) });
+        bench.advance(waited_ms * MS);
+        bench.event(0, Event::StateOk);
+        bench.broken("S22")
+    }
+
     #[test]
-    fn st_7_the_delay_counts_from_the_end_of_the_minority_unless_the_master_was_stalled_then() {
-        for (waited_ms, is_stalled, broken) in [(4900, false, 0), (4000, false, 1), (0, true, 0)] {
+    fn st_7_the_delay_counts_from_the_last_cron_run_in_the_minority() {
+        assert_eq!([4900, 4000].map(|waited_ms| rejoin(waited_ms, |_| ())), [0, 1]);
+        assert_eq!(rejoin(0, |bench| bench.world.places[0].stalled_until_ns = 20 * SECOND), 0);
+        let pause = |bench: &mut CheckBench| {
+            bench.event(0, Event::Paused);
+            bench.advance(SECOND);
+            bench.event(0, Event::Resumed);
+        };
+        assert_eq!([3900, 3000].map(|waited_ms| rejoin(waited_ms, pause)), [0, 1]);
+    }
+
+    #[test]
+    fn ck_1_a_jump_shortens_a_delay_by_no_more_than_its_size() {
+        assert_eq!([3900, 3000].map(|waited_ms| rejoin(waited_ms, |bench| step(bench, 1000))), [0, 1]);
+        assert_eq!(rejoin(4000, |bench| step(bench, -1)), 1);
+        for (by_ms, broken) in [(1, 1), (-1, 1), (1000, 0)] {
             let mut bench = CheckBench::new(3, 3);
-            bench.event(0, MINORITY);
-            bench.advance(20 * SECOND);
-            bench.world.places[0].stalled_until_ns = u64::from(is_stalled) * 20 * SECOND;
-            bench.event(0, Event::PfailCleared { subject: node(1) });
-            bench.advance(waited_ms * MS);
+            bench.world.places[0].node.state_ok = false;
+            bench.restart(0);
+            step(&mut bench, by_ms);
+            bench.advance(SECOND);
             bench.event(0, Event::StateOk);
-            assert_eq!(bench.broken("S22"), broken, "after {waited_ms} ms");
+            assert_eq!(bench.broken("S22"), broken, "{by_ms}");
         }
     }
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use rcsim_engine::DurationSampler;
+use rcsim_engine::{DurationSampler, Nanos};
 
 use super::network_event::MessageClass;
 use crate::hosts::{HostIx, HostSet};
@@ -165,6 +165,8 @@ pub(super) struct Rules {
     shapes: BTreeMap<Shape, u32>,
     blocked: Vec<HostSet>,
     degradation: Vec<HostSet>,
+    /// When a message from one host to another was last dropped.
+    pub(super) last_drops: BTreeMap<(HostIx, HostIx), Nanos>,
     hosts: u32,
 }
 
@@ -177,6 +179,7 @@ impl Rules {
             shapes: BTreeMap::new(),
             blocked: Vec::new(),
             degradation: Vec::new(),
+            last_drops: BTreeMap::new(),
             hosts,
         }
     }
@@ -302,11 +305,6 @@ impl Rules {
             rule.hit += 1;
         };
         self.degrades(from, to) && self.any_worse(from, to, drops, enter)
-    }
-
-    /// Whether a rule that covers this path, active or not, has dropped messages.
-    pub(super) fn has_dropped(&self, from: HostIx, to: HostIx) -> bool {
-        self.all.iter().any(|rule| rule.ledger.dropped > 0 && rule.covers(from, to))
     }
 
     /// Whether a rule refuses connections here; counts the effect.

@@ -143,8 +143,8 @@ impl WorldView for At<'_> {
         self.machine(place).fsync_was_interrupted()
     }
 
-    fn has_dropped_messages(&self, from: Place, to: Place) -> bool {
-        self.io.network.has_dropped(host_of(from), host_of(to))
+    fn last_drop_ns(&self, from: Place, to: Place) -> Option<u64> {
+        self.io.network.last_drop(host_of(from), host_of(to)).map(|at| at.0)
     }
 
     fn reaches(&self, from: Place, to: Place) -> bool {

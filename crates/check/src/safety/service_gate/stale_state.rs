@@ -9,6 +9,8 @@ use rcsim_protocol::NodeFlags;
 
 use crate::scene::Scene;
 
+const NO_MAJORITY: &str = "it reached no majority of the masters with slots";
+
 /// The nodes whose state contradicts their table: since when, in ns, and why the state should be `fail`.
 #[derive(Clone, Default)]
 pub(super) struct StaleStates {
@@ -40,6 +42,11 @@ impl StaleStates {
     }
 }
 
+/// Whether a node's table shows no majority of reachable masters with slots.
+pub(super) fn lacks_majority(node: &dyn NodeView) -> bool {
+    reason_to_be_down(node) == Some(NO_MAJORITY)
+}
+
 fn reason_to_be_down(node: &dyn NodeView) -> Option<&'static str> {
     let (mut owners, mut reachable, mut has_failed_owner) = (0, 0, false);
     for seen in node.table().into_iter().filter_map(|peer| node.peer(peer)) {
@@ -50,7 +57,7 @@ fn reason_to_be_down(node: &dyn NodeView) -> Option<&'static str> {
         }
     }
     if reachable <= owners / 2 {
-        return Some("it reached no majority of the masters with slots");
+        return Some(NO_MAJORITY);
     }
     (has_failed_owner && node.settings().cluster_require_full_coverage)
         .then_some("it had flagged a slot owner as FAIL")

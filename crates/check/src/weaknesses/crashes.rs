@@ -1,0 +1,68 @@
+//! Assertions that real servers are known to fail (S21).
+
+use rcsim_observe::Event;
+use rcsim_observe::reason::ExitCause;
+
+use super::detector::{Detector, Mark, weakness};
+use crate::scene::Scene;
+use crate::violation::Violation;
+
+pub(super) const DETECTORS: &[Detector] = &[
+    weakness(
+        "X-29",
+        &["S21"],
+        "the master died while it deleted the keys of a lost slot, and its writes were paused",
+        |violation, scene| exit(ExitCause::DeletionWhilePaused, violation, scene),
+    ),
+    weakness(
+        "X-30",
+        &["S21"],
+        "the master died in EXEC, at a command that has to wait for replicas",
+        |violation, scene| exit(ExitCause::WaitInTransaction, violation, scene),
+    ),
+    weakness(
+        "X-31",
+        &["S21"],
+        "the target died at the start of an atomic slot migration, and had a key in one of the slots",
+        |violation, scene| exit(ExitCause::ImportIntoUsedSlot, violation, scene),
+    ),
+    weakness(
+        "X-35",
+        &["S21"],
+        "the target died while it told its replicas of a failed slot import, and its writes were paused",
+        |violation, scene| exit(ExitCause::ImportFailedWhilePaused, violation, scene),
+    ),
+];
+
+/// The present event, if it is an exit for this reason.
+fn exit(why: ExitCause, violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let record = scene.facts.journal.at(violation.places[0]).next()?;
+    (record.event == Event::Exited { why }).then(|| Mark::of(record))
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_observe::CrashReport;
+    use rcsim_protocol::Version;
+
+    use super::*;
+    use crate::testing::CheckBench;
+
+    #[test]
+    fn a_known_assertion_explains_no_other_crash_and_none_in_another_version() {
+        for (why, id) in [
+            (ExitCause::DeletionWhilePaused, "X-29"),
+            (ExitCause::WaitInTransaction, "X-30"),
+            (ExitCause::ImportIntoUsedSlot, "X-31"),
+            (ExitCause::ImportFailedWhilePaused, "X-35"),
+        ] {
+            for (version, expected) in [(Version::Valkey91, Some(id)), (Version::Redis70, None)] {
+                let mut bench = CheckBench::of_version(3, 0, version);
+                bench.event(0, Event::Exited { why });
+                bench.world.places[0].crash_report = Some(CrashReport::new("SIGSEGV in f"));
+                bench.event(0, Event::Exited { why: ExitCause::Signal });
+                assert_eq!(bench.known("S21"), [expected, None]);
+            }
+        }
+    }
+}
