@@ -237,8 +237,8 @@ mod tests {
     fn a_reporter_and_the_node_itself_may_lose_their_slots_later_in_the_turn() {
         for loser in [1, 2] {
             let mut bench = CheckBench::of_version(3, 2, Version::Valkey81);
-            bench.world.places[1].node.move_slots(loser, 4, Epoch(7));
-            bench.turn(Some(Place(1)), vec![PFAIL, REPORT, FAIL, moved(loser, 4, 7, false)]);
+            bench.world.places[1].node.move_slots(loser, 0, Epoch(7));
+            bench.turn(Some(Place(1)), vec![PFAIL, REPORT, FAIL, moved(loser, 0, 7, false)]);
             assert_eq!(bench.broken("S19"), 0);
         }
     }

@@ -309,6 +309,7 @@ mod tests {
     /// The violations if a master serves this long after a minority. `meanwhile` happens at the start of that time.
     fn rejoin(waited_ms: u64, meanwhile: fn(&mut CheckBench)) -> usize {
         let mut bench = CheckBench::new(3, 3);
+        bench.world.places[0].node.state_ok = false;
         let healthy = bench.world.places[0].node.peers.clone();
         [1, 2].into_iter().for_each(|peer| bench.world.places[0].node.flag(node(peer), NodeFlags::PFAIL));
         bench.event(0, MINORITY);

@@ -56,7 +56,9 @@ mod tests {
             (ExitCause::ImportIntoUsedSlot, "X-31"),
             (ExitCause::ImportFailedWhilePaused, "X-35"),
         ] {
-            for (version, expected) in [(Version::Valkey91, Some(id)), (Version::Redis70, None)] {
+            let mut versions = Version::ALL.iter().map(|(version, ..)| *version);
+            let affected = versions.find(|it| crate::bug(id).is_some_and(|bug| bug.is_in(*it))).expect(id);
+            for (version, expected) in [(affected, Some(id)), (Version::Redis70, None)] {
                 let mut bench = CheckBench::of_version(3, 0, version);
                 bench.event(0, Event::Exited { why });
                 bench.world.places[0].crash_report = Some(CrashReport::new("SIGSEGV in f"));

@@ -204,21 +204,20 @@ fn interruption(
     }
     let mut meets = scene.facts.journal.at(other).filter(|it| it.at_ns <= begun.at_ns).filter(is_meet);
     let meet = if is_meet(&begun) { begun } else { meets.next()? };
-    let (mut is_listed, mut is_saved) = (false, false);
-    for record in from_time(scene, other, meet.at_ns) {
+    let (mut is_listed, mut is_saved, mut is_synced) = (false, false, false);
+    from_time(scene, other, meet.at_ns).find(|record| {
         match record.event {
             Event::HandshakeCompleted { node, .. } => is_listed |= node == me,
-            Event::ConfigSaved { fsync: true } if is_listed => return None,
-            Event::ConfigSaved { .. } => is_saved = is_listed,
-            Event::NodeRemoved { why: Departure::HandshakeTimeout | Departure::Reset, .. } if !is_listed => {
-                return Some(record);
-            }
-            Event::PoweredOff | Event::Started { fresh: true, .. } => return Some(record),
-            _ if is_end(&record.event) && !is_saved => return Some(record),
+            Event::ConfigSaved { fsync } if is_listed => (is_saved, is_synced) = (true, is_synced || fsync),
             _ => (),
         }
-    }
-    None
+        match record.event {
+            Event::NodeRemoved { why: Departure::HandshakeTimeout | Departure::Reset, .. } => !is_listed,
+            Event::Started { fresh, .. } => fresh,
+            Event::PoweredOff => !is_synced,
+            _ => is_end(&record.event) && !is_saved,
+        }
+    })
 }
 
 #[cfg(test)]

@@ -151,8 +151,11 @@ fn commanded_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 fn lost_promotion(violation: &Violation, scene: Scene<'_>) -> Option<Tear> {
     let place = violation.places[0];
     let suspects = real_cycle(violation, scene).or_else(|| {
-        sub_replica(violation, scene)?;
-        Some(scene.places_of(master_of(scene.running(place)?)))
+        let WrongRole::FollowsReplica(master) = *violation.detail()? else { return None };
+        // Valkey ignores a role with an older epoch than it knows (DV-8).
+        let is_stuck =
+            has_flag(place, master, NodeFlags::MASTER, scene) || sub_replica(violation, scene).is_some();
+        is_stuck.then(|| scene.places_of([master]))
     })?;
     let tear = suspects.into_iter().find_map(|it| tears::lost_promotion(scene, it))?;
     Some(tear.map(|mark| mark.touching(place)))
@@ -172,7 +175,8 @@ fn sub_replica(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         Event::SlotsMoved { cause, .. } => can_move_up && is_claim(cause),
         _ => false,
     })?;
-    (!matches!(cause.event, Event::SlotsMoved { .. })).then(|| Mark::of(cause))
+    let is_claimed = matches!(cause.event, Event::SlotsMoved { .. });
+    (!is_claimed && real_cycle(violation, scene).is_none()).then(|| Mark::of(cause))
 }
 
 fn unclaimed_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

@@ -1,1 +1,116 @@
+//! Jumps of a clock, and the second look at a state when its mark ends.
 
+use rcsim_protocol::NodeFlags;
+
+use super::*;
+use crate::attribution::Attributor;
+use crate::facts::Facts;
+use crate::facts::time_limits::TimeLimits;
+use crate::testing::{CheckBench, FakeWorld, MS, SECOND, node};
+use crate::turn::Turn;
+use crate::violation::Findings;
+
+/// Whether FD-07 explains that the first node missed a limit, which began at 100 s, by this much. Each jump has its
+/// second and its size in ms; the size 0 stands for a restart.
+fn explains(jumps: &[(u64, i64)], place: u32, late_ms: i64) -> bool {
+    let (world, mut facts) = (FakeWorld::new(3, 0), Facts::new(TimeLimits::new(0)));
+    for &(second, by_ms) in jumps {
+        let event = if by_ms == 0 {
+            Event::Started { node: node(place), fresh: false }
+        } else {
+            Event::ClockJumped { by_ms }
+        };
+        facts.observe(&Record { at_ns: second * SECOND, place: Some(Place(place)), event }, &world);
+    }
+    let violation = Violation::new(&crate::liveness::detection::DESCRIPTION, vec![Place(0)], String::new());
+    let miss = if late_ms > 0 { Violation::late } else { Violation::early };
+    let scene = Scene { facts: &facts, world: &world, now_ns: 200 * SECOND, turn: Turn::default() };
+    let mut attributor = Attributor::default();
+    attributor.report(scene, miss(violation, 100 * SECOND, late_ms.unsigned_abs() * MS));
+    attributor.take_findings()[0].known_as == Some("FD-07")
+}
+
+#[test]
+fn ck_1_a_jump_explains_exactly_the_time_that_the_clock_lost_or_gained() {
+    let cases: [(&[(u64, i64)], i64); 9] = [
+        (&[(100, -1)], 1),
+        (&[(110, -4000), (111, -4000)], 8000),
+        // What the clock had caught up before the limit began does not count.
+        (&[(90, -30_000)], 20_000),
+        // A jump ahead ends the wait, but does not give back its time.
+        (&[(110, -60_000), (113, 60_000)], 3000),
+        // The times that were stored while the clock was ahead stay in the future.
+        (&[(80, 50_000), (90, -50_000)], 40_000),
+        (&[(80, -90_000), (90, 0), (100, -2)], 2),
+        (&[(110, 1)], -1),
+        (&[(110, 3000), (111, -3000), (112, 2000)], -3000),
+        (&[(90, 9000), (110, 500)], -500),
+    ];
+    for (jumps, late_ms) in cases {
+        assert!(explains(jumps, 0, late_ms), "{jumps:?}");
+        assert!(!explains(jumps, 0, late_ms + late_ms.signum()), "{jumps:?}, but larger");
+        assert!(!explains(jumps, 1, late_ms), "{jumps:?} at another node");
+    }
+    assert!(!explains(&[(110, 9000)], 0, 1) && !explains(&[(110, -9000)], 0, -1), "the wrong direction");
+}
+
+#[test]
+fn ck_1_a_slow_clock_needs_longer_to_catch_up() {
+    let (world, mut facts) = (FakeWorld::new(3, 0), Facts::new(TimeLimits::new(0)));
+    facts.observe(
+        &Record { at_ns: 0, place: Some(Place(0)), event: Event::ClockJumped { by_ms: -1000 } },
+        &world,
+    );
+    facts.timing.second_ns = 1010 * MS;
+    let scene = Scene { facts: &facts, world: &world, now_ns: 0, turn: Turn::default() };
+    assert_eq!(lost_ns(scene, Place(0), 0), 1010 * MS);
+}
+
+/// The clock of a node jumps, another node dies, and the first one has not suspected it when that is due, at 7.8 s.
+fn blind_after_jump(place: u32, by_ms: i64) -> CheckBench {
+    let mut bench = CheckBench::new(2, 1);
+    bench.world.places[place as usize].clock_error_ns = by_ms * 1_000_000;
+    bench.event(place, Event::ClockJumped { by_ms });
+    bench.crash(2);
+    bench.world.places[1].node.flag(node(2), NodeFlags::PFAIL);
+    bench.advance(7800 * MS);
+    assert_eq!(bench.known("L3"), []);
+    bench
+}
+
+#[test]
+fn a_state_is_explained_only_if_it_has_ended_with_its_mark() {
+    for (place, by_ms, id) in [(0, -3000, "FD-07"), (1, 3000, "FD-05")] {
+        for (late_ms, expected) in [(2999, Some(id)), (3001, None)] {
+            let mut bench = blind_after_jump(place, by_ms);
+            bench.advance(late_ms * MS);
+            bench.world.everywhere(|view| view.flag(node(2), NodeFlags::FAIL));
+            bench.advance(60 * SECOND);
+            assert_eq!(bench.known("L3"), [expected], "{id} after {late_ms} ms");
+        }
+    }
+}
+
+#[test]
+fn a_new_fault_starts_the_limit_again_and_the_end_of_the_run_leaves_the_explanation() {
+    let mut bench = blind_after_jump(0, -3000);
+    bench.advance(SECOND);
+    bench.restart(1);
+    bench.advance(7 * SECOND);
+    assert_eq!(bench.known("L3"), [Some("FD-07")]);
+    bench.advance(60 * SECOND);
+    assert_eq!(bench.known("L3"), [Some("FD-07"), None]);
+
+    let mut bench = blind_after_jump(0, -3000);
+    bench.finish();
+    assert_eq!(bench.known("L3"), [Some("FD-07")]);
+}
+
+#[test]
+fn the_clock_of_a_dead_node_explains_nothing() {
+    let mut bench = CheckBench::new(2, 1);
+    bench.event(2, Event::ClockJumped { by_ms: -86_400_000 });
+    bench.crash(2);
+    bench.advance(8 * SECOND);
+    assert_eq!(bench.known("L3"), [None, None]);
+}
