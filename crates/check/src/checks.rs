@@ -139,6 +139,12 @@ impl Checks {
         self.unjudged = open.map(|invariant| invariant.description().id).collect();
     }
 
+    /// Judges the writes that were lost at the last count of the ledger (S10).
+    pub fn judge_losses(&mut self, ledger: &crate::WriteLedger, world: &dyn WorldView) {
+        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
+        ledger.report(scene, &mut self.attributor);
+    }
+
     /// The findings since the last call, in order of time.
     pub fn take_findings(&mut self) -> Vec<Finding> {
         self.attributor.take_findings()

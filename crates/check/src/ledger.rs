@@ -12,53 +12,61 @@
 //! epoch have settled which of them keeps a slot, and at the end. A later comparison would find newer writes, which
 //! prove nothing. An operation with WAIT may end after the node that acknowledged it was replaced, and is compared only
 //! then. If a lost write appears again, it is no longer lost. While a slot is migrating, the key may be
-//! where ASK leads. Redis does not guarantee that no write is lost (LW-1 … LW-10), so losses are explained and
-//! allowed. Invariant S10 covers losses without an explanation, and losses after a default CLUSTER FAILOVER or an
-//! undisturbed migration.
+//! where ASK leads.
+//!
+//! Redis does not guarantee that no write is lost (LW-1 … LW-10). So each write has a `trail`, and one that is missing is
+//! followed (`follow`) through the `history` of the copies to the event that removed it. Without such an event its loss
+//! violates S10. The nodes of a violation are the one that acknowledged the write and the one that lacks it.
 
-mod cause;
+mod disk;
+mod edits;
+mod follow;
+mod good_replicas;
+mod history;
+mod hosts;
 mod key_writes;
-mod place_history;
 mod real_writes;
+mod remedies;
 mod removals;
-mod slot_migrations;
+mod report;
+mod steps;
+mod trail;
 mod unserved;
-mod weaknesses;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use indexmap::IndexMap;
-use rcsim_observe::reason::{BindCause, EpochCause};
+use rcsim_observe::reason::BindCause;
 use rcsim_observe::{
-    Event, EventKind, Fact, Finding, FindingKind, Loss, LossCause, NodeView, Observable, Operation,
-    OperationKind, Place, Process, Record, Unreachable, WorldView,
+    Event, EventKind, Fact, FindingKind, Loss, NodeView, Observable, Operation, OperationKind, Place,
+    Process, Record, Unreachable, WorldView,
 };
 use rcsim_protocol::key_hash::KeyHash;
-use rcsim_protocol::{NodeIx, SharedSort, Slot, key_slot};
+use rcsim_protocol::{NodeIx, SharedSort, Slot, SlotSet, key_slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::claims::Claims;
-use crate::facts::refused_keys::{Refusal, refusals};
-use crate::known;
-use cause::MissingWrite;
-use key_writes::{KeyWrites, Owner};
-use place_history::PlaceHistories;
+use follow::{Missing, fate};
+use history::History;
+use key_writes::{AcknowledgedWrite, KeyWrites, MissedWrite, Owner, contents_at};
 use real_writes::RealWrites;
+pub(crate) use report::LostWrite;
+use trail::{Fate, Sighting, Trail};
 use unserved::Unserved;
-use weaknesses::LossWeaknesses;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S10",
     name: "no loss without a cause",
     kind: FindingKind::Safety,
-    sentence: "(a) An acknowledged write is lost only if a fault, a setting or an operator's command \
-        explains it. (b) A plain CLUSTER FAILOVER loses no write if both nodes keep running. (c) A slot \
+    sentence: "(a) An acknowledged write is lost only if the node that took over had not received it, if no disk \
+        was obliged to keep it yet, or if a command, a migration, a late write or a wrong clock removed that \
+        key or left it behind. (b) A plain CLUSTER FAILOVER loses no write if both nodes keep running. (c) A slot \
         migration loses no write unless there is a crash, a failover or a failed MIGRATE; with \
         MIGRATESLOTS it loses none, whatever happens to the two nodes, if the source learns in time that \
         the migration has ended.",
     rules: &["LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
-    weaknesses: &[known::REFUSED_IMPORT, known::REFUSED_KEYS, known::STALE_MARK],
+    weaknesses: &[],
     cost: Cost::PerChange,
     needs: WriteLedger::NEEDS,
     events: &[
@@ -77,10 +85,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 /// The keys that were evicted, with the time of the last eviction in ns.
 pub type Evictions = BTreeMap<Arc<[u8]>, u64>;
 
+type Keys = IndexMap<Arc<str>, KeyWrites, KeyHash>;
+
 /// The acknowledged writes, and which of them were lost.
 #[derive(Clone, Debug, Default)]
 pub struct WriteLedger {
-    keys: IndexMap<Arc<str>, KeyWrites, KeyHash>,
+    keys: Keys,
     /// The keys of each slot, by their places in `keys`.
     by_slot: BTreeMap<Slot, Vec<usize>>,
     evicted: Evictions,
@@ -88,11 +98,9 @@ pub struct WriteLedger {
     under_way: Vec<Arc<str>>,
     /// The number of operations handled so far.
     taken: usize,
-    past: PlaceHistories,
-    /// The present or last claim of each node. An owner that still serves a slot may already have been replaced.
-    claims: Claims,
-    /// Whether the initial state has been read.
-    has_begun: bool,
+    history: History,
+    /// The number of steps that the data has been compared after.
+    compared_steps: usize,
     /// The writes that no client could read at the last count.
     unserved: Unserved,
     /// Real servers are members of the cluster, so writes that are not found may be there.
@@ -100,7 +108,6 @@ pub struct WriteLedger {
     /// A server binary has evicted keys that no event names, so a missing key proves nothing any more.
     has_missed_eviction: bool,
     real: RealWrites,
-    weaknesses: LossWeaknesses,
 }
 
 impl WriteLedger {
@@ -117,70 +124,103 @@ impl WriteLedger {
 
     /// Reads the initial state of the world.
     pub fn start(&mut self, world: &dyn WorldView) {
-        self.has_begun = true;
-        (0..world.place_count()).for_each(|place| self.claims.look_at(Place(place), world));
-        self.past.begin(world);
+        self.history.begin(world);
     }
 
-    /// Handles a record, and compares the data if writes may have been lost. `operations` are all completed
-    /// operations so far; `world` is the state after the record.
-    pub fn observe(&mut self, record: &Record, operations: &[Operation], world: &dyn WorldView) {
-        if !self.has_begun {
-            self.start(world);
-        }
-        self.past.note(record, world);
-        self.weaknesses.note(record, world);
-        if let Some(place) = record.place {
-            let me = world.node(place).map(|node| node.me());
-            if Claims::may_change(&record.event, me) {
-                self.claims.look_at(place, world);
-            }
-        }
+    /// Handles the records of one step of the world, and compares the data if writes may have been lost. `operations` are
+    /// all completed operations so far; `world` is the state after the step.
+    pub fn observe(
+        &mut self,
+        step: &[Record],
+        index: usize,
+        operations: &[Operation],
+        world: &dyn WorldView,
+    ) {
+        let record = &step[index];
+        self.history.note(record, world);
         self.real.note_deletion(record, world);
-        match record.event {
-            Event::KeyEvicted { ref key } => _ = self.evicted.insert(Arc::clone(key), record.at_ns),
-            Event::Promoted { .. }
-            | Event::Started { .. }
-            | Event::DataLoaded { .. }
-            | Event::KeysChanged { slot: None, .. }
-            | Event::ConfigEpochChanged { cause: EpochCause::Collision, .. }
-            | Event::Reconfigured { was_master: true, .. } => {
-                self.look_at_all(operations, world);
-                self.look_at_real_writes(world);
-            }
-            Event::SlotsMoved { cause: BindCause::Command | BindCause::Migration, ref slots, .. } => {
-                self.take_in(operations);
-                self.look_at_slots(slots.iter(), world);
-            }
-            Event::KeyArrived { .. } => {
-                refusals(record, world).into_iter().for_each(|it| self.note_refusal(it, operations, world));
-            }
-            Event::KeysMigrated { slot, .. } | Event::KeysChanged { slot: Some(slot), .. } => {
-                self.take_in(operations);
-                self.look_at_slots([slot], world);
-            }
-            _ => {}
+        if let Event::KeyEvicted { key } = &record.event {
+            self.evicted.insert(Arc::clone(key), record.at_ns);
+        }
+        if index + 1 == step.len() {
+            self.look_after(step, operations, world);
         }
     }
 
-    fn note_refusal(&mut self, refusal: Refusal, operations: &[Operation], world: &dyn WorldView) {
-        self.take_in(operations);
-        let indices = self.by_slot.get(&refusal.slot).into_iter().flatten();
-        let mut written: Vec<Arc<str>> =
-            indices.filter_map(|index| Some(Arc::clone(self.keys.get_index(*index)?.0))).collect();
-        // The first write of a key may still wait for its reply.
-        for operation in world.unfinished_operations() {
-            operation.stray_writes(&mut |key, _| {
-                written.extend((key_slot(key.as_bytes()) == refusal.slot).then(|| Arc::clone(key)));
+    /// Compares the slots that these records, or the steps made from them, concern.
+    fn look_after(&mut self, records: &[Record], operations: &[Operation], world: &dyn WorldView) {
+        let steps = self.history.steps.since(self.compared_steps);
+        self.compared_steps += steps.len();
+        let concerns_all = |record: &Record| {
+            matches!(
+                record.event,
+                Event::Promoted { .. }
+                    | Event::Started { .. }
+                    | Event::DataLoaded { .. }
+                    | Event::KeysChanged { slot: None, .. }
+                    | Event::Reconfigured { was_master: true, .. }
+            )
+        };
+        if records.iter().any(concerns_all) {
+            self.look_at_all(operations, world);
+            return self.look_at_real_writes(world);
+        }
+        let mut slots: Vec<Slot> =
+            steps.iter().flat_map(|step| &step.slots).flat_map(SlotSet::iter).collect();
+        for record in records {
+            match record.event {
+                Event::KeysChanged { slot: Some(slot), .. } => slots.push(slot),
+                Event::SlotsMoved { cause: BindCause::Command, slots: ref given, .. } => {
+                    slots.extend(given.iter())
+                }
+                // Of two claims with the same epoch, neither was compared.
+                Event::ConfigEpochChanged { .. } if self.history.claims.overlaps().next().is_some() => {
+                    slots.extend(
+                        record
+                            .place
+                            .and_then(|it| self.history.claims.of(it))
+                            .iter()
+                            .flat_map(|it| it.slots.iter()),
+                    );
+                }
+                _ => {}
+            }
+        }
+        self.take_in(operations, world);
+        slots.retain(|slot| self.by_slot.contains_key(slot));
+        slots.shared_sort();
+        slots.dedup();
+        self.look_at_slots(slots, world);
+    }
+
+    /// Adds the operations that ended since the last call. The sooner after their end, the more exactly it is known
+    /// which replicas have received them.
+    pub fn take_in(&mut self, operations: &[Operation], world: &dyn WorldView) {
+        for operation in &operations[self.taken..] {
+            operation.each_part(&mut |key, kind, outcome| {
+                if kind.is_write() {
+                    let Operation { answered_by, invoked_ns, told_ns, replicas, .. } = *operation;
+                    let trail =
+                        Trail::new(answered_by, (invoked_ns, told_ns), replicas, &self.history, world);
+                    let held = self.held(key);
+                    held.uses.note(kind);
+                    if outcome.is_ok() {
+                        held.acknowledge(operation, kind, outcome, trail);
+                    }
+                }
+            });
+            operation.stray_writes(&mut |key, kind| {
+                self.held(key).expect_late(operation.invoked_ns, kind);
             });
         }
-        self.weaknesses.note_refusal(refusal, &written, world);
+        self.taken = operations.len();
     }
 
     /// Updates [`WriteLedger::losses`] and [`WriteLedger::unreachable`].
     pub fn count(&mut self, operations: &[Operation], world: &dyn WorldView) {
         self.note_under_way(world);
         self.look_at_all(operations, world);
+        self.keys.values_mut().for_each(|held| held.forget_found(0));
         self.unserved = self.look_for_unserved(world);
         self.has_real_members = world.has_real_members();
     }
@@ -203,28 +243,8 @@ impl WriteLedger {
     }
 
     fn look_at_all(&mut self, operations: &[Operation], world: &dyn WorldView) {
-        self.take_in(operations);
-        self.past.read_clocks(world);
-        self.look_at_slots(self.by_slot.keys().copied().collect::<Vec<_>>(), world);
-    }
-
-    /// Adds the operations that ended since the last call.
-    fn take_in(&mut self, operations: &[Operation]) {
-        for operation in &operations[self.taken..] {
-            operation.each_part(&mut |key, kind, outcome| {
-                if kind.is_write() {
-                    let held = self.held(key);
-                    held.uses.note(kind);
-                    if outcome.is_ok() {
-                        held.acknowledge(operation, kind, outcome);
-                    }
-                }
-            });
-            operation.stray_writes(&mut |key, kind| {
-                self.held(key).expect_late(operation.invoked_ns, kind);
-            });
-        }
-        self.taken = operations.len();
+        self.take_in(operations, world);
+        self.look_at_slots(self.by_slot.keys().copied().collect(), world);
     }
 
     fn held(&mut self, key: &Arc<str>) -> &mut KeyWrites {
@@ -235,31 +255,29 @@ impl WriteLedger {
         &mut self.keys[index]
     }
 
-    fn look_at_slots(&mut self, slots: impl IntoIterator<Item = Slot>, world: &dyn WorldView) {
-        let mut servers = None;
-        for slot in slots {
-            if self.by_slot.contains_key(&slot) {
-                let servers = servers.get_or_insert_with(|| {
-                    self.has_missed_eviction |= has_missed_eviction(world);
-                    Server::all(world)
-                });
-                self.look_at_slot(slot, servers, world);
-            }
+    fn look_at_slots(&mut self, slots: Vec<Slot>, world: &dyn WorldView) {
+        if slots.is_empty() {
+            return;
         }
+        self.has_missed_eviction |= has_missed_eviction(world);
+        self.history.read_clocks(world);
+        let servers = Server::all(world);
+        slots.into_iter().for_each(|slot| self.look_at_slot(slot, &servers, world));
     }
 
     /// Compares the keys of a slot with its owner. If no node serves the slot, nothing is counted as lost yet.
     fn look_at_slot(&mut self, slot: Slot, servers: &[Server<'_>], world: &dyn WorldView) {
         let Some(keys) = self.by_slot.get(&slot) else { return };
-        let Some(owner) = owner(slot, &self.claims, servers) else { return };
+        let Some(owner) = owner(slot, &self.history, servers) else { return };
         let open = open_towards(slot, owner, world);
         let is_readable = |place| can_read_keys(place, world);
         if self.has_missed_eviction || !is_readable(owner) || !open.flatten().is_none_or(is_readable) {
             return;
         }
+        let history = &self.history;
         let serving = |place| {
-            let since_ns = self.past.serves_since(slot, place);
-            Owner { place, since_ns, is_by_promotion: self.past.promoted_ns(place) == Some(since_ns) }
+            let (look, since_ns) = (Sighting::of(place, history, world), history.serves_since(slot, place));
+            Owner { look, since_ns, is_by_promotion: history.hosts[place].promoted_ns == Some(since_ns) }
         };
         let present = serving(owner);
         for index in keys {
@@ -267,36 +285,30 @@ impl WriteLedger {
             let is_at = |place| world.stored_value(place, key.as_bytes()).is_some();
             // If the owner does not have the key, it redirects the client with ASK (RD-8).
             let home = match open {
-                Some(Some(target)) if !is_at(owner) && !self.past.moves.was_replaced(slot, target) => {
-                    serving(target)
-                }
+                Some(Some(target)) if !is_at(owner) && !history.was_replaced(slot, target) => serving(target),
                 Some(_) if !is_at(owner) => continue,
                 _ => present,
             };
             held.evicted_ns = self.evicted.get(key.as_bytes()).copied();
-            let past = &self.past;
-            let is_stranded = past.moves.half_way(slot).any(|place| place != home.place && is_at(place));
-            let weaknesses = &self.weaknesses;
             held.look(key, home, world.now_ns(), world, &|ack, missed| {
-                // The public enum `LossCause` has no variant for a weakness; the finding names it.
-                if weaknesses.has_kept_from(home.place, key, ack.at_ns) {
-                    return (LossCause::Unknown, Vec::new());
-                }
-                let found = MissingWrite { owner: home.place, slot, missed, is_stranded };
-                past.explain(ack, found, world)
+                explain((key, slot), ack, missed, home.look.place, history, world)
             });
         }
     }
 
     /// The lost writes, in the order of their acknowledgement.
     pub fn losses(&self) -> Vec<Loss> {
+        self.fates().into_iter().map(|(loss, _)| loss).collect()
+    }
+
+    fn fates(&self) -> Vec<(Loss, Fate)> {
         if self.has_real_members {
             return Vec::new();
         }
-        let mut losses: Vec<Loss> = self.keys.iter().flat_map(|(key, held)| held.losses(key)).collect();
-        losses.shared_sort_by(|one, other| one.key.cmp(&other.key));
+        let mut losses: Vec<_> = self.keys.iter().flat_map(|(key, held)| held.losses(key)).collect();
+        losses.shared_sort_by(|one, other| one.0.key.cmp(&other.0.key));
         losses.extend(self.unserved.losses.iter().cloned());
-        losses.shared_sort_by_key(|loss| loss.acknowledged_ns);
+        losses.shared_sort_by_key(|(loss, _)| loss.acknowledged_ns);
         losses
     }
 
@@ -320,43 +332,38 @@ impl WriteLedger {
 
     /// The present or last claim of each node.
     pub(crate) fn claims(&self) -> &Claims {
-        &self.claims
+        &self.history.claims
     }
+}
 
-    /// The findings for S10: losses without a cause, and losses after a default CLUSTER FAILOVER or an undisturbed
-    /// migration. At most one of each kind.
-    pub fn findings(&self) -> Vec<Finding> {
-        let losses = self.losses();
-        let finding = |cause: LossCause, part: &str| {
-            let mut found = losses.iter().filter(|loss| loss.cause == cause);
-            // One loss that no weakness explains makes the finding count.
-            let weaknesses: Option<Vec<_>> =
-                found.clone().map(|loss| self.weaknesses.explain(loss)).collect();
-            let first = found.next()?;
-            let count = 1 + found.count();
-            let places = first.acknowledged_by.into_iter().chain([first.owner]).collect();
-            let text = format!(
-                "{count} acknowledged writes are lost: {} ({part}); the first is {} {} = {}",
-                cause.sentence(),
-                first.command,
-                first.key,
-                first.value
-            );
-            Some(Finding {
-                id: DESCRIPTION.id.to_owned(),
-                kind: FindingKind::Safety,
-                at_ns: first.noticed_ns,
-                places,
-                text,
-                known_as: weaknesses.and_then(|all| all.first().copied()),
-                led_by: Vec::new(),
-            })
-        };
-        let unexplained = finding(LossCause::Unknown, "S10a");
-        let broken_promises =
-            [finding(LossCause::ManualFailover, "S10b"), finding(LossCause::CleanMigration, "S10c")];
-        unexplained.into_iter().chain(broken_promises.into_iter().flatten()).collect()
-    }
+/// The cause of a missing write of the scenario's clients, with remedies.
+fn explain(
+    (key, slot): (&str, Slot),
+    ack: &AcknowledgedWrite,
+    MissedWrite { symptom, ends_ns }: MissedWrite,
+    home: Place,
+    history: &History,
+    world: &dyn WorldView,
+) -> (Fate, Vec<&'static str>) {
+    let is_at = &|place| {
+        let is_readable = world.node(place).is_some_and(|node| !node.is_loading() && node.can_read_keys());
+        is_readable.then(|| contents_at(place, key, world).is_some_and(|copy| copy.has(&ack.change)))
+    };
+    let write = Missing { trail: ack.trail, key: Some(key.as_bytes()), slot, home, symptom, ends_ns, is_at };
+    explained(write, history, world)
+}
+
+fn explained(write: Missing<'_>, history: &History, world: &dyn WorldView) -> (Fate, Vec<&'static str>) {
+    let fate = fate(write, history, world);
+    // The settings of a dead process are gone. All nodes of a cluster usually have similar ones.
+    let node =
+        write.trail.by.into_iter().chain([write.home]).chain(places(world)).find_map(|it| world.node(it));
+    let remedies = node.map(|node| remedies::remedies(fate.cause, node.settings()));
+    (fate, remedies.unwrap_or_default())
+}
+
+fn places(world: &dyn WorldView) -> impl Iterator<Item = Place> + use<> {
+    (0..world.place_count()).map(Place)
 }
 
 /// Whether a key that the node at a place does not show is really missing there.
@@ -400,23 +407,20 @@ impl Server<'_> {
 
 /// The running node that owns a slot and has loaded its data. If there are several, the one with the greatest config
 /// epoch. `None` if two have the same epoch, because they settle the owner when they meet (EP-6), or if a node that
-/// does not respond claims the slot with a greater epoch, or if no event has said yet how the winner of several got the slot.
-fn owner(slot: Slot, claims: &Claims, servers: &[Server<'_>]) -> Option<Place> {
+/// does not respond claims the slot with a greater epoch, or if no event has said yet how it got the slot.
+fn owner(slot: Slot, history: &History, servers: &[Server<'_>]) -> Option<Place> {
     let claiming = servers.iter().filter(|server| server.node.owner(slot) == Some(server.me));
     let mut servers = claiming.map(|server| (server.place, server.node.config_epoch()));
     let ((mut owner, mut epoch), mut is_tie) = (servers.next()?, false);
-    let mut has_rival = false;
     for (place, other) in servers {
-        has_rival = true;
         if other >= epoch {
             (owner, epoch, is_tie) = (place, other, other == epoch);
         }
     }
-    let is_replaced = claims.owner_of(slot).is_some_and(|(_, claim)| claim.epoch > epoch);
+    let is_replaced = history.claims.owner_of(slot).is_some_and(|(_, claim)| claim.epoch > epoch);
     // The owner's SlotsMoved event may still wait for a disk write.
-    let is_unreported = has_rival && claims.of(owner).is_some_and(|claim| !claim.slots.contains(slot));
-    (!is_tie && !is_replaced && !is_unreported).then_some(owner)
+    (!is_tie && !is_replaced && history.has_claimed(owner, slot)).then_some(owner)
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

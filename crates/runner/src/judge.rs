@@ -68,7 +68,7 @@ impl Judge {
         if let Effect::LateMessages(until_ns) = effect {
             self.checks.note_late_messages(until_ns);
         }
-        self.ledger.observe(record, operations, view);
+        self.ledger.observe(step, index, operations, view);
         self.recovery.observe(record, operations, view);
         self.service.observe(record, view);
         if let (Event::Exited { .. }, Some(place)) = (&record.event, record.place) {
@@ -124,16 +124,17 @@ impl Judge {
         self.check_new_operations(operations, view);
         self.checks.finish(view);
         self.count_losses(operations, view);
+        self.checks.refresh_blind_spots(view);
+        self.checks.judge_losses(&self.ledger, view);
         self.collect_findings();
         // Among findings of the same time, lost writes come before those of the recovery checker.
         let (mut findings, recoveries) = (std::mem::take(&mut self.findings), self.recovery.findings());
         findings.retain(|finding| !recoveries.contains(finding));
-        self.checks.refresh_blind_spots(view);
         let is_observable = |finding: &Finding| {
             let needs = rcsim_check::describe(&finding.id).map_or(&[][..], |invariant| invariant.needs);
             self.blind_spots().obstacle(needs, Some(&finding.places), view).is_none()
         };
-        findings.extend(self.ledger.findings().into_iter().chain(recoveries).filter(is_observable));
+        findings.extend(recoveries.into_iter().filter(is_observable));
         findings.shared_sort_by_key(|finding| finding.at_ns);
         findings
     }

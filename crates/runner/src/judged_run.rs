@@ -290,6 +290,7 @@ impl JudgedRun {
         world.move_operations(&mut self.operations);
         if self.operations.len() > known {
             observer.operations(&self.operations[known..]);
+            self.judge.ledger_mut().take_in(&self.operations, &world.at(now_ns));
         }
         if self.has_details {
             let details = world.take_details();

@@ -99,8 +99,8 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::No,
         cured: "Redis 7.0.11",
         upstream: "redis #11973, #5985",
-        breaks: &["S17"],
-        finds: &["S17"],
+        breaks: &["S17", "S10"],
+        finds: &["S17", "S10"],
         shown: Demonstration::By("regressions/AO-02-after-a-rewrite-the-last-writes-are-never-synced"),
     },
     Bug {

@@ -4,31 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use litemap::LiteMap;
-use rcsim_observe::{
-    Loss, LossCause, Operation, OperationKind, OperationOutcome, Place, RecordedWrite, WorldView,
-};
+use rcsim_observe::{Loss, Operation, OperationKind, OperationOutcome, Place, WorldView};
 use rcsim_protocol::SharedSort;
 
-use super::cause::blames_the_server;
+use super::follow::Symptom;
 use super::removals::Removals;
+use super::trail::{Fate, Sighting, Trail};
 use crate::change::{ChangeKind, Contents, KeyUses, ValueChange};
-
-/// Stands for all real clients in [`AcknowledgedWrite::client`].
-pub(super) const REAL_CLIENT: u32 = u32::MAX;
 
 #[derive(Clone, Debug)]
 pub(super) struct AcknowledgedWrite {
-    pub(super) client: u32,
+    client: u32,
     command: &'static str,
-    change: ValueChange,
-    pub(super) invoked_ns: u64,
-    pub(super) at_ns: u64,
-    pub(super) by: Option<Place>,
+    pub(super) change: ValueChange,
+    pub(super) trail: Trail,
     replicas: Option<u32>,
     /// When its time to live ends, in ns.
     ends_ns: Option<u64>,
-    /// Whether the owner of its slot had it at a comparison.
-    pub(super) was_found: bool,
     /// Where, when and why it was found missing.
     gone: Option<Box<LossRecord>>,
 }
@@ -39,32 +31,11 @@ struct LossRecord {
     at_ns: u64,
     /// The greatest number that was acknowledged by then.
     newest: u64,
-    cause: LossCause,
+    fate: Fate,
     remedies: Vec<&'static str>,
 }
 
 impl AcknowledgedWrite {
-    /// The write of a real client, as far as the cause of its loss depends on it.
-    pub(super) fn of_real_client(recorded: &RecordedWrite, was_found: bool) -> AcknowledgedWrite {
-        AcknowledgedWrite {
-            client: REAL_CLIENT,
-            command: recorded.write.command,
-            change: ValueChange { kind: ChangeKind::Number, field: None, value: 0, for_ms: None },
-            invoked_ns: recorded.at_ns,
-            at_ns: recorded.at_ns,
-            by: Some(recorded.place),
-            replicas: None,
-            ends_ns: None,
-            was_found,
-            gone: None,
-        }
-    }
-
-    /// The same write as if acknowledged by another place at another time.
-    pub(super) fn as_if(&self, by: Place, at_ns: u64) -> AcknowledgedWrite {
-        AcknowledgedWrite { by: Some(by), at_ns, ..self.clone() }
-    }
-
     /// Whether a BLPOP without a reply may have taken this element. Each can explain one missing element.
     fn was_popped(&self, unknown_pops: &mut u32) -> bool {
         let is_element = self.change.kind == ChangeKind::Added && *unknown_pops > 0;
@@ -72,22 +43,23 @@ impl AcknowledgedWrite {
         is_element
     }
 
-    fn lost(&self, key: &Arc<str>, gone: &LossRecord) -> Loss {
-        Loss {
+    fn lost(&self, key: &Arc<str>, gone: &LossRecord) -> (Loss, Fate) {
+        let loss = Loss {
             client: self.client,
             key: Arc::clone(key),
             field: self.change.field.clone(),
             command: self.command,
             value: self.change.value,
             is_removal: self.change.kind.is_removal(),
-            acknowledged_by: self.by,
-            acknowledged_ns: self.at_ns,
+            acknowledged_by: self.trail.by,
+            acknowledged_ns: self.trail.told_ns,
             replicas: self.replicas,
             owner: gone.owner,
             noticed_ns: gone.at_ns,
-            cause: gone.cause,
+            cause: gone.fate.cause,
             remedies: gone.remedies.clone(),
-        }
+        };
+        (loss, gone.fate.clone())
     }
 }
 
@@ -98,6 +70,8 @@ pub(super) struct KeyWrites {
     /// How many of the first writes are numbers of the whole key that the last comparison found, and the greatest of
     /// them. A copy with a number that great has them all.
     found: (usize, u64),
+    /// That comparison. It is noted in their trails only when one of them may be missing.
+    found_by: Option<Sighting>,
     /// When the whole key expires, in ns, if it has a time to live.
     ends_ns: Option<u64>,
     /// When the whole key was last evicted, in ns.
@@ -113,8 +87,7 @@ pub(super) struct KeyWrites {
 /// A write that the owner of its slot does not have.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MissedWrite {
-    /// The owner has an older value instead, which may have been written late.
-    pub(super) is_overwritten: bool,
+    pub(super) symptom: Symptom,
     /// When its time to live ends, in ns, if it has one.
     pub(super) ends_ns: Option<u64>,
 }
@@ -122,7 +95,7 @@ pub(super) struct MissedWrite {
 /// The node that serves a key.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Owner {
-    pub(super) place: Place,
+    pub(super) look: Sighting,
     /// Since when it has served the slot without a break.
     pub(super) since_ns: u64,
     /// Whether it got the slot by a promotion, and not by a migration.
@@ -142,13 +115,13 @@ enum Origin {
 impl Owner {
     /// Whether it acknowledged a write since it has served the slot. It may have served it before, with other data.
     fn acknowledged(self, ack: &AcknowledgedWrite) -> bool {
-        ack.by == Some(self.place) && ack.at_ns >= self.since_ns
+        ack.trail.by == Some(self.look.place) && ack.trail.told_ns >= self.since_ns
     }
 
     fn origin_of(self, ack: &AcknowledgedWrite) -> Origin {
         if self.acknowledged(ack) {
             Origin::Owner
-        } else if self.is_by_promotion && ack.at_ns >= self.since_ns {
+        } else if self.is_by_promotion && ack.trail.told_ns >= self.since_ns {
             Origin::ReplacedMaster
         } else {
             Origin::Predecessor
@@ -157,7 +130,7 @@ impl Owner {
 }
 
 /// Determines the cause of a lost write, and remedies.
-pub(super) type Explain<'a> = &'a dyn Fn(&AcknowledgedWrite, MissedWrite) -> (LossCause, Vec<&'static str>);
+pub(super) type Explain<'a> = &'a dyn Fn(&AcknowledgedWrite, MissedWrite) -> (Fate, Vec<&'static str>);
 
 impl KeyWrites {
     pub(super) fn acknowledge(
@@ -165,6 +138,7 @@ impl KeyWrites {
         operation: &Operation,
         kind: &OperationKind,
         outcome: &OperationOutcome,
+        trail: Trail,
     ) {
         let end = |for_ms: u64| end_ns(operation.invoked_ns, for_ms);
         if let OperationKind::Expire { for_ms } = kind {
@@ -177,21 +151,21 @@ impl KeyWrites {
         }
         let ends_ns = change.for_ms.map(end);
         // Because of WAIT, operations may end in a different order than their replies arrived.
-        let place =
-            self.acks.iter().rposition(|ack| ack.at_ns <= operation.told_ns).map_or(0, |last| last + 1);
+        let place = self
+            .acks
+            .iter()
+            .rposition(|ack| ack.trail.told_ns <= operation.told_ns)
+            .map_or(0, |last| last + 1);
         let ack = AcknowledgedWrite {
             client: operation.client,
             command: kind.name(),
             change,
-            invoked_ns: operation.invoked_ns,
-            at_ns: operation.told_ns,
-            by: operation.answered_by,
+            trail,
             replicas: operation.replicas,
             ends_ns,
-            was_found: false,
             gone: None,
         };
-        self.found.0 = self.found.0.min(place);
+        self.forget_found(place);
         self.acks.insert(place, ack);
     }
 
@@ -232,11 +206,13 @@ impl KeyWrites {
         if self.ends_ns.is_some_and(|ends_ns| ends_ns <= now_ns) {
             return;
         }
-        let contents = contents_at(owner.place, key, world).unwrap_or_default();
-        if self.has_all_numbers(&contents) {
+        let copy = contents_at(owner.look.place, key, world);
+        let (has_key, contents) = (copy.is_some(), copy.unwrap_or_default());
+        if self.has_all_numbers(&contents, owner.look) {
             return;
         }
-        self.found = (0, 0);
+        self.forget_found(0);
+        self.found.1 = 0;
         // A later write without a reply counts as well, because it came after the missing one.
         let strays = self.strays.iter().map(|(_, value)| *value);
         let newest = self.acks.iter().map(|ack| ack.change.value).chain(strays).max().unwrap_or(0);
@@ -249,18 +225,23 @@ impl KeyWrites {
             // A loss that was noticed at the start of a process is explained again when its data is known, at the
             // same instant.
             let is_fresh = ack.gone.as_ref().is_some_and(|gone| gone.at_ns == now_ns);
-            let there = contents.has(&ack.change) && !forgotten.get(index).copied().unwrap_or(false);
+            let is_repeated = forgotten.get(index).copied().unwrap_or(false);
+            let there = contents.has(&ack.change) && !is_repeated;
             let survivor = contents.number_of(ack.change.field.as_deref());
-            if there && !ack.was_found {
-                self.acks[index].was_found = true;
+            if there {
+                self.acks[index].trail.see(owner.look);
             }
             let ack = &self.acks[index];
             match &ack.gone {
                 gone if (gone.is_none() || is_fresh) && !there && !self.is_over(ack, now_ns) => {
-                    let is_overwritten = self.is_late(ack, survivor);
-                    let ends_ns = self.end_of(ack);
-                    let (cause, remedies) = explain(ack, MissedWrite { is_overwritten, ends_ns });
-                    let gone = LossRecord { owner: owner.place, at_ns: now_ns, newest, cause, remedies };
+                    let symptom = match () {
+                        () if is_repeated => Symptom::Repeated,
+                        () if self.is_late(ack, survivor) => Symptom::StrayValue,
+                        () if has_key => Symptom::OtherValue,
+                        () => Symptom::NoKey,
+                    };
+                    let (fate, remedies) = explain(ack, MissedWrite { symptom, ends_ns: self.end_of(ack) });
+                    let gone = LossRecord { owner: owner.look.place, at_ns: now_ns, newest, fate, remedies };
                     self.acks[index].gone = Some(Box::new(gone));
                 }
                 Some(gone) if there && ack.change.is_same_as_before(survivor, gone.newest) => {
@@ -273,7 +254,10 @@ impl KeyWrites {
 
     /// Whether all writes are numbers of the whole key, none of them is lost, and the copy has them all, as it nearly
     /// always has for a register. Looks only at those that no comparison has found so.
-    fn has_all_numbers(&mut self, contents: &Contents) -> bool {
+    fn has_all_numbers(&mut self, contents: &Contents, look: Sighting) -> bool {
+        if self.found_by.is_some_and(|before| !before.is_same_copy(look)) {
+            self.forget_found(0);
+        }
         let (known, greatest) = self.found;
         let Some(number) = contents.number.filter(|number| *number >= greatest) else { return false };
         let is_there = |AcknowledgedWrite { change, gone, .. }: &AcknowledgedWrite| {
@@ -285,11 +269,25 @@ impl KeyWrites {
         if !self.acks[known..].iter().all(is_there) {
             return false;
         }
-        self.found.0 = self.acks.len();
+        (self.found.0, self.found_by) = (self.acks.len(), Some(look));
         for ack in &mut self.acks[known..] {
-            (ack.was_found, self.found.1) = (true, self.found.1.max(ack.change.value));
+            ack.trail.see(look);
+            self.found.1 = self.found.1.max(ack.change.value);
         }
         true
+    }
+
+    /// Makes the next comparison look at each write from this index on.
+    pub(super) fn forget_found(&mut self, from: usize) {
+        if let Some(look) = self.found_by.filter(|_| from < self.found.0) {
+            self.acks[from..self.found.0].iter_mut().for_each(|ack| ack.trail.see(look));
+            self.found.0 = from;
+        }
+    }
+
+    /// The trail of the first write.
+    pub(super) fn first_trail(&self) -> Option<Trail> {
+        self.acks.first().map(|ack| ack.trail)
     }
 
     /// Whether the present value is an older one that was written late.
@@ -331,14 +329,14 @@ impl KeyWrites {
     fn counted_again(&self, counts: &[usize], owner: Owner, forgotten: &mut [bool]) {
         let mut by_invocation: Vec<&AcknowledgedWrite> =
             counts.iter().map(|index| &self.acks[*index]).collect();
-        by_invocation.shared_sort_by_key(|ack| std::cmp::Reverse(ack.invoked_ns));
+        by_invocation.shared_sort_by_key(|ack| std::cmp::Reverse(ack.trail.invoked_ns));
         let mut later = by_invocation.into_iter().peekable();
         // For each origin, the smallest later count whose origin is at least as certain.
         let mut smallest_later = [u64::MAX; Origin::Owner as usize + 1];
         let mut told: BTreeMap<u64, usize> = BTreeMap::new();
         for index in counts.iter().copied().rev() {
             let ack = &self.acks[index];
-            while let Some(next) = later.next_if(|next| next.invoked_ns > ack.at_ns) {
+            while let Some(next) = later.next_if(|next| next.trail.invoked_ns > ack.trail.told_ns) {
                 for smallest in &mut smallest_later[..=owner.origin_of(next) as usize] {
                     *smallest = next.change.value.min(*smallest);
                 }
@@ -356,17 +354,17 @@ impl KeyWrites {
         }
     }
 
-    pub(super) fn losses(&self, key: &Arc<str>) -> impl Iterator<Item = Loss> {
+    pub(super) fn losses(&self, key: &Arc<str>) -> impl Iterator<Item = (Loss, Fate)> {
         let missing = self.acks.iter().filter_map(|ack| {
             let gone = ack.gone.as_deref().filter(|_| !self.uses.is_mixed())?;
             (!self.removals.may_explain(&ack.change)).then_some((ack, gone))
         });
         // A BLPOP without a reply accounts first for an element whose absence no fault explains.
         let mut other_pops = self.removals.unknown_pops();
-        let unexplained = missing.clone().filter(|(_, gone)| blames_the_server(gone.cause));
+        let unexplained = missing.clone().filter(|(_, gone)| gone.fate.is_violation());
         let mut first_pops = unexplained.filter(|(ack, _)| ack.was_popped(&mut other_pops)).count() as u32;
         missing.filter_map(move |(ack, gone)| {
-            let pops = if blames_the_server(gone.cause) { &mut first_pops } else { &mut other_pops };
+            let pops = if gone.fate.is_violation() { &mut first_pops } else { &mut other_pops };
             (!ack.was_popped(pops)).then(|| ack.lost(key, gone))
         })
     }
@@ -379,7 +377,7 @@ impl KeyWrites {
     fn is_over(&self, ack: &AcknowledgedWrite, now_ns: u64) -> bool {
         self.uses.is_mixed() || self.end_of(ack).is_some_and(|ends_ns| ends_ns <= now_ns)
             // The reply may have arrived after the eviction.
-            || self.evicted_ns.is_some_and(|evicted_ns| ack.invoked_ns <= evicted_ns)
+            || self.evicted_ns.is_some_and(|evicted_ns| ack.trail.invoked_ns <= evicted_ns)
     }
 
     /// Classifies the writes to a key that the owner of its slot does not serve: those that no client can read, and
@@ -405,8 +403,8 @@ impl KeyWrites {
                 if ack.was_popped(&mut unknown_pops) {
                     continue;
                 }
-                let is_overwritten = self.is_late(ack, newest_copy());
-                unread.without_copy.push((ack, MissedWrite { is_overwritten, ends_ns: self.end_of(ack) }));
+                let symptom = Symptom::NoCopy { has_stray_value: self.is_late(ack, newest_copy()) };
+                unread.without_copy.push((ack, MissedWrite { symptom, ends_ns: self.end_of(ack) }));
             } else if ack.change.kind != ChangeKind::Number || newest_copy() == Some(ack.change.value) {
                 unread.writes += 1;
                 unread.keepers.extend(keepers);
@@ -421,9 +419,9 @@ impl KeyWrites {
         key: &Arc<str>,
         owner: Place,
         noticed_ns: u64,
-        (cause, remedies): (LossCause, Vec<&'static str>),
-    ) -> Loss {
-        ack.lost(key, &LossRecord { owner, at_ns: noticed_ns, newest: 0, cause, remedies })
+        (fate, remedies): (Fate, Vec<&'static str>),
+    ) -> (Loss, Fate) {
+        ack.lost(key, &LossRecord { owner, at_ns: noticed_ns, newest: 0, fate, remedies })
     }
 }
 

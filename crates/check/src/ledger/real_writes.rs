@@ -12,9 +12,10 @@ use rcsim_observe::{Event, KeyState, MissingWrite, Place, Record, RecordedWrite,
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{SharedSort, Slot, key_slot};
 
-use super::key_writes::{AcknowledgedWrite, MissedWrite};
-use super::place_history::own_slots;
-use super::{Server, WriteLedger, cause, open_towards, owner};
+use super::follow::{Missing, Symptom};
+use super::history::own_slots;
+use super::trail::{self, Trail};
+use super::{Server, WriteLedger, explained, open_towards, owner};
 
 /// With more writes than this, the ledger keeps only their losses and begins anew.
 const MOST_WRITES: usize = 1_000_000;
@@ -45,8 +46,7 @@ struct KeyVersion {
     parent: Option<usize>,
     /// A flush or an eviction may have removed the key after this write.
     may_be_deleted: bool,
-    /// Whether the owner of its slot had it at a comparison.
-    was_found: bool,
+    trail: Trail,
     /// Whether it was missing at the last comparison. Only the write of a real client has a `loss` then.
     is_missing: bool,
     loss: Option<Box<MissingWrite>>,
@@ -75,22 +75,20 @@ impl WriteLedger {
             };
         }
         self.real.count += 1;
-        let (write, past) = (&recorded.write, &self.past);
+        let key = &recorded.write.key;
+        if recorded.write.database == 0 && (recorded.connection.is_none() || is_shared(&self.keys, key)) {
+            self.history.edits.announce(key);
+        }
+        let (write, past) = (&recorded.write, &self.history);
         let seen = Sighting { state: write.before, clock_ms: write.clock_ms, place: recorded.place };
         let keys = self.real.databases.entry(write.database).or_default();
         let new = || KeyHistory { slot: key_slot(&write.key), versions: Vec::with_capacity(1) };
         let history = keys.entry(Arc::clone(&write.key)).or_insert_with(new);
         let slot = history.slot;
         let parent = history.find(seen, || past.serves_since(slot, seen.place));
-        let (may_be_deleted, was_found, is_missing) = (false, false, false);
-        history.versions.push(KeyVersion {
-            recorded,
-            parent,
-            may_be_deleted,
-            was_found,
-            is_missing,
-            loss: None,
-        });
+        let trail = Trail::new(Some(recorded.place), (recorded.at_ns, recorded.at_ns), None, past, world);
+        let (may_be_deleted, is_missing) = (false, false);
+        history.versions.push(KeyVersion { recorded, parent, may_be_deleted, trail, is_missing, loss: None });
     }
 
     /// Compares the writes of real clients with the owners of their slots. Slots without an owner are left as they are.
@@ -98,22 +96,18 @@ impl WriteLedger {
         if self.real.count == 0 || world.has_real_members() {
             return;
         }
-        let (servers, past) = (Server::all(world), &self.past);
+        let (servers, past) = (Server::all(world), &self.history);
         let mut owners = BTreeMap::new();
         for (database, keys) in &mut self.real.databases {
             // The writes of the scenario's clients are not among these, so their keys cannot be judged here.
-            let is_shared = |key: &[u8]| str::from_utf8(key).is_ok_and(|key| self.keys.contains_key(key));
-            for (key, history) in keys.iter_mut().filter(|(key, _)| !is_shared(key)) {
+            for (key, history) in keys.iter_mut().filter(|(key, _)| !is_shared(&self.keys, key)) {
                 let slot = history.slot;
-                let find_owner =
-                    || owner(slot, &self.claims, &servers).map(|it| (it, open_towards(slot, it, world)));
+                let find_owner = || owner(slot, past, &servers).map(|it| (it, open_towards(slot, it, world)));
                 let Some((owner, open)) = *owners.entry(slot).or_insert_with(find_owner) else { continue };
                 let state_at = |place| world.key_state(place, *database, key);
                 // If the owner does not have the key, it redirects the client with ASK (RD-8).
                 let place = match open {
-                    Some(Some(target))
-                        if state_at(owner).is_none() && !past.moves.was_replaced(slot, target) =>
-                    {
+                    Some(Some(target)) if state_at(owner).is_none() && !past.was_replaced(slot, target) => {
                         target
                     }
                     Some(_) if state_at(owner).is_none() => continue,
@@ -121,16 +115,21 @@ impl WriteLedger {
                 };
                 let seen = Sighting { state: state_at(place), clock_ms: world.key_clock_ms(place), place };
                 let present = history.find(seen, || past.serves_since(slot, place));
-                history.mark_all_but_path_to(present, |version| {
-                    let is_stranded =
-                        past.moves.half_way(slot).any(|it| it != place && state_at(it).is_some());
-                    let missed = MissedWrite { is_overwritten: false, ends_ns: None };
-                    let found = cause::MissingWrite { owner: place, slot, missed, is_stranded };
-                    let KeyVersion { recorded, was_found, .. } = version;
+                let symptom = if seen.state.is_some() { Symptom::OtherValue } else { Symptom::NoKey };
+                history.mark_all_but_path_to(present, trail::Sighting::of(place, past, world), |version| {
+                    let KeyVersion { ref recorded, trail, .. } = *version;
                     let connection = recorded.connection?;
-                    let cause =
-                        past.explain(&AcknowledgedWrite::of_real_client(recorded, *was_found), found, world);
-                    Some(MissingWrite::new(recorded, connection, (place, world.now_ns()), cause))
+                    // A state does not tell which writes it contains.
+                    let is_at = &|place| world.node(place).map(|_| state_at(place).is_some());
+                    let write =
+                        Missing { trail, key: None, slot, home: place, symptom, ends_ns: None, is_at };
+                    let (fate, remedies) = explained(write, past, world);
+                    Some(MissingWrite::new(
+                        recorded,
+                        connection,
+                        (place, world.now_ns()),
+                        (fate.cause, remedies),
+                    ))
                 });
             }
         }
@@ -210,11 +209,13 @@ impl KeyHistory {
     fn mark_all_but_path_to(
         &mut self,
         mut present: Option<usize>,
+        look: trail::Sighting,
         loss: impl Fn(&KeyVersion) -> Option<MissingWrite>,
     ) {
         for (index, version) in self.versions.iter_mut().enumerate().rev() {
             if present == Some(index) {
-                (version.was_found, version.is_missing, version.loss) = (true, false, None);
+                version.trail.see(look);
+                (version.is_missing, version.loss) = (false, None);
                 present = version.parent;
             } else if !version.is_missing {
                 (version.is_missing, version.loss) = (true, loss(version).map(Box::new));
@@ -231,6 +232,11 @@ impl KeyHistory {
     fn was_last_written_at(&self, place: Place) -> bool {
         self.versions.last().is_some_and(|version| version.recorded.place == place)
     }
+}
+
+/// Whether the scenario's clients write this key.
+fn is_shared(keys: &super::Keys, key: &[u8]) -> bool {
+    str::from_utf8(key).is_ok_and(|key| keys.contains_key(key))
 }
 
 fn has_expired(state: Option<KeyState>, seen: Sighting) -> bool {

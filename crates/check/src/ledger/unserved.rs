@@ -10,9 +10,9 @@ use litemap::LiteMap;
 use rcsim_observe::{Loss, NoService, Place, Process, StoredData, Unreachable, WorldView};
 use rcsim_protocol::{Slot, SlotSet};
 
-use super::cause::MissingWrite;
 use super::key_writes::{KeyWrites, contents_at};
-use super::{Server, WriteLedger, can_read_keys, open_towards, owner};
+use super::trail::Fate;
+use super::{Server, WriteLedger, can_read_keys, explain, open_towards, owner, places};
 use crate::change::Contents;
 use crate::service::why_not_served;
 
@@ -20,7 +20,7 @@ use crate::service::why_not_served;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Unserved {
     /// Writes without any copy.
-    pub(super) losses: Vec<Loss>,
+    pub(super) losses: Vec<(Loss, Fate)>,
     groups: LiteMap<(NoService, Option<Place>), UnreachableGroup>,
     /// The places whose data files may have a missing write, and cannot be read.
     pub(super) unreadable_disks: BTreeSet<Place>,
@@ -62,7 +62,7 @@ impl WriteLedger {
         for (slot, keys) in &self.by_slot {
             let readers: Vec<Place> =
                 places(world).filter(|place| answers_reads(*place, *slot, world)).collect();
-            let settled = owner(*slot, &self.claims, &servers).filter(|owner| readers.contains(owner));
+            let settled = owner(*slot, &self.history, &servers).filter(|owner| readers.contains(owner));
             let open = settled.and_then(|owner| open_towards(*slot, owner, world));
             if settled.is_some() && open != Some(None) {
                 continue;
@@ -70,7 +70,7 @@ impl WriteLedger {
             if self.has_missed_eviction || !readers.iter().all(|place| can_read_keys(*place, world)) {
                 continue;
             }
-            let last_owner = settled.or_else(|| Some(self.claims.owner_of(*slot)?.0));
+            let last_owner = settled.or_else(|| Some(self.history.claims.owner_of(*slot)?.0));
             let why = match last_owner {
                 _ if settled.is_some() => NoService::HalfMoved,
                 Some(owner) => why_not_served(owner, world),
@@ -97,9 +97,9 @@ impl WriteLedger {
                     continue;
                 }
                 for (ack, missed) in unread.without_copy {
-                    let Some(owner) = last_owner.or(ack.by) else { continue };
-                    let found = MissingWrite { owner, slot: *slot, missed, is_stranded: false };
-                    let cause = self.past.explain_without_copy(ack, found, world);
+                    let Some(owner) = last_owner.or(ack.trail.by) else { continue };
+                    let home = self.history.owner(*slot).unwrap_or(owner);
+                    let cause = explain((key, *slot), ack, missed, home, &self.history, world);
                     unserved.losses.push(KeyWrites::loss_of(ack, key, owner, world.now_ns(), cause));
                 }
             }
@@ -137,10 +137,6 @@ impl Disks {
 
 fn has_data_in_memory(place: Place, world: &dyn WorldView) -> bool {
     world.node(place).is_some_and(|node| !node.is_loading())
-}
-
-fn places(world: &dyn WorldView) -> impl Iterator<Item = Place> + use<> {
-    (0..world.place_count()).map(Place)
 }
 
 /// Whether this node answers a read of an existing key in this slot.

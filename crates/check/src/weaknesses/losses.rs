@@ -1,5 +1,256 @@
-//! TRANSITION
+//! Explains lost writes (S10): the causes that Redis allows, and the weaknesses that lose writes without such a cause.
 
-use super::detector::Detector;
+use rcsim_observe::reason::BindCause;
+use rcsim_observe::{Event, LossCause, Place, Record};
+use rcsim_protocol::Slot;
 
-pub(super) const DETECTORS: &[Detector] = &[];
+use super::detector::{Detector, Mark, exemption, weakness};
+use crate::ledger::LostWrite;
+use crate::scene::Scene;
+use crate::violation::Violation;
+
+/// An exemption for each cause, from the event that the ledger has found.
+macro_rules! detectors {
+    ([$($cause:ident),+], $($weakness:expr),+) => {
+        &[
+            $(exemption(LossCause::$cause.word(), &["S10"], LossCause::$cause.sentence(), |violation, _| {
+                allowed(violation, LossCause::$cause)
+            }),)+
+            $($weakness),+
+        ]
+    };
+}
+
+pub(super) const DETECTORS: &[Detector] = detectors!(
+    [
+        ReplicationWindow,
+        IsolatedMaster,
+        LastWords,
+        EpochWithoutConsent,
+        StaleSuccessor,
+        ForeignSuccessor,
+        EmptySuccessor,
+        OldSnapshot,
+        Deleted,
+        ForcedFailover,
+        FullResync,
+        NoCopyLeft,
+        UnreadableSnapshot,
+        AofPolicy,
+        Migration,
+        AbandonedMove,
+        UnconfirmedMove
+    ],
+    weakness(
+        "AO-15",
+        &["S10"],
+        "the write was logged after a load that cut the append-only file, and the next load cut the file again",
+        swallowed_by_transaction,
+    ),
+    weakness(
+        "X-36",
+        &["S10"],
+        "the write went missing in an atomic import during which the target had too few good replicas",
+        refused_import,
+    ),
+    weakness(
+        "X-39",
+        &["S10"],
+        "the key was migrated to the node's master from a version that the node cannot read; until its next full sync",
+        refused_key,
+    ),
+    weakness(
+        "SL-01",
+        &["S10"],
+        "a master gave the slot to a claim that was not newer than its own, and deleted the key; until its next full sync",
+        stolen_slot,
+    )
+);
+
+fn allowed(violation: &Violation, cause: LossCause) -> Option<Mark> {
+    let fate = &violation.detail::<LostWrite>()?.fate;
+    Some(Mark::of(fate.event.as_ref().filter(|_| fate.cause == cause)?).for_slot(violation.slot?))
+}
+
+fn swallowed_by_transaction(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let LostWrite { loss, fate, .. } = violation.detail()?;
+    let start = fate.event.as_ref().filter(|it| matches!(it.event, Event::Started { .. }))?;
+    let records = || scene.facts.journal.at(start.place.unwrap_or(loss.owner));
+    let is_load = |it: &&Record| matches!(it.event, Event::DataLoaded { .. });
+    let has_cut = |it: &&Record| matches!(it.event, Event::DataLoaded { cut: 1.., .. });
+    records().filter(is_load).rfind(|it| it.at_ns >= start.at_ns).filter(has_cut)?;
+    let is_new_file = |it: &&Record| is_load(it) || matches!(it.event, Event::AofRewritten { .. });
+    let torn = records().filter(is_new_file).find(|it| it.at_ns < start.at_ns).filter(has_cut)?;
+    (torn.at_ns <= loss.acknowledged_ns).then(|| Mark::of(torn).touching(loss.owner))
+}
+
+fn refused_import(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
+    let LostWrite { fate, unreplicated_imports, .. } = violation.detail()?;
+    let end = fate.event.as_ref().filter(|_| fate.cause == LossCause::CleanMigration)?;
+    let Event::SlotsMoved { cause: BindCause::Migration, .. } = end.event else { return None };
+    let is_its_start = |it: &&Record| {
+        let Event::SlotMigration { slots, .. } = &it.event else { return false };
+        it.place == end.place
+            && it.at_ns <= end.at_ns
+            && violation.slot.is_some_and(|slot| slots.contains(slot))
+    };
+    Some(Mark::of(unreplicated_imports.iter().map(|it| &**it).rfind(is_its_start)?).for_slot(violation.slot?))
+}
+
+/// A master passes RESTORE on with the payload that it got, which has the RDB version of the key's source (DV-68).
+fn refused_key(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let LostWrite { loss, first_write, .. } = violation.detail()?;
+    let ((source, written_ns), servers) = ((*first_write)?, &scene.facts.servers);
+    let since_ns = last_full_sync_ns(loss.owner, scene).max(written_ns);
+    let promotion = scene.facts.journal.at(loss.owner).filter(|it| it.at_ns <= scene.now_ns).find_map(|it| {
+        match it.event {
+            Event::Promoted { old_master, .. } => Some((scene.world.place_of(old_master?)?, it.at_ns)),
+            _ => None,
+        }
+    });
+    let (master, promoted_ns) = promotion.filter(|(master, _)| *master != source)?;
+    let arrival = scene.facts.journal.since(since_ns).find(|it| {
+        let versions = servers.version_at(loss.owner, it.at_ns).zip(servers.version_at(source, it.at_ns));
+        matches!(it.event, Event::KeyArrived { slot } if Some(slot) == violation.slot)
+            && it.place == Some(master)
+            && it.at_ns <= promoted_ns
+            && versions.is_some_and(|(replica, source)| !replica.reads_snapshots(source.snapshots()))
+    })?;
+    Some(Mark::of(arrival).at_fault(source, arrival.at_ns).for_key(violation.key.as_ref()?))
+}
+
+fn stolen_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let (LostWrite { loss, fate, .. }, slot) = (violation.detail()?, violation.slot?);
+    if let Some(theft) = fate.event.as_deref().filter(|event| is_theft(event, slot, scene)) {
+        return Some(Mark::of(theft).for_slot(slot));
+    }
+    // As a replica it still lacks the keys, so the commands of its master have other effects there.
+    let mut since_sync = scene.facts.journal.since(last_full_sync_ns(loss.owner, scene));
+    let is_promoted = fate.event.as_ref().is_some_and(|it| matches!(it.event, Event::Promoted { .. }));
+    let theft = since_sync
+        .find(|it| it.place == Some(loss.owner) && it.at_ns <= scene.now_ns && is_theft(it, slot, scene));
+    theft.filter(|_| is_promoted).map(|theft| Mark::of(theft).for_slot(slot))
+}
+
+/// Whether a master gives its own slot to a claim that is not newer, because the slot is marked as abandoned (SO-3).
+fn is_theft(record: &Record, slot: Slot, scene: Scene<'_>) -> bool {
+    let Event::SlotsMoved {
+        from: Some(from), ref slots, abandoned: true, from_epoch, to_epoch, cause, ..
+    } = record.event
+    else {
+        return false;
+    };
+    matches!(cause, BindCause::Claim | BindCause::Update)
+        && to_epoch <= from_epoch
+        && slots.contains(slot)
+        && scene.world.place_of(from) == record.place
+}
+
+/// When a node last copied all data of a master before the loss was noticed, in ns; 0 if it never did.
+fn last_full_sync_ns(place: Place, scene: Scene<'_>) -> u64 {
+    let is_sync = |it: &&Record| {
+        it.at_ns <= scene.now_ns && matches!(it.event, Event::ReplicationUp { full: true, .. })
+    };
+    scene.facts.journal.at(place).find(is_sync).map_or(0, |sync| sync.at_ns)
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_observe::reason::{DataSource, PromotionCause, SlotMigrationStage};
+    use rcsim_protocol::settings::AppendFsync;
+    use rcsim_protocol::{Offset, Version, key_slot};
+
+    use super::*;
+    use crate::ledger::tests::{KEY, LedgerBench};
+    use crate::testing::{SECOND, moved, node};
+
+    fn known_as(mut desk: LedgerBench) -> Vec<Option<&'static str>> {
+        desk.end(60 * SECOND);
+        desk.judge().0.iter().map(|finding| finding.known_as).collect()
+    }
+
+    #[test]
+    fn w_ao_15_explains_only_the_writes_after_the_torn_transaction() {
+        let run = |written_s: u64| {
+            let mut desk = LedgerBench::with(|it| {
+                (it.settings.appendonly, it.settings.appendfsync) = (true, AppendFsync::Always)
+            });
+            for at_s in [1, 3, 7, 9] {
+                if at_s == written_s {
+                    desk.set(at_s * SECOND, 1);
+                    desk.holds(0, "1");
+                } else if at_s % 6 == 3 {
+                    desk.world.values.retain(|_, _| at_s < 9);
+                    desk.restart(at_s * SECOND, Event::Crashed);
+                    desk.event(
+                        (at_s + 1) * SECOND,
+                        0,
+                        Event::DataLoaded { from: DataSource::Log, keys: 1, cut: 9 },
+                    );
+                }
+            }
+            known_as(desk)
+        };
+        assert_eq!([7, 1].map(run), [[Some("AO-15")], [None]]);
+    }
+
+    #[test]
+    fn w_x_36_explains_only_an_import_during_which_replicas_were_lacking() {
+        let run = |is_lacking_meanwhile: bool| {
+            let mut desk = LedgerBench::with(|it| {
+                (it.version, it.settings.min_replicas_to_write) = (Version::Redis8, 1)
+            });
+            desk.set(SECOND, 1);
+            desk.world.places[4].node.replication_up = false;
+            desk.event(SECOND, 4, Event::StateOk);
+            desk.world.places[4].node.replication_up = !is_lacking_meanwhile;
+            desk.import_whole(2 * SECOND, SlotMigrationStage::Started);
+            desk.assign(3 * SECOND, BindCause::Migration);
+            known_as(desk)
+        };
+        assert_eq!([true, false].map(run), [[Some("X-36")], [None]]);
+    }
+
+    #[test]
+    fn w_x_39_explains_only_a_key_that_was_migrated_since_the_last_full_sync() {
+        let run = |(first_writer, has_synced): (u32, bool)| {
+            let mut desk = LedgerBench::with(|it| {
+                it.version = if it.me == node(3) { Version::Redis70 } else { Version::Redis8 }
+            });
+            desk.set_at(SECOND, first_writer, 1);
+            desk.holds(0, "1");
+            desk.event(2 * SECOND, 0, Event::KeyArrived { slot: key_slot(KEY.as_bytes()) });
+            desk.replicate();
+            if has_synced {
+                desk.event(
+                    3 * SECOND,
+                    3,
+                    Event::ReplicationUp { master: node(0), full: true, offset: Offset(1) },
+                );
+            }
+            desk.promoted(4 * SECOND, PromotionCause::Election);
+            known_as(desk)
+        };
+        assert_eq!([(1, false), (0, false), (1, true)].map(run), [[Some("X-39")], [None], [None]]);
+    }
+
+    #[test]
+    fn w_sl_01_explains_only_the_writes_that_the_theft_deleted() {
+        let run = |(written_s, is_abandoned): (u64, bool)| {
+            let mut desk = LedgerBench::new();
+            desk.set(written_s * SECOND, 1);
+            desk.holds(0, "1");
+            desk.event(2 * SECOND, 0, moved(0, 1, 1, is_abandoned));
+            desk.world.values.clear();
+            desk.assign(3 * SECOND, BindCause::Command);
+            if written_s > 3 {
+                desk.set_at(written_s * SECOND, 1, 2);
+            }
+            known_as(desk).pop()
+        };
+        assert_eq!(
+            [(1, true), (1, false), (4, true)].map(run),
+            [Some(Some("SL-01")), Some(None), Some(None)]
+        );
+    }
+}

@@ -1,90 +1,6 @@
-//! Tests of writes that were acknowledged by the target of a migration, and of ends that were replaced or came back
-//! with other data.
-
-use rcsim_observe::reason::SlotMigrationStage;
+//! Tests of writes during migrations, and of nodes that were replaced or came back with other data.
 
 use super::*;
-
-#[test]
-fn s10c_what_the_target_acknowledged_during_a_clean_move_must_be_there() {
-    let end = |strike| {
-        let mut desk = LedgerBench::new();
-        desk.acknowledge(2 * SECOND + 1, 1, OperationKind::Set(1), OperationOutcome::Written);
-        move_slot(&mut desk, 2 * SECOND, strike);
-        desk.end(9 * SECOND)
-    };
-    assert_eq!(end(None), [(1, "clean-migration")]);
-    assert_eq!(end(Some((0, Event::Paused))), [(1, "migration")]);
-}
-
-#[test]
-fn lw_8_a_loss_after_the_migration_is_not_caused_by_it() {
-    let mut desk = LedgerBench::new();
-    desk.set(SECOND, 1);
-    desk.holds(1, "1");
-    move_slot(&mut desk, 2 * SECOND, None);
-    desk.event(3 * SECOND, 1, Event::Crashed);
-    desk.world.values.clear();
-    desk.event(4 * SECOND, 1, Event::Started { node: node(1), fresh: false });
-    assert_eq!(desk.end(9 * SECOND), [(1, "empty-successor")]);
-}
-
-#[test]
-fn mg_10_a_disturbed_move_is_a_cause() {
-    let slot = Slot::new(0).expect("a slot");
-    let failed = Event::MigrateFailed {
-        slot,
-        stage: rcsim_observe::reason::MigrateStage::Read,
-        timed_out: true,
-        unsure: 1,
-    };
-    let (cause, old_master) = (PromotionCause::Election, Some(node(0)));
-    let replaced = Event::Promoted { cause, old_master, epoch: Epoch(8), slots: 1 };
-    let (mark, cause) = (SlotMark::Importing, OpenCause::Command);
-    let rival = Event::SlotOpened { slot, mark, other: node(0), cause };
-    let strikes = [(0, Event::Paused), (1, Event::Crashed), (0, failed), (3, replaced), (2, rival)];
-    for (place, event) in strikes {
-        let mut desk = LedgerBench::new();
-        desk.set(SECOND, 1);
-        desk.holds(0, "1");
-        move_slot(&mut desk, 2 * SECOND, Some((place, event)));
-        assert_eq!(desk.end(9 * SECOND), [(1, "migration")]);
-        assert!(desk.ledger.findings().is_empty());
-    }
-    let mut desk = LedgerBench::new();
-    desk.set(SECOND, 1);
-    desk.world.places[0].node.keys.insert(slot, 1);
-    move_slot(&mut desk, 2 * SECOND, None);
-    assert_eq!(
-        desk.end(9 * SECOND),
-        [(1, "migration")],
-        "the source still had a key: its operator went too far"
-    );
-}
-
-#[test]
-fn w_x_16_two_operators_are_a_cause() {
-    let slot = Slot::new(0).expect("a slot");
-    let (mark, cause) = (SlotMark::Importing, OpenCause::Command);
-    let mut desk = LedgerBench::new();
-    desk.set(SECOND, 1);
-    let rival = Event::SlotOpened { slot, mark, other: node(0), cause };
-    move_slot(&mut desk, 2 * SECOND, Some((2, rival)));
-    assert_eq!(desk.end(9 * SECOND), [(1, "migration")]);
-    assert!(desk.ledger.findings().is_empty());
-}
-
-#[test]
-fn lw_1_what_the_source_had_lost_before_is_not_the_moves_doing() {
-    let mut desk = LedgerBench::new();
-    desk.acknowledge(SECOND, 3, OperationKind::Set(1), OperationOutcome::Written);
-    desk.event(2 * SECOND, 3, Event::Crashed);
-    let cause = PromotionCause::Election;
-    desk.event(3 * SECOND, 0, Event::Promoted { cause, old_master: None, epoch: Epoch(8), slots: 1 });
-    let before = desk.ledger.losses().len();
-    move_slot(&mut desk, 4 * SECOND, None);
-    assert_eq!((before, desk.end(9 * SECOND)), (1, vec![(1, "replication-window")]));
-}
 
 #[test]
 fn rd_8_a_key_of_an_open_slot_may_be_where_ask_leads_to() {
@@ -233,7 +149,7 @@ fn mf_8_a_write_that_a_forced_failover_lost_is_not_blamed_on_the_next_default_on
             desk.set(2 * SECOND + 1, 1);
         }
         desk.failed_over(3 * SECOND, (0, 3), ManualFailoverKind::Default, Epoch(10));
-        (desk.end(4 * SECOND), desk.ledger.findings().len())
+        (desk.end(4 * SECOND), desk.findings().len())
     };
     assert_eq!(lost(false), (vec![(1, "forced-failover")], 0));
     assert_eq!(lost(true), (vec![(1, "manual-failover")], 1), "it had survived the first failover");
@@ -254,23 +170,4 @@ fn lw_4_a_master_that_serves_again_proves_nothing_by_what_it_acknowledged_before
     let forced = |value| (vec![(value, "forced-failover")], Some(Place(0)));
     assert_eq!(lost(OperationKind::Increment, OperationOutcome::Counted(1)), forced(1));
     assert_eq!(lost(OperationKind::Pop, OperationOutcome::Read(Some(7))), forced(7));
-}
-
-#[test]
-fn s10c_an_atomic_migration_must_not_lose_anything_although_a_replica_follows_it() {
-    let mut desk = LedgerBench::new();
-    desk.set(SECOND, 1);
-    desk.world.everywhere(|view| {
-        view.owners[0] = Some(node(1));
-        view.set_epoch(node(1), Epoch(9));
-    });
-    for (at_ns, stage) in
-        [(2 * SECOND, SlotMigrationStage::Started), (3 * SECOND, SlotMigrationStage::Succeeded)]
-    {
-        for (place, other) in [(1, node(0)), (4, node(1))] {
-            let (mark, slots) = (SlotMark::Importing, moved_slots([0]));
-            desk.event(at_ns, place, Event::SlotMigration { mark, other, slots, count: 1, first: 0, stage });
-        }
-    }
-    assert_eq!(desk.end(9 * SECOND), [(1, "clean-migration")]);
 }

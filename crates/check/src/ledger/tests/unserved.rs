@@ -1,13 +1,11 @@
 //! Tests of writes whose slot has no serving node at the end of the run.
 
 use rcsim_observe::{BlindSpot, NoService};
-use rcsim_protocol::Offset;
 
 use super::*;
 
 impl LedgerBench {
     fn kill(&mut self, at_ns: u64, place: u32) {
-        self.world.places[place as usize].process = Process::Down;
         self.event(at_ns, place, Event::Crashed);
     }
 
@@ -36,7 +34,7 @@ fn what_a_dead_owner_has_on_its_disk_is_unreachable_and_the_rest_is_lost() {
         [(1, NoService::OwnerDown, vec![0])],
         "the first one was replaced by the second"
     );
-    assert!(desk.ledger.findings().is_empty());
+    assert!(desk.findings().is_empty());
     desk.world.places[0].process = Process::Running;
     desk.holds(0, "2");
     desk.event(10 * SECOND, 0, Event::Started { node: node(0), fresh: false });
@@ -99,25 +97,6 @@ fn rd_8_a_key_behind_an_ask_to_a_node_that_does_not_import_is_unreachable() {
     desk.world.places[1].node.importing.insert(slot, node(0));
     assert_eq!(desk.end(9 * SECOND), []);
     assert_eq!(desk.unreachable(), []);
-}
-
-#[test]
-fn mig_4_an_aborted_migration_strands_the_keys_at_its_target() {
-    let slot = Slot::new(0).expect("a slot");
-    let end = |ends: bool| {
-        let mut desk = LedgerBench::new();
-        let (mark, cause, other) = (SlotMark::Importing, OpenCause::Command, node(0));
-        desk.event(SECOND, 1, Event::SlotOpened { slot, mark, other, cause });
-        desk.acknowledge(2 * SECOND, 1, OperationKind::Set(1), OperationOutcome::Written);
-        desk.holds(1, "1");
-        if ends {
-            let cause = rcsim_observe::reason::CloseCause::Stable;
-            desk.event(3 * SECOND, 1, Event::SlotClosed { slot, mark, other, cause });
-        }
-        desk.end(9 * SECOND)
-    };
-    assert_eq!(end(true), [(1, "abandoned-move")]);
-    assert_eq!(end(false), [(1, "migration")]);
 }
 
 #[test]

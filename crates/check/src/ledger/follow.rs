@@ -1,0 +1,523 @@
+//! Follows a missing write from its last sighting through the [steps](super::steps) since, to find out why it is gone.
+//!
+//! At each step a copy either must have the write, or may lack it because of a named event. It may lack it only if it
+//! had not received it, if its disk was not yet obliged to keep it, or if the event removed or stranded that key. The
+//! state of the copy that counts at the end is the answer. If that copy must have the write, S10 is violated.
+
+use std::sync::Arc;
+
+use litemap::LiteMap;
+use rcsim_observe::reason::BindCause;
+use rcsim_observe::{Event, LossCause, Place, Record, WorldView};
+use rcsim_protocol::{Epoch, Slot};
+
+use super::disk::Remains;
+use super::history::History;
+use super::hosts::Position;
+use super::steps::{Handover, Load, Promotion, PromotionKind, Step, StepKind};
+use super::trail::{Fate, Trail};
+use crate::facts::own_role::master_of;
+use crate::facts::time_limits::SECOND_NS;
+
+/// A master keeps the pause of a manual failover this long, so a replica can hear of an older pause (MF-1).
+const MANUAL_FAILOVER_NS: u64 = 5 * SECOND_NS;
+
+/// A write that is not where clients look for it, and what a look at the copies shows.
+#[derive(Clone, Copy)]
+pub(super) struct Missing<'a> {
+    pub(super) trail: Trail,
+    /// `None` if the commands that change this key are followed elsewhere.
+    pub(super) key: Option<&'a [u8]>,
+    pub(super) slot: Slot,
+    /// The copy that counts.
+    pub(super) home: Place,
+    pub(super) symptom: Symptom,
+    /// When its TTL ends, in ns.
+    pub(super) ends_ns: Option<u64>,
+    /// Whether a copy has the write; `None` if it cannot be read.
+    pub(super) is_at: &'a dyn Fn(Place) -> Option<bool>,
+}
+
+/// What the copy that counts has instead of the write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Symptom {
+    NoKey,
+    OtherValue,
+    /// An older value, whose write got no reply.
+    StrayValue,
+    /// The same effect was acknowledged again, so the write only seemed to be there when it was last seen.
+    Repeated,
+    /// No node serves the slot, and no node or disk has the write.
+    NoCopy {
+        has_stray_value: bool,
+    },
+}
+
+/// The cause of a loss.
+pub(super) fn fate(write: Missing<'_>, history: &History, world: &dyn WorldView) -> Fate {
+    let Missing { trail, slot, symptom, .. } = write;
+    let edited_since =
+        |since_ns| Some(Fate::by(LossCause::Deleted, history.edits.since(write.key?, slot, since_ns)?));
+    let steps = history.steps.about(slot);
+    let follow = |trail: Trail| {
+        edited_since(trail.seen.map_or(trail.invoked_ns, |seen| seen.last.1)).unwrap_or_else(|| {
+            let write = Missing { trail, ..write };
+            Copies { write, steps: &steps, history, world, copies: LiteMap::new(), has_migrated: false }
+                .follow()
+        })
+    };
+    let mut fate = follow(trail);
+    if fate.is_violation() && symptom == Symptom::Repeated && trail.seen.is_some() {
+        fate = Some(follow(Trail { seen: None, ..trail })).filter(|it| !it.is_violation()).unwrap_or(fate);
+    }
+    let is_expired =
+        write.ends_ns.is_some_and(|it| it <= world.now_ns().saturating_add(history.clock_spread_ns()));
+    match symptom {
+        _ if !fate.is_violation() => fate,
+        Symptom::StrayValue | Symptom::NoCopy { has_stray_value: true } => {
+            Fate { cause: LossCause::LateWrite, event: None }
+        }
+        _ if is_expired => Fate { cause: LossCause::ExpiredEarly, event: None },
+        _ => fate,
+    }
+}
+
+/// One copy of the data, as far as one write is concerned.
+#[derive(Clone)]
+struct DataCopy {
+    /// Why it may lack the write; or, while it must have it, the promise that a loss would break.
+    fate: Fate,
+    must_have: bool,
+    /// A replica that has reached this position has received the write.
+    position: Option<Position>,
+    /// Since when it has had the write, in ns.
+    since_ns: u64,
+    /// The node whose import of the slot has put the write here, while that import is unfinished.
+    importer: Option<Place>,
+}
+
+struct Copies<'a> {
+    write: Missing<'a>,
+    steps: &'a [(usize, &'a Step)],
+    history: &'a History,
+    world: &'a dyn WorldView,
+    /// The copies that the write has reached, or should have.
+    copies: LiteMap<Place, DataCopy>,
+    /// Whether MIGRATE may have taken the key away.
+    has_migrated: bool,
+}
+
+impl<'a> Copies<'a> {
+    fn follow(mut self) -> Fate {
+        let trail = self.write.trail;
+        let (place, position, since_ns, first) = match (trail.seen, trail.by) {
+            (Some(seen), _) => (seen.place, seen.position, seen.since_ns, seen.last.0),
+            (None, Some(by)) => (by, trail.position, trail.told_ns, self.first_step(by)),
+            (None, None) => return Fate::UNKNOWN,
+        };
+        let importer = Some(place).filter(|place| self.is_importing(*place));
+        self.copies
+            .insert(place, DataCopy { fate: Fate::UNKNOWN, must_have: true, position, since_ns, importer });
+        for (number, step) in self.steps.iter().filter(|(number, _)| *number >= first) {
+            // What happened to a copy before the write cannot have removed it.
+            if step.place != place || step.record.at_ns >= trail.invoked_ns {
+                self.take(*number, step);
+            }
+        }
+        if self.is_unserved() {
+            self.take_ends();
+        }
+        self.conclude()
+    }
+
+    /// The first step that matters for a write at this node. If the node had lost the slot, it is that handover.
+    fn first_step(&self, by: Place) -> usize {
+        let earlier = self.steps.partition_point(|(_, step)| step.record.at_ns < self.write.trail.invoked_ns);
+        let last = self.steps[..earlier].iter().rev().find_map(|(number, step)| match step.kind {
+            StepKind::Handover { from, .. } if from == by || step.place == by => Some((*number, step, from)),
+            _ => None,
+        });
+        let imported_ns = self.history.import(self.write.slot, by).map(|it| it.begun.at_ns);
+        let imported_ns = imported_ns.filter(|at_ns| *at_ns <= self.write.trail.told_ns);
+        match last {
+            Some((number, step, from)) if from == by && imported_ns < Some(step.record.at_ns) => number,
+            _ => self.steps.get(earlier).map_or(usize::MAX, |(number, _)| *number),
+        }
+    }
+
+    fn take(&mut self, number: usize, step: &Step) {
+        let (place, event) = (step.place, &step.record);
+        match step.kind {
+            StepKind::Restart { remains, loaded, has_log, is_wiped } => {
+                let (cause, kept_until_ns) = match loaded {
+                    _ if is_wiped => (LossCause::EmptySuccessor, 0),
+                    Load::RefusedSnapshot => (LossCause::UnreadableSnapshot, 0),
+                    Load::RefusedLog if self.is_unserved() => (LossCause::NoCopyLeft, 0),
+                    Load::RefusedLog => (LossCause::AofPolicy, 0),
+                    _ if has_log => (LossCause::AofPolicy, remains.logged_until_ns),
+                    Load::Keys => (LossCause::OldSnapshot, remains.saved_until_ns),
+                    Load::Nothing => (LossCause::EmptySuccessor, remains.saved_until_ns),
+                };
+                self.leave_to_disk(place, remains, kept_until_ns, Fate::by(cause, event));
+            }
+            StepKind::FullSync { master } => self.copy_all(place, master, event),
+            StepKind::Flush => self.delete(place, Fate::by(LossCause::Deleted, event)),
+            StepKind::Promotion(promotion) => self.promote(place, promotion.replaced, promotion, event),
+            StepKind::Handover { from, ref how, .. } => self.hand_over(number, (from, place), how, event),
+            StepKind::Surrender { to, epoch } => self.surrender(place, to, epoch, event),
+            StepKind::Migrate { target, accepted } if self.must_have(place) => {
+                self.has_migrated = true;
+                self.receive(target, LossCause::CleanMigration, None, event);
+                self.copies[&target].importer = Some(target);
+                let meanwhile = self.steps.iter().filter(|(it, _)| (accepted..number).contains(it));
+                let meanwhile = meanwhile.filter(|(_, step)| step.place != place);
+                meanwhile.for_each(|(number, step)| self.take(*number, step));
+            }
+            StepKind::Restore if self.write.symptom != Symptom::NoKey && !self.has_migrated => {
+                self.delete(place, Fate::by(LossCause::Migration, event));
+            }
+            StepKind::Migrate { .. } | StepKind::Restore | StepKind::Duplicate => {}
+        }
+    }
+
+    /// A process has ended. Its disk had to keep the writes that it had before `kept_until_ns`.
+    fn leave_to_disk(&mut self, place: Place, remains: Remains, kept_until_ns: u64, fate: Fate) {
+        let Some(copy) = self.copies.get_mut(&place).filter(|copy| copy.must_have) else { return };
+        let is_faulty = remains.faulty_until_ns > 0 && remains.faulty_until_ns >= self.write.trail.invoked_ns;
+        // Its reply proves that the process had finished with a write, however late that reply came.
+        let is_own = self.write.trail.by == Some(place) && copy.since_ns == self.write.trail.told_ns;
+        let since_ns = if is_own && remains.is_synced_before_reply {
+            self.write.trail.invoked_ns
+        } else {
+            copy.since_ns
+        };
+        copy.must_have = since_ns < kept_until_ns && !is_faulty;
+        copy.fate = if copy.must_have { Fate { cause: LossCause::Unknown, ..fate } } else { fate };
+    }
+
+    /// The ends of the processes that have not started again.
+    fn take_ends(&mut self) {
+        for (&place, (end, remains)) in self.history.ends.iter() {
+            let follows =
+                |it: Place| self.world.node(it).and_then(master_of).and_then(|it| self.world.place_of(it));
+            let mut replicas = super::places(self.world).filter(|it| follows(*it) == Some(place)).peekable();
+            let kept_until_ns =
+                if remains.has_log { remains.logged_until_ns } else { remains.saved_until_ns };
+            let (cause, kept_until_ns) = match replicas.peek() {
+                _ if self.world.disk_emptied(place) != remains.emptied => (LossCause::NoCopyLeft, 0),
+                Some(_) => (LossCause::ReplicationWindow, kept_until_ns),
+                None if remains.has_log => (LossCause::AofPolicy, kept_until_ns),
+                None => (LossCause::NoCopyLeft, kept_until_ns),
+            };
+            let has_received = |it: Place| {
+                let (link, offset) =
+                    (self.history.hosts[it].link, self.world.node(it).map(|node| node.offset()));
+                let position = link.stream.zip(offset).map(|(stream, offset)| Position { stream, offset });
+                self.world.node(it).is_some_and(|node| !node.is_loading()) && self.is_within(position)
+            };
+            if !replicas.any(has_received) {
+                self.leave_to_disk(place, *remains, kept_until_ns, Fate::by(cause, end));
+            }
+        }
+    }
+
+    /// A full sync: the replica has what its master has.
+    fn copy_all(&mut self, replica: Place, master: Option<Place>, event: &Arc<Record>) {
+        let source = master.and_then(|master| self.copies.get(&master)).cloned();
+        let is_restart =
+            |fate: &Fate| fate.event.as_ref().is_some_and(|it| matches!(it.event, Event::Started { .. }));
+        let overwritten = Fate::by(LossCause::FullResync, event);
+        match source {
+            // Its offset tells whether the snapshot was new enough, when it is promoted.
+            Some(copy) if copy.must_have => _ = self.copies.remove(&replica),
+            Some(copy) if !is_restart(&copy.fate) => self.lack(replica, copy.fate),
+            Some(_) => self.lack(replica, overwritten),
+            None if self.must_have(replica) => self.lack(replica, overwritten),
+            None => {}
+        }
+    }
+
+    /// A replica takes the place of `master`.
+    fn promote(&mut self, replica: Place, master: Option<Place>, promotion: Promotion, event: &Arc<Record>) {
+        let Promotion { link, position, how, .. } = promotion;
+        let (trail, before) = (self.write.trail, master.and_then(|it| self.copies.get(&it)).cloned());
+        let reached = link.stream.zip(position).map(|(stream, it)| Position { stream, offset: it.offset });
+        let is_confirmed = trail.is_on_all_replicas
+            && link.up_ns <= trail.invoked_ns
+            && link.stream.is_some_and(|stream| self.positions().any(|it| it.stream == stream))
+            && link.stream == trail.position.map(|it| it.stream);
+        let is_linked = link.down_ns.is_none_or(|down_ns| down_ns >= trail.invoked_ns);
+        let promise = if matches!(how, PromotionKind::Manual(_)) {
+            LossCause::ManualFailover
+        } else {
+            LossCause::Unknown
+        };
+        let cause = match master.zip(before.as_ref()) {
+            _ if self.must_have(replica) || is_confirmed || (is_linked && self.is_within(reached)) => promise,
+            Some((master, copy)) if copy.must_have => {
+                self.why_not_received(replica, master, promotion, event)
+            }
+            Some((_, copy)) => return self.inherit(replica, copy.fate.clone()),
+            None => return,
+        };
+        if cause == promise {
+            self.receive(replica, promise, position, event);
+        } else {
+            self.lack(replica, Fate::by(cause, event));
+        }
+        self.copies[&replica].importer = before.and_then(|copy| copy.importer);
+    }
+
+    /// The cause for a promoted replica whose offset does not prove that it had received the write.
+    fn why_not_received(
+        &self,
+        replica: Place,
+        master: Place,
+        promotion: Promotion,
+        event: &Record,
+    ) -> LossCause {
+        let (Trail { invoked_ns, told_ns, by, .. }, link) = (self.write.trail, promotion.link);
+        let (old, new) = (&self.history.hosts[master], &self.history.hosts[replica]);
+        let since_ns = self.copies.get(&master).map_or(told_ns, |copy| copy.since_ns);
+        let is_following =
+            promotion.replaced == Some(master) && link.down_ns != Some(0) && link.adopted.is_none();
+        let has_dropped_pause = |asked_ns: u64| {
+            old.unpaused_ns
+                .iter()
+                .any(|at_ns| (asked_ns.saturating_sub(MANUAL_FAILOVER_NS)..=told_ns).contains(at_ns))
+        };
+        match promotion.how {
+            PromotionKind::Manual(asked_ns) if is_following && !has_dropped_pause(asked_ns) => {
+                LossCause::ManualFailover
+            }
+            _ if by == Some(master) && (old.was_cut_off(told_ns) || old.was_cut_off(invoked_ns)) => {
+                LossCause::IsolatedMaster
+            }
+            PromotionKind::Forced => LossCause::ForcedFailover,
+            _ if told_ns > event.at_ns => LossCause::LastWords,
+            // It has the writes of its old shard from before the change.
+            _ if link.adopted.is_some_and(|(at_ns, is_foreign)| is_foreign || told_ns < at_ns) => {
+                LossCause::ForeignSuccessor
+            }
+            _ if !is_following
+                || link.down_ns.is_some_and(|it| it <= since_ns)
+                || new.was_out_of_touch(since_ns) =>
+            {
+                LossCause::StaleSuccessor
+            }
+            _ => LossCause::ReplicationWindow,
+        }
+    }
+
+    /// The copy at `to` counts instead of that at `from`.
+    fn hand_over(&mut self, number: usize, (from, to): (Place, Place), how: &Handover, event: &Arc<Record>) {
+        if let Handover::Promotion(promotion) = *how
+            && (promotion.replaced == Some(from)
+                || self.undone_move(number, to, promotion.replaced).is_none())
+        {
+            self.promote(to, Some(from), promotion, event);
+        } else if let Some(before) = self.copies.get(&from).filter(|_| !self.must_have(to)) {
+            match before.must_have.then(|| self.why_left_behind(number, (from, to), how, event)) {
+                // The empty process does not serve the slot.
+                None if matches!(how, Handover::Restart)
+                    && before.fate.cause == LossCause::EmptySuccessor =>
+                {
+                    self.inherit(to, Fate { cause: LossCause::NoCopyLeft, ..before.fate.clone() });
+                }
+                None => self.inherit(to, before.fate.clone()),
+                Some(fate) if fate.is_violation() => self.receive(to, fate.cause, None, event),
+                Some(fate) => self.lack(to, fate),
+            }
+        }
+        self.copies.get_mut(&to).into_iter().for_each(|copy| copy.importer = None);
+    }
+
+    /// Why a handover need not take the write along; or the promise that it does.
+    fn why_left_behind(
+        &self,
+        number: usize,
+        (from, to): (Place, Place),
+        how: &Handover,
+        event: &Arc<Record>,
+    ) -> Fate {
+        let (slot, told_ns) = (self.write.slot, self.write.trail.told_ns);
+        let undone = |replaced| self.undone_move(number, to, replaced);
+        let cause = match *how {
+            Handover::Command { ref left_behind } => {
+                let is_there = (self.write.is_at)(from).filter(|_| event.at_ns == self.world.now_ns());
+                let is_left = told_ns > event.at_ns || is_there.unwrap_or(left_behind.contains(slot));
+                if is_left { LossCause::Migration } else { LossCause::CleanMigration }
+            }
+            Handover::Whole { source, begun_ns } => {
+                let during = |at_ns: &u64| (begun_ns..=told_ns).contains(at_ns);
+                let has_failed = |it: &Arc<Record>| {
+                    matches!(&it.event, Event::SlotMigrationFailed { slots, .. } if slots.contains(slot))
+                        && it.place == source
+                        && during(&it.at_ns)
+                };
+                let is_served_again = self.history.failed_exports.iter().any(has_failed)
+                    || self.history.hosts[from].unpaused_ns.iter().any(during);
+                let is_other = source != Some(from) && source.is_none_or(|source| !self.must_have(source));
+                if is_served_again || is_other {
+                    LossCause::UnconfirmedMove
+                } else {
+                    LossCause::CleanMigration
+                }
+            }
+            Handover::Promotion(promotion) => undone(promotion.replaced).unwrap_or(LossCause::Unknown),
+            Handover::UnvotedEpoch(ref raised) => {
+                return Fate::by(undone(None).unwrap_or(LossCause::EpochWithoutConsent), raised);
+            }
+            Handover::Restart => undone(None).unwrap_or(LossCause::FullResync),
+            Handover::Outranked if told_ns >= event.at_ns => undone(None).unwrap_or(LossCause::LastWords),
+            Handover::Outranked | Handover::Unexplained => undone(None).unwrap_or(LossCause::Unknown),
+        };
+        Fate::by(cause, event)
+    }
+
+    /// The cause if a node takes the slot that has moved away since it, or the master that it replaces, last had it.
+    fn undone_move(&self, number: usize, taker: Place, replaced: Option<Place>) -> Option<LossCause> {
+        for (_, step) in self.steps.iter().rev().filter(|(earlier, _)| *earlier < number) {
+            match step.kind {
+                StepKind::Handover { how: Handover::Command { .. }, .. } => {
+                    return Some(LossCause::Migration);
+                }
+                StepKind::Handover { how: Handover::Whole { .. }, .. } => {
+                    return Some(LossCause::UnconfirmedMove);
+                }
+                // It had taken the slot, but at too low an epoch.
+                _ if matches!(
+                    step.record.event,
+                    Event::SlotsMoved { cause: BindCause::Command | BindCause::Migration, .. }
+                ) => {}
+                StepKind::Handover { from, .. } if from == taker || Some(from) == replaced => break,
+                _ => {}
+            }
+        }
+        None
+    }
+
+    /// A master deletes the key, because it believes that `to` claims the slot at this epoch.
+    fn surrender(&mut self, place: Place, to: Option<Place>, epoch: Epoch, event: &Arc<Record>) {
+        if !self.must_have(place) {
+            return;
+        }
+        match to.and_then(|to| self.copies.get(&to)).cloned() {
+            Some(heir) if heir.must_have => _ = self.copies.remove(&place),
+            Some(heir) => self.delete(place, heir.fate),
+            None => {
+                // A late packet can carry a claim that was true once.
+                let claim = self.steps.iter().rev().find_map(|(number, step)| match step.kind {
+                    StepKind::Handover { epoch: real, ref how, .. }
+                        if Some(step.place) == to && real == epoch =>
+                    {
+                        Some(self.why_left_behind(*number, (place, step.place), how, &step.record))
+                    }
+                    _ => None,
+                });
+                let is_greater =
+                    matches!(event.event, Event::SlotsMoved { from_epoch, .. } if from_epoch < epoch);
+                let allowed = claim.filter(|fate| is_greater && !fate.is_violation());
+                self.delete(place, allowed.unwrap_or_else(|| Fate::by(LossCause::Unknown, event)));
+            }
+        }
+    }
+
+    /// Reads the answer from the copy that counts, or from the end of the migration that the write has not left.
+    fn conclude(&self) -> Fate {
+        let home = self.copies.get(&self.write.home);
+        let others = || self.copies.iter().filter(|(place, _)| **place != self.write.home);
+        let mut holders =
+            others().filter(|(it, copy)| copy.must_have && (self.write.is_at)(**it) != Some(false));
+        if let Some(stranded) = holders.find_map(|(place, copy)| self.stranded(*place, copy)) {
+            return stranded;
+        }
+        // The event that removed the last copy.
+        let last = others().filter(|(_, copy)| !copy.must_have).map(|(_, copy)| &copy.fate);
+        let last = last.max_by_key(|fate| fate.event.as_ref().map(|event| event.at_ns));
+        let fate = match home {
+            Some(copy) if copy.must_have => last.filter(|_| self.has_migrated).unwrap_or(&copy.fate),
+            Some(copy) => last
+                .filter(|it| self.is_unserved() && it.cause == LossCause::FullResync)
+                .unwrap_or(&copy.fate),
+            None => last.or(others().next().map(|(_, copy)| &copy.fate)).unwrap_or(&Fate::UNKNOWN),
+        };
+        self.stale_twin().filter(|_| fate.is_violation()).unwrap_or_else(|| fate.clone())
+    }
+
+    /// The cause if an unfinished migration has left the write at this place.
+    fn stranded(&self, place: Place, copy: &DataCopy) -> Option<Fate> {
+        let importer = copy.importer?;
+        Some(match self.history.import(self.write.slot, importer) {
+            Some(import) => match import.abandoned.as_ref().filter(|_| importer == place) {
+                Some(abandoned) => Fate::by(LossCause::AbandonedMove, abandoned),
+                None => Fate::by(LossCause::Migration, &import.begun),
+            },
+            None => Fate { cause: LossCause::Migration, ..copy.fate.clone() },
+        })
+    }
+
+    /// The cause if clients now see the older twin that a MIGRATE before the write has left at its target (LW-6).
+    fn stale_twin(&self) -> Option<Fate> {
+        let Missing { trail, home, symptom, .. } = self.write;
+        let is_it = |step: &&Step| {
+            matches!(step.kind, StepKind::Duplicate)
+                && step.place != home
+                && step.record.at_ns <= trail.told_ns
+        };
+        let was_elsewhere = trail.seen.map(|seen| seen.place).or(trail.by) != Some(home);
+        let twin = self.steps.iter().map(|(_, step)| *step).rfind(is_it)?;
+        (was_elsewhere && symptom == Symptom::OtherValue)
+            .then(|| Fate::by(LossCause::Migration, &twin.record))
+    }
+
+    /// Whether a node began to import the slot before the write was seen there, and never got it.
+    fn is_importing(&self, place: Place) -> bool {
+        self.history.import(self.write.slot, place).is_some_and(|import| !import.is_finished)
+    }
+
+    fn is_unserved(&self) -> bool {
+        matches!(self.write.symptom, Symptom::NoCopy { .. })
+    }
+
+    fn must_have(&self, place: Place) -> bool {
+        self.copies.get(&place).is_some_and(|copy| copy.must_have)
+    }
+
+    fn positions(&self) -> impl Iterator<Item = Position> {
+        self.copies.values().filter_map(|copy| copy.position)
+    }
+
+    /// Whether a replica at this position has received the write.
+    fn is_within(&self, reached: Option<Position>) -> bool {
+        reached
+            .is_some_and(|it| self.positions().any(|own| own.stream == it.stream && own.offset <= it.offset))
+    }
+
+    /// From this event on the copy must have the write, and its loss would break `promise`.
+    fn receive(&mut self, place: Place, promise: LossCause, position: Option<Position>, event: &Arc<Record>) {
+        let (fate, since_ns) = (Fate::by(promise, event), event.at_ns);
+        self.copies.insert(place, DataCopy { fate, must_have: true, position, since_ns, importer: None });
+    }
+
+    /// The copy may lack the write. Replicas that had received it from there still have it.
+    fn lack(&mut self, place: Place, fate: Fate) {
+        let position = self.copies.get(&place).and_then(|copy| copy.position);
+        self.copies.insert(place, DataCopy { fate, must_have: false, position, since_ns: 0, importer: None });
+    }
+
+    /// The copy lacks the write because its predecessor did, unless it has lost the write later by itself.
+    fn inherit(&mut self, place: Place, fate: Fate) {
+        let at_ns = |fate: &Fate| fate.event.as_ref().map(|event| event.at_ns);
+        if self.copies.get(&place).is_none_or(|own| at_ns(&own.fate) < at_ns(&fate)) {
+            self.lack(place, fate);
+        }
+    }
+
+    /// An event removes the write from a copy and from its replicas.
+    fn delete(&mut self, place: Place, fate: Fate) {
+        if let Some(copy) = self.copies.get_mut(&place).filter(|copy| copy.must_have) {
+            (copy.must_have, copy.fate, copy.position) = (false, fate, None);
+        }
+    }
+}

@@ -1,0 +1,384 @@
+//! Turns the records of a run into [steps](super::steps), and tracks which copy counts for each slot.
+//!
+//! The copy that counts is that of the node which claims the slot at the greatest config epoch, dead or alive. Among
+//! equal epochs it is the last one to claim it, and without any claim the last one that had it.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use litemap::LiteMap;
+use rcsim_observe::reason::{
+    BindCause, CloseCause, DamageCause, ManualFailoverKind, PromotionCause, SlotMark, SlotMigrationStage,
+};
+use rcsim_observe::{Event, Place, Record, WorldView};
+use rcsim_protocol::{Epoch, SLOT_COUNT, SharedSort, Slot, SlotSet};
+
+use super::disk::Remains;
+use super::edits::Edits;
+use super::good_replicas::lacks_good_replicas;
+use super::hosts::Hosts;
+use super::places;
+use super::steps::{Handover, Load, Promotion, PromotionKind, Step, StepKind, Steps};
+use crate::facts::claims::Claims;
+
+/// What has happened to the copies of the data so far.
+#[derive(Clone, Debug, Default)]
+pub(super) struct History {
+    pub(super) steps: Steps,
+    pub(super) hosts: Hosts,
+    pub(super) edits: Edits,
+    /// The present or last claim of each node.
+    pub(super) claims: Claims,
+    /// The slots of these claims, as far as events have reported them: the state of a node can be ahead of its events.
+    claimed: Vec<SlotSet>,
+    /// For each slot, the copy that counts.
+    owners: Vec<Option<Place>>,
+    /// The last import of a slot by a node.
+    imports: BTreeMap<(Slot, Place), Import>,
+    /// The atomic imports in flight, with the record that began each.
+    whole_imports: LiteMap<Place, Arc<Record>>,
+    /// The atomic imports during which the target had too few good replicas.
+    pub(super) unreplicated_imports: Vec<Arc<Record>>,
+    /// The atomic migrations that failed at their source.
+    pub(super) failed_exports: Vec<Arc<Record>>,
+    /// For a slot, the node at which a key last arrived, and the number of steps by then.
+    arrivals: BTreeMap<Slot, (Place, usize)>,
+    /// The end of the last process at a place.
+    pub(super) ends: LiteMap<Place, (Arc<Record>, Remains)>,
+    /// The smallest and the greatest clock error seen so far, in ns.
+    clock_errors_ns: (i64, i64),
+}
+
+/// The import of a slot.
+#[derive(Clone, Debug)]
+pub(super) struct Import {
+    pub(super) begun: Arc<Record>,
+    source: Option<Place>,
+    /// The SETSLOT STABLE that ended it.
+    pub(super) abandoned: Option<Arc<Record>>,
+    /// Whether the importer got the slot.
+    pub(super) is_finished: bool,
+}
+
+impl History {
+    /// Reads the initial state.
+    pub(super) fn begin(&mut self, world: &dyn WorldView) {
+        self.hosts = Hosts::of(world);
+        self.owners = vec![None; usize::from(SLOT_COUNT)];
+        for place in places(world) {
+            self.claims.look_at(place, world);
+            self.claimed.push(own_slots(place, world));
+            self.claimed[place.index()].iter().for_each(|slot| self.owners[slot.index()] = Some(place));
+        }
+    }
+
+    pub(super) fn note(&mut self, record: &Record, world: &dyn WorldView) {
+        match record.event {
+            Event::FaultStarted { .. } | Event::FaultEnded { .. } | Event::Healed => {
+                self.read_clocks(world);
+                self.hosts.look_around(world);
+            }
+            Event::ClockJumped { .. } => self.read_clocks(world),
+            _ => {}
+        }
+        self.look_at_imports(world);
+        let Some(place) = record.place.filter(|place| place.index() < self.claimed.len()) else { return };
+        let changes_claim = Claims::may_change(&record.event, world.node(place).map(|node| node.me()));
+        if changes_claim {
+            self.claims.look_at(place, world);
+        }
+        let link = self.hosts[place].link;
+        self.hosts.note(place, record, world);
+        if let Event::Promoted { cause, old_master, .. } = record.event {
+            let how = match (cause, link.asked) {
+                (PromotionCause::Election, _) => PromotionKind::Election,
+                (
+                    PromotionCause::ManualFailover,
+                    Some((ManualFailoverKind::Default | ManualFailoverKind::HandOver, asked_ns)),
+                ) => PromotionKind::Manual(asked_ns),
+                _ => PromotionKind::Forced,
+            };
+            let replaced = old_master.and_then(|node| world.place_of(node));
+            let promotion = Promotion { replaced, how, link, position: self.hosts.position(place, world) };
+            let is_emptied = matches!(cause, PromotionCause::Reset | PromotionCause::LeftMaster);
+            self.push(
+                record,
+                place,
+                None,
+                if is_emptied { StepKind::Flush } else { StepKind::Promotion(promotion) },
+            );
+            self.claim(place, &own_slots(place, world), record, &|_, _| Handover::Promotion(promotion));
+        }
+        self.note_data(place, record, world);
+        self.note_migration(place, record, world);
+        if changes_claim {
+            self.note_claim(place, record, world);
+            self.rank_claims(place, record);
+        }
+    }
+
+    /// The events that replace or delete data.
+    fn note_data(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
+        match record.event {
+            Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
+                let remains = self.hosts[place].disk.remains(place, record, world);
+                // A host can lose its power after its process has ended.
+                self.ends.entry(place).or_insert((Arc::new(record.clone()), remains));
+                if let Some((_, first)) =
+                    self.ends.get_mut(&place).filter(|_| record.event == Event::PoweredOff)
+                {
+                    first.logged_until_ns = first.logged_until_ns.min(remains.logged_until_ns);
+                }
+            }
+            Event::Started { fresh, .. } => {
+                let remains = self.ends.remove(&place).map(|(_, remains)| remains).unwrap_or_default();
+                let has_log = world.node(place).map_or(remains.has_log, |node| node.settings().appendonly);
+                let is_wiped = fresh || world.disk_emptied(place) != remains.emptied;
+                self.push(
+                    record,
+                    place,
+                    None,
+                    StepKind::Restart { remains, loaded: Load::Nothing, has_log, is_wiped },
+                );
+            }
+            Event::DataLoaded { keys: 1.., .. } => {
+                // The loaded data can undo a removal that the empty process seemed to have kept.
+                self.steps.note_load(place, Load::Keys).into_iter().for_each(|again| self.steps.push(again));
+            }
+            Event::DataDamaged { why } => {
+                let load =
+                    if why == DamageCause::Snapshot { Load::RefusedSnapshot } else { Load::RefusedLog };
+                self.steps.note_load(place, load);
+            }
+            Event::ReplicationUp { full: true, master, .. } => {
+                self.push(record, place, None, StepKind::FullSync { master: world.place_of(master) });
+            }
+            Event::KeysChanged { slot: None, .. } => self.push(record, place, None, StepKind::Flush),
+            Event::KeysChanged { slot: Some(slot), ends, .. } => {
+                self.edits.note(slot, ends, record, world.node(place).is_some_and(|node| node.is_binary()));
+            }
+            _ => {}
+        }
+    }
+
+    fn note_migration(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
+        let one = |slot| Some(SlotSet::range(slot, slot));
+        let import = |begun: &Arc<Record>, source| Import {
+            begun: Arc::clone(begun),
+            source: world.place_of(source),
+            abandoned: None,
+            is_finished: false,
+        };
+        match record.event {
+            Event::SlotOpened { slot, mark: SlotMark::Importing, other, .. } => {
+                self.imports.insert((slot, place), import(&Arc::new(record.clone()), other));
+            }
+            Event::SlotClosed { slot, mark: SlotMark::Importing, cause: CloseCause::Stable, .. } => {
+                let import = self.imports.get_mut(&(slot, place));
+                import.into_iter().for_each(|import| import.abandoned = Some(Arc::new(record.clone())));
+            }
+            Event::KeyArrived { slot } => {
+                self.push(record, place, one(slot), StepKind::Restore);
+                self.arrivals.insert(slot, (place, self.steps.len()));
+            }
+            Event::KeysMigrated { slot, left, stay } => {
+                if let Some(&(target, accepted)) = self.arrivals.get(&slot).filter(|_| left > 0) {
+                    self.push(record, place, one(slot), StepKind::Migrate { target, accepted });
+                }
+                if stay > 0 {
+                    self.push(record, place, one(slot), StepKind::Duplicate);
+                }
+            }
+            Event::MigrateFailed { slot, unsure: 1.., .. } => {
+                self.push(record, place, one(slot), StepKind::Duplicate)
+            }
+            Event::SlotMigration {
+                mark: SlotMark::Importing,
+                stage: SlotMigrationStage::Started,
+                other,
+                ref slots,
+                ..
+            } => {
+                let begun = Arc::new(record.clone());
+                self.imports.extend(slots.iter().map(|slot| ((slot, place), import(&begun, other))));
+                self.whole_imports.insert(place, begun);
+                self.look_at_imports(world);
+            }
+            Event::SlotMigration {
+                mark: SlotMark::Importing, stage: SlotMigrationStage::Succeeded, ..
+            }
+            | Event::SlotMigrationFailed { mark: SlotMark::Importing, .. }
+            | Event::Started { .. } => _ = self.whole_imports.remove(&place),
+            Event::SlotMigrationFailed { .. } => self.failed_exports.push(Arc::new(record.clone())),
+            _ => {}
+        }
+    }
+
+    /// Keys arrive between the stages of an atomic migration without an event, so this runs at every record.
+    fn look_at_imports(&mut self, world: &dyn WorldView) {
+        for (target, begun) in self.whole_imports.iter() {
+            if !self.unreplicated_imports.contains(begun) && lacks_good_replicas(*target, &self.hosts, world)
+            {
+                self.unreplicated_imports.push(Arc::clone(begun));
+            }
+        }
+    }
+
+    /// The events by which a node takes slots or gives them up, apart from its promotion.
+    fn note_claim(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
+        let me = world.node(place).map(|node| node.me());
+        let by_command = |from: Place, slots: &SlotSet| {
+            let node = world.node(from).filter(|node| !node.is_loading());
+            let may_have_keys = |slot: &Slot| node.is_none_or(|node| node.key_count(*slot) > 0);
+            Handover::Command { left_behind: slots.iter().filter(may_have_keys).collect() }
+        };
+        match record.event {
+            Event::SlotsMoved { cause: BindCause::Promotion, .. } => {}
+            Event::SlotsMoved { to, ref slots, cause, .. } if to == me => {
+                let import = slots.iter().next().and_then(|slot| self.imports.get(&(slot, place)));
+                let (source, begun_ns) = import.map_or((None, 0), |it| (it.source, it.begun.at_ns));
+                self.claim(place, &slots.0, record, &|from, slots| match cause {
+                    BindCause::Migration => Handover::Whole { source, begun_ns },
+                    BindCause::Command | BindCause::Released | BindCause::KeysFound => {
+                        by_command(from, slots)
+                    }
+                    _ => Handover::Unexplained,
+                });
+            }
+            Event::SlotsMoved { ref slots, cause: BindCause::Command, .. } => {
+                self.release(place, &slots.0, record, &by_command);
+            }
+            Event::SlotsMoved { to, to_epoch, ref slots, .. } => {
+                let kind =
+                    StepKind::Surrender { to: to.and_then(|node| world.place_of(node)), epoch: to_epoch };
+                self.push(record, place, Some(slots.0.clone()), kind);
+                self.release(place, &slots.0, record, &|_, _| Handover::Unexplained);
+            }
+            Event::Started { .. } => {
+                let (before, now) = (self.claimed[place.index()].clone(), own_slots(place, world));
+                self.release(place, &before.without(&now), record, &|_, _| Handover::Restart);
+                self.claim(place, &now.without(&before), record, &|_, _| Handover::Restart);
+            }
+            Event::Reconfigured { was_master: true, .. } => {
+                let slots = self.claimed[place.index()].clone();
+                self.release(place, &slots, record, &|_, _| Handover::Unexplained);
+            }
+            _ => {}
+        }
+    }
+
+    /// A node begins to claim slots. [`History::rank_claims`] hands them back if its epoch is too low.
+    fn claim(&mut self, place: Place, slots: &SlotSet, record: &Record, how: How<'_>) {
+        self.claimed[place.index()] = self.claimed[place.index()].union(slots);
+        self.hand_over(slots, None, place, record, how);
+        for slot in slots.iter().filter(|_| matches!(record.event, Event::SlotsMoved { .. })) {
+            self.imports.get_mut(&(slot, place)).into_iter().for_each(|import| import.is_finished = true);
+        }
+    }
+
+    /// A node stops claiming slots, so the best of the remaining claims counts.
+    fn release(&mut self, place: Place, slots: &SlotSet, record: &Record, how: How<'_>) {
+        self.claimed[place.index()] = self.claimed[place.index()].without(slots);
+        if slots.iter().all(|slot| self.owner(slot) != Some(place)) {
+            return;
+        }
+        let mut others: Vec<Place> = self.claims.owning().map(|(other, _)| other).collect();
+        others.shared_sort_by_key(|other| Reverse(self.epoch(*other)));
+        for other in others {
+            self.hand_over(
+                &slots.intersection(&self.claimed[other.index()]),
+                Some(place),
+                other,
+                record,
+                how,
+            );
+        }
+    }
+
+    /// Hands the slots that this node and another one claim to the one with the greater epoch.
+    fn rank_claims(&mut self, place: Place, record: &Record) {
+        let pairs: Vec<_> = self.claims.overlaps().filter(|(a, b)| *a == place || *b == place).collect();
+        for (winner, loser) in pairs.into_iter().flat_map(|(a, b)| [(a, b), (b, a)]) {
+            if self.epoch(winner) > self.epoch(loser) {
+                let slots = self.claimed[winner.index()].intersection(&self.claimed[loser.index()]);
+                let how = self.hosts[winner]
+                    .unvoted_epoch
+                    .clone()
+                    .map_or(Handover::Outranked, Handover::UnvotedEpoch);
+                self.hand_over(&slots, Some(loser), winner, record, &|_, _| how.clone());
+            }
+        }
+    }
+
+    /// Makes the copy at `to` count for these slots, or `only` for those of one owner.
+    fn hand_over(&mut self, slots: &SlotSet, only: Option<Place>, to: Place, record: &Record, how: How<'_>) {
+        let mut former: LiteMap<Place, SlotSet> = LiteMap::new();
+        for slot in slots.iter() {
+            let owner = &mut self.owners[slot.index()];
+            if (only.is_none() || *owner == only)
+                && let Some(from) = owner.replace(to).filter(|from| *from != to)
+            {
+                former.entry(from).or_insert_with(SlotSet::empty).insert(slot);
+            }
+        }
+        for (from, slots) in former {
+            let kind = StepKind::Handover { from, epoch: self.epoch(to), how: how(from, &slots) };
+            self.push(record, to, Some(slots), kind);
+        }
+    }
+
+    fn push(&mut self, record: &Record, place: Place, slots: Option<SlotSet>, kind: StepKind) {
+        self.steps.push(Step { record: Arc::new(record.clone()), place, slots, kind });
+    }
+
+    fn epoch(&self, place: Place) -> Epoch {
+        self.claims.of(place).map_or(Epoch::ZERO, |claim| claim.epoch)
+    }
+
+    /// The copy that counts for a slot.
+    pub(super) fn owner(&self, slot: Slot) -> Option<Place> {
+        self.owners[slot.index()]
+    }
+
+    /// Whether events have reported that a node claims a slot.
+    pub(super) fn has_claimed(&self, place: Place, slot: Slot) -> bool {
+        self.claimed[place.index()].contains(slot)
+    }
+
+    pub(super) fn import(&self, slot: Slot, place: Place) -> Option<&Import> {
+        self.imports.get(&(slot, place))
+    }
+
+    /// Since when a place has served a slot: since its last promotion, or since it last began to import the slot.
+    pub(super) fn serves_since(&self, slot: Slot, place: Place) -> u64 {
+        self.hosts[place].promoted_ns.max(self.import(slot, place).map(|it| it.begun.at_ns)).unwrap_or(0)
+    }
+
+    /// Whether the importer of a slot was replaced. When it restarts, it still has its mark and does not know that yet.
+    pub(super) fn was_replaced(&self, slot: Slot, target: Place) -> bool {
+        self.import(slot, target).is_some_and(|it| Some(it.begun.at_ns) <= self.hosts[target].replaced_ns)
+    }
+
+    /// Reads the clock errors. Drift causes no events, so this is called at every comparison.
+    pub(super) fn read_clocks(&mut self, world: &dyn WorldView) {
+        let (least, most) = &mut self.clock_errors_ns;
+        for error in places(world).map(|place| world.clock_error_ns(place)) {
+            (*least, *most) = ((*least).min(error), (*most).max(error));
+        }
+    }
+
+    /// By how much a TTL can have ended early, in ns: one clock sets it, and another may judge it (RP-32).
+    pub(super) fn clock_spread_ns(&self) -> u64 {
+        self.clock_errors_ns.0.abs_diff(self.clock_errors_ns.1)
+    }
+}
+
+/// Describes a handover from its former owner and its slots.
+type How<'a> = &'a dyn Fn(Place, &SlotSet) -> Handover;
+
+/// The slots that a node owns in its own view.
+pub(super) fn own_slots(place: Place, world: &dyn WorldView) -> SlotSet {
+    let myself = world.node(place).and_then(|node| node.peer(node.me()));
+    myself.map_or_else(SlotSet::empty, |myself| myself.slots)
+}

@@ -1,0 +1,60 @@
+//! The settings and commands that would have made a loss less likely.
+
+use rcsim_observe::LossCause;
+use rcsim_protocol::Settings;
+use rcsim_protocol::settings::AppendFsync;
+
+/// Those that fit this cause and are not in use yet.
+pub(super) fn remedies(cause: LossCause, settings: &Settings) -> Vec<&'static str> {
+    let mut remedies = Vec::new();
+    let min_replicas = settings.min_replicas_to_write == 0;
+    match cause {
+        LossCause::ReplicationWindow => {
+            remedies.push("WAIT");
+            remedies.extend(min_replicas.then_some("min-replicas-to-write"));
+        }
+        LossCause::IsolatedMaster | LossCause::LastWords => {
+            remedies.push(if min_replicas { "min-replicas-to-write" } else { "min-replicas-max-lag" });
+            remedies.extend(["cluster-node-timeout", "WAIT"]);
+        }
+        LossCause::StaleSuccessor => {
+            remedies.extend(["cluster-replica-validity-factor", "WAIT"]);
+            remedies.extend(min_replicas.then_some("min-replicas-to-write"));
+        }
+        LossCause::ForeignSuccessor => {
+            remedies.extend(
+                settings.cluster_allow_replica_migration.then_some("cluster-allow-replica-migration"),
+            );
+        }
+        LossCause::EmptySuccessor | LossCause::FullResync => {
+            remedies.extend((!settings.appendonly).then_some("appendonly"));
+            remedies.push("no automatic restart before the failover");
+        }
+        LossCause::OldSnapshot => {
+            remedies.extend((!settings.appendonly).then_some("appendonly"));
+            remedies.push("save");
+        }
+        LossCause::ForcedFailover => remedies.push("CLUSTER FAILOVER without FORCE or TAKEOVER"),
+        LossCause::NoCopyLeft => {
+            remedies.extend((!settings.appendonly).then_some("appendonly"));
+            remedies.push("a replica on another host");
+        }
+        LossCause::UnreadableSnapshot => {
+            remedies.extend(["a restart with the version that wrote the snapshot", "a backup"]);
+        }
+        LossCause::AbandonedMove => remedies.push("redis-cli --cluster fix instead of SETSLOT STABLE"),
+        LossCause::AofPolicy => {
+            remedies.extend((settings.appendfsync != AppendFsync::Always).then_some("appendfsync"));
+        }
+        LossCause::LateWrite => remedies.push("WATCH"),
+        LossCause::ExpiredEarly => remedies.push("clocks that agree"),
+        LossCause::ManualFailover
+        | LossCause::Deleted
+        | LossCause::Migration
+        | LossCause::CleanMigration
+        | LossCause::EpochWithoutConsent
+        | LossCause::UnconfirmedMove
+        | LossCause::Unknown => {}
+    }
+    remedies
+}

@@ -1,0 +1,61 @@
+//! Reports the lost writes as violations of S10. Those with an allowed cause become exemptions, which are counted.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rcsim_observe::{Loss, LossCause, Place, Record};
+use rcsim_protocol::key_slot;
+
+use super::trail::Fate;
+use super::{DESCRIPTION, WriteLedger};
+use crate::scene::Scene;
+use crate::violation::{Findings, Violation};
+
+/// The detail of a violation of S10.
+pub(crate) struct LostWrite {
+    pub(crate) loss: Loss,
+    pub(crate) fate: Fate,
+    /// The node that acknowledged the first write of the key, and when that was sent, in ns.
+    pub(crate) first_write: Option<(Place, u64)>,
+    /// The starts of the atomic imports during which the target had too few good replicas.
+    pub(crate) unreplicated_imports: Arc<[Arc<Record>]>,
+}
+
+impl WriteLedger {
+    /// Reports each write that was lost at the last count, at the time when it was found missing.
+    pub(crate) fn report(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
+        let fates = self.fates();
+        let group = |loss: &Loss| (loss.cause, loss.acknowledged_by, loss.owner);
+        let mut counts = BTreeMap::new();
+        fates.iter().for_each(|(loss, _)| *counts.entry(group(loss)).or_insert(0_u64) += 1);
+        let unreplicated_imports: Arc<[_]> = self.history.unreplicated_imports.as_slice().into();
+        for (loss, fate) in fates.into_iter().filter(|(_, fate)| fate.is_violation() || fate.event.is_some())
+        {
+            let text = describe(&loss, counts[&group(&loss)]);
+            let places = loss.acknowledged_by.into_iter().chain([loss.owner]).collect();
+            let first = self.keys.get(&loss.key).and_then(|held| held.first_trail());
+            let first_write = first.and_then(|first| Some((first.by?, first.invoked_ns)));
+            let (key, now_ns) = (loss.key.as_bytes(), loss.noticed_ns);
+            let violation = Violation::new(&DESCRIPTION, places, text).of_key(key).of_slot(key_slot(key));
+            let unreplicated_imports = Arc::clone(&unreplicated_imports);
+            let violation = violation.with(LostWrite { loss, fate, first_write, unreplicated_imports });
+            findings.report(Scene { now_ns, ..scene }, violation);
+        }
+    }
+}
+
+/// The text of a finding. `count` writes have the same cause and the same nodes.
+fn describe(loss: &Loss, count: u64) -> String {
+    let part = match loss.cause {
+        LossCause::ManualFailover => "S10b",
+        LossCause::CleanMigration => "S10c",
+        _ => "S10a",
+    };
+    let (why, Loss { command, key, value, .. }) = (loss.cause.sentence(), loss);
+    let waited =
+        loss.replicas.filter(|count| *count > 0).map(|count| format!(", for which WAIT returned {count}"));
+    let waited = waited.unwrap_or_default();
+    format!(
+        "{count} acknowledged writes are lost: {why} ({part}); the first is {command} {key} = {value}{waited}"
+    )
+}

@@ -1,0 +1,143 @@
+//! The events that can pass a write to another copy of the data, remove it from one, or change which copy counts.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rcsim_observe::{Place, Record};
+use rcsim_protocol::{Epoch, SharedSort, Slot, SlotSet};
+
+use super::disk::Remains;
+use super::hosts::{Link, Position};
+
+/// One such event, with what was known at its time.
+#[derive(Clone, Debug)]
+pub(super) struct Step {
+    pub(super) record: Arc<Record>,
+    /// The copy that it changes.
+    pub(super) place: Place,
+    /// The slots that it concerns; `None`: all.
+    pub(super) slots: Option<SlotSet>,
+    pub(super) kind: StepKind,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum StepKind {
+    /// A new process has what its disk has kept.
+    Restart { remains: Remains, loaded: Load, has_log: bool, is_wiped: bool },
+    /// A full sync replaces the data by that of a master.
+    FullSync { master: Option<Place> },
+    /// A command deletes all keys.
+    Flush,
+    /// A replica becomes a master.
+    Promotion(Promotion),
+    /// The copy counts from now on, at this config epoch, instead of another.
+    Handover { from: Place, epoch: Epoch, how: Handover },
+    /// A master deletes the keys of slots because it hears of another one's claim (SO-11).
+    Surrender { to: Option<Place>, epoch: Epoch },
+    /// MIGRATE has deleted keys that the target had accepted, when the history had this many steps.
+    Migrate { target: Place, accepted: usize },
+    /// MIGRATE has written keys, perhaps over newer ones (LW-6).
+    Restore,
+    /// MIGRATE may have left keys on both nodes (MG-10).
+    Duplicate,
+}
+
+/// What a new process has made of its files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Load {
+    Nothing,
+    Keys,
+    /// It exits, because it cannot load the snapshot.
+    RefusedSnapshot,
+    /// The same for the append-only file. S17 judges whether that may be.
+    RefusedLog,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Promotion {
+    pub(super) replaced: Option<Place>,
+    pub(super) how: PromotionKind,
+    /// Its link before the promotion.
+    pub(super) link: Link,
+    /// Its own stream, which begins at the offset that it had received.
+    pub(super) position: Option<Position>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum PromotionKind {
+    /// An election after the master failed.
+    Election,
+    /// A plain CLUSTER FAILOVER, with the time of the request in ns.
+    Manual(u64),
+    /// FORCE, TAKEOVER or RESET.
+    Forced,
+}
+
+/// Why another copy counts.
+#[derive(Clone, Debug)]
+pub(super) enum Handover {
+    Promotion(Promotion),
+    /// A command has assigned the slots. The former owner may still have keys in those of `left_behind`.
+    Command {
+        left_behind: SlotSet,
+    },
+    /// An atomic migration has ended (DV-58).
+    Whole {
+        source: Option<Place>,
+        begun_ns: u64,
+    },
+    /// It claims the slots at a greater config epoch, which this event gave it without a vote.
+    UnvotedEpoch(Arc<Record>),
+    /// The former owner has just claimed the slots, at a lower config epoch than this one won in an election.
+    Outranked,
+    /// The former owner has restarted with a nodes.conf that lacks the slots, or this one with a file that has them.
+    Restart,
+    /// Nothing of the above.
+    Unexplained,
+}
+
+/// All steps in order. Resharding makes many that concern one slot each, so these are kept apart.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Steps {
+    steps: Vec<Step>,
+    of_one_slot: BTreeMap<Slot, Vec<usize>>,
+    others: Vec<usize>,
+}
+
+impl Steps {
+    pub(super) fn len(&self) -> usize {
+        self.steps.len()
+    }
+
+    pub(super) fn push(&mut self, step: Step) {
+        match step.slots.as_ref().filter(|slots| slots.len() == 1).and_then(|slots| slots.iter().next()) {
+            Some(slot) => self.of_one_slot.entry(slot).or_default().push(self.steps.len()),
+            None => self.others.push(self.steps.len()),
+        }
+        self.steps.push(step);
+    }
+
+    /// The steps that concern a slot, with their numbers.
+    pub(super) fn about(&self, slot: Slot) -> Vec<(usize, &Step)> {
+        let numbers = self.others.iter().chain(self.of_one_slot.get(&slot).into_iter().flatten());
+        let steps = numbers.map(|number| (*number, &self.steps[*number]));
+        let mut steps: Vec<_> =
+            steps.filter(|(_, step)| step.slots.as_ref().is_none_or(|slots| slots.contains(slot))).collect();
+        steps.shared_sort_by_key(|(number, _)| *number);
+        steps
+    }
+
+    /// The steps from this number on.
+    pub(super) fn since(&self, number: usize) -> &[Step] {
+        &self.steps[number..]
+    }
+
+    /// Completes the last restart of a place, when it has read its files, and returns it.
+    pub(super) fn note_load(&mut self, place: Place, load: Load) -> Option<Step> {
+        self.steps.iter_mut().rev().filter(|step| step.place == place).find_map(|step| {
+            let StepKind::Restart { loaded, .. } = &mut step.kind else { return None };
+            *loaded = load;
+            Some(step.clone())
+        })
+    }
+}

@@ -1,0 +1,292 @@
+//! Each allowed cause from both sides: with its evidence it is given, and in the same circumstances without it S10 fails.
+
+use rcsim_observe::reason::{
+    CloseCause, DamageCause, DataSource, ExitCause, SlotMigrationFailure, SlotMigrationStage,
+};
+use rcsim_observe::{KeyWrite, RecordedWrite};
+use rcsim_protocol::settings::AppendFsync;
+
+use super::*;
+
+/// Runs a story that loses one write, first as Redis may and then with a bug, and checks the two causes.
+#[track_caller]
+fn both_sides(causes: [&str; 2], story: impl Fn(bool) -> LedgerBench) {
+    for (is_bug, cause) in [false, true].into_iter().zip(causes) {
+        let mut desk = story(is_bug);
+        assert_eq!(desk.end(60 * SECOND), [(1, cause)]);
+        let (findings, exempted) = desk.judge();
+        let known_as: Vec<_> = findings.iter().map(|finding| finding.known_as).collect();
+        assert_eq!((known_as, exempted), if is_bug { (vec![None], 0) } else { (vec![], 1) }, "{cause}");
+    }
+}
+
+fn slot() -> Slot {
+    key_slot(KEY.as_bytes())
+}
+
+fn isolate(desk: &mut LedgerBench, at_ns: u64, place: u32) {
+    desk.world.cut_off(place);
+    desk.record(Record { at_ns, place: None, event: Event::FaultStarted { fault: 0 } });
+}
+
+/// A write at 2 s that the replica has received, if it is a bug that it lacks it.
+fn written(mut desk: LedgerBench, is_received: bool) -> LedgerBench {
+    desk.set(2 * SECOND, 1);
+    if is_received {
+        desk.replicate();
+    }
+    desk
+}
+
+fn logging(policy: AppendFsync) -> LedgerBench {
+    LedgerBench::with(|node| (node.settings.appendonly, node.settings.appendfsync) = (true, policy))
+}
+
+fn open_import(desk: &mut LedgerBench, at_ns: u64) {
+    let (mark, cause) = (SlotMark::Importing, OpenCause::Command);
+    desk.event(at_ns, 1, Event::SlotOpened { slot: slot(), mark, other: node(0), cause });
+}
+
+#[test]
+fn lw_1_a_successor_may_lack_only_what_it_had_not_received() {
+    let cases = [
+        ("replication-window", None, PromotionCause::Election),
+        ("isolated-master", Some(0), PromotionCause::Election),
+        ("stale-successor", Some(3), PromotionCause::Election),
+        ("forced-failover", None, PromotionCause::Takeover),
+    ];
+    for (cause, isolated, how) in cases {
+        both_sides([cause, "unknown"], |is_bug| {
+            let mut desk = LedgerBench::new();
+            isolated.into_iter().for_each(|place| isolate(&mut desk, SECOND, place));
+            let mut desk = written(desk, is_bug);
+            desk.promoted(8 * SECOND, how);
+            desk
+        });
+    }
+}
+
+#[test]
+fn lw_1_wait_promises_the_write_only_if_it_has_counted_every_replica() {
+    both_sides(["replication-window", "unknown"], |is_bug| {
+        let mut desk = LedgerBench::new();
+        desk.world.places[0].node.offset = Offset(5);
+        let plain = operation((SECOND, SECOND), OperationKind::Set(1), OperationOutcome::Written);
+        let (answered_by, replicas) = (Some(Place(0)), Some(u32::from(is_bug)));
+        desk.answer(Operation { key: KEY.into(), answered_by, replicas, ..plain });
+        desk.promoted(8 * SECOND, PromotionCause::Election);
+        desk
+    });
+}
+
+#[test]
+fn only_the_replaced_master_has_last_words() {
+    both_sides(["last-words", "unknown"], |is_bug| {
+        let mut desk = LedgerBench::new();
+        desk.promoted(SECOND, PromotionCause::Election);
+        desk.set_at(2 * SECOND, if is_bug { 3 } else { 0 }, 1);
+        desk
+    });
+}
+
+#[test]
+fn w_el_03_a_replica_from_another_shard_may_lack_the_write_until_it_has_synced() {
+    both_sides(["foreign-successor", "unknown"], |is_bug| {
+        let (mut desk, master) = (written(LedgerBench::new(), true), node(0));
+        desk.event(
+            3 * SECOND,
+            3,
+            Event::Reconfigured { master, was_master: false, cause: ReconfigureCause::Migration },
+        );
+        if is_bug {
+            desk.event(4 * SECOND, 3, Event::ReplicationUp { master, full: true, offset: Offset(1) });
+        }
+        desk.promoted(8 * SECOND, PromotionCause::Election);
+        desk
+    });
+}
+
+#[test]
+fn mf_8_a_plain_failover_may_lose_only_what_came_after_the_master_gave_it_up() {
+    both_sides(["replication-window", "manual-failover"], |is_bug| {
+        let mut desk = LedgerBench::new();
+        desk.event(SECOND, 3, Event::ManualFailoverRequested { kind: ManualFailoverKind::Default });
+        desk.event(SECOND, u32::from(is_bug), Event::ManualFailoverTimedOut);
+        let mut desk = written(desk, false);
+        desk.promoted(3 * SECOND, PromotionCause::ManualFailover);
+        desk
+    });
+}
+
+#[test]
+fn ep_3_a_replaced_master_may_take_its_slots_back_only_by_an_unvoted_epoch() {
+    both_sides(["epoch-without-consent", "unknown"], |is_bug| {
+        let mut desk = LedgerBench::new();
+        desk.promoted(SECOND, PromotionCause::Election);
+        desk.set_at(2 * SECOND, 3, 1);
+        desk.world.places[0].node.set_config_epoch(Epoch(10));
+        let cause = if is_bug { EpochCause::Update } else { EpochCause::Bump };
+        desk.event(4 * SECOND, 0, Event::ConfigEpochChanged { epoch: Epoch(10), cause });
+        desk
+    });
+}
+
+#[test]
+fn ao_10_the_policy_explains_only_what_it_need_not_have_kept() {
+    use AppendFsync::{Always, EverySec, No};
+    // The policy, the end, and its time in s: once as allowed, once not.
+    let cases = [
+        [(EverySec, Event::PoweredOff, 3), (Always, Event::PoweredOff, 3)],
+        [(EverySec, Event::PoweredOff, 6), (EverySec, Event::PoweredOff, 7)],
+        [(No, Event::PoweredOff, 50), (No, Event::Crashed, 50)],
+    ];
+    for sides in cases {
+        both_sides(["aof-policy", "unknown"], |is_bug| {
+            let (policy, end, at_s) = sides[usize::from(is_bug)].clone();
+            let mut desk = written(logging(policy), false);
+            desk.restart(at_s * SECOND, end);
+            desk
+        });
+    }
+}
+
+#[test]
+fn a_fault_of_the_disk_explains_only_the_writes_before_its_end() {
+    both_sides(["aof-policy", "unknown"], |is_bug| {
+        let mut desk = written(logging(AppendFsync::Always), false);
+        desk.world.places[0].disk_lied_until_ns = if is_bug { SECOND } else { 3 * SECOND };
+        desk.restart(9 * SECOND, Event::PoweredOff);
+        desk
+    });
+}
+
+#[test]
+fn rb_2_a_restart_may_lose_only_what_came_after_the_snapshot() {
+    for (cause, keys) in [("old-snapshot", 3), ("empty-successor", 0)] {
+        both_sides([cause, "unknown"], |is_bug| {
+            let mut desk = written(LedgerBench::new(), false);
+            desk.event(if is_bug { 9 * SECOND } else { 2 * SECOND }, 0, Event::RdbSaved { size: 9 });
+            desk.restart(10 * SECOND, Event::Crashed);
+            desk.event(11 * SECOND, 0, Event::DataLoaded { from: DataSource::Snapshot, keys, cut: 0 });
+            desk
+        });
+    }
+}
+
+#[test]
+fn a_dead_owner_may_leave_no_copy_unless_its_disk_had_to_keep_one() {
+    for (cause, is_refused) in [("no-copy-left", false), ("unreadable-snapshot", true)] {
+        both_sides([cause, "unknown"], |is_bug| {
+            let mut desk = written(LedgerBench::new(), false);
+            if is_bug || is_refused {
+                desk.event(9 * SECOND, 0, Event::RdbSaved { size: 9 });
+            }
+            [3, 0].into_iter().for_each(|place| desk.event(10 * SECOND, place, Event::Crashed));
+            if is_refused && !is_bug {
+                desk.event(11 * SECOND, 0, Event::Started { node: node(0), fresh: false });
+                desk.world.places[0].process = Process::Down;
+                desk.event(11 * SECOND, 0, Event::DataDamaged { why: DamageCause::Snapshot });
+                desk.event(11 * SECOND, 0, Event::Exited { why: ExitCause::DataCorrupt });
+            }
+            desk
+        });
+    }
+}
+
+#[test]
+fn lw_8_a_full_sync_may_remove_the_write_only_if_the_master_may_lack_it() {
+    both_sides(["full-resync", "unknown"], |is_bug| {
+        let mut desk = written(LedgerBench::new(), true);
+        if !is_bug {
+            desk.world.places[0].node.release_slots();
+            desk.restart(3 * SECOND, Event::Crashed);
+        }
+        desk.event(5 * SECOND, 0, Event::FullResync { offset: Offset(1) });
+        desk.event(5 * SECOND, 3, Event::ReplicationUp { master: node(0), full: true, offset: Offset(1) });
+        desk.promoted(8 * SECOND, PromotionCause::Election);
+        desk
+    });
+}
+
+#[test]
+fn a_command_explains_only_the_keys_that_it_has_changed() {
+    both_sides(["deleted", "unknown"], |is_bug| {
+        let (mut desk, at_ns) = (written(LedgerBench::new(), false), 3 * SECOND);
+        let key = if is_bug { "{la2}other" } else { KEY }.as_bytes().into();
+        let write = KeyWrite {
+            database: 0,
+            key,
+            command: "del",
+            before: None,
+            after: None,
+            clock_ms: 0,
+            earlier_replies: 0,
+        };
+        desk.ledger
+            .note_write(RecordedWrite { write, place: Place(0), at_ns, connection: None }, &desk.world);
+        desk.event(at_ns, 0, Event::KeysChanged { slot: Some(slot()), gone: 1, ends: false });
+        desk
+    });
+    both_sides(["deleted", "unknown"], |is_bug| {
+        let mut desk = written(LedgerBench::new(), false);
+        desk.event(3 * SECOND, u32::from(is_bug), Event::KeysChanged { slot: None, gone: 1, ends: false });
+        desk
+    });
+}
+
+#[test]
+fn mg_5_an_assigned_slot_may_lack_only_the_keys_that_are_still_at_the_source() {
+    both_sides(["migration", "clean-migration"], |is_bug| {
+        let mut desk = written(LedgerBench::new(), false);
+        open_import(&mut desk, 3 * SECOND);
+        // Neither another key that is left behind nor a fault explains this one.
+        desk.world.places[0].node.keys.insert(slot(), 1);
+        desk.event(4 * SECOND, 1, Event::Resumed);
+        if !is_bug {
+            desk.holds(0, "1");
+        }
+        desk.assign(5 * SECOND, BindCause::Command);
+        desk
+    });
+}
+
+#[test]
+fn mig_4_an_unfinished_migration_explains_only_the_keys_that_are_at_its_target() {
+    for (cause, is_abandoned) in [("abandoned-move", true), ("migration", false)] {
+        both_sides([cause, "unknown"], |is_bug| {
+            let mut desk = LedgerBench::new();
+            open_import(&mut desk, SECOND);
+            desk.set_at(2 * SECOND, 1, 1);
+            if !is_bug {
+                desk.holds(1, "1");
+            }
+            if is_abandoned {
+                let (mark, cause) = (SlotMark::Importing, CloseCause::Stable);
+                desk.event(3 * SECOND, 1, Event::SlotClosed { slot: slot(), mark, other: node(0), cause });
+            }
+            desk
+        });
+    }
+}
+
+#[test]
+fn dv_59_an_atomic_migration_may_lose_only_what_its_source_took_after_giving_it_up() {
+    both_sides(["unconfirmed-move", "clean-migration"], |is_bug| {
+        let mut desk = LedgerBench::new();
+        desk.import_whole(SECOND, SlotMigrationStage::Started);
+        if is_bug {
+            desk.set(2 * SECOND, 1);
+        }
+        let (mark, slots, why) = (SlotMark::Migrating, moved_slots([0]), SlotMigrationFailure::Cancelled);
+        desk.event(
+            3 * SECOND,
+            0,
+            Event::SlotMigrationFailed { mark, other: node(1), slots, count: 1, first: 0, why },
+        );
+        if !is_bug {
+            desk.set(4 * SECOND, 1);
+        }
+        desk.assign(5 * SECOND, BindCause::Migration);
+        desk
+    });
+}
