@@ -43,7 +43,7 @@ use rcsim_observe::{
     Process, Record, Unreachable, WorldView,
 };
 use rcsim_protocol::key_hash::KeyHash;
-use rcsim_protocol::{NodeIx, SharedSort, Slot, SlotSet, key_slot};
+use rcsim_protocol::{NodeIx, SharedSort, Slot, key_slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::claims::Claims;
@@ -149,8 +149,8 @@ impl WriteLedger {
 
     /// Compares the slots that these records, or the steps made from them, concern.
     fn look_after(&mut self, records: &[Record], operations: &[Operation], world: &dyn WorldView) {
-        let steps = self.history.steps.since(self.compared_steps);
-        self.compared_steps += steps.len();
+        let mut slots = self.history.steps.slots_since(self.compared_steps);
+        self.compared_steps = self.history.steps.len();
         let concerns_all = |record: &Record| {
             matches!(
                 record.event,
@@ -165,8 +165,6 @@ impl WriteLedger {
             self.look_at_all(operations, world);
             return self.look_at_real_writes(world);
         }
-        let mut slots: Vec<Slot> =
-            steps.iter().flat_map(|step| &step.slots).flat_map(SlotSet::iter).collect();
         for record in records {
             match record.event {
                 Event::KeysChanged { slot: Some(slot), .. } => slots.push(slot),

@@ -427,10 +427,14 @@ impl<'a> Copies<'a> {
     fn conclude(&self) -> Fate {
         let home = self.copies.get(&self.write.home);
         let others = || self.copies.iter().filter(|(place, _)| **place != self.write.home);
-        let mut holders =
-            others().filter(|(it, copy)| copy.must_have && (self.write.is_at)(**it) != Some(false));
-        if let Some(stranded) = holders.find_map(|(place, copy)| self.stranded(*place, copy)) {
-            return stranded;
+        // A look at the target finds the key even if no event has said that it went there.
+        let is_at = self.write.is_at;
+        let targets = super::places(self.world).filter(|it| *it != self.write.home && self.is_importing(*it));
+        let found = targets.filter(|it| is_at(*it) == Some(true)).map(|it| (it, it, None));
+        let holders = others().filter(|(it, copy)| copy.must_have && is_at(**it) != Some(false));
+        let followed = holders.filter_map(|(it, copy)| Some((*it, copy.importer?, copy.fate.event.clone())));
+        if let Some((place, importer, arrival)) = followed.chain(found).next() {
+            return self.stranded(place, importer, arrival);
         }
         // The event that removed the last copy.
         let last = others().filter(|(_, copy)| !copy.must_have).map(|(_, copy)| &copy.fate);
@@ -445,16 +449,13 @@ impl<'a> Copies<'a> {
         self.stale_twin().filter(|_| fate.is_violation()).unwrap_or_else(|| fate.clone())
     }
 
-    /// The cause if an unfinished migration has left the write at this place.
-    fn stranded(&self, place: Place, copy: &DataCopy) -> Option<Fate> {
-        let importer = copy.importer?;
-        Some(match self.history.import(self.write.slot, importer) {
-            Some(import) => match import.abandoned.as_ref().filter(|_| importer == place) {
-                Some(abandoned) => Fate::by(LossCause::AbandonedMove, abandoned),
-                None => Fate::by(LossCause::Migration, &import.begun),
-            },
-            None => Fate { cause: LossCause::Migration, ..copy.fate.clone() },
-        })
+    /// The cause if an unfinished migration to `importer` has left the write at this place.
+    fn stranded(&self, place: Place, importer: Place, arrival: Option<Arc<Record>>) -> Fate {
+        let import = self.history.import(self.write.slot, importer);
+        match import.and_then(|it| it.abandoned.as_ref()).filter(|_| importer == place) {
+            Some(abandoned) => Fate::by(LossCause::AbandonedMove, abandoned),
+            None => Fate { cause: LossCause::Migration, event: arrival.or(import.map(|it| Arc::clone(&it.begun))) },
+        }
     }
 
     /// The cause if clients now see the older twin that a MIGRATE before the write has left at its target (LW-6).
@@ -471,9 +472,9 @@ impl<'a> Copies<'a> {
             .then(|| Fate::by(LossCause::Migration, &twin.record))
     }
 
-    /// Whether a node began to import the slot before the write was seen there, and never got it.
+    /// Whether a node began to import the slot key by key, and never got it.
     fn is_importing(&self, place: Place) -> bool {
-        self.history.import(self.write.slot, place).is_some_and(|import| !import.is_finished)
+        self.history.import(self.write.slot, place).is_some_and(|import| !import.is_finished && matches!(import.begun.event, Event::SlotOpened { .. }))
     }
 
     fn is_unserved(&self) -> bool {

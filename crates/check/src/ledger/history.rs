@@ -19,7 +19,7 @@ use super::edits::Edits;
 use super::good_replicas::lacks_good_replicas;
 use super::hosts::Hosts;
 use super::places;
-use super::steps::{Handover, Load, Promotion, PromotionKind, Step, StepKind, Steps};
+use super::steps::{Handover, Load, Promotion, PromotionKind, Scope, Step, StepKind, Steps};
 use crate::facts::claims::Claims;
 
 /// What has happened to the copies of the data so far.
@@ -105,7 +105,7 @@ impl History {
             self.push(
                 record,
                 place,
-                None,
+                Scope::All,
                 if is_emptied { StepKind::Flush } else { StepKind::Promotion(promotion) },
             );
             self.claim(place, &own_slots(place, world), record, &|_, _| Handover::Promotion(promotion));
@@ -123,12 +123,15 @@ impl History {
         match record.event {
             Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
                 let remains = self.hosts[place].disk.remains(place, record, world);
-                // A host can lose its power after its process has ended.
-                self.ends.entry(place).or_insert((Arc::new(record.clone()), remains));
-                if let Some((_, first)) =
-                    self.ends.get_mut(&place).filter(|_| record.event == Event::PoweredOff)
-                {
+                let Some((_, first)) = self.ends.get_mut(&place) else {
+                    return _ = self.ends.insert(place, (Arc::new(record.clone()), remains));
+                };
+                // There was no process: the host loses its power, or a start has failed. That start may have been one of a
+                // version that cannot read the files (DV-68).
+                if record.event == Event::PoweredOff {
                     first.logged_until_ns = first.logged_until_ns.min(remains.logged_until_ns);
+                } else if world.stored_data(place).is_empty() {
+                    first.faulty_until_ns = record.at_ns;
                 }
             }
             Event::Started { fresh, .. } => {
@@ -138,7 +141,7 @@ impl History {
                 self.push(
                     record,
                     place,
-                    None,
+                    Scope::All,
                     StepKind::Restart { remains, loaded: Load::Nothing, has_log, is_wiped },
                 );
             }
@@ -152,9 +155,12 @@ impl History {
                 self.steps.note_load(place, load);
             }
             Event::ReplicationUp { full: true, master, .. } => {
-                self.push(record, place, None, StepKind::FullSync { master: world.place_of(master) });
+                self.push(record, place, Scope::All, StepKind::FullSync { master: world.place_of(master) });
             }
-            Event::KeysChanged { slot: None, .. } => self.push(record, place, None, StepKind::Flush),
+            Event::SyncAborted { .. } if world.node(place).is_some_and(|it| it.slots_with_keys().is_empty()) => {
+                self.push(record, place, Scope::All, StepKind::FullSync { master: None });
+            }
+            Event::KeysChanged { slot: None, .. } => self.push(record, place, Scope::All, StepKind::Flush),
             Event::KeysChanged { slot: Some(slot), ends, .. } => {
                 self.edits.note(slot, ends, record, world.node(place).is_some_and(|node| node.is_binary()));
             }
@@ -163,7 +169,6 @@ impl History {
     }
 
     fn note_migration(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
-        let one = |slot| Some(SlotSet::range(slot, slot));
         let import = |begun: &Arc<Record>, source| Import {
             begun: Arc::clone(begun),
             source: world.place_of(source),
@@ -179,19 +184,19 @@ impl History {
                 import.into_iter().for_each(|import| import.abandoned = Some(Arc::new(record.clone())));
             }
             Event::KeyArrived { slot } => {
-                self.push(record, place, one(slot), StepKind::Restore);
+                self.push(record, place, Scope::One(slot), StepKind::Restore);
                 self.arrivals.insert(slot, (place, self.steps.len()));
             }
             Event::KeysMigrated { slot, left, stay } => {
                 if let Some(&(target, accepted)) = self.arrivals.get(&slot).filter(|_| left > 0) {
-                    self.push(record, place, one(slot), StepKind::Migrate { target, accepted });
+                    self.push(record, place, Scope::One(slot), StepKind::Migrate { target, accepted });
                 }
                 if stay > 0 {
-                    self.push(record, place, one(slot), StepKind::Duplicate);
+                    self.push(record, place, Scope::One(slot), StepKind::Duplicate);
                 }
             }
             Event::MigrateFailed { slot, unsure: 1.., .. } => {
-                self.push(record, place, one(slot), StepKind::Duplicate)
+                self.push(record, place, Scope::One(slot), StepKind::Duplicate)
             }
             Event::SlotMigration {
                 mark: SlotMark::Importing,
@@ -252,7 +257,7 @@ impl History {
             Event::SlotsMoved { to, to_epoch, ref slots, .. } => {
                 let kind =
                     StepKind::Surrender { to: to.and_then(|node| world.place_of(node)), epoch: to_epoch };
-                self.push(record, place, Some(slots.0.clone()), kind);
+                self.push(record, place, Scope::of(slots.0.clone()), kind);
                 self.release(place, &slots.0, record, &|_, _| Handover::Unexplained);
             }
             Event::Started { .. } => {
@@ -324,12 +329,12 @@ impl History {
         }
         for (from, slots) in former {
             let kind = StepKind::Handover { from, epoch: self.epoch(to), how: how(from, &slots) };
-            self.push(record, to, Some(slots), kind);
+            self.push(record, to, Scope::of(slots), kind);
         }
     }
 
-    fn push(&mut self, record: &Record, place: Place, slots: Option<SlotSet>, kind: StepKind) {
-        self.steps.push(Step { record: Arc::new(record.clone()), place, slots, kind });
+    fn push(&mut self, record: &Record, place: Place, scope: Scope, kind: StepKind) {
+        self.steps.push(Step { record: Arc::new(record.clone()), place, scope, kind });
     }
 
     fn epoch(&self, place: Place) -> Epoch {

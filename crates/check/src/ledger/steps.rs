@@ -15,9 +15,23 @@ pub(super) struct Step {
     pub(super) record: Arc<Record>,
     /// The copy that it changes.
     pub(super) place: Place,
-    /// The slots that it concerns; `None`: all.
-    pub(super) slots: Option<SlotSet>,
+    pub(super) scope: Scope,
     pub(super) kind: StepKind,
+}
+
+/// The slots that a step concerns.
+#[derive(Clone, Debug)]
+pub(super) enum Scope {
+    All,
+    One(Slot),
+    Some(SlotSet),
+}
+
+impl Scope {
+    pub(super) fn of(slots: SlotSet) -> Scope {
+        let only = slots.iter().next().filter(|_| slots.len() == 1);
+        only.map_or(Scope::Some(slots), Scope::One)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -110,9 +124,9 @@ impl Steps {
     }
 
     pub(super) fn push(&mut self, step: Step) {
-        match step.slots.as_ref().filter(|slots| slots.len() == 1).and_then(|slots| slots.iter().next()) {
-            Some(slot) => self.of_one_slot.entry(slot).or_default().push(self.steps.len()),
-            None => self.others.push(self.steps.len()),
+        match step.scope {
+            Scope::One(slot) => self.of_one_slot.entry(slot).or_default().push(self.steps.len()),
+            Scope::All | Scope::Some(_) => self.others.push(self.steps.len()),
         }
         self.steps.push(step);
     }
@@ -122,14 +136,23 @@ impl Steps {
         let numbers = self.others.iter().chain(self.of_one_slot.get(&slot).into_iter().flatten());
         let steps = numbers.map(|number| (*number, &self.steps[*number]));
         let mut steps: Vec<_> =
-            steps.filter(|(_, step)| step.slots.as_ref().is_none_or(|slots| slots.contains(slot))).collect();
+            steps.filter(|(_, step)| !matches!(&step.scope, Scope::Some(slots) if !slots.contains(slot))).collect();
         steps.shared_sort_by_key(|(number, _)| *number);
         steps
     }
 
-    /// The steps from this number on.
-    pub(super) fn since(&self, number: usize) -> &[Step] {
-        &self.steps[number..]
+    /// The slots that the steps from this number on have handed over or taken keys from.
+    pub(super) fn slots_since(&self, number: usize) -> Vec<Slot> {
+        let mut slots = Vec::new();
+        // The source's event follows after a whole batch of keys.
+        for step in self.steps[number..].iter().filter(|step| !matches!(step.kind, StepKind::Restore)) {
+            match &step.scope {
+                Scope::All => {}
+                Scope::One(slot) => slots.push(*slot),
+                Scope::Some(some) => slots.extend(some.iter()),
+            }
+        }
+        slots
     }
 
     /// Completes the last restart of a place, when it has read its files, and returns it.

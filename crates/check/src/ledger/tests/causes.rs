@@ -183,8 +183,8 @@ fn a_dead_owner_may_leave_no_copy_unless_its_disk_had_to_keep_one() {
             }
             [3, 0].into_iter().for_each(|place| desk.event(10 * SECOND, place, Event::Crashed));
             if is_refused && !is_bug {
-                desk.event(11 * SECOND, 0, Event::Started { node: node(0), fresh: false });
-                desk.world.places[0].process = Process::Down;
+                let event = Event::Started { node: node(0), fresh: false };
+                desk.record(Record { at_ns: 11 * SECOND, place: Some(Place(0)), event });
                 desk.event(11 * SECOND, 0, Event::DataDamaged { why: DamageCause::Snapshot });
                 desk.event(11 * SECOND, 0, Event::Exited { why: ExitCause::DataCorrupt });
             }

@@ -79,8 +79,8 @@ fn what_a_removal_under_way_may_have_taken_is_open_until_it_is_answered() {
     for (addition, removal) in [(ADD(7), REMOVE(7)), (OperationKind::Append(7), OperationKind::Pop)] {
         let mut desk = LedgerBench::new();
         desk.acknowledge(SECOND, 0, addition, CHANGED);
-        desk.acknowledge(2 * SECOND, 0, removal, OperationOutcome::Unknown);
-        desk.world.under_way.extend(desk.operations.pop());
+        let sent = operation((2 * SECOND, 2 * SECOND), removal, OperationOutcome::Unknown);
+        desk.world.under_way.push(Operation { key: KEY.into(), unanswered: true, ..sent });
         assert_eq!(desk.end(3 * SECOND), []);
         desk.world.under_way.clear();
         assert_eq!(desk.end(4 * SECOND), [(7, "unknown")], "it was refused");
@@ -158,8 +158,8 @@ fn two_masters_that_deliver_the_same_element_are_found_by_the_answers() {
 #[test]
 fn an_element_that_was_sent_twice_may_be_delivered_twice() {
     let mut desk = LedgerBench::new();
-    desk.acknowledge(SECOND, 0, OperationKind::Append(7), CHANGED);
-    desk.operations[0].unanswered = true;
+    let sent = operation((SECOND, SECOND), OperationKind::Append(7), CHANGED);
+    desk.answer(Operation { key: KEY.into(), answered_by: Some(Place(0)), unanswered: true, ..sent });
     desk.acknowledge(2 * SECOND, 0, OperationKind::Pop, OperationOutcome::Read(Some(7)));
     desk.collects(0, StoredValue::List(words(&[7])));
     assert_eq!(desk.end(3 * SECOND), []);

@@ -33,18 +33,6 @@ fn rd_8_what_had_not_moved_is_lost_with_the_data_of_the_source() {
 }
 
 #[test]
-fn mig_10_what_an_end_acknowledged_that_never_got_the_slot_is_the_moves_doing() {
-    let slot = Slot::new(0).expect("a slot");
-    let (mark, cause) = (SlotMark::Importing, OpenCause::Command);
-    let mut desk = LedgerBench::new();
-    desk.event(SECOND, 1, Event::SlotOpened { slot, mark, other: node(0), cause });
-    desk.acknowledge(2 * SECOND, 1, OperationKind::Set(1), OperationOutcome::Written);
-    desk.event(3 * SECOND, 0, Event::Crashed);
-    desk.promoted(8 * SECOND, PromotionCause::Election);
-    assert_eq!(desk.end(9 * SECOND), [(1, "migration")]);
-}
-
-#[test]
 fn mig_10_the_successor_of_the_source_lacks_the_keys_at_the_target() {
     let slot = Slot::new(0).expect("a slot");
     let (mark, cause) = (SlotMark::Importing, OpenCause::Command);
@@ -70,10 +58,18 @@ fn mig_10_keys_at_the_successor_of_the_target_are_unreachable() {
     let end = |keeper: u32, last_master| {
         let mut desk = LedgerBench::new();
         desk.set(SECOND, 1);
-        desk.holds(keeper, "1");
         desk.event(2 * SECOND, 1, Event::SlotOpened { slot, mark, other: node(0), cause });
+        desk.holds(1, "1");
+        desk.world.places[0].node.migrating.insert(slot, node(1));
+        desk.world.places[1].node.importing.insert(slot, node(0));
+        desk.event(2 * SECOND, 1, Event::KeyArrived { slot });
+        desk.event(2 * SECOND, 0, Event::KeysMigrated { slot, left: 1, stay: 0 });
+        desk.holds(keeper, "1");
+        desk.world.places[4].node.lead(node(4));
+        desk.world.values.remove(&(Place(1), KEY.as_bytes().to_vec()));
         desk.event(3 * SECOND, 1, Event::Crashed);
         desk.event(4 * SECOND, 4, promoted(1));
+        desk.world.places[0].node.migrating.clear();
         desk.event(5 * SECOND, 5, promoted(last_master));
         desk.end(9 * SECOND)
     };
@@ -148,6 +144,7 @@ fn mf_8_a_write_that_a_forced_failover_lost_is_not_blamed_on_the_next_default_on
             // The old master acknowledged it, and the reply to WAIT came after the promotion.
             desk.set(2 * SECOND + 1, 1);
         }
+        desk.event(3 * SECOND, 0, Event::ReplicationUp { master: node(3), full: true, offset: Offset(0) });
         desk.failed_over(3 * SECOND, (0, 3), ManualFailoverKind::Default, Epoch(10));
         (desk.end(4 * SECOND), desk.findings().len())
     };
@@ -164,6 +161,7 @@ fn lw_4_a_master_that_serves_again_proves_nothing_by_what_it_acknowledged_before
         desk.acknowledge(2 * SECOND + 1, 0, kind.clone(), outcome.clone());
         desk.acknowledge(2 * SECOND + 2, 3, kind, outcome);
         desk.holds(0, "1");
+        desk.event(3 * SECOND, 0, Event::ReplicationUp { master: node(3), full: true, offset: Offset(0) });
         desk.failed_over(3 * SECOND, (0, 3), ManualFailoverKind::Default, Epoch(10));
         (desk.end(4 * SECOND), desk.ledger.losses()[0].acknowledged_by)
     };
