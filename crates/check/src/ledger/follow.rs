@@ -430,7 +430,8 @@ impl<'a> Copies<'a> {
         // A look at the target finds the key even if no event has said that it went there.
         let is_at = self.write.is_at;
         let targets = super::places(self.world).filter(|it| *it != self.write.home && self.is_importing(*it));
-        let found = targets.filter(|it| is_at(*it) == Some(true)).map(|it| (it, it, None));
+        let is_master = |it: &Place| self.world.node(*it).is_some_and(|node| master_of(node).is_none());
+        let found = targets.filter(is_master).filter(|it| is_at(*it) == Some(true)).map(|it| (it, it, None));
         let holders = others().filter(|(it, copy)| copy.must_have && is_at(**it) != Some(false));
         let followed = holders.filter_map(|(it, copy)| Some((*it, copy.importer?, copy.fate.event.clone())));
         if let Some((place, importer, arrival)) = followed.chain(found).next() {
@@ -454,7 +455,10 @@ impl<'a> Copies<'a> {
         let import = self.history.import(self.write.slot, importer);
         match import.and_then(|it| it.abandoned.as_ref()).filter(|_| importer == place) {
             Some(abandoned) => Fate::by(LossCause::AbandonedMove, abandoned),
-            None => Fate { cause: LossCause::Migration, event: arrival.or(import.map(|it| Arc::clone(&it.begun))) },
+            None => Fate {
+                cause: LossCause::Migration,
+                event: arrival.or(import.map(|it| Arc::clone(&it.begun))),
+            },
         }
     }
 
@@ -474,7 +478,9 @@ impl<'a> Copies<'a> {
 
     /// Whether a node began to import the slot key by key, and never got it.
     fn is_importing(&self, place: Place) -> bool {
-        self.history.import(self.write.slot, place).is_some_and(|import| !import.is_finished && matches!(import.begun.event, Event::SlotOpened { .. }))
+        self.history.import(self.write.slot, place).is_some_and(|import| {
+            !import.is_finished && matches!(import.begun.event, Event::SlotOpened { .. })
+        })
     }
 
     fn is_unserved(&self) -> bool {

@@ -21,6 +21,7 @@ use super::hosts::Hosts;
 use super::places;
 use super::steps::{Handover, Load, Promotion, PromotionKind, Scope, Step, StepKind, Steps};
 use crate::facts::claims::Claims;
+use crate::facts::own_role::master_of;
 
 /// What has happened to the copies of the data so far.
 #[derive(Clone, Debug, Default)]
@@ -124,7 +125,8 @@ impl History {
             Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
                 let remains = self.hosts[place].disk.remains(place, record, world);
                 let Some((_, first)) = self.ends.get_mut(&place) else {
-                    return _ = self.ends.insert(place, (Arc::new(record.clone()), remains));
+                    self.ends.insert(place, (Arc::new(record.clone()), remains));
+                    return;
                 };
                 // There was no process: the host loses its power, or a start has failed. That start may have been one of a
                 // version that cannot read the files (DV-68).
@@ -157,7 +159,9 @@ impl History {
             Event::ReplicationUp { full: true, master, .. } => {
                 self.push(record, place, Scope::All, StepKind::FullSync { master: world.place_of(master) });
             }
-            Event::SyncAborted { .. } if world.node(place).is_some_and(|it| it.slots_with_keys().is_empty()) => {
+            Event::SyncAborted { .. }
+                if world.node(place).is_some_and(|it| it.slots_with_keys().is_empty()) =>
+            {
                 self.push(record, place, Scope::All, StepKind::FullSync { master: None });
             }
             Event::KeysChanged { slot: None, .. } => self.push(record, place, Scope::All, StepKind::Flush),
@@ -182,6 +186,13 @@ impl History {
             Event::SlotClosed { slot, mark: SlotMark::Importing, cause: CloseCause::Stable, .. } => {
                 let import = self.imports.get_mut(&(slot, place));
                 import.into_iter().for_each(|import| import.abandoned = Some(Arc::new(record.clone())));
+            }
+            // A replica of the target has the mark too (DV-23).
+            Event::SlotClosed { slot, mark: SlotMark::Importing, .. } => {
+                let master = world.node(place).and_then(master_of).and_then(|master| world.place_of(master));
+                if master.is_some_and(|master| self.has_claimed(master, slot)) {
+                    self.imports.remove(&(slot, place));
+                }
             }
             Event::KeyArrived { slot } => {
                 self.push(record, place, Scope::One(slot), StepKind::Restore);

@@ -135,8 +135,9 @@ impl Steps {
     pub(super) fn about(&self, slot: Slot) -> Vec<(usize, &Step)> {
         let numbers = self.others.iter().chain(self.of_one_slot.get(&slot).into_iter().flatten());
         let steps = numbers.map(|number| (*number, &self.steps[*number]));
-        let mut steps: Vec<_> =
-            steps.filter(|(_, step)| !matches!(&step.scope, Scope::Some(slots) if !slots.contains(slot))).collect();
+        let mut steps: Vec<_> = steps
+            .filter(|(_, step)| !matches!(&step.scope, Scope::Some(slots) if !slots.contains(slot)))
+            .collect();
         steps.shared_sort_by_key(|(number, _)| *number);
         steps
     }
