@@ -432,7 +432,10 @@ impl<'a> Copies<'a> {
         let targets = super::places(self.world).filter(|it| *it != self.write.home && self.is_importing(*it));
         let is_master = |it: &Place| self.world.node(*it).is_some_and(|node| master_of(node).is_none());
         let found = targets.filter(is_master).filter(|it| is_at(*it) == Some(true)).map(|it| (it, it, None));
-        let holders = others().filter(|(it, copy)| copy.must_have && is_at(**it) != Some(false));
+        let is_replaced =
+            |place: Place, copy: &DataCopy| self.history.hosts[place].replaced_ns >= Some(copy.since_ns);
+        let holders = others()
+            .filter(|(it, copy)| copy.must_have && is_at(**it).unwrap_or_else(|| !is_replaced(**it, copy)));
         let followed = holders.filter_map(|(it, copy)| Some((*it, copy.importer?, copy.fate.event.clone())));
         if let Some((place, importer, arrival)) = followed.chain(found).next() {
             return self.stranded(place, importer, arrival);

@@ -144,6 +144,7 @@ fn mf_8_a_write_that_a_forced_failover_lost_is_not_blamed_on_the_next_default_on
             // The old master acknowledged it, and the reply to WAIT came after the promotion.
             desk.set(2 * SECOND + 1, 1);
         }
+        desk.event(3 * SECOND, 3, Event::FullResync { offset: Offset(0) });
         desk.event(3 * SECOND, 0, Event::ReplicationUp { master: node(3), full: true, offset: Offset(0) });
         desk.failed_over(3 * SECOND, (0, 3), ManualFailoverKind::Default, Epoch(10));
         (desk.end(4 * SECOND), desk.findings().len())
@@ -161,6 +162,7 @@ fn lw_4_a_master_that_serves_again_proves_nothing_by_what_it_acknowledged_before
         desk.acknowledge(2 * SECOND + 1, 0, kind.clone(), outcome.clone());
         desk.acknowledge(2 * SECOND + 2, 3, kind, outcome);
         desk.holds(0, "1");
+        desk.event(3 * SECOND, 3, Event::FullResync { offset: Offset(0) });
         desk.event(3 * SECOND, 0, Event::ReplicationUp { master: node(3), full: true, offset: Offset(0) });
         desk.failed_over(3 * SECOND, (0, 3), ManualFailoverKind::Default, Epoch(10));
         (desk.end(4 * SECOND), desk.ledger.losses()[0].acknowledged_by)
