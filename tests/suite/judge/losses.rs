@@ -6,6 +6,7 @@ use super::{findings, run, run_without};
 
 /// The target has no memory for the first MIGRATE, and accepts the second one.
 const REFUSED_MIGRATE: &str = r#"{
+  "name": "a refused MIGRATE",
   "cluster": { "replicas": 0 },
   "clients": [{ "name": "c1", "prefix": "cart", "group": 2, "keys": 2, "workload": "counters", "rate": "20/s" }],
   "timeline": [
@@ -22,6 +23,7 @@ const REFUSED_MIGRATE: &str = r#"{
 
 /// A master without replicas loses its power. An operator has just set a key that no client uses.
 const POWER_LOSS: &str = r#"{
+  "name": "a power loss",
   "cluster": { "replicas": 0, "settings": { "appendonly": "yes", "appendfsync": "always" } },
   "clients": [{ "name": "c1", "workload": "hashes", "rate": "100/s", "reads": "0/1", "life": "1h" }],
   "timeline": [

@@ -165,7 +165,10 @@ impl<'a> Copies<'a> {
             StepKind::Promotion(promotion) => self.promote(place, promotion.replaced, promotion, event),
             StepKind::Handover { from, ref how, .. } => self.hand_over(number, (from, place), how, event),
             StepKind::Surrender { to, epoch } => self.surrender(place, to, epoch, event),
-            StepKind::Migrate { target, accepted } if self.must_have(place) => {
+            // The event names no keys, so it does not undo what is known about the target.
+            StepKind::Migrate { target, accepted }
+                if self.must_have(place) && self.copies.get(&target).is_none_or(|it| it.must_have) =>
+            {
                 self.has_migrated = true;
                 self.receive(target, LossCause::CleanMigration, None, event);
                 self.copies[&target].importer = Some(target);
@@ -316,7 +319,9 @@ impl<'a> Copies<'a> {
                 || self.undone_move(number, to, promotion.replaced).is_none())
         {
             self.promote(to, Some(from), promotion, event);
-        } else if let Some(before) = self.copies.get(&from).filter(|_| !self.must_have(to)) {
+        } else if let Some(before) =
+            self.copies.get(&from).filter(|it| !self.must_have(to) || (it.must_have && self.has_migrated))
+        {
             match before.must_have.then(|| self.why_left_behind(number, (from, to), how, event)) {
                 // The empty process does not serve the slot.
                 None if matches!(how, Handover::Restart)
