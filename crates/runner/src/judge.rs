@@ -65,7 +65,7 @@ impl Judge {
         if let Effect::LateMessages(until_ns) = effect {
             self.checks.note_late_messages(until_ns);
         }
-        self.ledger.observe(record, operations, view);
+        self.ledger.observe(step, index, operations, view);
         self.service.observe(record, view);
         if let (Event::Exited { .. }, Some(place)) = (&record.event, record.place) {
             let report = view.crash_report(place).cloned();
@@ -117,14 +117,10 @@ impl Judge {
         self.check_new_operations(operations, view);
         self.checks.finish(view);
         self.count_losses(operations, view);
+        self.checks.refresh_blind_spots(view);
+        self.checks.judge_losses(&self.ledger, view);
         self.collect_findings();
         let mut findings = std::mem::take(&mut self.findings);
-        self.checks.refresh_blind_spots(view);
-        let is_observable = |finding: &Finding| {
-            let needs = rcsim_check::describe(&finding.id).map_or(&[][..], |invariant| invariant.needs);
-            self.blind_spots().obstacle(needs, Some(&finding.places), view).is_none()
-        };
-        findings.extend(self.ledger.findings().into_iter().filter(is_observable));
         findings.shared_sort_by_key(|finding| finding.at_ns);
         findings
     }
