@@ -163,7 +163,6 @@ impl Attributor {
         at_ns: u64,
         scene: Scene<'_>,
     ) {
-        let legacy = violation.known_as; // TRANSITION
         let Violation { invariant, mut places, text, is_unique_by_text, .. } = violation;
         places.shared_sort();
         places.dedup();
@@ -175,7 +174,6 @@ impl Attributor {
             Some(Explanation::Weakness(id)) => Some(id),
             Some(_) => return attribution.into_iter().for_each(|it| self.count_exemption(it)),
         };
-        let known_as = known_as.or(legacy.filter(|name| scene.facts.servers.may_explain(name))); // TRANSITION
         let variant = if is_unique_by_text { text.clone() } else { String::new() };
         if self.reported.insert((invariant.id, known_as, places.clone(), variant)) {
             let led_by = scene.facts.journal.leading_to(&places, at_ns);

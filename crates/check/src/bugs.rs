@@ -2,8 +2,8 @@
 //! breaks, and which scenario demonstrates it.
 //!
 //! This is the single source for `rcsim bugs`. Bugs that 7.0.15 has are described in
-//! `docs/known-weaknesses.md` under the same id with the prefix `W-`. How findings are recognised as a bug is in
-//! [`known`](crate::known).
+//! `docs/known-weaknesses.md` under the same id with the prefix `W-`. [`detectors`](crate::detectors)
+//! recognise a bug in a finding.
 
 mod data;
 mod elections;
@@ -96,7 +96,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::{describe, invariants, known};
+    use crate::{describe, weakness_names};
 
     #[test]
     fn entries_are_unique_and_break_invariants_that_there_are() {
@@ -105,28 +105,10 @@ mod tests {
             assert!(ids.insert(bug.id), "{} stands twice", bug.id);
             let is_known = |id: &&str| describe(id).is_some();
             assert!(bug.breaks.iter().all(is_known), "{}", bug.id);
-            let is_finding = |id: &&str| describe(id).is_some() || known::NAMES.contains(id);
+            let is_finding = |id: &&str| describe(id).is_some() || weakness_names().contains(id);
             assert!(bug.finds.iter().all(is_finding), "{}", bug.id);
             assert!(!bug.cured.is_empty() && !bug.title.ends_with('.'), "{}", bug.id);
         }
-    }
-
-    #[test]
-    fn every_weakness_that_findings_are_recognised_as_is_a_bug_of_7_0_15_or_a_later_version() {
-        for name in known::NAMES {
-            let bug = bug(name).unwrap_or_else(|| panic!("{name} is not in the table"));
-            assert!(!matches!(bug.presence, Presence::No | Presence::Suspected), "{name}");
-        }
-    }
-
-    #[test]
-    fn a_bug_can_break_every_invariant_whose_violation_it_may_explain() {
-        let mut missing = Vec::new();
-        for invariant in invariants() {
-            let is_missing = |name: &&&str| bug(name).is_none_or(|bug| !bug.breaks.contains(&invariant.id));
-            missing.extend(invariant.weaknesses.iter().filter(is_missing).map(|name| (*name, invariant.id)));
-        }
-        assert_eq!(missing, []);
     }
 
     #[test]

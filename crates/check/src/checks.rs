@@ -11,15 +11,15 @@ use rcsim_observe::{
 
 use crate::attribution::Attributor;
 use crate::blind_spots::BlindSpots;
-use crate::catalogue::{InvariantInfo, invariants};
+use crate::catalogue::InvariantInfo;
 use crate::facts::Facts;
 use crate::facts::time_limits::{SECOND_NS, TimeLimits};
 use crate::invariant::Invariant;
+use crate::invariants::{checkers, invariants};
+use crate::ledger::WriteLedger;
 use crate::liveness::once::settling;
-use crate::liveness::settled::WhenSettled;
 use crate::scene::Scene;
 use crate::turn::Turn;
-use crate::{liveness, safety};
 
 /// Parameters for time limits, besides the settings of the nodes: the longest `cluster-node-timeout` that any
 /// node has had, and the number of nodes.
@@ -48,7 +48,7 @@ impl Checks {
 
     /// Creates the checkers for a new run.
     pub fn new(setup: Setup) -> Checks {
-        let invariants = all();
+        let invariants = checkers();
         let mut listeners = vec![Vec::new(); EventKind::COUNT];
         for (index, invariant) in invariants.iter().enumerate() {
             for kind in invariant.description().events {
@@ -156,7 +156,7 @@ impl Checks {
     }
 
     /// Judges the writes that were lost at the last count of the ledger (S10).
-    pub fn judge_losses(&mut self, ledger: &crate::WriteLedger, world: &dyn WorldView) {
+    pub fn judge_losses(&mut self, ledger: &WriteLedger, world: &dyn WorldView) {
         let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
         ledger.report(scene, &mut self.attributor);
     }
@@ -247,68 +247,12 @@ impl Checks {
     }
 }
 
-/// All invariants, in the order of the catalogue.
-fn all() -> Vec<Box<dyn Invariant>> {
-    vec![
-        Box::<safety::one_vote::OneVote>::default(),
-        Box::<safety::durable_vote::DurableVote>::default(),
-        Box::<safety::elected_epoch::ElectedEpoch>::default(),
-        Box::<safety::majority::Majority>::default(),
-        Box::<safety::epochs::Epochs>::default(),
-        Box::<safety::legal_vote::LegalVote>::default(),
-        Box::<safety::coherence::Coherence>::default(),
-        Box::<safety::downgrade::Downgrade>::default(),
-        Box::<safety::double_service::DoubleService>::default(),
-        Box::<safety::sane_successor::SaneSuccessor>::default(),
-        Box::<WhenSettled<safety::key_placement::KeyPlacement>>::default(),
-        Box::<safety::deletes::Deletes>::default(),
-        Box::<safety::equal_data::EqualData>::default(),
-        Box::<safety::restartability::Restartability>::default(),
-        Box::<safety::closure::Closure>::default(),
-        Box::<crate::recovery::Recovery>::default(),
-        Box::<safety::cycles::Cycles>::default(),
-        Box::<safety::founded_fail::FoundedFail>::default(),
-        Box::<safety::manual_gate::ManualGate>::default(),
-        Box::<safety::no_crash::NoCrash>::default(),
-        Box::<safety::service_gate::ServiceGate>::default(),
-        Box::<safety::replica_migration::ReplicaMigration>::default(),
-        Box::<safety::election_order::ElectionOrder>::default(),
-        Box::new(safety::founded_pfail::FoundedPfail),
-        Box::<safety::saved_changes::SavedChanges>::default(),
-        Box::<safety::successor_epoch::SuccessorEpoch>::default(),
-        Box::new(safety::sound_stream::SoundStream),
-        Box::new(safety::wait_count::WaitCount),
-        Box::<WhenSettled<liveness::convergence::Convergence>>::default(),
-        Box::<WhenSettled<liveness::state_ok::StateOk>>::default(),
-        Box::<liveness::detection::Detection>::default(),
-        Box::<liveness::failover::FailoverInTime>::default(),
-        Box::<liveness::unfail::Unfail>::default(),
-        Box::<WhenSettled<liveness::roles::Roles>>::default(),
-        Box::<liveness::manual_failover::ManualFailoverEnds>::default(),
-        Box::<WhenSettled<liveness::adoption::Adoption>>::default(),
-        Box::<liveness::distinct_epochs::DistinctEpochs>::default(),
-        Box::<liveness::membership::Membership>::default(),
-        Box::<WhenSettled<liveness::orphan_slots::OrphanSlots>>::default(),
-        Box::<WhenSettled<liveness::client_routing::ClientRouting>>::default(),
-        Box::<liveness::catch_up::CatchUp>::default(),
-    ]
-}
-
 #[cfg(test)]
 mod tests {
     use rcsim_observe::{BlindSpot, Event};
 
     use super::*;
     use crate::testing::{CheckBench, SECOND};
-
-    #[test]
-    fn the_invariants_are_those_of_the_catalogue() {
-        let ids: Vec<&str> = all().iter().map(|invariant| invariant.description().id).collect();
-        let catalogue = crate::invariants().iter().map(|description| description.id);
-        // The ledger checks S10.
-        let catalogue: Vec<&str> = catalogue.filter(|id| *id != "S10").collect();
-        assert_eq!(ids, catalogue);
-    }
 
     #[test]
     fn a_quiet_healthy_run_breaks_nothing_and_judges_everything() {

@@ -66,7 +66,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         MIGRATESLOTS it loses none, whatever happens to the two nodes, if the source learns in time that \
         the migration has ended.",
     rules: &["LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: WriteLedger::NEEDS,
     events: &[

@@ -6,26 +6,24 @@
 //! declares the kinds of events that can violate it and receives only those, so the cost is paid per event, not per
 //! node and slot. Invariants with a time limit are evaluated at their deadline ([`Checks::next_deadline_ns`]).
 //!
-//! | Module | Contents |
+//! A checker reports the facts of a violation and knows no weaknesses. Detectors look for the event that caused it, and one
+//! step compares the two. Each row of the table uses only the rows below it.
+//!
+//! | Modules | Contents |
 //! |---|---|
 //! | [`checks`] | runs all checkers of a run |
-//! | [`catalogue`] | the list of all invariants |
+//! | `attribution` | turns violations into findings |
+//! | `weaknesses` | the detectors of known weaknesses and exemptions |
 //! | [`mod@bugs`] | the known bugs of Redis Cluster |
-//! | [`known`] | the known weaknesses of real servers that can explain findings |
-//! | [`ledger`] | acknowledged writes that were lost, and why: S10 |
-//! | `recovery` | what nodes load from their append-only files and snapshots: S17 |
-//! | [`service`] | which slots are served, and since when others are not |
-//! | [`history`] | whether the history of the clients is linearizable |
-//! | [`mod@stale_reads`] | reads that missed an acknowledged write |
-//! | `blind_spots` | the events and facts that the server binaries of a run do not show |
-//! | `facts` | state that several checkers need: quiet periods, deaths, claims, time limits, recent events |
-//! | `safety` | what must never happen: S1 to S9, S11 to S16, S18 to S29 |
-//! | `liveness` | what must happen after the last fault: L1 to L13 |
+//! | `invariants` | the list of all invariants |
+//! | [`history`], [`mod@stale_reads`], [`service`] | linearizability, reads that missed a write, and slots that are not served |
+//! | `safety`, `liveness`, [`ledger`], `recovery` | the checkers; the last two follow acknowledged writes (S10, S17) |
+//! | `invariant`, `violation`, [`catalogue`] | the interface of a checker |
+//! | `facts`, `scene`, `turn` | what checkers and detectors see: the journal, claims, quiet periods, time limits |
+//! | `blind_spots`, `change` | what server binaries do not show; the changes that clients made to a key |
 //!
 //! Checkers never access the internals of a node or of the world. If an invariant cannot observe something, its
 //! module says so.
-
-#![allow(dead_code)] // TRANSITION
 
 mod attribution;
 mod blind_spots;
@@ -34,13 +32,13 @@ pub mod catalogue;
 mod change;
 pub mod checks;
 pub mod history;
-pub mod known;
 pub mod ledger;
 pub mod service;
 pub mod stale_reads;
 
 mod facts;
 mod invariant;
+mod invariants;
 mod liveness;
 mod recovery;
 mod safety;
@@ -53,9 +51,10 @@ mod weaknesses;
 
 pub use blind_spots::BlindSpots;
 pub use bugs::{Bug, Demonstration, Observed, Presence, bug, bugs};
-pub use catalogue::{Cost, InvariantInfo, describe, invariants};
+pub use catalogue::{Cost, InvariantInfo};
 pub use checks::{Checks, Setup};
+pub use invariants::{describe, invariants};
 pub use ledger::{Evictions, WriteLedger};
 pub use service::SlotService;
 pub use stale_reads::{StaleRead, stale_reads};
-pub use weaknesses::{Detector, detectors};
+pub use weaknesses::{Detector, detectors, weakness_names};

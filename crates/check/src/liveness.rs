@@ -11,7 +11,6 @@ pub(crate) mod manual_failover;
 pub(crate) mod membership;
 pub(crate) mod once;
 pub(crate) mod orphan_slots;
-mod quorum;
 pub(crate) mod roles;
 pub(crate) mod settled;
 pub(crate) mod state_ok;

@@ -29,7 +29,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         file lacks no write; with everysec, at most those of the last 2 s in which the process ran. A snapshot \
         has every write from before its start.",
     rules: &["AO-2", "AO-5", "AO-6", "AO-10", "AO-13", "AO-15", "RB-2", "RB-7"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::Keys),

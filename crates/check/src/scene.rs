@@ -71,25 +71,6 @@ impl<'a> Scene<'a> {
         self.now_ns.cast_signed().saturating_add(self.world.clock_error_ns(place))
     }
 
-    /// The weakness, if the present or last process at this place runs a version that has it.
-    pub(crate) fn weakness_at(self, place: Place, weakness: &'static str) -> Option<&'static str> {
-        self.facts.servers.has(place, weakness).then_some(weakness)
-    }
-
-    /// The weakness, if any process at this place ran a version that has it: for states that outlast an upgrade.
-    pub(crate) fn past_weakness_at(self, place: Place, weakness: &'static str) -> Option<&'static str> {
-        self.facts.servers.ever_had(place, weakness).then_some(weakness)
-    }
-
-    /// The same if any of these nodes ran such a version.
-    pub(crate) fn past_weakness_among(
-        self,
-        nodes: impl IntoIterator<Item = NodeIx>,
-        weakness: &'static str,
-    ) -> Option<&'static str> {
-        self.places_of(nodes).into_iter().find_map(|place| self.past_weakness_at(place, weakness))
-    }
-
     /// The place's name in the scenario, for the texts of findings.
     pub(crate) fn place_name(self, place: Place) -> String {
         self.world.place_name(place)

@@ -1,18 +1,19 @@
 //! A fake world, and a driver that calls the checkers as the runner does.
 
+mod bench;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::reason::{BindCause, OpenCause, PromotionCause, SlotMark};
+use rcsim_observe::reason::{BindCause, PromotionCause};
 use rcsim_observe::{
-    BlindSpot, CrashReport, DataPoint, Event, EventKind, Fact, Finding, MovedSlots, NodeView, Observable,
-    Operation, OperationKind, OperationOutcome, PeerView, Place, Process, Record, StoredData, StoredValue,
-    WorldView,
+    BlindSpot, CrashReport, DataPoint, Event, EventKind, Fact, MovedSlots, NodeView, Observable, Operation,
+    OperationKind, OperationOutcome, PeerView, Place, Process, Record, StoredData, StoredValue, WorldView,
 };
 use rcsim_protocol::{
     AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, SLOT_COUNT, Settings, Slot, SlotSet, Version,
 };
 
-use crate::checks::{Checks, Setup};
+pub(crate) use bench::CheckBench;
 
 pub(crate) const MS: u64 = 1_000_000;
 pub(crate) const SECOND: u64 = 1000 * MS;
@@ -436,139 +437,6 @@ impl WorldView for FakeWorld {
     fn stored_data(&self, place: Place) -> StoredData {
         let stored = self.stored.get(&place).into_iter().flatten();
         stored.map(|(key, text)| (key.clone(), StoredValue::Text(text.clone()))).collect()
-    }
-}
-
-/// A fake world with its checkers.
-pub(crate) struct CheckBench {
-    pub(crate) world: FakeWorld,
-    pub(crate) checks: Checks,
-    pub(crate) findings: Vec<Finding>,
-}
-
-impl CheckBench {
-    /// A healthy cluster with a node timeout of 5 s.
-    pub(crate) fn new(masters: u32, replicas: u32) -> CheckBench {
-        CheckBench::of_version(masters, replicas, Version::default())
-    }
-
-    /// The same with servers of this version.
-    pub(crate) fn of_version(masters: u32, replicas: u32, version: Version) -> CheckBench {
-        let mut world = FakeWorld::new(masters, replicas);
-        world.everywhere(|view| view.version = version);
-        let mut checks = Checks::new(Setup::default());
-        checks.tick(&world);
-        CheckBench { world, checks, findings: Vec::new() }
-    }
-
-    /// Makes two nodes import a slot of the first one, as two operators would.
-    pub(crate) fn contest(&mut self, slot: Slot) {
-        for place in [1, 2] {
-            let (mark, cause) = (SlotMark::Importing, OpenCause::Command);
-            self.event(place, Event::SlotOpened { slot, mark, other: node(0), cause });
-        }
-    }
-
-    pub(crate) fn event(&mut self, place: u32, event: Event) {
-        match event {
-            Event::Crashed => self.world.places[place as usize].process = Process::Down,
-            Event::PoweredOff => self.world.places[place as usize].process = Process::Off,
-            Event::Paused => self.world.places[place as usize].process = Process::Paused,
-            Event::Started { .. } | Event::Resumed => {
-                self.world.places[place as usize].process = Process::Running;
-            }
-            _ => (),
-        }
-        self.turn(Some(Place(place)), vec![event]);
-    }
-
-    pub(crate) fn world_event(&mut self, event: Event) {
-        self.turn(None, vec![event]);
-    }
-
-    /// Several events of one turn. The world must be in its state after all of them.
-    pub(crate) fn turn(&mut self, place: Option<Place>, events: Vec<Event>) {
-        let at_ns = self.world.now_ns;
-        let records: Vec<Record> = events.into_iter().map(|event| Record { at_ns, place, event }).collect();
-        (0..records.len()).for_each(|index| self.checks.observe(&records, index, &self.world));
-        self.take_findings();
-    }
-
-    pub(crate) fn crash(&mut self, place: u32) {
-        self.event(place, Event::Crashed);
-    }
-
-    pub(crate) fn restart(&mut self, place: u32) {
-        let node = self.world.places[place as usize].node.me;
-        self.event(place, Event::Started { node, fresh: false });
-    }
-
-    /// Restarts the node at a place as a server binary.
-    pub(crate) fn run_binary(&mut self, place: u32) -> &mut FakeNode {
-        self.world.places[place as usize].node.is_binary = true;
-        self.restart(place);
-        &mut self.world.places[place as usize].node
-    }
-
-    /// Changes the id of the node at a place, in its own view.
-    pub(crate) fn rename(&mut self, place: u32, id: u32) {
-        let view = &mut self.world.places[place as usize].node;
-        let myself = view.peers.remove(&view.me).expect("a node knows itself");
-        view.me = NodeIx(id);
-        view.peers.insert(view.me, PeerView { config_epoch: Epoch::ZERO, ..myself });
-    }
-
-    /// Lets time pass, and handles all deadlines on the way.
-    pub(crate) fn advance(&mut self, ns: u64) {
-        let end_ns = self.world.now_ns + ns;
-        while let Some(due_ns) = self.checks.next_deadline_ns().filter(|due| *due <= end_ns) {
-            self.world.now_ns = self.world.now_ns.max(due_ns);
-            self.checks.tick(&self.world);
-            let next = self.checks.next_deadline_ns();
-            assert!(next.is_none_or(|next| next > self.world.now_ns), "what is due at {due_ns} stays due");
-        }
-        self.world.now_ns = end_ns;
-        self.take_findings();
-    }
-
-    pub(crate) fn finish(&mut self) {
-        self.checks.finish(&self.world);
-        self.take_findings();
-    }
-
-    /// Collects the findings, and checks that their texts use the names of the scenario.
-    fn take_findings(&mut self) {
-        for finding in self.checks.take_findings() {
-            let mut words = finding.text.split(|c: char| !c.is_alphanumeric());
-            let by_number = words.find(|word| self.world.places().any(|place| *word == place.to_string()));
-            assert_eq!(by_number, None, "a place without its name in: {}", finding.text);
-            self.findings.push(finding);
-        }
-    }
-
-    /// How often an invariant was violated.
-    pub(crate) fn broken(&self, id: &str) -> usize {
-        self.findings.iter().filter(|finding| finding.id == id).count()
-    }
-
-    /// The known weaknesses of the findings of an invariant.
-    pub(crate) fn known(&self, id: &str) -> Vec<Option<&'static str>> {
-        self.findings.iter().filter(|finding| finding.id == id).map(|finding| finding.known_as).collect()
-    }
-
-    /// The exemptions of an invariant so far.
-    pub(crate) fn exempted(&self, id: &str) -> Vec<&'static str> {
-        let name = |it: &rcsim_observe::Attribution| match it.explanation {
-            rcsim_observe::Explanation::Exemption(name) if it.invariant == id => Some(name),
-            _ => None,
-        };
-        self.checks.attributions().iter().filter_map(name).collect()
-    }
-
-    /// Whether an invariant would be unjudged if the run ended now.
-    pub(crate) fn unjudged(&mut self, id: &str) -> bool {
-        self.finish();
-        self.checks.unjudged().contains(&id)
     }
 }
 

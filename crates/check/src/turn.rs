@@ -86,19 +86,12 @@ impl<'a> Turn<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OwnState {
     pub(crate) node: NodeIx,
-    pub(crate) current_epoch: Epoch,
-    pub(crate) config_epoch: Epoch,
     pub(crate) last_vote_epoch: Epoch,
 }
 
 impl OwnState {
     pub(crate) fn of(view: &dyn NodeView) -> OwnState {
-        OwnState {
-            node: view.me(),
-            current_epoch: view.current_epoch(),
-            config_epoch: view.config_epoch(),
-            last_vote_epoch: view.last_vote_epoch(),
-        }
+        OwnState { node: view.me(), last_vote_epoch: view.last_vote_epoch() }
     }
 }
 

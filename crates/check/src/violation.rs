@@ -43,7 +43,6 @@ pub(crate) struct Violation {
     /// Whether another text at the same places is another finding.
     pub(crate) is_unique_by_text: bool,
     detail: Option<Arc<dyn Any + Send + Sync>>,
-    pub(crate) known_as: Option<&'static str>, // TRANSITION
 }
 
 /// How a time limit was missed.
@@ -70,13 +69,7 @@ impl Violation {
             is_due_despite_faults: false,
             is_unique_by_text: false,
             detail: None,
-            known_as: None, // TRANSITION
         }
-    }
-
-    // TRANSITION
-    pub(crate) fn known_as(self, known_as: Option<&'static str>) -> Violation {
-        Violation { known_as, ..self }
     }
 
     pub(crate) fn of_slot(self, slot: Slot) -> Violation {

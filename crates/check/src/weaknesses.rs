@@ -3,30 +3,25 @@
 //! No checker imports this module. A detector reads the violation, the journal and the state of the world, and is never
 //! told which safeguards are off.
 
-mod detector;
-
 mod clocks;
 mod crashes;
-
 mod data_files;
-
 mod detection;
-
+mod detector;
 mod elections;
-
 mod losses;
-
 mod membership;
-mod past_events;
-mod roles;
-
 mod node_files;
-
+mod past_events;
 mod replication;
-
+mod roles;
 mod slots;
-
 mod tears;
+
+use std::sync::LazyLock;
+
+use rcsim_observe::Explanation;
+use rcsim_protocol::SharedSort;
 
 pub use detector::Detector;
 pub(crate) use detector::Mark;
@@ -35,19 +30,12 @@ pub(crate) use detector::Mark;
 pub fn detectors() -> impl Iterator<Item = &'static Detector> {
     let families = [
         node_files::DETECTORS,
-        // TRANSITION: these lines keep the merges of the families apart.
         data_files::DETECTORS,
-        //
         losses::DETECTORS,
-        //
         replication::DETECTORS,
-        //
         slots::DETECTORS,
-        //
         elections::DETECTORS,
-        //
         detection::DETECTORS,
-        //
         membership::DETECTORS,
         roles::DETECTORS,
         crashes::DETECTORS,
@@ -55,4 +43,46 @@ pub fn detectors() -> impl Iterator<Item = &'static Detector> {
         clocks::DETECTORS,
     ];
     families.into_iter().flatten()
+}
+
+/// The ids of the weaknesses that a scenario may allow, sorted.
+pub fn weakness_names() -> &'static [&'static str] {
+    static NAMES: LazyLock<Vec<&'static str>> = LazyLock::new(|| {
+        // No checker looks early enough to see EP-05, but scenarios may name it.
+        let mut names = vec!["EP-05"];
+        for detector in detectors() {
+            if let Explanation::Weakness(id) = detector.explanation {
+                names.push(id);
+            }
+        }
+        names.shared_sort();
+        names.dedup();
+        names
+    });
+    &NAMES
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Presence, bug, describe};
+
+    #[test]
+    fn a_weakness_is_a_real_bug_that_can_break_the_invariants_of_its_detectors() {
+        for detector in detectors() {
+            assert!(
+                detector.invariants.iter().all(|id| describe(id).is_some()),
+                "{:?}",
+                detector.explanation
+            );
+            let Explanation::Weakness(name) = detector.explanation else { continue };
+            let bug = bug(name).unwrap_or_else(|| panic!("{name} is not in the table of bugs"));
+            assert!(!matches!(bug.presence, Presence::No | Presence::Suspected), "{name}");
+            assert!(
+                detector.invariants.iter().all(|id| bug.breaks.contains(id)),
+                "{name}: {:?}",
+                detector.invariants
+            );
+        }
+    }
 }

@@ -67,7 +67,7 @@ pub fn vocabulary() -> rcsim_scenario::Vocabulary<'static> {
     rcsim_scenario::Vocabulary {
         events: rcsim_observe::event_names(),
         findings: &FINDINGS,
-        weaknesses: rcsim_check::known::NAMES,
+        weaknesses: rcsim_check::weakness_names(),
         real_servers: false,
     }
 }

@@ -1,6 +1,5 @@
 //! Every workload and every operator command, on every version, in a cluster that nothing disturbs.
 
-use rcsim_check::known;
 use serde_json::{Value, json};
 
 use super::alarms::findings;
@@ -10,10 +9,10 @@ use crate::committed::{on_threads, parse};
 
 /// Commands that change the view of one node only. Sent alone, they leave views that differ on real servers too.
 const HALF_PROCEDURES: &[(&str, &str)] = &[
-    ("<other> CLUSTER FORGET", known::FORGOTTEN),
-    ("<master> CLUSTER DELSLOTS", known::DELETION_UNDONE),
-    ("<master> CLUSTER FLUSHSLOTS", known::DELETION_UNDONE),
-    ("<master> CLUSTER SETSLOT <slot> NODE", known::ASSIGNED_BY_HAND),
+    ("<other> CLUSTER FORGET", "HS-04"),
+    ("<master> CLUSTER DELSLOTS", "SL-08"),
+    ("<master> CLUSTER FLUSHSLOTS", "SL-08"),
+    ("<master> CLUSTER SETSLOT <slot> NODE", "SL-04"),
 ];
 
 /// Runs each part (`clients` or `timeline`) on each version. Any finding fails, also a known weakness other than `allowed`.

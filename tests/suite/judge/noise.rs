@@ -7,21 +7,18 @@ use proptest::prelude::*;
 use rcsim_observe::FindingKind;
 use rcsim_protocol::Rule;
 use rcsim_runner::{Keep, Options};
-use rcsim_scenario::{Scenario, Span, When};
+use rcsim_scenario::{RunEnd, Scenario, Span, When};
 use serde_json::{Value, json};
 
 use crate::committed::{Committed, SCENARIOS, on_threads, parse};
 
 /// The faults begin this much later than in their files, which leaves time for a slot move before them.
 const PRELUDE_MS: u64 = 10_000;
-/// Noise may start the time limits again, so the run continues this long after the last noise.
-const RECOVERY_MS: u64 = 120_000;
 
 /// A scenario in which a missing safeguard violates an invariant.
 struct FailingRun {
     name: &'static str,
     scenario: Scenario,
-    last_noise_ms: u64,
 }
 
 /// Only runs that fail with several seeds: noise changes the timing, and the others need theirs.
@@ -43,14 +40,11 @@ fn without_its_safeguard(committed: &'static Committed) -> Option<FailingRun> {
             _ => (),
         }
     }
-    let last_noise_ms = scenario.until.as_nanos() / 1_000_000 + PRELUDE_MS;
-    scenario.until = later(scenario.until, PRELUDE_MS + RECOVERY_MS);
+    scenario.until = later(scenario.until, PRELUDE_MS);
+    scenario.set_end(RunEnd::Judged);
     let is_small = scenario.node_names().len() <= 12 && scenario.nemesis.is_none();
-    (is_small && !scenario.cluster.without.is_empty()).then_some(FailingRun {
-        name: &committed.name,
-        scenario,
-        last_noise_ms,
-    })
+    (is_small && !scenario.cluster.without.is_empty())
+        .then_some(FailingRun { name: &committed.name, scenario })
 }
 
 /// The invariants with a finding that no weakness explains.
@@ -90,7 +84,7 @@ impl Noise {
     fn add_to(&self, run: &FailingRun) -> Scenario {
         let names = run.scenario.node_names();
         let node = |index: usize| &names[index % names.len()];
-        let at = |share: u64| format!("{}ms", 1 + share * run.last_noise_ms / 1000);
+        let at = |share: u64| format!("{}ms", 1 + share * run.scenario.until.as_millis() / 1000);
         let mut entries = Vec::new();
         for (share, index, is_ahead) in &self.clock_steps {
             let jump = if *is_ahead { "+1ms" } else { "-1ms" };

@@ -6,7 +6,7 @@
 use rcsim_observe::{BinaryReport, Finding, Summary};
 
 use super::Bug;
-use crate::catalogue::describe;
+use crate::invariants::describe;
 
 /// The result of running a bug's scenario with a server binary.
 #[derive(Clone, Debug, PartialEq, Eq)]

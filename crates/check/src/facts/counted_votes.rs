@@ -23,37 +23,21 @@ pub(crate) struct Vote {
 #[derive(Clone, Default)]
 pub(crate) struct CountedVotes {
     given: LiteMap<Epoch, Vec<Vote>>,
-    // TRANSITION: these two serve `is_outdated_win`.
-    switched: BTreeSet<Place>,
-    outdated_wins: LiteMap<Place, Epoch>,
 }
 
 impl CountedVotes {
     pub(super) fn observe(&mut self, place: Place, record: &Record, claims: &Claims) {
-        match record.event {
-            Event::VoteGranted { candidate, epoch, .. } => {
-                let Some(claim) = claims.of(place).filter(|claim| claim.owns_slots()) else { return };
-                let (voter, slots, at_ns) = (claim.node, claim.slots.clone(), record.at_ns);
-                self.given.entry(epoch).or_default().push(Vote { voter, place, slots, candidate, at_ns });
-            }
-            // TRANSITION: the three arms below.
-            Event::ElectionStarted { .. } | Event::Started { .. } => _ = self.switched.remove(&place),
-            Event::Reconfigured { .. } => _ = self.switched.insert(place),
-            Event::ElectionWon { epoch, .. } if self.switched.contains(&place) => {
-                self.outdated_wins.insert(place, epoch);
-            }
-            _ => (),
+        if let Event::VoteGranted { candidate, epoch, .. } = record.event
+            && let Some(claim) = claims.of(place).filter(|claim| claim.owns_slots())
+        {
+            let (voter, slots, at_ns) = (claim.node, claim.slots.clone(), record.at_ns);
+            self.given.entry(epoch).or_default().push(Vote { voter, place, slots, candidate, at_ns });
         }
     }
 
     /// The votes of an epoch, oldest first.
     pub(crate) fn of(&self, epoch: Epoch) -> &[Vote] {
         self.given.get(&epoch).map_or(&[], Vec::as_slice)
-    }
-
-    // TRANSITION
-    pub(crate) fn is_outdated_win(&self, place: Place, epoch: Epoch) -> bool {
-        self.outdated_wins.get(&place) == Some(&epoch)
     }
 }
 

@@ -21,51 +21,6 @@ use super::time_limits::{SECOND_NS, TimeLimits};
 /// A clock jump of at most one cron period starts no time limit again.
 pub(crate) const TINY_JUMP_MS: u64 = 100;
 
-/// A jump of a host's clock.
-#[derive(Clone, Copy, Debug)]
-struct Jump {
-    at_ns: u64,
-    by_ms: i64,
-    /// The sum of the earlier jumps of this clock.
-    before_ms: i64,
-}
-
-/// The jumps of one host's clock, in order of time.
-#[derive(Clone, Debug, Default)]
-struct Jumps {
-    all: Vec<Jump>,
-    total_ms: i64,
-    /// The greatest `total_ms` so far, and the longest jump backwards.
-    highest_ms: i64,
-    longest_back_ms: u64,
-}
-
-impl Jumps {
-    fn add(&mut self, at_ns: u64, by_ms: i64) {
-        self.all.push(Jump { at_ns, by_ms, before_ms: self.total_ms });
-        self.total_ms += by_ms;
-        self.highest_ms = self.highest_ms.max(self.total_ms);
-        self.longest_back_ms = self.longest_back_ms.max(u64::try_from(-by_ms).unwrap_or(0));
-    }
-
-    fn set_back_ms(&self, since_ns: u64) -> u64 {
-        let first = self.all.get(self.all.partition_point(|jump| jump.at_ns < since_ns));
-        first.and_then(|first| u64::try_from(first.before_ms - self.total_ms).ok()).unwrap_or(0)
-    }
-
-    fn is_any_felt(&self, now_ns: u64, window_ns: u64) -> bool {
-        let is_within = |jump: &Jump, back_ms: u64| {
-            now_ns.saturating_sub(jump.at_ns) <= window_ns.saturating_add(back_ms.saturating_mul(1_000_000))
-        };
-        let most_back_ms = self.longest_back_ms.max(self.highest_ms.abs_diff(self.total_ms));
-        self.all.iter().rev().take_while(|jump| is_within(jump, most_back_ms)).any(|jump| {
-            // Several jumps back add up.
-            let own_ms = u64::try_from(-jump.by_ms).unwrap_or(0);
-            is_within(jump, own_ms.max(self.set_back_ms(jump.at_ns)))
-        })
-    }
-}
-
 /// Disturbances and quiet periods of a run.
 #[derive(Clone, Default)]
 pub(crate) struct Disturbances {
@@ -84,7 +39,6 @@ pub(crate) struct Disturbances {
     promoted: LiteMap<Place, u64>,
     /// When the views of all nodes were last seen to be equal. Set by the checker that compares them.
     agreed_ns: Cell<Option<u64>>,
-    jumps: LiteMap<Place, Jumps>,
     /// A node that announces an address that does not lead to it.
     misaddressed: Option<Place>,
     /// The nodes that load their data after a start, and accept no bus connections meanwhile (BT-3).
@@ -113,15 +67,7 @@ impl Disturbances {
                 self.open.clear();
             }
             Event::Crashed | Event::PoweredOff | Event::Paused => self.settle_latest(at_ns),
-            Event::ClockJumped { by_ms } => {
-                if let Some(place) = record.place {
-                    self.jumps.entry(place).or_default().add(at_ns, by_ms);
-                }
-                if by_ms.unsigned_abs() <= TINY_JUMP_MS {
-                    return;
-                }
-                self.settle_latest(at_ns);
-            }
+            Event::ClockJumped { by_ms } if by_ms.unsigned_abs() > TINY_JUMP_MS => self.settle_latest(at_ns),
             _ if is_disturbance(&record.event) => (),
             _ => return self.observe_decision(record),
         }
@@ -248,38 +194,9 @@ impl Disturbances {
         self.promoted.values().filter(|at| agreed_ns.is_none_or(|agreed| **at > agreed)).count() as u64
     }
 
-    /// Whether the node at a place was promoted at this time or later.
-    pub(crate) fn was_promoted_since(&self, place: Place, since_ns: u64) -> bool {
-        self.promoted.get(&place).is_some_and(|at_ns| *at_ns >= since_ns)
-    }
-
-    /// When all views were last equal, in ns.
-    pub(crate) fn agreed_ns(&self) -> Option<u64> {
-        self.agreed_ns.get()
-    }
-
     /// Notes that all views are equal at this time.
     pub(crate) fn views_agree(&self, at_ns: u64) {
         self.agreed_ns.set(Some(at_ns));
-    }
-
-    /// Whether a recent clock jump at one of these places makes its timeouts unreliable: a jump within `window_ns`,
-    /// or a jump backwards that the clock has not caught up yet.
-    pub(crate) fn jumped(&self, places: &[Place], now_ns: u64, window_ns: u64) -> bool {
-        places
-            .iter()
-            .filter_map(|place| self.jumps.get(place))
-            .any(|jumps| jumps.is_any_felt(now_ns, window_ns))
-    }
-
-    /// The sum of all backward jumps of the clock at this place since a time, in ms.
-    pub(crate) fn set_back_ms(&self, place: Place, since_ns: u64) -> u64 {
-        self.jumps.get(&place).map_or(0, |jumps| jumps.set_back_ms(since_ns))
-    }
-
-    /// Whether any clock ever jumped.
-    pub(crate) fn any_jump(&self) -> bool {
-        !self.jumps.is_empty()
     }
 }
 
@@ -331,26 +248,5 @@ mod tests {
         at(&mut disturbances, 5, Event::Crashed);
         at(&mut disturbances, 6, Event::FaultEnded { fault: 0 });
         assert!(disturbances.is_quiet());
-    }
-
-    #[test]
-    fn ck_1_a_jump_back_counts_until_the_clock_has_caught_up() {
-        let mut disturbances = Disturbances::default();
-        at(&mut disturbances, 0, Event::ClockJumped { by_ms: -10 });
-        assert!(disturbances.jumped(&[Place(0)], 10_000_001, 5));
-        assert!(!disturbances.jumped(&[Place(0)], 10_000_006, 5));
-        assert!(!disturbances.jumped(&[Place(1)], 1, 5));
-    }
-
-    #[test]
-    fn jumps_back_add_up_until_the_clock_has_caught_up() {
-        let mut disturbances = Disturbances::default();
-        for (second, by_ms) in [(1, 9_000), (2, -4_000), (3, -4_000)] {
-            at(&mut disturbances, second * SECOND_NS, Event::ClockJumped { by_ms });
-        }
-        let back_since = |second| disturbances.set_back_ms(Place(0), second * SECOND_NS);
-        assert_eq!([1, 2, 3, 4].map(back_since), [0, 8_000, 4_000, 0]);
-        let is_felt = |second| disturbances.jumped(&[Place(0)], second * SECOND_NS, SECOND_NS);
-        assert_eq!([11, 12].map(is_felt), [true, false]);
     }
 }

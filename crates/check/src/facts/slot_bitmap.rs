@@ -25,14 +25,6 @@ impl From<&SlotSet> for SlotBitmap {
 }
 
 impl SlotBitmap {
-    pub(crate) fn all() -> SlotBitmap {
-        SlotBitmap(Box::new([u64::MAX; WORDS]))
-    }
-
-    pub(crate) fn contains(&self, slot: Slot) -> bool {
-        self.0[slot.index() / 64] >> (slot.index() % 64) & 1 == 1
-    }
-
     /// The first slot in both sets.
     pub(crate) fn first_common(&self, other: &SlotBitmap) -> Option<Slot> {
         first(self.0.iter().zip(other.0.iter()).map(|(mine, theirs)| mine & theirs))
@@ -51,11 +43,6 @@ impl SlotBitmap {
     /// Whether any slot is in this set but not in the other.
     pub(crate) fn exceeds(&self, other: &SlotBitmap) -> bool {
         self.first_beyond(other).is_some()
-    }
-
-    /// Removes all slots of the other set.
-    pub(crate) fn subtract(&mut self, other: &SlotBitmap) {
-        self.0.iter_mut().zip(other.0.iter()).for_each(|(mine, theirs)| *mine &= !theirs);
     }
 
     /// Adds all slots of the other set.
@@ -86,7 +73,6 @@ mod tests {
         let mut all = range(0, 9000);
         all.unite(&range(9002, 16383));
         assert_eq!(all.first_missing().map(Slot::number), Some(9001));
-        all.subtract(&range(0, 9000));
-        assert_eq!(all.first_beyond(&range(9002, 10_000)).map(Slot::number), Some(10_001));
+        assert_eq!(all.first_beyond(&range(0, 10_000)).map(Slot::number), Some(10_001));
     }
 }

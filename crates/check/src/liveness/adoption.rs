@@ -30,7 +30,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         another master has more than cluster-migration-barrier. The limit is that of L2 + 5 s + 2 cron \
         periods + one heartbeat round. No replica migrates twice in a row.",
     rules: &["RM-1", "RM-2", "RM-3", "RM-4", "RM-5", "RM-6", "CR-10"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[
         Observable::Fact(Fact::NodeTable),

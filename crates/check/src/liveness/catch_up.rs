@@ -23,7 +23,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         master's offset, within repl-timeout plus twice repl-diskless-sync-delay plus 5 s. A sync that is still in \
         progress by then is not judged.",
     rules: &["RP-11", "RP-12", "RP-17", "RP-18", "RP-31"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::Replication), Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::SyncAborted],

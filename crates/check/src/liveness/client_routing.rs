@@ -28,7 +28,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "After the time limits of L1 and L2, a client that asks any node reaches the owner of a \
         slot within 5 redirections, if the slot has a live owner.",
     rules: &["RD-11", "SO-2", "PK-16"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::SlotsMoved],

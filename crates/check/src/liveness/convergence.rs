@@ -12,7 +12,6 @@ use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::slot_history::{Dispute, SlotHistory, histories};
 use crate::facts::slot_maps::disputed_slots;
-pub(crate) use crate::facts::slot_maps::owners; // TRANSITION
 use crate::liveness::once::settling;
 use crate::liveness::settled::SettledState;
 use crate::scene::Scene;
@@ -25,7 +24,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "All nodes agree on the slot map within one heartbeat round, plus one more for each new \
         owner that an outdated node has to learn of.",
     rules: &["PK-16", "PK-24", "SO-2"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::SlotsMoved],

@@ -16,11 +16,10 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Reco
 use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::catalogue::{Cost, InvariantInfo};
-pub(crate) use crate::facts::failure_flags::longest_hidden_ns; // TRANSITION
 use crate::facts::failure_flags::{SILENT, has_flag};
+use crate::facts::quorum::reaches_majority;
 use crate::facts::{Facts, SilentProcess};
 use crate::invariant::Invariant;
-use crate::liveness::quorum::reaches_majority;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -33,7 +32,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         done so, FAIL follows within 2 node timeouts or one heartbeat round, whichever is shorter. A node's time \
         starts again when it adds the dead node, or their connection breaks.",
     rules: &["CR-6", "FD-1", "FD-6", "FD-11", "GS-5", "TL-1", "TL-2"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::Fail)],
     events: &[

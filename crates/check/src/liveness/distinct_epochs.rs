@@ -20,7 +20,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "Running masters that know each other get distinct config epochs, within one heartbeat \
         round for each master that shares an epoch.",
     rules: &["EP-6", "EP-7"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::EpochCollision],

@@ -31,7 +31,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         majority of the masters with slots are up. The limit is that of L3 + 1 s + 1 s per rank + one \
         election retry (4 node timeouts, at least 4 s) per failed shard, and one more retry.",
     rules: &["EL-1", "EL-6", "EL-8", "EL-11", "EL-14", "EL-24"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),

@@ -29,7 +29,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         periods, and paused clients continue by then. The time starts again only if the same replica asks again, \
         or the process was paused, stalled or loading its data.",
     rules: &["MF-2", "MF-3", "MF-11", "MF-12", "MF-13", "CR-9"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Event(EventKind::ManualFailoverRequested),

@@ -25,7 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         handshake ends within the node timeout (at least 1 s) + a cron period. No node takes an ID for healthy if \
         another ID answers at its address.",
     rules: &["HS-1", "HS-6", "HS-7", "HS-8", "GS-11"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[
         Observable::Fact(Fact::NodeTable),

@@ -24,7 +24,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "Unless an operator intends it, no slot stays without an owner, with a dead master whose \
         successor does not claim it, or in a migration that only one side knows of.",
     rules: &["SO-2", "SO-5", "MIG-10", "BT-7"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[
         Observable::Fact(Fact::NodeTable),

@@ -25,7 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "Every replica directly replicates a live master with slots, and a master that has lost or given \
         away its last slot has become a replica, within the limit of L1 + a cron period.",
     rules: &["SO-9", "SO-10", "PK-14", "MIG-6"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[
         Observable::Fact(Fact::NodeTable),

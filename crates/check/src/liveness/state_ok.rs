@@ -9,13 +9,13 @@ use rcsim_protocol::{Slot, SlotSet};
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
+use crate::facts::failure_flags::wait_for_ping_ns;
 use crate::facts::group::{ClusterGroup, groups_by_membership};
 use crate::facts::slot_bitmap::SlotBitmap;
 use crate::facts::slot_history::{Dispute, histories};
 use crate::facts::slot_maps::owners;
 use crate::liveness::once::{settling, state_ok_bound};
 use crate::liveness::settled::SettledState;
-use crate::liveness::unfail::wait_for_ping_ns;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 
@@ -27,7 +27,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         cluster_state:ok in time. The limit is that of L1 (or of L5, if longer) + the node timeout (at \
         least 2 s, at most 5 s) + a cron period. L5's second round applies too.",
     rules: &["ST-2", "ST-3", "ST-5", "ST-7"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::ClusterState)],
     events: &[EventKind::SlotsMoved],

@@ -4,12 +4,11 @@
 //! were not taken over. The time starts again when a running node is marked FAIL. The places of a violation are the
 //! node with the flag, and the marked one.
 
-use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Record};
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Record};
 use rcsim_protocol::NodeFlags;
 
 use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
-pub(super) use crate::facts::failure_flags::wait_for_ping_ns; // TRANSITION
 use crate::facts::failure_flags::{has_flag, wrong_flags};
 use crate::invariant::Invariant;
 use crate::liveness::once::Once;
@@ -24,7 +23,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         without slots within one heartbeat round + a round trip; for a master that kept its slots, within \
         2 node timeouts + one heartbeat round.",
     rules: &["FD-14"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[
         Observable::Fact(Fact::NodeTable),
@@ -96,11 +94,6 @@ impl Unfail {
     fn start(&self, facts: &Facts) -> u64 {
         facts.disturbances.in_patience(self.marked_ns, facts.timing)
     }
-}
-
-// TRANSITION: the detector of X-28 has replaced it.
-pub(super) fn lost_ping(_: Place, _: Place, _: Scene<'_>) -> Option<&'static str> {
-    None
 }
 
 #[cfg(test)]

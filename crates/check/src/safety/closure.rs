@@ -25,7 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         same cluster. Gossip does not add a forgotten node during its ban (60 s by default). Only one \
         process runs under each node ID.",
     rules: &["GS-11", "GS-14", "CM-19", "HS-4", "DV-3"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Reason(EventKind::NodeAdded),

@@ -18,7 +18,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "On every node, the slot map agrees with the slots listed for each node, and only masters own slots. \
         A master that becomes a replica closes its open slots, in versions where they do not belong to the shard.",
     rules: &["ND-5", "PK-14"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[

@@ -21,7 +21,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "No node sees running, connected replicas replicate each other in a cycle for longer than \
         one heartbeat round.",
     rules: &["PK-14", "SO-10"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::RoleSeen)],
     events: &[EventKind::RoleSeen, EventKind::Reconfigured, EventKind::Promoted, EventKind::Started],

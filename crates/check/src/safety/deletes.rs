@@ -19,7 +19,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A cluster bus message makes a master delete the keys of a slot only if, in that master's \
         view, another node now owns the slot with a higher epoch, or has got it by atomic migration from that Valkey master.",
     rules: &["SO-2", "SO-11"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::SlotsMoved), Observable::Event(EventKind::KeysDropped)],
     events: &[EventKind::KeysDropped],

@@ -26,7 +26,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         the masters, or within two heartbeat rounds if it still reaches one. With equal config epochs, both serve for at \
         most one heartbeat round.",
     rules: &["ST-5", "ST-7", "ST-12", "EP-6", "TL-6"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),

@@ -22,7 +22,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         heartbeat round may not have arrived yet. The node records the new epoch. The source of an atomic migration in \
         Valkey accepts the claim of the target at any epoch.",
     rules: &["SO-2", "SO-3", "SO-4", "EP-5", "IV-3", "DV-58"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Reason(EventKind::SlotsMoved)],
     events: &[EventKind::SlotsMoved],

@@ -13,7 +13,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Safety,
     sentence: "A node sends its vote only after that epoch is safely on disk, as lastVoteEpoch in nodes.conf.",
     rules: &["LP-4", "BS-6"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::VoteSent)],
     events: &[EventKind::VoteSent],

@@ -20,7 +20,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "No two nodes win an election with the same config epoch. Epochs from BUMPEPOCH, a \
         collision or TAKEOVER are not covered.",
     rules: &["IV-2", "EL-18"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::ElectionWon)],
     events: &[EventKind::ElectionWon],

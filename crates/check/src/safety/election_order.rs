@@ -23,7 +23,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         offset, it delays its election by at least one rank: 1 s, or less where the version scales the delay \
         with the node timeout.",
     rules: &["EL-6", "EL-7", "EL-10"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),

@@ -25,7 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         configEpoch do not decrease. A node that takes an epoch without an election has not voted in that \
         epoch. A restart does not raise a replica's configEpoch. CLUSTER RESET HARD starts afresh.",
     rules: &["EP-1", "EP-6", "IV-5", "BS-6"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::NodeTable),

@@ -25,7 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "Nodes with the same replication ID and offset have the same data. This is checked at \
         offsets that all nodes record, and at the end of the run. No replica ends at a higher offset than its master.",
     rules: &["RP-4", "RP-17", "RP-28"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::DataDigest)],
     events: &[EventKind::StreamMark, EventKind::ReplicationUp],

@@ -25,7 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "Every FAIL flag comes from a node that suspected the failed node itself (PFAIL), and had \
         failure reports from a majority of the masters with slots, none older than 2 node timeouts.",
     rules: &["FD-5", "FD-6", "FD-7", "PK-19"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),

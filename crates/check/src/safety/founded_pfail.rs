@@ -17,7 +17,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A node does not flag a peer as PFAIL if it has read a packet from that peer within the last \
         node timeout. A packet of the same millisecond does not count, and a server binary may be 3 cron periods early.",
     rules: &["FD-2", "CR-6"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::Pfail)],
     events: &[EventKind::Pfail],

@@ -25,7 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "From one heartbeat round after the last change on, a master holds keys only in slots that \
         it owns or imports.",
     rules: &["MG-5", "SO-11", "BT-7", "RP-28"],
-    weaknesses: &[],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::Keys)],
     events: &[EventKind::Promoted, EventKind::SlotsMoved],

@@ -26,7 +26,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         knows the candidate as a replica, the candidate's master is marked FAIL or the request is forced, \
         and it knows no owner that still claims one of the requested slots with a higher epoch.",
     rules: &["EL-14"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),

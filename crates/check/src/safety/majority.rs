@@ -18,7 +18,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "An elected replica has votes for its epoch from a majority of the masters with slots: of \
         those that own slots in its table, and also of the nodes in its table that really own slots.",
     rules: &["EL-11", "PK-22"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),

@@ -25,7 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         offset that its paused master announced. The master then accepts no write until it becomes a \
         replica or its pause times out.",
     rules: &["MF-8", "MF-9", "MF-12", "MF-13"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::Replication),

@@ -19,7 +19,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A server never dies from a failed assertion or a signal, and never loops forever, unless \
         a DEBUG command asks for that. A server never sends a client invalid RESP.",
     rules: &["IV-6"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[],
     events: &[EventKind::Exited, EventKind::InvalidReply],

@@ -19,7 +19,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A node sends at most one vote in each epoch, also across restarts. After CLUSTER RESET \
         HARD it counts as a new node.",
     rules: &["EL-14.3", "EL-17", "EP-10", "IV-1"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::VoteSent)],
     events: &[EventKind::VoteGranted, EventKind::VoteSent],

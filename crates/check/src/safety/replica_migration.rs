@@ -27,7 +27,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A replica migrates only to a master that has had no working replica for 5 s. It leaves at \
         least cluster-migration-barrier working replicas behind, and none with a smaller node ID.",
     rules: &["RM-2", "RM-5", "RM-6"],
-    weaknesses: &[],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),

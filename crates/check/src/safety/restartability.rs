@@ -23,7 +23,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         epochs at least as high as every vote that the node gave and every election that it won. \
         If only the process died, the node gets back the role, slot owners and open slots that it saved.",
     rules: &["NC-4", "NC-5", "NC-7", "NC-9", "LP-4"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::Epochs),

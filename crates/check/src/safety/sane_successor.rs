@@ -25,7 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A replica that replaces its master, except in a planned failover, once had that master's data. \
         It has not missed the master's writes and PINGs for longer than cluster-replica-validity-factor allows.",
     rules: &["EL-3", "EL-4", "EL-5"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::Replication),
@@ -243,11 +242,6 @@ fn is_unplanned(cause: PromotionCause, place: Place, scene: Scene<'_>) -> bool {
         }
         PromotionCause::Reset | PromotionCause::Update | PromotionCause::LeftMaster => false,
     }
-}
-
-// TRANSITION
-pub(super) fn moved_candidate(place: Place, scene: Scene<'_>) -> &'static str {
-    scene.weakness_at(place, crate::known::FOREIGN_CANDIDATE).unwrap_or(crate::known::UNSYNCED_SUCCESSOR)
 }
 
 /// The maximum age of a candidate's data, including clock errors; `None` without a limit (EL-5).

@@ -24,7 +24,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         members or its config epoch. It fsyncs the file after a failover, and after it has taken a new epoch. \
         The time starts again after a pause, a stall or a load, and a disk fault extends it by its own delay.",
     rules: &["BS-4", "BS-6"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::ConfigSaved)],
     events: &[

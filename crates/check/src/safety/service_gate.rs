@@ -30,7 +30,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         A node sees the cluster as down within 3 cron periods after it has lost the majority, or has flagged a slot owner \
         as FAIL while it requires full coverage.",
     rules: &["RD-6", "ST-2", "ST-3", "ST-4", "ST-7"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::NodeTable),

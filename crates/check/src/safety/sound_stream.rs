@@ -16,7 +16,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A replica can parse its master's replication stream, and no command in it fails. A server logs such \
         an error with `== CRITICAL ==`, or as a protocol error.",
     rules: &["RP-4", "RP-34"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::ReplicationError)],
     events: &[EventKind::ReplicationError],

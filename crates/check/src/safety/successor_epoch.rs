@@ -20,7 +20,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "The winner of an election takes the epoch of that election as its config epoch. After CLUSTER \
         FAILOVER TAKEOVER, the node's config epoch is not lower than that of its former master.",
     rules: &["EL-11", "EL-18"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::NodeTable),

@@ -20,7 +20,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Safety,
     sentence: "When WAIT returns a number after a client's SET or INCR, at least that many replicas have the write.",
     rules: &["RP-14", "RP-24"],
-    weaknesses: &[],
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::Keys)],
     // Operations are only passed on before a record, and these are the regular ones.

@@ -1,3 +1,0 @@
-//! TRANSITION
-
-pub(super) use crate::facts::quorum::reaches_majority;
