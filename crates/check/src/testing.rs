@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_observe::reason::{BindCause, PromotionCause};
 use rcsim_observe::{
     BlindSpot, CrashReport, DataPoint, Event, EventKind, Fact, MovedSlots, NodeView, Observable, Operation,
-    OperationKind, OperationOutcome, PeerView, Place, Process, Record, StoredData, StoredValue, WorldView,
+    OperationKind, OperationOutcome, PeerView, Place, Process, StoredData, StoredValue, WorldView,
 };
 use rcsim_protocol::{
     AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, SLOT_COUNT, Settings, Slot, SlotSet, Version,
