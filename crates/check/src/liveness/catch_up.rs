@@ -161,7 +161,7 @@ mod tests {
         bench.advance(44 * SECOND);
         assert_eq!(bench.broken("L13"), 0, "the limit is 75 s");
         bench.advance(2 * SECOND);
-        let is_doubted = bench.checks.unobservable(&bench.world).iter().any(|it| it.id == "L13");
+        let is_doubted = bench.checks.not_judged("", &bench.world).iter().any(|it| it.id == "L13");
         (bench.broken("L13"), !is_doubted && !bench.unjudged("L13"))
     }
 

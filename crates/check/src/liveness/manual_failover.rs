@@ -290,7 +290,7 @@ mod tests {
             bench.advance((paused_s - 5) * SECOND);
             bench.world.places[0].node.are_writes_paused = false;
             bench.advance(60 * SECOND);
-            let result = (bench.broken("L7"), bench.checks.unobservable(&bench.world).len());
+            let result = (bench.broken("L7"), bench.checks.not_judged("", &bench.world).len());
             assert_eq!(result, (broken, unjudged), "{has_command} {paused_s}");
         }
     }

@@ -212,5 +212,5 @@ fn a_run_that_ends_during_an_exemption_has_not_judged_its_invariant() {
     bench.event(2, Event::FailCleared { subject: node(0), why: FailCleared::ReplicaReachable });
     bench.advance(20 * SECOND);
     bench.finish();
-    assert!(bench.checks.unobservable(&bench.world).iter().any(|it| it.id == "L5"));
+    assert!(bench.checks.not_judged("", &bench.world).iter().any(|it| it.id == "L5"));
 }
