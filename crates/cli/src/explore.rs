@@ -11,6 +11,7 @@ use rcsim_explore::{
 };
 use rcsim_report::{Plain, shell};
 use rcsim_runner::Servers;
+use rcsim_scenario::Scenario;
 
 use crate::arguments::{ExploreArguments, ExploreFormat, MergeArguments, ServerArguments};
 use crate::exit::{CommandError, Exit};
@@ -163,8 +164,13 @@ fn check_same_sweep(
     stored: &SweepDefinition,
     given: &SweepDefinition,
 ) -> Result<(), CommandError> {
+    // Earlier releases did not store an `until` that has its default value, and with it the end of the run.
+    let mut scenario = stored.scenario.clone();
+    if scenario.nemesis.is_none() && scenario.until == Scenario::named("").until {
+        scenario.set_end(given.scenario.end());
+    }
     let parts = [
-        (stored.scenario.to_json() != given.scenario.to_json(), "the scenario"),
+        (scenario.to_json() != given.scenario.to_json(), "the scenario"),
         (stored.seeds != given.seeds, "the seeds"),
         (stored.shard != given.shard, "--shard"),
         (stored.method != given.method, "--swarm or --guided"),

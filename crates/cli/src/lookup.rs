@@ -121,7 +121,7 @@ fn describe(code: &str) -> Option<String> {
     meanings.extend(Rule::named(&code.to_ascii_lowercase()).map(|rule| rules::in_full(rule.describe())));
     meanings.extend(LISTS.into_iter().filter_map(|(catalogue, kind)| listed(catalogue, kind, code)));
     meanings.extend(
-        [diagnostic(code), loss_cause(code), evidence::describe_exemption(code), exit_code(code)]
+        [diagnostic(code), loss_cause(code).or_else(|| evidence::describe_exemption(code)), exit_code(code)]
             .into_iter()
             .flatten(),
     );
@@ -149,7 +149,10 @@ fn diagnostic(code: &str) -> Option<String> {
 
 fn loss_cause(code: &str) -> Option<String> {
     let cause = LossCause::from_word(&code.to_ascii_lowercase())?;
-    Some(format!("{}: a cause of lost writes\n{}\n", cause.word(), cause.sentence()))
+    // An allowed cause is also an exemption of S10.
+    let exemption = evidence::describe_exemption(code).unwrap_or_default();
+    let evidence = exemption.split_once('\n').map_or("", |(_, evidence)| evidence);
+    Some(format!("{}: a cause of lost writes\n{}\n{evidence}", cause.word(), cause.sentence()))
 }
 
 fn exit_code(code: &str) -> Option<String> {

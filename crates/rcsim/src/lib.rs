@@ -127,7 +127,7 @@ pub fn parse(text: &str) -> Result<rcsim_scenario::Scenario, Error> {
 ///
 /// let mut cluster = Simulation::builder().build()?;
 /// cluster.crash("n4")?;
-/// cluster.run_for(Duration::from_secs(30));
+/// cluster.run_for(Duration::from_secs(120));
 /// assert_eq!(
 ///     rcsim::verdict_line(&cluster.summary()),
 ///     "verdict: passed (exit code 0): no invariant was violated; n1 has no replica"

@@ -219,7 +219,7 @@ fn assert_all_named(expected: &str, keys: &str) {
 #[test]
 fn a_slot_that_is_given_to_a_master_during_its_failover_stays_without_an_owner() {
     assert_all_named(
-        "L1 SL-04",
+        "L11 SL-04",
         r#""cluster": { "masters": 2, "settings": { "cluster-node-timeout": "2s" } }, "until": "16s", "timeline": [
         { "at": "1s", "command": { "node": "n1", "argv": ["CLUSTER", "SETSLOT", "5463", "NODE", "id-of:n2"] } },
         { "at": "1s", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER", "FORCE"] } }]"#,

@@ -129,8 +129,14 @@ fn uncounted(
     // A predecessor stands in for one master, unless it counts itself.
     masters.shared_sort_by_key(|(master, _, listed)| *listed != Some(*master));
     let mut used = BTreeSet::new();
-    masters
-        .retain(|(.., listed)| !listed.is_some_and(|it| scene.turn.is_master(view, it) && used.insert(it)));
+    let is_new_role = |master| {
+        scene
+            .turn
+            .earlier()
+            .any(|it| matches!(it, Event::RoleSeen { node, was_master: false, .. } if *node == master))
+    };
+    let was_counted = |master| scene.turn.is_master(view, master) && !is_new_role(master);
+    masters.retain(|(.., listed)| !listed.is_some_and(|it| was_counted(it) && used.insert(it)));
     let describe = |(master, slot, listed)| {
         let last_move = journal.at(place).skip(fresh).find(|it| former_owner(it, slot).is_some()).cloned();
         Uncounted { master, slot, listed, last_move }

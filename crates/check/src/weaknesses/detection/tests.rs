@@ -1,3 +1,5 @@
+//! Tests the detectors of failure detection from both sides.
+
 use rcsim_observe::reason::{Arrival, FailCleared, LinkDown};
 use rcsim_protocol::Version;
 

@@ -68,7 +68,11 @@ fn why_uncounted(missing: &Uncounted, win: &Win, scene: Scene<'_>) -> Option<(Fl
         };
         return Some((flaw, Mark::of(record)));
     }
-    let mut earlier = scene.facts.journal.at(win.place).filter(|record| record.at_ns <= win.at_ns);
+    // A master that the winner learns of in the turn of its win does not count yet (LP-2).
+    let counts =
+        |it: &&Record| it.at_ns < win.at_ns || !matches!(it.event, Event::RoleSeen { is_master: true, .. });
+    let mut earlier =
+        scene.facts.journal.at(win.place).filter(|record| record.at_ns <= win.at_ns).filter(counts);
     let role =
         earlier.find(|it| matches!(it.event, Event::RoleSeen { node, .. } if Some(node) == missing.listed));
     match role {

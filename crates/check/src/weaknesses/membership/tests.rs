@@ -1,3 +1,5 @@
+//! Tests the detectors of membership from both sides.
+
 use rcsim_protocol::Version;
 
 use super::*;

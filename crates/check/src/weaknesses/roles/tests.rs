@@ -1,3 +1,5 @@
+//! Tests the detectors of roles from both sides.
+
 use rcsim_observe::WorldView;
 use rcsim_observe::reason::{FailCleared, PromotionCause};
 use rcsim_protocol::{Epoch, Slot, SlotSet, Version};
