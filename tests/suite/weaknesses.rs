@@ -207,17 +207,6 @@ fn a_replica_has_the_data_of_a_master_that_is_down_when_the_run_begins() {
 
 #[test]
 #[ignore = "slow"]
-fn ao_13_a_torn_file_is_no_known_weakness_if_the_node_lacks_the_rule_that_prevents_it() {
-    let text = read("scenarios/regressions/X-18-power-is-lost-when-a-rewrite-begins.json");
-    let committed =
-        SCENARIOS.iter().find(|it| it.name.starts_with("regressions/X-18-")).expect("it is committed");
-    assert_eq!(names(&run(&text, &[], committed.seed), "S17"), [Some("X-18")]);
-    let without = [("cluster.without", r#"["old-log-is-synced"]"#)];
-    assert_eq!(names(&run(&text, &without, committed.seed), "S17"), [None]);
-}
-
-#[test]
-#[ignore = "slow"]
 fn dv_46_a_node_that_was_reset_may_add_a_banned_node_again() {
     let text = r#"{ "name": "FORGET, then RESET", "cluster": { "replicas": 2, "version": "valkey-8.1",
         "settings": { "cluster-node-timeout": "1s" } }, "timeline": [

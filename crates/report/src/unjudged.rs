@@ -59,7 +59,8 @@ impl UnjudgedGroup<'_> {
     }
 
     fn by_kind(&self) -> (Vec<&Unjudged>, Vec<&Unjudged>) {
-        self.invariants.iter().partition(|it| it.id.starts_with('L'))
+        // S12 is judged when the cluster has recovered, as the liveness invariants are.
+        self.invariants.iter().partition(|it| it.id.starts_with('L') || it.id == "S12")
     }
 }
 

@@ -42,8 +42,10 @@ fn without_its_safeguard(committed: &'static Committed) -> Option<FailingRun> {
     }
     scenario.until = later(scenario.until, PRELUDE_MS);
     scenario.set_end(RunEnd::Judged);
-    let is_small = scenario.node_names().len() <= 12 && scenario.nemesis.is_none();
-    (is_small && !scenario.cluster.without.is_empty())
+    // Keys and slots are no harmless noise for a cluster that has yet to be created.
+    let takes_noise =
+        scenario.cluster.formed && scenario.node_names().len() <= 12 && scenario.nemesis.is_none();
+    (takes_noise && !scenario.cluster.without.is_empty())
         .then_some(FailingRun { name: &committed.name, scenario })
 }
 

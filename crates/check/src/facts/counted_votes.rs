@@ -130,10 +130,8 @@ fn uncounted(
     masters.shared_sort_by_key(|(master, _, listed)| *listed != Some(*master));
     let mut used = BTreeSet::new();
     let is_new_role = |master| {
-        scene
-            .turn
-            .earlier()
-            .any(|it| matches!(it, Event::RoleSeen { node, was_master: false, .. } if *node == master))
+        let mut events = journal.at(place).take(fresh).map(|it| &it.event);
+        events.any(|it| matches!(it, Event::RoleSeen { node, was_master: false, .. } if *node == master))
     };
     let was_counted = |master| scene.turn.is_master(view, master) && !is_new_role(master);
     masters.retain(|(.., listed)| !listed.is_some_and(|it| was_counted(it) && used.insert(it)));

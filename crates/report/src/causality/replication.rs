@@ -75,7 +75,12 @@ fn stream_lost(why: ReplicationDown, past: &Past<'_>) -> Option<usize> {
             past.silence(master).max(past.last_of(master, closes))
         }
         ReplicationDown::NotKept => past.struck_by(ActionKind::Disk),
-        ReplicationDown::Unreadable => past.struck_by(ActionKind::Restart),
+        ReplicationDown::Unreadable => {
+            // Either end may have got another version.
+            let started =
+                past.master().and_then(|it| past.last_of(it, |event| matches!(event, Event::Started { .. })));
+            past.struck_by(ActionKind::Restart).max(started)
+        }
     }
 }
 
