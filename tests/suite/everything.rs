@@ -122,19 +122,6 @@ fn with_all_rules_the_first_seeds_pass() {
     assert_eq!(Vec::from_iter(failed.into_iter().flatten()), [0; 0]);
 }
 
-/// Each file is a shrunk scenario in which the checkers once blamed faithful nodes.
-#[test]
-#[ignore = "slow"]
-fn what_real_servers_do_is_no_failure() {
-    let files = repository::files("tests/data/false-alarms", ".json");
-    assert!(files.len() >= 12, "{files:?}");
-    for path in &files {
-        let scenario = parse(&repository::read(path), "a false alarm");
-        let summary = run(&scenario, &options(scenario.seed.expect("the file has its seed")));
-        assert_eq!(summary.verdict, Verdict::Passed, "{path:?}: {:?}", summary.findings);
-    }
-}
-
 #[test]
 fn the_commands_during_a_slot_move_notice_every_missing_rule_of_redirection() {
     let faithful = template("{}");

@@ -3,6 +3,7 @@
 mod detection;
 mod disks;
 mod elections;
+mod false_alarms;
 mod losses;
 mod noise;
 mod outcomes;
