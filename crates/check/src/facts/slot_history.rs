@@ -89,6 +89,10 @@ impl SlotHistory {
         }
         // The first owners have no records, and neither has the content of a damaged file.
         scene.facts.claims.owning().for_each(|(_, claim)| _ = concerns(&claim.slots));
+        let losses = scene.facts.places().flat_map(|place| scene.facts.power_losses.at(place));
+        for file in losses.filter_map(|loss| loss.read.as_ref()) {
+            _ = [&file.damaged, &file.rolled_back].map(&mut concerns);
+        }
         for (_, view) in scene.all_running() {
             match view.owner(slot).and_then(|owner| view.peer(owner)) {
                 Some(owner) => _ = concerns(&owner.slots),
