@@ -1,9 +1,10 @@
 //! Runs all checkers on a fake world.
 
+use rcsim_observe::reason::PromotionCause;
 use rcsim_observe::{Event, Finding, PeerView, Place, Process, Record};
 use rcsim_protocol::{Epoch, NodeIx, Version};
 
-use super::{FakeNode, FakeWorld};
+use super::{FakeNode, FakeWorld, promoted};
 use crate::checks::{Checks, Setup};
 
 /// A fake world with its checkers.
@@ -14,6 +15,10 @@ pub(crate) struct CheckBench {
 }
 
 impl CheckBench {
+    /// The weaknesses by which a power loss damages nodes.conf, each with a version that has it.
+    pub(crate) const TEARS: [(&str, Version); 3] =
+        [("X-6", Version::Redis70), ("X-27", Version::Redis74), ("X-38", Version::Valkey91)];
+
     /// A healthy cluster with a node timeout of 5 s.
     pub(crate) fn new(masters: u32, replicas: u32) -> CheckBench {
         CheckBench::of_version(masters, replicas, Version::default())
@@ -60,6 +65,18 @@ impl CheckBench {
     pub(crate) fn restart(&mut self, place: u32) {
         let node = self.world.places[place as usize].node.me;
         self.event(place, Event::Started { node, fresh: false });
+    }
+
+    /// Cuts the power of a place, after what this one of [`Self::TEARS`] needs.
+    pub(crate) fn tear(&mut self, place: u32, weakness: &str) {
+        self.advance(1);
+        if weakness == "X-27" {
+            self.world.places[place as usize].disk_lied_until_ns = self.world.now_ns;
+        } else if weakness == "X-38" {
+            self.event(place, promoted(PromotionCause::Election, place + 3, 1));
+            self.event(place, Event::ConfigSaved { fsync: false });
+        }
+        self.event(place, Event::PoweredOff);
     }
 
     /// Restarts the node at a place as a server binary.

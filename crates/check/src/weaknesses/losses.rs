@@ -253,4 +253,25 @@ mod tests {
             [Some(Some("SL-01")), Some(None), Some(None)]
         );
     }
+
+    #[test]
+    fn w_sl_01_explains_a_successor_only_if_it_was_robbed_since_its_last_full_sync() {
+        let run = |(robbed, has_synced): (u32, bool)| {
+            let mut desk = LedgerBench::new();
+            desk.event(SECOND, robbed, moved(robbed, 1, 1, true));
+            if has_synced {
+                desk.event(
+                    2 * SECOND,
+                    3,
+                    Event::ReplicationUp { master: node(0), full: true, offset: Offset::ZERO },
+                );
+            }
+            desk.set(3 * SECOND, 1);
+            desk.holds(0, "1");
+            desk.replicate();
+            desk.promoted(4 * SECOND, PromotionCause::Election);
+            known_as(desk)
+        };
+        assert_eq!([(3, false), (4, false), (3, true)].map(run), [[Some("SL-01")], [None], [None]]);
+    }
 }

@@ -6,7 +6,7 @@ use super::*;
 use crate::attribution::Attributor;
 use crate::facts::Facts;
 use crate::facts::time_limits::TimeLimits;
-use crate::testing::{CheckBench, FakeWorld, MS, SECOND, node};
+use crate::testing::{CheckBench, FakeNode, FakeWorld, MS, SECOND, node};
 use crate::turn::Turn;
 use crate::violation::Findings;
 
@@ -87,6 +87,38 @@ fn a_state_is_explained_only_if_it_has_ended_with_its_mark() {
             bench.world.everywhere(|view| view.flag(node(2), NodeFlags::FAIL));
             bench.advance(60 * SECOND);
             assert_eq!(bench.known("L3"), [expected], "{id} after {late_ms} ms");
+        }
+    }
+}
+
+#[test]
+fn ck_1_a_jump_back_delays_the_settled_state_of_its_own_node_by_its_size() {
+    type Flaw = fn(&mut FakeNode);
+    let flaws: [(&str, Flaw); 5] = [
+        ("L1", |view| view.move_slots(0, 1, rcsim_protocol::Epoch(2))),
+        ("L2", |view| view.state_ok = false),
+        ("L5", |view| view.flag(node(1), NodeFlags::FAIL)),
+        ("L10", |view| _ = view.peers.remove(&node(1))),
+        ("L13", |view| view.replication_up = false),
+    ];
+    for (id, flaw) in flaws {
+        let after_jump = |place, lasts_ns| {
+            let mut bench = CheckBench::new(3, 3);
+            bench.event(place, Event::ClockJumped { by_ms: -3000 });
+            flaw(&mut bench.world.places[3].node);
+            bench.advance(lasts_ns);
+            bench.world.places[3] = FakeWorld::new(3, 3).places.swap_remove(3);
+            bench.advance(200 * SECOND);
+            bench
+        };
+        let elsewhere = after_jump(5, 200 * SECOND);
+        let due_ns = elsewhere.findings.iter().find(|it| it.id == id).expect(id).at_ns;
+        for (place, late_ms, expected) in [(3, 2999, Some("FD-07")), (3, 3001, None), (5, 1, None)] {
+            assert_eq!(
+                after_jump(place, due_ns + late_ms * MS).known(id),
+                [expected],
+                "{id} after {late_ms} ms"
+            );
         }
     }
 }

@@ -131,6 +131,37 @@ fn fd_11_only_a_node_that_the_fail_message_missed_is_exempt() {
     }
 }
 
+#[test]
+fn fd_11_a_lost_fail_message_or_flag_exempts_only_its_receiver_until_the_next_message() {
+    type Loss = fn(&mut CheckBench, u32);
+    let losses: [Loss; 4] = [
+        |bench, place| bench.restart(place),
+        |bench, place| _ = bench.world.drops.insert((Place(1), Place(place)), bench.world.now_ns),
+        |bench, place| bench.event(1, Event::LinkDown { peer: node(place), why: LinkDown::Broken }),
+        |bench, place| {
+            bench.event(place, Event::FailCleared { subject: node(0), why: FailCleared::ReplicaReachable })
+        },
+    ];
+    for (index, loss) in losses.into_iter().enumerate() {
+        for (place, is_repeated, expected) in [(3, false, (1, 0)), (2, false, (0, 1)), (3, true, (0, 1))] {
+            let mut bench = CheckBench::new(3, 1);
+            bench.crash(0);
+            bench.world.views_of(|view, at| {
+                view.flag(node(0), if at == 3 { NodeFlags::PFAIL } else { NodeFlags::FAIL })
+            });
+            fault(&mut bench, |bench| {
+                bench.event(1, fail(1, 2));
+                bench.advance(MS);
+                loss(bench, place);
+                bench.advance(SECOND);
+                is_repeated.then(|| bench.event(2, fail(1, 2)));
+            });
+            bench.advance(60 * SECOND);
+            assert_eq!((bench.exempted("L3").len(), bench.broken("L3")), expected, "case {index} at {place}");
+        }
+    }
+}
+
 /// The second node flags the first master FAIL, and sees the cluster as down.
 fn down() -> CheckBench {
     let mut bench = CheckBench::new(3, 0);

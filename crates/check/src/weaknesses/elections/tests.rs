@@ -109,6 +109,43 @@ fn an_uncounted_master_explains_one_master_less() {
 }
 
 #[test]
+fn two_winners_need_a_flaw_for_each_vote_that_either_lacks() {
+    type Flaw = fn(&mut CheckBench, u32);
+    let flaws: [(&str, Flaw); 5] = [
+        ("X-13", |bench, winner| {
+            bench.event(winner, SCHEDULED);
+            bench.event(winner, Event::VoteReceived { from: node(3), votes: 1, epoch: Epoch(6) });
+        }),
+        ("SL-03", |bench, winner| release(bench, winner, 3, BindCause::OwnerDemoted)),
+        ("EL-15", |bench, winner| release(bench, winner, 3, BindCause::OwnerForgotten)),
+        ("SL-10", |bench, winner| {
+            bench.world.places[winner as usize].node.follow(node(3), node(2));
+            bench.event(winner, role_seen(3, Some(2)));
+        }),
+        ("X-27", |bench, winner| {
+            bench.tear(winner, "X-27");
+            unassign(bench, winner, 3);
+            bench.restart(winner);
+        }),
+    ];
+    for (name, flaw) in flaws {
+        for (flawed, voters, expected) in
+            [(&[4, 5][..], &[2, 3][..], name), (&[4, 5], &[2], "?"), (&[4], &[2, 3], "?")]
+        {
+            let version = if name == "SL-10" { Version::Valkey91 } else { Version::Redis70 };
+            let mut bench = CheckBench::of_version(4, 2, version);
+            for winner in flawed {
+                flaw(&mut bench, *winner);
+                bench.event(*winner, SAVED);
+            }
+            win(&mut bench, 4, &[0, 1]);
+            win(&mut bench, 5, voters);
+            assert_eq!(outcome(&bench, "S3"), expected, "{name} at {flawed:?}");
+        }
+    }
+}
+
+#[test]
 fn old_votes_explain_only_themselves() {
     let late = || Event::VoteReceived { from: node(1), votes: 1, epoch: Epoch(6) };
     for (events, voters, expected) in [
@@ -273,7 +310,7 @@ fn a_fallen_epoch_explains_a_collision_that_the_rival_cannot_see() {
 fn a_master_beyond_its_announced_offset_needs_a_cause_in_that_pause() {
     let paused = || Event::ManualFailoverPaused { replica: node(3) };
     let (gave_up, dropped) = (|| Event::ManualFailoverTimedOut, || Event::KeysDropped { keys: 1 });
-    let (took_over, back) =
+    let (took_over, jumped) =
         (|| promoted(PromotionCause::Takeover, 4, 8), |by_ms| Event::ClockJumped { by_ms });
     // The master's events with its offsets. It announces 50, and reaches 60.
     for (version, events, expected) in [
@@ -285,8 +322,10 @@ fn a_master_beyond_its_announced_offset_needs_a_cause_in_that_pause() {
         (Version::Valkey91, [(paused(), 50), (dropped(), 60)], "own-commands"),
         (Version::Valkey91, [(paused(), 50), (dropped(), 55)], "?"),
         (Version::Redis70, [(paused(), 50), (dropped(), 60)], "?"),
-        (Version::Redis70, [(back(-20_000), 50), (paused(), 50)], "FD-07"),
-        (Version::Redis70, [(back(-1), 50), (paused(), 50)], "?"),
+        (Version::Redis70, [(jumped(-20_000), 50), (paused(), 50)], "FD-07"),
+        (Version::Redis70, [(jumped(-1), 50), (paused(), 50)], "?"),
+        (Version::Redis70, [(paused(), 50), (jumped(10_000), 50)], "FD-07"),
+        (Version::Redis70, [(paused(), 50), (jumped(9000), 50)], "?"),
     ] {
         let mut bench = CheckBench::of_version(3, 3, version);
         bench.event(3, REQUESTED);
@@ -328,6 +367,19 @@ fn a_second_request_explains_a_pause_until_its_own_timeout() {
             bench.event(0, Event::ManualFailoverPaused { replica: node(replica) });
             bench.advance(seconds * SECOND);
         }
+        bench.event(0, Event::ManualFailoverTimedOut);
+        bench.advance(SECOND);
+        assert_eq!(outcome(&bench, "L7"), expected);
+    }
+}
+
+#[test]
+fn a_jump_back_prolongs_a_pause_by_its_own_size() {
+    for (lasts_s, expected) in [(8, "FD-07"), (9, "?")] {
+        let mut bench = CheckBench::new(3, 3);
+        bench.event(0, Event::ManualFailoverPaused { replica: node(3) });
+        jump(&mut bench, 0, -3000);
+        bench.advance(lasts_s * SECOND);
         bench.event(0, Event::ManualFailoverTimedOut);
         bench.advance(SECOND);
         assert_eq!(outcome(&bench, "L7"), expected);

@@ -85,6 +85,25 @@ fn an_event_that_broke_no_introduction_between_the_two_sides_explains_nothing() 
 }
 
 #[test]
+fn a_removal_at_a_third_node_explains_only_the_peers_of_that_node() {
+    for (why, name) in [(Departure::Forget, "HS-04"), (Departure::Reset, "reset")] {
+        for is_peer in [true, false] {
+            let mut bench = CheckBench::new(3, 0);
+            let strangers = [(0, 1), (2, 1), (0, 2), (2, 0)];
+            for (place, other) in &strangers[..if is_peer { 2 } else { 4 }] {
+                bench.world.places[*place].node.peers.remove(&node(*other));
+            }
+            remove(&mut bench, 2, 1, why);
+            bench.advance(200 * SECOND);
+            let (explained, left): (Vec<_>, Vec<_>) =
+                bench.known("L10").into_iter().partition(Option::is_some);
+            assert!(explained.into_iter().flatten().chain(bench.exempted("L10")).any(|it| it == name));
+            assert_eq!(left.len(), usize::from(!is_peer), "{name}");
+        }
+    }
+}
+
+#[test]
 fn an_introducer_explains_only_if_it_died_before_it_had_time_to_gossip() {
     assert_eq!(explanations(Version::Redis70, false, 100, |bench| introducer_dies(bench, 1)), ["HS-02"]);
     assert!(
@@ -94,10 +113,10 @@ fn an_introducer_explains_only_if_it_died_before_it_had_time_to_gossip() {
 
 #[test]
 fn gs_14_a_ban_and_dv_9_a_repeated_meet_explain_a_limited_time() {
-    assert_eq!(
-        explanations(Version::Redis70, true, 62, |bench| remove(bench, 0, 1, Departure::Forget)),
-        ["HS-04"]
-    );
+    for (until_s, expected) in [(62, "HS-04"), (70, "unexplained")] {
+        let forget: History = |bench| remove(bench, 0, 1, Departure::Forget);
+        assert_eq!(explanations(Version::Redis70, true, until_s, forget), [expected]);
+    }
     for (until_s, expected) in [(30, "meet-is-repeated"), (60, "unexplained")] {
         assert_eq!(explanations(Version::Valkey91, false, until_s, |bench| meet(bench, &[])), [expected]);
     }

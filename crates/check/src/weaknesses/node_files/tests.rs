@@ -110,6 +110,24 @@ fn nc_7_a_power_loss_explains_an_unreadable_file_until_it_is_read_but_no_empty_o
 }
 
 #[test]
+fn nc_7_a_lie_explains_an_unreadable_or_empty_file_until_it_is_read() {
+    for next in [UNREADABLE, Event::Started { node: node(77), fresh: true }] {
+        for (was_read, expected) in [(false, Some("X-27")), (true, None)] {
+            let mut bench = CheckBench::of_version(3, 1, Redis74);
+            bench.tear(0, "X-27");
+            if was_read {
+                bench.restart(0);
+                bench.crash(0);
+            }
+            bench.advance(SECOND);
+            (next != UNREADABLE).then(|| bench.rename(0, 77));
+            bench.event(0, next.clone());
+            assert_eq!(bench.known("S15"), [expected], "{next:?}");
+        }
+    }
+}
+
+#[test]
 fn nc_4_a_tear_reaches_only_slots_that_are_in_no_state_since_the_fsync() {
     use crate::facts::Facts;
     use crate::facts::time_limits::TimeLimits;

@@ -130,12 +130,12 @@ fn history(place: Place, at_ns: u64, scene: Scene<'_>) -> Vec<&Record> {
 #[cfg(test)]
 mod tests {
     use rcsim_observe::reason::ReplicationDown;
-    use rcsim_observe::{DataDigest, DataPoint};
+    use rcsim_observe::{DataDigest, DataPoint, Operation, OperationKind, OperationOutcome};
     use rcsim_protocol::settings::DisklessLoad;
     use rcsim_protocol::{Offset, ReplicationId, Slot, Version};
 
     use super::*;
-    use crate::testing::{CheckBench, SECOND, moved, node};
+    use crate::testing::{CheckBench, SECOND, moved, node, operation};
 
     fn error(text: &str) -> Event {
         let (master, slot) = (Some(node(0)), Some(Slot::FIRST));
@@ -214,6 +214,8 @@ mod tests {
         bench.world.places[3].node.settings.repl_diskless_load = DisklessLoad::FlushDb;
         bench.event(3, Event::SyncAborted { why: ReplicationDown::Lost, received: 10 });
         assert_eq!(differ(&mut bench, [3, 0], &[Slot::FIRST, Slot::LAST]), [Some("EL-04")]);
+        ["BUSYKEY", "ERR syntax error"].into_iter().for_each(|text| bench.event(3, error(text)));
+        assert_eq!(bench.known("S28"), [Some("EL-04"), None]);
         sync(&mut bench, 3);
         assert_eq!(differ(&mut bench, [3, 0], &[Slot::FIRST]), [Some("EL-04"), None]);
     }
@@ -226,6 +228,40 @@ mod tests {
             (settings.maxmemory, settings.replica_ignore_maxmemory) = (1, ignores);
             bench.event(3, error(text));
             assert_eq!((bench.broken("S28"), bench.exempted("S28").len()), (broken, 1 - broken));
+        }
+    }
+
+    #[test]
+    fn rp_24_a_cause_of_different_data_explains_a_wrong_count_only_in_its_own_shard() {
+        for (name, event) in [
+            ("X-12", None),
+            ("X-39", Some(error(UNREADABLE_PAYLOAD))),
+            ("EL-04", Some(Event::SyncAborted { why: ReplicationDown::Lost, received: 10 })),
+            ("replica-obeys-maxmemory", Some(error("OOM"))),
+        ] {
+            let mut bench = CheckBench::new(3, 3);
+            let settings = &mut bench.world.places[3].node.settings;
+            (settings.maxmemory, settings.replica_ignore_maxmemory) = (1, false);
+            settings.repl_diskless_load = DisklessLoad::FlushDb;
+            if let Some(event) = event {
+                bench.world.places[0].node.version = Version::Redis8;
+                bench.restart(0);
+                bench.event(3, event);
+            } else {
+                drop_first_slot(&mut bench);
+            }
+            bench.advance(SECOND);
+            for master in [0, 1].map(Place) {
+                let key = crate::ledger::tests::KEY;
+                bench.world.values = [((master, key.into()), b"7".to_vec())].into();
+                let write = operation((SECOND, SECOND), OperationKind::Set(7), OperationOutcome::Written);
+                let write =
+                    Operation { key: key.into(), answered_by: Some(master), replicas: Some(1), ..write };
+                bench.checks.observe_operations(&[write], &bench.world);
+            }
+            bench.advance(0);
+            let names = bench.exempted("S29").into_iter().map(Some).chain(bench.known("S29"));
+            assert_eq!(Vec::from_iter(names), [Some(name), None]);
         }
     }
 }

@@ -190,4 +190,17 @@ mod tests {
         assert_eq!((bench.broken("S11"), bench.exempted("S11")), (0, vec!["forced-failover"]));
         assert_eq!(elect(&mut bench, 5, &[&request]), None);
     }
+
+    #[test]
+    fn ck_1_a_jump_back_explains_no_more_age_than_its_size() {
+        // The data is too old after 78 s.
+        for (silent_s, expected) in [(82, Some("FD-07")), (84, None)] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.world.places[3].node.master_heard_ms = Some(0);
+            bench.advance(20 * SECOND);
+            bench.event(3, Event::ClockJumped { by_ms: -5000 });
+            bench.advance((silent_s - 20) * SECOND);
+            assert_eq!(elect(&mut bench, 3, &[]), expected);
+        }
+    }
 }

@@ -84,6 +84,21 @@ fn a_lost_promotion_explains_only_the_replicas_of_that_node() {
 }
 
 #[test]
+fn a_lost_promotion_explains_only_the_cycle_of_that_node() {
+    for ((name, version), id) in CheckBench::TEARS.into_iter().flat_map(|it| [(it, "S18"), (it, "L6")]) {
+        let mut bench = CheckBench::of_version(3, 3, version);
+        bench.tear(0, name);
+        bench.world.places[0].node.release_slots();
+        bench.world.places[0].node.follow(node(0), node(3));
+        bench.restart(0);
+        bench.world.places[4].node.follow(node(5), node(4));
+        follow(&mut bench, 5, 4, ReconfigureCause::SlotsTaken);
+        follow(&mut bench, 4, 5, ReconfigureCause::SlotsTaken);
+        assert_eq!(explanations(bench, id), [name, "unexplained"], "{id}");
+    }
+}
+
+#[test]
 fn so_10_a_replica_of_a_replica_stays_one_until_the_next_claim() {
     for (event, expected) in [(role_seen(5, Some(1)), "X-5"), (moved(1, 2, 9, false), "unexplained")] {
         let mut bench = CheckBench::new(3, 3);
@@ -167,12 +182,13 @@ fn so_9_without_migration_a_master_still_follows_its_own_successor() {
 }
 
 #[test]
-fn rm_5_a_dead_replica_explains_only_if_it_is_the_candidate() {
-    for (rank, expected) in [(0, "X-17"), (1, "unexplained")] {
+fn rm_5_a_dead_replica_explains_only_if_it_is_the_candidate_and_a_clock_only_its_jump() {
+    for (rank, by_ms, expected) in [(0, -1, "X-17"), (1, -1, "unexplained"), (1, -3_600_000, "FD-07")] {
         let mut bench = CheckBench::new(3, 9);
         let mut spare = [4, 5, 7, 8, 10, 11];
         spare.sort_by_key(|replica| bench.world.id(node(*replica)));
         let other = *spare.iter().rfind(|it| *it % 3 != spare[rank] % 3).expect("two masters");
+        bench.event(spare[0], Event::ClockJumped { by_ms });
         for replica in [3, 6, 9, spare[rank], other] {
             bench.crash(replica);
             bench.world.everywhere(|view| view.flag(node(replica), NodeFlags::FAIL));

@@ -9,7 +9,7 @@ use rcsim_observe::reason::BindCause::{
 use rcsim_observe::reason::SlotMark::{Importing, Migrating};
 use rcsim_observe::reason::{
     BindCause, CloseCause, EpochCause, OpenCause, PromotionCause, ReconfigureCause, SlotMark,
-    SlotMigrationStage,
+    SlotMigrationFailure, SlotMigrationStage,
 };
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::{Epoch, Offset, Slot, Version};
@@ -68,10 +68,14 @@ impl Story {
 
     /// Sets the owner of slot 0 in a view, without an event.
     fn believes(&mut self, place: u32, owner: u32) -> &mut Story {
-        let view = self.view(place);
-        view.peers.values_mut().for_each(|peer| _ = peer.slots.remove(Slot::FIRST));
-        view.owners[0] =
-            view.peers.get_mut(&node(owner)).map(|peer| peer.slots.insert(Slot::FIRST)).map(|_| node(owner));
+        self.believes_of(0, place, owner)
+    }
+
+    fn believes_of(&mut self, slot: u16, place: u32, owner: u32) -> &mut Story {
+        let (view, slot) = (self.view(place), Slot::new(slot).expect("a slot"));
+        view.peers.values_mut().for_each(|peer| _ = peer.slots.remove(slot));
+        view.owners[slot.index()] =
+            view.peers.get_mut(&node(owner)).map(|peer| peer.slots.insert(slot)).map(|_| node(owner));
         self
     }
 
@@ -259,6 +263,28 @@ fn nc_9_a_power_loss_takes_a_slot() {
 }
 
 #[test]
+fn nc_9_a_damaged_file_explains_only_the_slots_that_it_had_wrong() {
+    // The file of a place gives a slot to a wrong owner. Another slot gets one at the next start, without a power loss.
+    let cases =
+        [("L1", 0, [1, 1]), ("L11", 0, [1, 1]), ("L12", 0, [1, 1]), ("L2", 1, [5, 5]), ("S7", 1, [3, 4])];
+    for (name, version) in CheckBench::TEARS {
+        for (id, place, [in_file, later]) in cases.into_iter().filter(|it| (name, it.0) != ("X-38", "S7")) {
+            let events = |it: &mut Story, (damaged, other): (u16, u16)| {
+                it.at(5, Event::Crashed).view(place).set_epoch(node(5), Epoch(9));
+                it.view(place).state_ok = id != "L2";
+                it.bench.tear(place, name);
+                it.believes_of(damaged, place, in_file).restarts(place).at(place, Event::Crashed);
+                (damaged != other).then(|| it.believes_of(other, place, later));
+                it.restarts(place);
+            };
+            let told = [(0, 0), (0, 1), (1, 0)].map(|slots| tell(version, 0, id, &|it| events(it, slots)));
+            let both = format!("? {name}");
+            assert_eq!(told, [name, &both, &both], "{id}");
+        }
+    }
+}
+
+#[test]
 fn dv_23_a_successor_misses_an_assignment_unless_it_had_to_get_it() {
     let events = |it: &mut Story| _ = it.believes(0, 1).believes(1, 1).migrates().fails_over(1);
     explains("MI-02", &["L11"], &events);
@@ -408,6 +434,28 @@ fn bt_7_keys_that_came_back_open_a_slot() {
         it.view(1).importing.insert(Slot::FIRST, node(0));
     };
     assert_eq!([Version::Redis70, Version::Valkey91].map(|it| tell(it, 0, "L11", &events)), ["BT-7", "?"]);
+}
+
+#[test]
+fn bt_7_found_keys_explain_no_mark_that_the_same_node_has_lost() {
+    let events = |it: &mut Story| {
+        let slot = Slot::new(std::mem::take(&mut it.slot)).expect("a slot");
+        it.opens(1, Importing).opens(0, Migrating).view(0).migrating.insert(Slot::FIRST, node(1));
+        it.restarts(1).view(1).importing.insert(slot, node(0));
+        it.at(1, Event::SlotOpened { slot, mark: Importing, other: node(0), cause: OpenCause::KeysFound });
+    };
+    assert_eq!([0, 1].map(|slot| tell(Version::Redis70, slot, "L11", &events)), ["BT-7", "? BT-7"]);
+}
+
+#[test]
+fn dv_60_the_keys_of_a_failed_import_stay_only_while_writes_are_paused() {
+    let fails = |it: &mut Story, is_paused| {
+        let (slots, first, why) = (moved_slots([it.slot]), it.slot, SlotMigrationFailure::Cancelled);
+        it.has_key(1).view(1).are_writes_paused = is_paused;
+        it.at(1, Event::SlotMigrationFailed { mark: Importing, other: node(0), slots, count: 1, first, why });
+    };
+    explains_in(Version::Redis8, "paused-cleanup", &["S12"], &|it| fails(it, true));
+    assert_eq!(tell(Version::Redis8, 0, "S12", &|it| fails(it, false)), "?");
 }
 
 #[test]
